@@ -32,7 +32,7 @@ func (o options) request() time.Duration  { return time.Duration(o.RequestMs) * 
 // or than building an index.
 func (o options) silence() time.Duration { return max(5*o.election(), 5*time.Second) }
 
-// The pause between two looks at something that Raft does not announce.
+// The polling interval for changes that Raft does not announce.
 const pollPause = 20 * time.Millisecond
 
 // The most entries that share a sync, or a request to a follower.

@@ -56,8 +56,8 @@ func (n *node) takeSnapshot() error {
 	return err
 }
 
-// whenStable repeats an action that Raft refuses while the members or the leader change. For the first, it has only a
-// message (takeSnapshot in snapshot.go, restoreUserSnapshot in raft.go).
+// whenStable repeats an action that Raft refuses while the members or the leader change. Raft identifies a membership
+// change only by an error message (takeSnapshot in snapshot.go, restoreUserSnapshot in raft.go).
 func (n *node) whenStable(action func() error) error {
 	for deadline := time.Now().Add(n.options.request()); ; time.Sleep(n.options.election() / 10) {
 		err := action()
@@ -93,7 +93,8 @@ func (n *node) replaceState(source io.Reader, index uint64, size int64) error {
 		return failure{refused, err}
 	}
 	meta := &raft.SnapshotMeta{Version: raft.SnapshotVersionMax, Index: index, Size: size}
-	// Not classified: ErrNotLeader can also be about the entry that follows the snapshot (Restore in api.go).
+	// The error is not classified: ErrNotLeader can also be about the entry that follows the snapshot (Restore in
+	// api.go).
 	return n.whenStable(func() error {
 		// An erasure must not discard what another leader has committed while this call waited.
 		if n.raft.CurrentTerm() != term {

@@ -27,7 +27,7 @@ type storage struct {
 	disk         diskWatch
 	snapshotsDir string
 	logger       hclog.Logger
-	// For the status, which must not wait for the disk.
+	// The first index is cached for the status, which must not wait for the disk.
 	firstIndex atomic.Uint64
 	// The snapshot that the log was last trimmed for.
 	trimmedFor atomic.Pointer[raft.SnapshotMeta]
@@ -216,7 +216,7 @@ func (t trimmingMachine) Restore(source io.ReadCloser) error {
 	if r := t.raft.Load(); r == nil || r.State() == raft.Leader {
 		<-restored
 	}
-	// The entries last: while a leader restores, it needs its newest entry to reach the followers.
+	// The entries are deleted last: while a leader restores, it needs its newest entry to reach the followers.
 	return t.storage.trimFor(opened.meta)
 }
 

@@ -6,7 +6,7 @@ import { EXIT, Failure, isMemoirError } from './failure.js';
 export function failureOf(error: unknown): Failure {
   if (error instanceof Failure) return error;
   if (!isMemoirError(error)) return new Failure(EXIT.failed, messageOf(error));
-  // What `pg` says without a password, in lib/crypto/sasl.js.
+  // The error of `pg` for a missing password, in lib/crypto/sasl.js.
   if (error.message.includes('client password must be'))
     return new Failure(EXIT.failed, 'PostgreSQL asks for a password: set PGPASSWORD');
   if (error.reason === 'PastTooLarge') {

@@ -133,7 +133,7 @@ export interface UndoneCommand<S extends Tables, E extends EventSchemas = NoEven
   readonly events: readonly DomainEvent<E>[];
 }
 
-/** Those of a command that can be undone. Programs without types can return anything. */
+/** The undo options of any command. The callbacks of untyped programs can return anything. */
 export interface AnyUndoOptions {
   readonly canUndo: (tx: Transaction<Tables>, user: User, undone: UndoneCommand<Tables>) => unknown;
   readonly compensate: AnyUndoOptions['canUndo'] | undefined;

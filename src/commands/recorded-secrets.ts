@@ -35,7 +35,7 @@ export function warnOfSecrets(
     recorded.some((names) => names.every((one, i) => one === '*' || one === path[i]));
   const paths = secretPaths(input, []).filter((path) => !isMeant(path));
   if (paths.length === 0) return;
-  // Once for a command, not for a field: a caller can choose the names in a map.
+  // Warn once per command, not per field: a caller can choose the names in a map.
   warn('SecretRecorded', { path: `commands.${name}` }, () => {
     const fields = JSON.stringify([...new Set(paths.map((path) => path.join('.')))].slice(0, 10));
     return (

@@ -52,7 +52,7 @@ export interface StoreParts {
   readonly engine: Engine;
   /** The batches in memory. */
   readonly log: MemoryLog;
-  /** Those and the older ones of a log outside the process. */
+  /** The batches in memory, together with the older batches of a durable log. */
   readonly retained: RetainedLog;
   readonly retention: Retention;
   readonly metadata: StoreMetadata;

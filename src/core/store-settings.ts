@@ -15,7 +15,7 @@ export interface StoreSettings extends Required<Omit<CoreOptions<Tables>, 'table
   readonly definitions: ReadonlyMap<string, TableDefinition>;
   /** The tables that only the store writes, for example those of projections. Transactions can read them. */
   readonly derivedTables: ReadonlySet<string>;
-  /** Those of them that views and transactions do not enumerate. */
+  /** The derived tables that views and transactions do not enumerate. */
   readonly unlistedTables: readonly string[];
   readonly history: HistorySettings;
   readonly filterRows: number;

@@ -70,7 +70,7 @@ export class ReplicatedFsm {
   readonly [COMMAND_NAMES]: readonly string[];
   readonly store: ReadableStore<Tables>;
   readonly setup: MachineSetup;
-  /** Only the machine of a node has them. */
+  /** Only the machine of a node has prepared batches. */
   readonly prepared: PreparedBatches | undefined;
   readonly #store: Store<Tables>;
   readonly #applier: EntryApplier;

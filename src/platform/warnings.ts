@@ -1,5 +1,5 @@
-// A warning is about something that a correct program may mean, but that is more often a mistake. The store goes on,
-// and tells `onError` once. Each message says how the program can state what it means, which ends the warning.
+// A warning reports something that may be intended, but is more often a mistake. The store continues, and tells
+// `onError` once. Each message says how the program can state its intent, which silences the warning.
 
 import { MemoirError, type ErrorCode, type ErrorFields, type WarningReason } from './errors.js';
 import { platform } from './platform.js';
@@ -105,7 +105,7 @@ const DEVELOPMENT_ONLY: readonly WarningReason[] = ['ScanSerialized'];
 /** Reports a warning, unless `warningFilter` holds it back. Can be called within a transaction. */
 export type Warn = (reason: WarningReason, fields: ErrorFields, message: () => string) => void;
 
-/** Equal for two warnings if the second one says nothing new. */
+/** The key by which warnings are deduplicated. */
 export function warningKey(reason: string | undefined, fields: ErrorFields): string {
   // One oversized transaction must not use up the warning that a table is full.
   const hasRoom = reason === 'QuotaReached' && fields.actual! < QUOTA_WARNING_SHARE * fields.limit!;
@@ -117,7 +117,7 @@ export function warningFilter(): (reason: string | undefined, key: string, offse
   const reported = new Set<string>();
   const recurring = new Map<string, { readonly at: number; readonly pauseMs: number; readonly offset: unknown }>();
   return (reason, key, offset) => {
-    // The others can come from a command, which must not read the clock.
+    // Non-recurring warnings can come from a command, which must not read the clock.
     if (!RECURRING.includes(reason)) return !reported.has(key) && Boolean(reported.add(key));
     const last = recurring.get(key);
     const at = platform.elapsed();

@@ -69,7 +69,7 @@ export interface FullSettings
     EffectSettings,
     UpgradeSettings,
     ErasureSettings {
-  /** As they were given, for forks. */
+  /** The options as they were given, for forks. */
   readonly options: Omit<StoreOptions<Tables, Events>, 'snapshot'>;
   /** What a log outside the process retains: `window` for the batches in memory. Undefined if the log decides. */
   readonly retain?: Keep | 'window' | undefined;

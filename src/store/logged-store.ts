@@ -32,7 +32,7 @@ import type { FullWriter } from './writers/full-writer.js';
 
 export interface LoggedStoreParts extends WritableStoreParts {
   readonly writer: FullWriter & Pick<DurableWriter, 'saveSnapshot'>;
-  /** Undefined if the log cannot store their positions. */
+  /** Undefined if the log cannot store the positions of consumers. */
   readonly consumers: ConsumerRegistry | undefined;
   /** Whether a transaction is in the log when `transact` returns. */
   readonly isSync?: boolean;

@@ -5,13 +5,13 @@ import type { JobRecords, StoreCopies } from './fleet/fleet-types.js';
 export interface StoreLogs<IsShared extends boolean = boolean> {
   /** Whether several processes can use them. */
   readonly isShared: IsShared;
-  /** For `openStores`. The catalog is internal, and can change in any release. */
+  /** Opens the catalog for `openStores`. It is internal, and can change in any release. */
   open(): Promise<Catalog>;
-  /** The same for `readOnly`. */
+  /** Opens the catalog for `openStores` with `readOnly`. */
   read(): Promise<CatalogReader>;
 }
 
-/** What can be asked of a catalog without a lock, a lease or a write. */
+/** The catalog operations that need no lock, lease or write. */
 export interface CatalogReader extends Pick<Catalog, 'list' | 'close'> {
   readonly copies: Pick<StoreCopies, 'codec' | 'export'>;
   readonly releases: Pick<ReleaseRecords, 'load'>;
@@ -21,7 +21,7 @@ export interface CatalogReader extends Pick<Catalog, 'list' | 'close'> {
 
 /** The part of a catalog that keeps numbered texts about its releases. A text never changes. */
 export interface ReleaseRecords {
-  /** Those from a number on, in any order. */
+  /** Loads the records from a number on, in any order. */
   load(from: number): Promise<ReadonlyMap<number, string>>;
   /** Does nothing if the number is taken. */
   add(number: number, text: string): Promise<void>;
@@ -116,7 +116,7 @@ export interface PollRequest {
 
 export interface PollResult {
   readonly due: readonly string[];
-  /** Those of `guestIn` that have no owner any more. */
+  /** The stores in `guestIn` that have no owner any more. */
   readonly ownerless: readonly string[];
   /** Stores that are marked as deleted, and not purged yet. */
   readonly deleted: readonly string[];

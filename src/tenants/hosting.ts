@@ -16,7 +16,7 @@ export interface Hold extends StoreHold<HostedStore> {
   readonly isOwner: boolean;
   /** Defined while the store refuses writes, because this process could not build its projections. */
   readonly buildFailure: { readonly error: unknown } | undefined;
-  /** As a listener of `signal`, but cheaper. A hold has one, which is called at once if the signal has aborted. */
+  /** A cheaper way to listen to `signal`. A hold has one listener, called immediately if the signal has aborted. */
   onAbort(listener: () => void): void;
 }
 

@@ -61,7 +61,7 @@ export class ReleaseCheck {
     }
   }
 
-  /** Those after the last accepted one count, too: creating a store does not record that it accepts the release. */
+  /** Releases after the last accepted one count, too: creating a store does not record that it accepts the release. */
   async #readsPredecessors(): Promise<boolean> {
     for (const release of this.#predecessors.toReversed()) {
       const log = unlessIncompatible(() => logOfReleases(this.#listed.slice(0, this.#listed.indexOf(release) + 1)));

@@ -139,7 +139,7 @@ export class ResidentStore {
     return parts.committer.pending.length > 0 || effects?.isDelivering === true || this.#isDueWithin(WAKE_AHEAD_MS);
   }
 
-  /** Whether it has work within this time, or deliveries that wait for another attempt. */
+  /** Whether the store has work within this time, or deliveries that wait for another attempt. */
   expectsWork(ms: number): boolean {
     return this.#isDueWithin(ms) || (this.claim.isOwner && this.#internals.effects?.hasWork === true);
   }

@@ -26,7 +26,7 @@ export async function adoptReleases(set: ReleaseRecords, backup: string, moment:
   for (const [position, text] of records) await set.add(position, text);
 }
 
-/** For an import by a running program, whose own release is already in the list, so that none can precede it. */
+/** Warns of missed releases in an import. The running program's release is already listed, so none can precede it. */
 export async function warningOfReleases(
   set: ReleaseRecords,
   backup: string,

@@ -39,7 +39,7 @@ export class StoreSlot {
   resident: ResidentStore | undefined;
   /** When the last caller has left, by `platform.elapsed`. Visits in the background do not count. */
   usedAt = -Infinity;
-  /** Whether it is open only for visits in the background, or for its due work. Undefined until it is needed. */
+  /** Whether the store is open only for visits in the background, or for its due work. Undefined until it is needed. */
   isOnlyVisited: boolean | undefined;
   readonly #parts: SlotParts;
   readonly #steps = new SerialQueue();
@@ -54,7 +54,7 @@ export class StoreSlot {
     this.#parts = parts;
   }
 
-  /** Whether it has no callers, and no step is under way. */
+  /** Whether the store has no callers, and no step is under way. */
   get isUnused(): boolean {
     return this.#callers === 0 && this.#steps.size === 0;
   }
@@ -156,7 +156,7 @@ export class StoreSlot {
       return undefined;
     }
     if (claim.id !== resident.claim.id) {
-      // It was deleted and created again while this process was taken for dead.
+      // The store was deleted and created again while this process was presumed dead.
       await this.#closeFailed();
       return this.#open(claim);
     }
@@ -199,7 +199,7 @@ export class StoreSlot {
     if (resident === undefined) return undefined;
     this.resident = undefined;
     this.#parts.onClosing(this.name, resident.store);
-    // Later, so that the step which closes it has begun when the last caller leaves.
+    // Deferred, so that the step which closes the store has begun when the last caller leaves.
     queueMicrotask(() => this.#abortHolds());
     return resident;
   }

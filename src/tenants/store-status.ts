@@ -18,9 +18,9 @@ import { attemptRead } from '../store/replication/log-follower.js';
 
 /** What the log of one of many stores says about its release, and about work that does not go on by itself. */
 export interface StoreStatus {
-  /** The number of the newest listed release that has reached it; undefined if none has. */
+  /** The number of the newest listed release that has reached the store; undefined if none has. */
   readonly release: number | undefined;
-  /** Those that wait for `retryTimer`. */
+  /** The number of timers that wait for `retryTimer`. */
   readonly parkedTimers: number;
   readonly parkedDeliveries: number;
   /** The timers that a release has parked because it lacks their definitions. */

@@ -21,7 +21,7 @@ export interface StoresSettings extends CheckedOptions {
 /** The checked options of `openStores`. */
 export interface CheckedOptions {
   readonly logs: StoreLogs;
-  /** For `openStore`, and the part of them that `createStore` takes. */
+  /** The options for `openStore`. `inMemory` is the subset that `createStore` takes. */
   readonly ofStore: Omit<LogOptions<Tables, Events>, 'log'>;
   readonly inMemory: StoreOptions<Tables, Events>;
   readonly idleMs: number;

@@ -111,7 +111,7 @@ async function copyToPostgres(terminal: Terminal, from: string, url: string, opt
   if (needsAvro(summary)) terminal.warn(`memoir: ${IN_AVRO} postgresLog`);
 }
 
-/** Creates one of many stores. It appears whole or not at all, so an interruption may simply end the process. */
+/** Creates one store of a set. Creation is atomic, so an interruption may simply end the process. */
 async function restoreStore(
   terminal: Terminal,
   from: string,
@@ -142,7 +142,7 @@ function warnOfStale(terminal: Terminal, projections: readonly string[]): void {
     terminal.warn(printable(`memoir: a later erasure has removed rows of the projection ${name}: call store.rebuild`));
 }
 
-/** Runs a copy, which leaves nothing if it is interrupted. */
+/** Runs a copy, which leaves nothing behind if it is interrupted. */
 async function copy<A>(
   terminal: Terminal,
   from: StoredLog,

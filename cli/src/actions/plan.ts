@@ -39,7 +39,7 @@ export async function runPlan(terminal: Terminal, data: string, options: Options
 interface Planned {
   readonly plan: ReleasePlan | SetPlan;
   readonly text: string;
-  /** For its problems, if they are not about the release. */
+  /** The exit code for the plan's problems, if the release is not their cause. */
   readonly exitCode?: ExitCode | undefined;
 }
 

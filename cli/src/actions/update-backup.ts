@@ -17,7 +17,7 @@ export interface UpdateOptions extends DataOptions {
   readonly json?: boolean;
   readonly update?: boolean;
   readonly keepHistory?: boolean;
-  /** In seconds. */
+  /** The interval between updates, in seconds. */
   readonly every?: number;
 }
 

@@ -24,7 +24,7 @@ const BEGINS_WITH_DAY = /^[+-]?\d+[-./]\d+[-./]\d/;
 /** What an empty cell can mean. */
 export type Empty = 'absent' | 'null' | 'text';
 
-/** How the cells of a file are to be read, as far as that is known. */
+/** The known options for reading the cells of a file. */
 export interface CellStyle extends NumberStyle, DateStyle {
   /** What an empty cell means: by field, or by `*` for all others. */
   readonly empty: ReadonlyMap<string, Empty>;
@@ -160,7 +160,7 @@ function readJson(cell: string): unknown {
   }
 }
 
-/** Reads the dates and numbers that JSON has as text like those of cells. */
+/** Reads dates and numbers in JSON strings by the same rules as in CSV cells. */
 export function readingOf(style: DateStyle & Omit<NumberStyle, 'separator'>): Reading {
   const numberStyle = { decimal: style.decimal, separator: '' };
   return {

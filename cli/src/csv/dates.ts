@@ -91,7 +91,7 @@ function monthOf(name: string, shown: string): number {
   return month;
 }
 
-/** Undefined if both orders are possible. */
+/** The order of day and month in a date; undefined if it is ambiguous. */
 function orderOf({ one, two, mark }: Parts, { dates }: DateStyle): DateStyle['dates'] {
   // Dates with points begin with the day wherever they are used (Unicode CLDR, date formats).
   return dates ?? (mark === '.' || Number(one) > 12 || one === two ? 'dmy' : Number(two) > 12 ? 'mdy' : undefined);

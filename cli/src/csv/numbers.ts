@@ -2,7 +2,7 @@ import { ValueProblem } from '../output/json-values.js';
 
 export interface NumberStyle {
   readonly decimal?: 'point' | 'comma' | undefined;
-  /** What separates the columns. */
+  /** The column separator. */
   readonly separator: string;
 }
 
@@ -10,7 +10,7 @@ export interface NumberStyle {
 const POINT = /^(?:[1-9]\d{0,2}(?:([,'’ \u00a0\u202f])\d{3}(?:\1\d{3})*)?|\d+)(?:\.\d*)?$|^\.\d+$/;
 const COMMA = /^(?:[1-9]\d{0,2}(?:([.'’ \u00a0\u202f])\d{3}(?:\1\d{3})*)?|\d+)(?:,\d*)?$|^,\d+$/;
 
-/** Reads a number as people and spreadsheets write it. Returns it as JavaScript does. @throws `ValueProblem` */
+/** Reads a number as people and spreadsheets write it. Returns JavaScript notation. @throws `ValueProblem` */
 export function readNumber(given: string, { decimal, separator }: NumberStyle): string {
   // a typographic minus sign
   const text = given.trim().replace('\u2212', '-');

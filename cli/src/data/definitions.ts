@@ -40,11 +40,11 @@ export interface Definitions {
   readonly updateCopy?: NonNullable<StoreOptions<Tables>['updateCopy']>;
 }
 
-/** What it needs to write, too. */
+/** The definitions that `openStore` needs to write to a log. */
 export interface WriteDefinitions extends Definitions {
-  /** Without them, data that is new or was upgraded would be upgraded again by the program. */
+  /** Without the upgrades, the program would upgrade new or already upgraded data again. */
   readonly upgrades?: readonly Upgrade[];
-  /** Of the whole store. Those of tables are in their definitions. */
+  /** The limits of the whole store. A table's limits are in its definition. */
   readonly limits?: NonNullable<StoreOptions<Tables>['limits']>;
   readonly rowBytesMax?: number;
   readonly timers?: 'manual';
@@ -60,7 +60,7 @@ export const OWN_LIBRARY: Library = {
 
 const NAMES = ['tables', 'events', 'projections', 'migrate', 'updateCopy'] as const;
 const NAMES_TO_WRITE = ['upgrades', 'limits', 'rowBytesMax'] as const;
-/** What else decides how a release opens a log, and whether it can fire its timers. */
+/** The other options that decide how a release opens a log, and whether it can fire its timers. */
 const NAMES_TO_PLAN = ['drop', 'effects', 'streamsAsState', 'repeats'] as const;
 
 /** The definitions that a module of the program exports, with its copy of memoir. */
@@ -71,7 +71,7 @@ export interface Program {
   readonly toPlan: WriteDefinitions;
   /** How a cluster builds the release's projections. A plan takes these options from version 0.8 on. */
   readonly builds: { readonly skipBackfill?: readonly string[]; readonly rebuild?: 'online' };
-  /** What the program passes to `postgresLog` or `postgresLogs`. */
+  /** The limit that the program passes to `postgresLog` or `postgresLogs`. */
   readonly rebuildBytesMax?: number;
   readonly commands?: Commands<Tables, Events>;
 }

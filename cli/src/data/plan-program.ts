@@ -23,7 +23,7 @@ export async function planProgram(program: Program, given: LogPlan): Promise<Rel
   });
 }
 
-/** Changes the limit only of a log that has one for rebuilds. */
+/** Sets `rebuildBytesMax`, but only on a log that has such a limit. */
 function withRebuildLimit(log: LogPlan, rebuildBytesMax: number): LogPlan {
   const follow: LogPlan['follow'] = async (onError) => {
     const followed = await log.follow!(onError);

@@ -8,7 +8,7 @@ import type { Row, TableSchema } from '../data/schema.js';
 /** Strings are matched too, so that their content is skipped. */
 const TOKENS = /"[^"\\]*(?:\\.[^"\\]*)*"?|\/[/*]|#|'|,(?=\s*[\]}])|(?<=[\]}]),(?=\s*$)/g;
 
-/** By the first character of the token. */
+/** The advice for each token, by its first character. */
 const SYNTAX_ADVICE: Readonly<Record<string, string>> = {
   '/': 'JSON has no comments: remove the comment',
   '#': 'JSON has no comments: remove the comment',
@@ -16,7 +16,7 @@ const SYNTAX_ADVICE: Readonly<Record<string, string>> = {
   "'": 'JSON needs double quotes: replace the single quotes',
 };
 
-/** For text that is not JSON. @param firstLine where the text begins in its file */
+/** Advice for text that is not JSON. @param firstLine where the text begins in its file */
 export function syntaxAdvice(text: string, firstLine: number): string {
   for (const { 0: token, index } of text.matchAll(TOKENS)) {
     const advice = SYNTAX_ADVICE[token[0]!];
@@ -26,12 +26,12 @@ export function syntaxAdvice(text: string, firstLine: number): string {
   return '. Write one whole object a line, or a list of objects. If an object wraps the list, import only the list';
 }
 
-/** For the options that the rows of a file need. */
+/** Advice that lists the options needed to read the rows of a file. */
 export function optionsAdvice(needs: ReadonlySet<string>): string {
   return needs.size === 0 ? '' : `. The rows need these options: ${[...needs].join(' ')}`;
 }
 
-/** For a row that the store has refused. */
+/** Advice for a row that the store has refused. */
 export function rowAdvice({ code, path }: MemoirError, row: Row, table: TableSchema): string {
   const list = wrappedList(row, table);
   if (list !== undefined) return `. If this object wraps the list of rows, ${unwrapping(list)}`;

@@ -5,12 +5,12 @@ import { headerOf } from '../csv/csv-text.js';
 import { unmark } from '../csv/formulas.js';
 import { EXIT, Failure } from '../failure.js';
 
-/** How the columns of a file belong to those of a table. */
+/** How the columns of a file map to the columns of a table. */
 export interface Header {
   readonly separator: string;
   /** The number of records before the first row of data, the header included. */
   readonly skipped: number;
-  /** For each column of the file, that of the table; undefined for one that is left out. */
+  /** For each column of the file, the matching column of the table; undefined if it is left out. */
   readonly columns: readonly (Column | undefined)[];
   /** Whether there is a space after each separator, which then belongs to no value. */
   readonly isPadded: boolean;
@@ -27,7 +27,7 @@ export interface HeaderOptions {
 }
 
 const SEPARATORS = [',', ';', '\t', '|'];
-/** A header is searched in so many records. */
+/** The number of records that are searched for a header. */
 const RECORDS_SEARCHED = 50;
 
 /** Finds the header, which may have a title above it, and with it the separator. */
@@ -36,7 +36,7 @@ export function findHeader(beginning: string, table: readonly Column[], options:
   const isDefault = options.columns === undefined && options.map.size === 0 && (options.separator ?? ',') === ',';
   if (isDefault && beginning.startsWith(headerOf(table)))
     return { separator: ',', skipped: 1, columns: table, isPadded: false };
-  // By this first line, Excel knows the separator.
+  // Excel takes the separator from a first line of this form.
   const hint = /^sep=(.)\r?\n?$/m.exec(beginning.split(/(?<=\n|\r(?!\n))/, 1)[0]!)?.[1];
   const separators = options.separator === undefined ? (hint === undefined ? SEPARATORS : [hint]) : [options.separator];
   const found = separators.flatMap((separator) => {
@@ -54,7 +54,7 @@ export function findHeader(beginning: string, table: readonly Column[], options:
 interface Candidate extends Header {
   readonly matches: number;
   readonly width: number;
-  /** The names that are none of the table's. */
+  /** The column names that the table does not have. */
   readonly unknown: readonly string[];
 }
 

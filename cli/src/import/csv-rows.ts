@@ -122,7 +122,7 @@ function linesIn(record: readonly Cell[]): number {
 
 /** Converts records to rows. */
 class RowReader {
-  /** By column. Finding them takes a pass over the file, which few files need. */
+  /** The decimal mark of each column. Finding them takes a pass over the file, which few files need. */
   decimalMarks: readonly CellStyle['decimal'][] | undefined;
   readonly #columns: readonly (Column | undefined)[];
   readonly #style: CellStyle;
@@ -145,7 +145,7 @@ class RowReader {
     return this.decimalMarks === undefined && record.some((cell, i) => this.#isAmbiguous(textOf(cell), i));
   }
 
-  /** Whether a record is no row. Spaces in quotes are a text, which can be a key. */
+  /** Whether a record is blank. Quoted spaces count as text, which can be a key. */
   isBlank(record: readonly Cell[]): boolean {
     return record.every((cell, i) => {
       const keepsSpaces = typeof cell === 'string' && this.#columns[i]?.kind === 'text' && this.#spaces !== 'trim';

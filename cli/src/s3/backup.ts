@@ -12,7 +12,7 @@ import { resemblesAddress } from '../postgres/connection-url.js';
 import { needingAws, throwWithAdvice } from './bucket.js';
 
 interface Options extends UpdateOptions {
-  /** In ms. */
+  /** The retention period, in ms. */
   readonly retain?: number;
   readonly environment?: string;
   readonly newGeneration?: boolean;
@@ -23,7 +23,7 @@ export async function backUpToS3(terminal: Terminal, from: string, to: string, o
   const { every, json, store, environment, newGeneration, keepHistory, retain: retainMs } = options;
   if (resemblesAddress(from)) throw new Failure(EXIT.usage, 'only a folder can be backed up to S3');
   const dir = store === undefined ? folderAt(from).dir : from;
-  // Before the client loads, so that an early signal is followed by a round, too.
+  // Listen for signals before the client loads, so that an early signal is also followed by a last upload.
   const schedule = every === undefined ? undefined : { seconds: every, signal: terminal.signal };
   const s3 = await needingAws(import('memoir/s3'));
   const { url } = (await import('memoir/internal/s3')).parseS3Url(to);

@@ -8,7 +8,7 @@ export function readBucket<A>(terminal: Terminal, url: string, use: (bucket: Buc
   return withBucket(url, { signal: terminal.signal, onTransfer: bytes }, use);
 }
 
-/** For commands that need a backup folder. It is removed afterwards. */
+/** Gives `use` the backup as a temporary folder, which is removed afterwards. */
 export async function withBackupFolder<A>(
   terminal: Terminal,
   backup: string,

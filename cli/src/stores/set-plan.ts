@@ -49,7 +49,7 @@ class SetPlanner {
   exitCode: ExitCode | undefined;
   readonly #program: Program;
   readonly #listed: readonly ListedRelease[];
-  /** By description. */
+  /** The changes, by their description. */
   readonly #changes = new Map<string, ReleaseChange>();
   readonly #problems = new Findings();
   readonly #warnings = new Findings();

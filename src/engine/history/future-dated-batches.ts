@@ -56,7 +56,7 @@ export class BatchTimes {
   correctedOffsetAt(time: number): number | undefined {
     let found: number | undefined;
     for (const [offset, made] of this.#corrected) if (made <= time) found = offset;
-    // Without a correction, or once the present has reached the wrong date, the dates are right.
+    // Without a correction, or once the present has reached the wrong date, the batches' timestamps are right.
     const isDated = found === undefined || this.#log.at(found).at <= time;
     return isDated ? undefined : found;
   }

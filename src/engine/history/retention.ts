@@ -64,7 +64,7 @@ export class Retention {
   readonly #pinnedBytesMax: number;
   readonly #history: HistorySettings;
   readonly #pins: Pins;
-  /** Transactions that wait. Each has a limit of its own, so they do not count when a write is refused. */
+  /** The pins of asynchronous transactions. Each has its own limit, so they never cause a write to be refused. */
   readonly #transactions: Pins;
   /** The offset of the state that the engine started with: 0, or that of a snapshot. */
   #start = 0;
@@ -209,7 +209,7 @@ export class Retention {
     const pin = this.#pins.addFollower(label, next);
     return () => {
       this.#pins.removeFollower(pin);
-      // Without checking whether it is needed: that reads all followers, and many may end at once.
+      // Always request maintenance: checking the need would read all followers, and many may end at once.
       this.onMaintenanceNeeded();
     };
   }

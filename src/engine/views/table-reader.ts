@@ -108,12 +108,12 @@ export class UntypedTableReader {
     return this.table.definition.hasMutableValues;
   }
 
-  /** Who is warned if a caller modifies those. */
+  /** The receiver of the warning if a caller modifies the Dates or bytes of a row. */
   static watcherOf({ table, context }: UntypedTableReader): Watcher {
     return { warn: context.warn, table: table.name };
   }
 
-  /** For the planner of queries. Nothing of it is recorded as read. */
+  /** Statistics for the query planner. Using them is not recorded as a read. */
   get statistics(): TableStatistics {
     this.context.assertOpen();
     return statisticsOf(this.table, this.context);

@@ -13,7 +13,7 @@ import { DEFINITION_OF, type HasDefinitions } from './view-definitions.js';
 export interface PinnedState {
   readonly version: number;
   readonly offset: number;
-  /** Not always those of the engine: a restore replaces them, and rebuilt states have their own. */
+  /** These may not be the engine's tables: a restore replaces them, and rebuilt states have their own. */
   readonly tables: Engine['tables'];
   /** Set for a state whose rows differ from those that its tables have at the version. */
   readonly readerOf?: (table: TableState, context: ReadContext) => UntypedTableReader;

@@ -13,7 +13,7 @@ import { deleteReferrers } from '../references/delete-referrers.js';
 import { loadReferenced, loadReferrers, type ReferenceContext } from './load-references.js';
 import type { Mark, OwnTable } from './own-writes.js';
 
-/** What a table of an asynchronous transaction needs of it. */
+/** What an `AsyncTable` needs from its transaction. */
 export interface AsyncTableContext extends ReferenceContext {
   /** The part of a table that the transaction has written, if any. */
   writtenTable(name: string): OwnTable | undefined;
@@ -24,8 +24,8 @@ type Arguments = readonly [unknown?, unknown?];
 const ALL_WRITES = { version: Infinity, savepoint: Infinity };
 
 /**
- * A table as the body of `transactAsync` sees it: the state at its begin, with its own writes over it. Statements run
- * on the own writes. What they depend on is copied there before, and recorded as read.
+ * A table as the body of `transactAsync` sees it: the state at the transaction's start, overlaid with its own writes.
+ * Statements run on the overlay. The rows that they depend on are first copied there, and recorded as read.
  */
 export class AsyncTable extends UntypedTableReader {
   readonly #context: AsyncTableContext;
@@ -211,7 +211,7 @@ export class AsyncTable extends UntypedTableReader {
     own.all.list.push({ table: name, row: undefined, keys });
   }
 
-  /** Does what references demand of a statement, or undoes it. */
+  /** Enforces the references that a statement affects, and undoes the statement if that fails. */
   #followReferences({ all }: OwnTable, mark: Mark, follow: (references: References) => void): void {
     const { references } = all;
     if (references === undefined) return;

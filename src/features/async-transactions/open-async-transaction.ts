@@ -42,13 +42,13 @@ export interface AsyncTransactionStart {
   readonly at: number | undefined;
   /** The old events that earlier runs have asked for, by stream, if the log cannot be read synchronously. */
   readonly scanned: ReadonlyMap<string, ScannedStream>;
-  /** Takes the next number of a sequence, at once and for good. */
+  /** Takes the next number of a sequence, immediately and without rollback. */
   readonly takeId: (name: string, options: unknown) => number;
 }
 
 /**
- * One run of the body of `transactAsync`. It reads the state at its begin, records what it reads, and keeps its writes
- * aside. Its body gets an `AsyncFacade`.
+ * One run of the body of `transactAsync`. It reads the state at its start, records what it reads, and buffers its
+ * writes. Its body gets an `AsyncFacade`.
  */
 export class OpenAsyncTransaction implements AsyncTableContext, AsyncTransactionMembers {
   readonly version: number;
@@ -61,13 +61,13 @@ export class OpenAsyncTransaction implements AsyncTableContext, AsyncTransaction
   readonly #state: Engine['tables'];
   readonly #indexes: readonly TableIndex[];
   readonly #streams: StreamReads;
-  /** Undefined if all that it reads is in the log, so that none of it can be reverted. */
+  /** The revert count at the start. Undefined if the transaction reads only durable data, which cannot be reverted. */
   readonly #reverts: number | undefined;
   readonly #tables = new Map<string, UntypedTableReader>();
   readonly #timerWrites: TimerWrite[] = [];
   #own: OwnWrites | undefined;
   #random: (() => number) | undefined;
-  /** True while the body can use it. */
+  /** True while the body can use the transaction. */
   #isOpen = true;
   #hasEnded = false;
   #fail: (error: MemoirError) => void = () => {};
@@ -155,7 +155,7 @@ export class OpenAsyncTransaction implements AsyncTableContext, AsyncTransaction
     });
   }
 
-  /** Repeats all that was written in another transaction. */
+  /** Replays all writes of this transaction in `target`. */
   repeat(target: PublicTransaction): void {
     if (this.#own === undefined) return;
     const open = PublicTransaction.openOf(target);
@@ -166,7 +166,7 @@ export class OpenAsyncTransaction implements AsyncTableContext, AsyncTransaction
       if (write.row !== undefined) table.put(write.row);
       else deleteRows(open, open.engine.tables.get(write.table)!, write.keys);
     }
-    // Not their rows: timers get their offset and their serial numbers from the transaction that commits.
+    // Replay the timer calls, not their rows: the committing transaction assigns offsets and serial numbers.
     for (const write of this.#timerWrites) write(open, open.writer(this.#timerTable!));
     for (const { type, data, stream } of this.#own.tx.events ?? [])
       eventsOf(open).emitted.emit(type, data, { stream }, 'normalize');

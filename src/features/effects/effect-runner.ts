@@ -25,7 +25,7 @@ export interface EffectRunnerParts {
   readonly health: EffectHealth;
   readonly transactions: HandlerTransactions;
   readonly erasures: Erasures;
-  /** What messages call the object that has the property `effects`. */
+  /** The name, in messages, of the object that has the property `effects`. */
   readonly owner: string;
   /** Whether this process may begin deliveries. */
   readonly mayRun: () => boolean;
@@ -39,7 +39,7 @@ export interface EffectRunnerParts {
 /** An attempt that is running. */
 interface Run {
   readonly key: string;
-  /** Undefined if the store was restored to a state that does not have it. */
+  /** Undefined if the store was restored to a state that lacks the delivery. */
   delivery: QueuedDelivery | undefined;
   readonly stopping: AbortController;
   ended: Promise<void>;
@@ -48,7 +48,7 @@ interface Run {
 /** Why an attempt failed. */
 interface Failure {
   readonly error: unknown;
-  /** True if it would fail again, because the release lacks the event's definition or its handler. */
+  /** True if a retry would fail too, because the release lacks the event's definition or its handler. */
   readonly isFinal: boolean;
 }
 
@@ -75,8 +75,8 @@ export class EffectRunner {
   }
 
   /**
-   * Begins what is due in another turn of the event loop: not inside the transaction that made it due, and not before
-   * the program has the store that it opens, which its handlers may use. Other work gets turns in between.
+   * Starts the due deliveries in another turn of the event loop: not inside the transaction that made them due, and not
+   * before the program has the store that it opens, which its handlers may use. Other work gets turns in between.
    */
   wake(): void {
     if (this.#isScheduled) return;
@@ -107,7 +107,7 @@ export class EffectRunner {
     for (const { stopping } of this.#runs) detached(() => stopping.abort());
   }
 
-  /** Tells handlers to stop whose deliveries have lost erased values. They are called again without these. */
+  /** Aborts the handlers of deliveries from which values were erased. They are called again without the values. */
   stopErased(keys: ReadonlySet<unknown>): void {
     for (const { key, stopping } of this.#runs) if (keys.has(key)) detached(() => stopping.abort());
   }
@@ -180,7 +180,7 @@ export class EffectRunner {
   async #attempt({ key, stopping: { signal } }: Run, attempt: number): Promise<Failure | undefined> {
     const { definition, reader, health, transactions } = this.#parts;
     const row = reader.delivery(key);
-    // It was skipped.
+    // The delivery was skipped.
     if (row === undefined) return undefined;
     let event: AnyEvent;
     try {
@@ -218,7 +218,7 @@ export class EffectRunner {
 
   /** The wait before the next attempt, in ms. */
   #waitAfter(attempt: number): number {
-    // At least half of the time, so that a receiver that is down gets a rest.
+    // Equal jitter waits at least half of the backoff, which spares a receiver that is down.
     return backoffMs({ ...this.#parts.definition.retry, jitter: 'equal' }, attempt - 1);
   }
 
@@ -228,7 +228,7 @@ export class EffectRunner {
     // A rollback of a cluster is a newer release, so it cannot leave deliveries pending as that of a store does.
     const prefix = isFinal && owner === 'node' ? LEFT_PREFIX : '';
     const text = (): string => prefix + storedMessage(error, erased);
-    // Otherwise, it is due again when the store is next open.
+    // If parking is not recorded, the delivery is due again when the store is next opened.
     if (!(await recorder.record({ key, parked: { attempts, error: text } }))) return;
     const times = attempts === 1 ? 'its only attempt' : `${attempts} attempts`;
     const what = `the effect ${name} has parked a delivery after ${times}: ${text()}`;

@@ -4,7 +4,7 @@ import type { QueuedDelivery } from './delivery-queue.js';
 
 interface Waiting {
   readonly delivery: QueuedDelivery;
-  /** By the monotonic clock, in ms. */
+  /** When the wait ends, in ms on the monotonic clock. */
   readonly until: number;
 }
 
@@ -14,7 +14,7 @@ interface Waiting {
  */
 export class RetrySchedule {
   readonly #release: (delivery: QueuedDelivery) => void;
-  /** The next one last. */
+  /** The waiting deliveries, sorted so that the next one due is last. */
   #waiting: Waiting[] = [];
   #timer = new AbortController();
 
@@ -44,7 +44,7 @@ export class RetrySchedule {
     for (const { delivery } of this.#waiting.splice(0)) this.#release(delivery);
   }
 
-  /** Waits for the next delivery, instead of the one before. */
+  /** Restarts the timer for the delivery that is due next. */
   async #wait(ms: number): Promise<void> {
     const { until } = this.#waiting.at(-1)!;
     this.#timer.abort();

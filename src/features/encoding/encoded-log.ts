@@ -26,7 +26,7 @@ export class EncodedLog extends MemoryLog {
   declare protected readonly segments: Map<number, BatchObjects>;
   /** A segment is either here or in `segments`. */
   readonly #encoded = new Map<number, EncodedSegment>();
-  /** What `keepBytes` has received of segments that are not encoded yet. */
+  /** The bytes that `keepBytes` has received for segments that are not encoded yet. */
   readonly #bytes = new Map<number, SegmentBytes>();
   #nextToEncode = segmentOf(this.floor);
   #encoding: { readonly segment: number; readonly work: SegmentEncoder } | undefined;
@@ -42,8 +42,8 @@ export class EncodedLog extends MemoryLog {
   }
 
   /**
-   * Keeps the bytes of the newest batch, as a durable log has stored it. A segment with those of all its batches need
-   * not be encoded.
+   * Keeps the bytes of the newest batch, as a durable log has stored it. A segment that has the bytes of all its
+   * batches need not be encoded.
    */
   keepBytes(body: Uint8Array, fingerprint: string): void {
     const segment = segmentOf(this.head);
@@ -86,7 +86,7 @@ export class EncodedLog extends MemoryLog {
   #encodeNext(codec: SegmentCodec): void {
     const segment = this.#nextToEncode;
     const stored = this.segments.get(segment);
-    // It has been removed.
+    // The segment has been removed.
     if (stored === undefined) return this.#finishSegment(segment);
     const known = this.#bytes.get(segment)?.toSegment(codec);
     if (known !== undefined) return this.#finishSegment(segment, known);
@@ -119,10 +119,10 @@ export class EncodedLog extends MemoryLog {
   }
 
   /**
-   * Replaces batches by others with the same offset and time, step by step. `change` returns those that stay.
+   * Replaces batches by others with the same offset and time, step by step. `change` returns a batch itself to keep it.
    * Batches can be appended and truncated meanwhile.
    *
-   * @param mayChange false for encoded batches that certainly stay
+   * @param mayChange false for encoded batches that certainly need no change
    */
   *erase(change: (batch: AnyBatch) => AnyBatch, mayChange: (bytes: Uint8Array) => boolean): Generator<undefined> {
     for (const segment of this.#segmentNumbers()) {

@@ -40,7 +40,7 @@ export async function newestStoredSchema(log: ReadableLog): Promise<StoreSchema 
   return (await newestSchema(log)) ?? (await snapshotSchema(log))?.schema;
 }
 
-/** Those that the present state was written with, and all that the log can tell without reading its entries. */
+/** The schemas that the current state was written with, and all that the log can list without reading its entries. */
 export async function olderSchemas(log: Log): Promise<readonly StoreSchema[]> {
   const snapshot = await snapshotSchema(log);
   const ranges = log.schemas?.() ?? (await schemasAfter(log, snapshot?.offset ?? 0));

@@ -10,7 +10,7 @@ import type { EventOrigin } from '../../codecs/evolution/migration-steps.js';
 /** Begins the stored error of a timer or a delivery that a release has parked because it lacks a definition. */
 export const LEFT_PREFIX = 'left to another release: ';
 
-/** An event as a row has it. */
+/** An event as it is stored in a row. */
 interface StoredEvent extends Pick<AnyEvent, 'stream' | 'position'>, EventOrigin {
   readonly type: string;
   readonly data: Readonly<Record<string, unknown>>;
@@ -45,7 +45,7 @@ function definitionOf(events: EventDefinitions, type: string): readonly [string,
   throw new MemoirError('EventUnknown', `the store no longer has the event type ${show(event)}: ${advice}`, { event });
 }
 
-/** As logs are read: migration steps convert older versions, and the options of fields what has the present one. */
+/** Converts data as when a log is read: older versions by migration steps, the current one by field options. */
 function presentData({ shape, migrations }: EventDefinition, { data, version, at, meta }: StoredEvent): unknown {
   if (version <= migrations.length)
     return migrations

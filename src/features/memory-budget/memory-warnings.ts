@@ -26,7 +26,7 @@ export function warnOfReducedWindow({ settings, log, retention, retained }: Budg
 }
 
 /**
- * Tells the largest store, unless smaller windows may be enough.
+ * Warns the largest store of a nearly full heap, unless smaller windows may be enough.
  *
  * @param live the bytes in use after a full collection
  */
@@ -64,7 +64,7 @@ function largestTables({ engine }: BudgetParts): string {
     .join(', ');
 }
 
-/** Describes the heads of event streams, if they take much. */
+/** Describes the heads of event streams, if they take much memory. */
 function streamHeads({ metadata: { streams, headBytes } }: BudgetParts): string | undefined {
   if (headBytes <= HEAP_SHARE * heap.limit) return undefined;
   return (

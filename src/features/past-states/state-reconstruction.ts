@@ -64,7 +64,7 @@ export class StateReconstruction implements Listener {
     return runStepsNow(this.rebuild(offset, SYNC));
   }
 
-  /** The same, with pauses if the pacer allows them. */
+  /** Like `stateAt`, with pauses if the pacer allows them. */
   *rebuild(offset: number, pacer: Pacer): Steps<PinnedState> {
     const range = yield* this.#withoutCallbacks(this.#rangeWith(offset, pacer), pacer);
     this.#ranges = [range, ...this.#ranges.filter((other) => other !== range)].slice(0, RANGES_MAX);

@@ -16,7 +16,7 @@ export interface RecordedCommand {
   readonly name: string;
   /** The version of `input`. It is the server's, also if the client sent an older one. */
   readonly version: number;
-  /** What the handler got, after the schema and the upcasts; undefined if none of it was recorded. */
+  /** The handler's input, after the schema and the upcasts; undefined if none of it was recorded. */
   readonly input: unknown;
   /** The `id` that the handler got. */
   readonly id: string;

@@ -44,10 +44,10 @@ export interface StoredRecording {
   /** Absent if nothing is declared. */
   readonly inputRules?: readonly StoredRule[] | undefined;
   readonly userRules?: readonly StoredRule[] | undefined;
-  /** Of a rejected command: the transaction that failed, which is not that of the batch. */
+  /** For a rejected command: the transaction that failed, which is not the batch's transaction. */
   readonly run?: CommandRun | undefined;
   readonly incomplete?: IncompleteReason | undefined;
-  /** Only a complete record has it; see `checksumOf`. */
+  /** Only a complete record has a checksum; see `checksumOf`. */
   readonly checksum?: number | undefined;
 }
 

@@ -39,7 +39,7 @@ function hasOpenedLast(current: CurrentSchema): boolean {
   return isSameRelease && unreadableTables(SchemaMapping.of(newest, current)).length === 0;
 }
 
-/** Those of the newest snapshot and of the batches after it, each with the last offset that it was used for. */
+/** The schemas of the newest snapshot and of later batches, each with the last offset that it was used for. */
 async function schemasOfState(log: ReadableLog, current: CurrentSchema) {
   const use = (schema: StoreSchema, to: number, what: string) => ({
     mapping: SchemaMapping.of(schema, current),
@@ -68,7 +68,7 @@ export async function withoutEmptyTables(
   return found.filter((one) => idsOf(one).length === 0 || idsOf(one).some((id) => !empty.has(id)));
 }
 
-/** For the plan of a release that can open the log. */
+/** Lists the redefined empty tables, for the plan of a release that can open the log. */
 export function emptyTableChanges(mapping: SchemaMapping): ReleaseChange[] {
   const note = 'a row that one release writes can make the log refuse the other; so can rows in other logs';
   return unreadableTables(mapping).map(({ name }) => changeOf(`redefines the empty table ${name}`, 'limited', note));

@@ -49,7 +49,7 @@ function* tryEncoding({ schema, coders, batches }: SnapshotLayout, state: State)
   if (state.newest !== undefined) for (const _ of batches.writeInSteps(state.newest, to)) yield;
 }
 
-/** In the order of memory, which is faster than that of the keys. Undefined for a slot without a row. */
+/** Yields the rows in slot order, which is faster than key order. Yields undefined for an empty slot. */
 function* rowsBySlot(view: PinnedView, name: string): Generator {
   const table = view.state.tables.get(name)!;
   for (let slot = 0; slot < table.rows.length; slot++) {

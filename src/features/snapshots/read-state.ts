@@ -18,11 +18,11 @@ import type { Releases } from '../../codecs/schema-history/releases.js';
 import { loadHistory } from '../encoding/log-history.js';
 
 export interface ReplacementState extends Pick<LoadedState, 'engine' | 'at'>, MetadataStart {
-  /** The history of its schema, if that is replaced, too. */
+  /** The state's schema history, if that is replaced, too. */
   readonly releases?: Releases | undefined;
 }
 
-/** Reads the state of a log that is no longer the one that a store has read, with the history of its schema. */
+/** Reads the state and the schema history of a log that has been replaced since the store read it. */
 export async function readReplacement(parts: EncodingParts, source: ReadableLog): Promise<ReplacementState> {
   const releases = parts.settings.releases?.fork();
   await loadHistory(releases, source);

@@ -258,7 +258,7 @@ export class LoadedState implements VerifyingSink {
     this.ids.push(id);
   }
 
-  /** For an index that has become unique since the snapshot was made. */
+  /** The error for duplicates in an index that has become unique since the snapshot was made. */
   #violation({ table: { name: table, rows }, index, key, slot }: DuplicateKey): MemoirError {
     const { name } = index.plan;
     return errorWithHint(

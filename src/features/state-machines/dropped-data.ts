@@ -18,7 +18,7 @@ export function warnOfDroppedData(
   written: StoreSchema,
   sequences: ReadonlyMap<string, number>,
 ): void {
-  // A snapshot does not say which tables belong to projections, but most have the name of theirs.
+  // A snapshot does not say which tables belong to projections, but most are named after their projection.
   const projections = projectionsIn(sequences);
   for (const part of droppedParts(settings, written).filter(({ table }) => !projections.includes(table))) {
     const what = part.path === undefined ? `the table ${part.table}` : `the field ${part.path} of ${part.table}`;
@@ -30,7 +30,7 @@ export function warnOfDroppedData(
   }
 }
 
-/** What a single store has, or keeps without a definition, and a machine would drop. */
+/** The tables and fields that a single store has, or keeps without a definition, and a machine would drop. */
 export function partsLostFromStore(settings: EncodingParts['settings'], written: StoreSchema): readonly DroppedPart[] {
   const mapping = SchemaMapping.of(written, currentSchema(settings));
   const since = written.record?.history.releases.length ?? 0;
@@ -42,7 +42,7 @@ export function partsLostFromStore(settings: EncodingParts['settings'], written:
   return [...newlyDroppedParts(settings, written), ...kept.map(({ name }) => ({ table: name }))];
 }
 
-/** What a machine drops of a stored schema, without the fields that earlier drops or migration steps have removed. */
+/** The stored tables and fields that a machine drops, except fields that earlier drops or migrations have removed. */
 export function newlyDroppedParts(settings: EncodingParts['settings'], written: StoreSchema): readonly DroppedPart[] {
   const since = written.record?.history.releases.length ?? 0;
   return droppedParts(settings, written, ({ dropped = -1, version }, stored) => dropped >= since && version === stored);

@@ -84,7 +84,7 @@ export class HostedState {
     return isNamed(this.#parts.metadata.sequences);
   }
 
-  /** What the next batch records to make this the environment of the log. */
+  /** The sequences that the next batch records to make this the environment of the log. */
   environmentSequences(name: string | undefined): Readonly<Record<string, number>> {
     return sequencesToName(name, this.#parts.metadata.sequences, this.#parts.log.head + 1);
   }
@@ -162,7 +162,7 @@ export class HostedState {
     return Object.fromEntries(built.map(([name]) => validSinceEntry(name, log.head + 1)));
   }
 
-  /** A snapshot has the newest batch for its index. Its old rows are no part of the state, and need not convert. */
+  /** A snapshot keeps the newest batch only for its entry index. The batch's old rows need not be convertible. */
   emptyNewestBatch(): void {
     this.#parts.metadata.emptyNewest();
   }

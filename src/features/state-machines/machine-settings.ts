@@ -7,16 +7,16 @@ export const MACHINE = Symbol.for('memoir.machine');
 
 /** What a state machine tells its store. */
 export interface MachineSettings {
-  /** Only a machine that a node runs has it. */
+  /** Only a machine that a node runs has this property. */
   readonly node?: EffectsNode | undefined;
   readonly halt: HaltCommand;
   /** The lineage in the page tokens of transactions, if that of the log is different on each node. */
   readonly lineage: string | undefined;
   /** True if the program has not said that a restore may drop what its definitions lack. */
   readonly warnsOfDrops?: boolean;
-  /** True if a node runs it, which may keep the history from before a rebuild of a projection. */
+  /** True if a node runs the machine. A node may keep the history from before a rebuild of a projection. */
   readonly isHosted?: boolean;
-  /** The number of the active release of its node. Only then it keeps a history of its schema. */
+  /** The number of the node's active release. The machine keeps a schema history only if this is set. */
   readonly release?: number | undefined;
   /** The projections that the active release applies only from its activation on. */
   readonly skipBackfill?: readonly string[] | undefined;

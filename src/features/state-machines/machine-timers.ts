@@ -19,7 +19,7 @@ export interface Firing {
 
 /** The timer that an entry fires. */
 export interface DueTimer {
-  /** What it adds to the `meta` of the entry's batch. */
+  /** The properties that the timer adds to the `meta` of the entry's batch. */
   readonly meta: Meta;
   /** Why this node cannot make the event, although the leader can. Parking it here would let the nodes diverge. */
   readonly mismatch: string | undefined;
@@ -46,7 +46,7 @@ export class MachineTimers {
     return this.#parts.timerQueue.next();
   }
 
-  /** For the first timers that are due at a time, in their order. */
+  /** The firings of the first timers that are due at a time, in order. */
   firings(time: number): readonly Firing[] {
     const { timerQueue, settings } = this.#parts;
     return timerQueue.due(time, FIRINGS_MAX).map((row) => {

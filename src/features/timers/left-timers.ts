@@ -33,7 +33,7 @@ export function hasDefinitionsFor(row: TimerRow, { events, repeats }: TimerDefin
 export class LeftTimers implements Listener {
   readonly #parts: LeftTimerParts;
   readonly #parked = new ExpiringTable(TIMERS_TABLE, PARKED_INDEX);
-  /** The keys of those that were not taken yet. Undefined until the next search. */
+  /** The keys of the timers that `take` has not returned yet. Undefined until the next search. */
   #keys: string[] | undefined;
 
   constructor(parts: LeftTimerParts) {
@@ -51,7 +51,7 @@ export class LeftTimers implements Listener {
     return this.#ownKeys().length > 0;
   }
 
-  /** Removes some of those for which this release has the definitions from the list, and returns their keys. */
+  /** Dequeues up to `limit` timers whose definitions this release has, and returns their keys. */
   take(limit: number): readonly string[] {
     return this.#ownKeys().splice(0, limit);
   }

@@ -66,7 +66,7 @@ export class TimerRunner implements DueWork {
 
   runDue(time: number): unknown {
     if (!this.#parts.leftTimers.canRetry) return this.#fireGroup(time);
-    // Without a pause, in which a process of the other release would park them again.
+    // Fire the retried timers immediately, or a process of the other release would park them again.
     return this.#retryLeft().then(() => this.#fireGroup(time));
   }
 

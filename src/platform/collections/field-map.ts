@@ -17,7 +17,7 @@ class ExistingObject {
  * A `WeakMap` with a million entries stalls V8 for a second when it grows or is collected, and fields do not.
  */
 export function fieldMap<K extends object, V>(): FieldMap<K, V> {
-  // Engines may refuse these a private field (TC39, proposal-nonextensible-applies-to-private).
+  // Engines may refuse to add a private field to non-extensible keys (TC39, proposal-nonextensible-applies-to-private).
   const nonExtensible = new WeakMap<K, V>();
 
   return class KeyWithValue extends ExistingObject {

@@ -15,11 +15,11 @@ const NEARLY_FULL = 0.75;
 const YOUNG_BYTES_MAX = 192 * MIB;
 const YOUNG_SHARE_MAX = 3 / 35;
 
-/** In bytes. */
+/** The memory limits, in bytes. */
 export interface HeapLimits {
   readonly heap: number;
   readonly nearlyFull: number;
-  /** What fits beside a full heap, for the contents of typed arrays. */
+  /** The memory that is left beside a full heap, for the contents of typed arrays. */
   readonly external: number;
 }
 
@@ -41,7 +41,7 @@ export function isBun(): boolean {
   return fromNode((node) => node.versions['bun']) !== undefined;
 }
 
-/** What a user must raise to get a larger heap. */
+/** The setting that a user must raise to get a larger heap. */
 export function heapSetting(): string {
   return isBun() ? 'the memory of the machine' : '--max-old-space-size';
 }

@@ -10,8 +10,8 @@ const RECORDED_FROM = 2 / 3;
 const READ_MS = 1000;
 
 /**
- * Shares of the limit. V8 ends a process after four close collections that leave the first in use
- * (`CheckIneffectiveMarkCompact` in src/heap/heap.cc). At the second, memoir collects to find out.
+ * Shares of the heap limit. V8 ends a process after four close collections that leave `FULL` in use
+ * (`CheckIneffectiveMarkCompact` in src/heap/heap.cc). At `FULL_WITH_GARBAGE`, memoir forces a collection.
  */
 const FULL = 0.8;
 const FULL_WITH_GARBAGE = 0.9;
@@ -50,7 +50,7 @@ class Heap {
   #wasFull = false;
   /** Until this time, reads force no collection. */
   #nextCollection = -Infinity;
-  /** At the last measurement. `waste` is the unusable bytes per used byte. */
+  /** The old space at the last measurement. `waste` is the unusable bytes per used byte. */
   #oldSpace = { size: 0, used: 0, waste: 0 };
   #profiler: GCProfiler | undefined;
   #cancelTimer: (() => void) | undefined;
@@ -93,7 +93,7 @@ class Heap {
     if (used >= RECORDED_FROM * nearlyFull) {
       this.#profiler = new v8.GCProfiler();
       this.#profiler.start();
-      // Its records grow until it is stopped.
+      // The profiler's records grow until it is stopped.
       this.#cancelTimer = platform.after(READ_MS, this, (self) => self.read());
     }
     return { used, nearlyFull: this.#nearlyFull };

@@ -54,12 +54,12 @@ export class LogArchive implements Archive, StoredBatches {
   log: ArchivedLog;
   indexed: IndexedLog | undefined;
   version = 0;
-  /** As of the last check. */
+  /** The disk space as of the last check. */
   diskSpace: DiskSpace | undefined;
   whenStable: () => Promise<void> = () => Promise.resolve();
-  /** A writer replaces it, since it also knows the defaults of its log. */
+  /** A writer replaces this function, since it also knows the defaults of its log. */
   retainsAll = (): boolean => (this.#parts.settings.retain ?? 'all') === 'all';
-  /** A reader goes by what the writer has recorded, whatever its own options are. A writer replaces it. */
+  /** A reader uses the retention that the writer has recorded, not its own options. A writer replaces this function. */
   deletesBatches = (): boolean => recordsLimit(this.log);
   readonly #parts: FullParts;
   /** The oldest batch that recovery loaded. */
@@ -137,9 +137,9 @@ export class LogArchive implements Archive, StoredBatches {
     return { ...(indexed && { bytes: indexed.bytesFrom(0) }), ...(disk && { disk }) };
   }
 
-  /** For the tables that the store has now. */
+  /** The decoders for the tables that the store has now. */
   get decoders(): EntryDecoders {
-    // Both only grow.
+    // Both numbers only grow, so their sum changes whenever either does.
     const version = this.#parts.engine.tables.size + (this.#parts.settings.releases?.version ?? 0);
     if (this.#decoders?.version !== version) this.#decoders = { version, decoders: new EntryDecoders(this.#parts) };
     return this.#decoders.decoders;
@@ -169,7 +169,7 @@ export class LogArchive implements Archive, StoredBatches {
       if (at <= time) low = middle + 1;
       else high = middle;
     }
-    // The batch before the floor may be later, too.
+    // The deleted batch before the floor may also be later than the requested time.
     if (low === floor && floor > 1) throw compactedError(retained, floor - 1, floor);
     return low - 1;
   }
@@ -297,7 +297,7 @@ export class LogArchive implements Archive, StoredBatches {
       return runStepsNow(this.indexed!.find({ from: this.floor, to: log.floor - 1, keysIn: () => wanted }, SYNC));
     };
     const batch = (offset: number): AnyBatch => this.decoders.decode(this.indexed!.entries(offset, offset)[0]!);
-    // All three only grow, unless the version does.
+    // Within one version, both floors only grow, so their sum changes whenever either does.
     return new IndexedStream({ name, offsetsOf, batch, state: () => `${this.version} ${this.floor + log.floor}` });
   }
 
@@ -347,7 +347,7 @@ export class LogArchive implements Archive, StoredBatches {
     return this.decoders.schemaOf(entry.schema);
   }
 
-  /** The read goes on from another snapshot. A writer builds this one again when it is next opened. */
+  /** Sets a damaged snapshot aside, so that the read uses another. A writer rebuilds it when it is next opened. */
   async #setAside(offset: number, error: MemoirError): Promise<void> {
     const { settings, feed } = this.#parts;
     this.#damagedSnapshots.add(offset);

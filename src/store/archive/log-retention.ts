@@ -98,7 +98,7 @@ export class LogRetention {
     const { parts, log } = this.#parts;
     const { retention, rebuilds } = parts;
     if (log.floor === 1 && rebuilds.needsWholeLog) return;
-    // Batches go only when enough snapshots have them: with fewer, the log itself is the fallback.
+    // Batches are deleted only when enough snapshots cover them: with fewer, the log itself is the fallback.
     const fallback = (await log.shelf.list())[SNAPSHOTS_KEPT - 1] ?? 0;
     const first = await this.#firstRetained();
     const retained = Math.min(Math.max(first, retention.compactedBefore), parts.log.floor);
@@ -181,7 +181,7 @@ export class LogRetention {
   }
 }
 
-/** Tells a store with event streams that are not state, once, that its log has a limit that it has not chosen. */
+/** Warns once if the log has a default retention limit, and the store has event streams that are not in its state. */
 function warnOfStreams({ engine, metadata, feed, settings, erasures }: FullParts): void {
   const message =
     `this log retains only the last ${DEFAULT_KEEP.batches} batches, so older events are deleted, and \`decideOn\` ` +

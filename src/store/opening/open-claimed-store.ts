@@ -29,6 +29,6 @@ export async function openClaimedStore<S extends object>(
 async function stopStore(store: StoppableStore): Promise<void> {
   // `close` alone would let running handlers finish.
   store[STORE_PARTS]().effects?.setActive(false);
-  // It rejects with the failure that the log has reported.
+  // `close` rejects with the failure that the log has reported.
   await store.close().catch(() => undefined);
 }

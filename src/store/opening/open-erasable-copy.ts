@@ -24,7 +24,7 @@ export interface ErasableCopy extends AsyncDisposable {
   finish(...batch: Parameters<HostedState['append']>): Promise<Uint8Array>;
 }
 
-/** @param plan that of the node's own folder */
+/** @param plan the log plan of the node's own folder */
 export function openErasableCopy(
   options: StoreOptions<Tables, Events>,
   plan: LogPlan,

@@ -193,7 +193,7 @@ function createKeeper(parts: FullParts, writer: SharedWriter, { log, plan }: Log
 /** A writer of an older release cannot run the upgrades, so this process takes over if they are not done in time. */
 async function waitForUpgrades(shared: SharedWriter, election: WriterElection, plan: SharedLogPlan): Promise<void> {
   const upgraded = shared.whenUpgraded();
-  // It is awaited below, unless the takeover fails.
+  // The promise is awaited below, unless the takeover fails.
   ignoreRejection(upgraded);
   while (!(await settlesWithin(plan.takeoverMs, upgraded))) await election.takeOver();
   await upgraded;

@@ -53,7 +53,7 @@ export interface ReleasePlan {
   readonly skipped?: readonly Skipped[];
 }
 
-/** A step that fails mostly does so for many rows. */
+/** The most problems that are reported. A migration step that fails usually does so for many rows. */
 const PROBLEMS_MAX = 20;
 
 /**
@@ -215,7 +215,7 @@ class Rehearsal {
     await this.#settings.codecCheck.checkAllRows(parts);
   }
 
-  /** Also reads those that the rehearsal has appended, which tell what opening has done. */
+  /** Reads all batches, including the rehearsal's own, which show what opening has done. */
   async #readBatches(): Promise<void> {
     const log = this.#log;
     if (log.floor > log.head) return;

@@ -99,7 +99,7 @@ export async function followStore(
   }
 }
 
-/** A store in memory and a fork have no next start to warn of. */
+/** Warns if retention will break a later start. A store in memory and a fork have no later start. */
 function warnOfRetention({ streams, settings }: FullParts, { name, from }: ProjectionDefinition): void {
   if (from === 'rows' || streams.stored?.deletesBatches() !== true) return;
   const message =
@@ -109,7 +109,7 @@ function warnOfRetention({ streams, settings }: FullParts, { name, from }: Proje
   settings.warn('ProjectionNotRetained', { projection: name }, () => message);
 }
 
-/** Builds a state again if values were erased meanwhile, which it may have. */
+/** Builds a state, and builds it again after a concurrent erasure, since it may contain erased values. */
 async function betweenErasures(source: FullParts, build: () => Promise<StartState>): Promise<StartState> {
   const { log, erasures, streams } = source;
   for (;;) {

@@ -135,7 +135,7 @@ export class ProjectionFollower<S extends Tables>
   deliver(): void {
     if (this.#isOver()) return this.#erasures.clearIfPending();
     const { erasures, retention } = this.#start.source;
-    // It cannot fold until the erasure is over, and must not be overtaken meanwhile.
+    // The projection cannot fold until the erasure is over, so its unread batches must be retained meanwhile.
     if (erasures.isRunning) {
       const release = retention.pinBatches(`the projection ${this.#definition.name}`, () => this.head + 1);
       this.#hold.release();

@@ -115,7 +115,7 @@ export function projectionMetadata(
   };
 }
 
-/** Records the projections that one reads, through all stores that it follows. Empty if it reads none. */
+/** Records the upstream projections of a projection, across all stores that it follows. Empty if it has none. */
 export function upstreamEntries(source: FullParts, definition: ProjectionDefinition): readonly SequenceEntry[] {
   const entries: SequenceEntry[] = [];
   let reader = definition;

@@ -19,7 +19,7 @@ const RETRY_MS = 1000;
 const RETRY_MS_MAX = 600_000;
 
 interface ProjectionKeeperParts {
-  /** Of a store that has projections. */
+  /** The parts of a store that has projections. */
   readonly parts: FullParts;
   readonly writer: RebuildWriter;
   /** Set if several processes write concurrently, so that projections can become stale at any time. */

@@ -7,7 +7,7 @@ const CHECKS = 6;
 /** The last heartbeat of the release that owns a projection. */
 interface Heartbeat {
   readonly text: string;
-  /** The number of checks that have found the same one since. */
+  /** The number of checks that have found the same heartbeat since. */
   readonly silentChecks: number;
 }
 

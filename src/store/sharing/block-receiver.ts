@@ -145,7 +145,7 @@ export class BlockReceiver {
         if (isOutdated) await this.#reload();
         isOutdated = false;
         await this.#receiveAll(ending.signal);
-        // That ends only when this store or its connection is closed.
+        // `#receiveAll` ends only when this store or its connection is closed.
         this.#disconnect(new MemoirError('StoreClosed', 'the connection to the database is closed'));
       } catch (error) {
         const code = error instanceof MemoirError ? error.code : '';
@@ -195,7 +195,7 @@ export class BlockReceiver {
       const { done, value: block } = await next;
       if (done === true) return;
       next = blocks.next();
-      // It is awaited later, unless receiving this block fails.
+      // The next block is awaited later, unless receiving this block fails.
       ignoreRejection(next);
       try {
         await this.#receive(block);

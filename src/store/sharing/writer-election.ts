@@ -25,7 +25,7 @@ interface Failure {
   readonly error: unknown;
   /** The failures in succession. */
   readonly count: number;
-  /** By `platform.elapsed`. */
+  /** When to try again, by `platform.elapsed`. */
   readonly retryAt: number;
 }
 
@@ -154,7 +154,7 @@ export class WriterElection {
       log.mayWrite ? 0 : PAUSE_PER_LOST_ATTEMPT * tookMs,
     );
     this.#failure = { error, count: earlier + 1, retryAt: platform.elapsed() + pauseMs };
-    // This frees the projections that it has swapped before the failure, and the log if resigning fails.
+    // Stopping the heartbeats frees the projections swapped before the failure, and the log if resigning fails.
     log.isSilent = true;
     onError(error);
     if (!this.#isClosed()) await this.#append(() => log.resign()).catch(log.report);
@@ -189,7 +189,8 @@ export class WriterElection {
         // New blocks do not prove that the writer is alive: any process can append a marker in `sync`.
         const sign = log.writer === '' ? '' : `${log.writer} ${await log.readHeartbeat()}`;
         silence.noteRound(platform.elapsed() - before);
-        // After a failure, it waits for `takeoverMs` even if there is no writer, so that other processes come first.
+        // After a failure, this process waits for `takeoverMs` even if there is no writer, so that other processes come
+        // first.
         const isFree = silence.check('writer', sign) || (log.writer === '' && this.#failure === undefined);
         if (isFree && !this.#isPaused()) await this.#claim();
       } catch (error) {

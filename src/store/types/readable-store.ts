@@ -221,6 +221,6 @@ export interface CheckableStore<S extends Tables, E extends Events = NoEvents> e
   ): Observable<Batch<Pick<S, N>, Pick<E, M>>>;
   /** Verifies the store's structures and projections, and warns of each projection that it cannot verify. */
   check(): void;
-  /** The same, but returns what it has left out. */
+  /** Like `check()`, but returns what it could not verify. */
   check(options: CheckOptions): CheckReport;
 }

@@ -21,7 +21,7 @@ export interface FolderCopiesParts {
 export class FolderCopies implements StoreCopies {
   readonly codec: ByteCodec;
   readonly #parts: FolderCopiesParts;
-  /** Where imports are until they are complete. */
+  /** The folder that holds imports until they are complete. */
   readonly #importsDir: string;
   /** The name of the store, for each export that is under way. */
   readonly #exports: string[] = [];
@@ -37,7 +37,7 @@ export class FolderCopies implements StoreCopies {
     return removeFolder(this.#importsDir);
   }
 
-  /** Its files must then stay, or the copy could lack some. */
+  /** Whether a store is being exported. Its files must then stay, or the copy could lack some. */
   isExporting(name: string): boolean {
     return this.#exports.includes(name);
   }

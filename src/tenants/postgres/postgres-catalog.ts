@@ -22,7 +22,7 @@ export interface PostgresCatalogParts extends LeaseParts {
 
 interface Peer {
   readonly address: string | null;
-  /** Whether it has room, and wakes stores up. */
+  /** Whether the peer has room, and wakes stores up. */
   readonly hasRoom: boolean;
 }
 
@@ -59,7 +59,7 @@ export class PostgresCatalog implements Catalog {
     return (await this.#find(name))?.isDeleted === false;
   }
 
-  /** For a process that only reads. */
+  /** Looks up a store without claiming it, for a read-only process. */
   async find(name: string): Promise<Pick<Claim, 'id' | 'log'> | undefined> {
     const found = await this.#find(name);
     return found?.isDeleted === false ? { id: found.log, log: this.#parts.logNamed(found.log) } : undefined;
@@ -77,7 +77,7 @@ export class PostgresCatalog implements Catalog {
     const log = `${this.#parts.fleet}/${platform.lineage()}`;
     while ((await this.#query(this.#sql.create, name, log)).length === 0) {
       const found = await this.#find(name);
-      // An attempt whose answer was lost may have created it.
+      // An attempt whose answer was lost may have created the store.
       if (found?.isDeleted === false) return found.log === log;
       if (!(await this.purge(name))) throw beingDeletedError(name);
     }

@@ -24,7 +24,7 @@ interface ControlledSyncStore {
   readonly head: number;
   transact(body: never, options?: never): unknown;
   undo(offset: number, options?: never): unknown;
-  /** Only stores with a durable log have it. */
+  /** Only stores with a durable log have this method. */
   saveSnapshot(): Promise<number>;
 }
 
@@ -44,7 +44,7 @@ interface TableWriter extends DefersConstraints {
   put(row: unknown): unknown;
 }
 
-/** The largest request. One has all rows of a transaction. */
+/** The maximum size of a request, which holds all rows of a transaction. */
 const REQUEST_BYTES_MAX = 2 ** 28;
 
 /**

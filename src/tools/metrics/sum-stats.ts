@@ -5,7 +5,7 @@ import type { MeasuredStats } from './measured-stats.js';
 /** The parts of `stats` that have counters. */
 export type Counted = Pick<StoreStats, 'writes' | 'liveQueries'>;
 
-/** Adds up stores. Of what cannot be added, such as an age, it takes the worst. */
+/** Sums the statistics of stores. For values that cannot be summed, such as an age, it takes the worst. */
 export function sumStats(open: readonly StoreStats[], closed: Counted): MeasuredStats {
   const folders = open.flatMap(({ stored }) => (stored?.bytes === undefined ? [] : stored));
   const [disk] = folders.flatMap((one) => one.disk ?? []).sort((a, b) => a.free - b.free);

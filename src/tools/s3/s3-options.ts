@@ -100,7 +100,7 @@ export function checkS3Options(subject: string, options: object, names: readonly
   for (const [path, [expected, isValid]] of Object.entries(RULES)) {
     const value: unknown = Reflect.get(options, path);
     if (value === undefined ? path !== 'url' && path !== 'dir' : isValid(value)) continue;
-    // The settings of a client have its keys.
+    // A client is not shown, because its settings include its credentials.
     const got = path === 'client' ? '' : `, got ${show(value)}`;
     throw new MemoirError('OptionInvalid', `${path} of ${subject} must be ${expected}${got}`, { path });
   }

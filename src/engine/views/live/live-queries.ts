@@ -246,7 +246,7 @@ export class LiveQueries implements Listener {
     return reads.reads();
   }
 
-  /** @param last the result before, if there is one */
+  /** @param last the previous result, if there is one */
   #evaluate(query: Query, { view, facade }: TrackedView, last?: unknown): unknown {
     const outer = this.#running;
     this.#running = { draining: this.#parts.feed.draining };

@@ -21,7 +21,7 @@ export class ResultCheck {
   readonly #scrubber: Scrubber;
   readonly #values: ReadonlySet<string>;
   readonly #keyParts: readonly string[];
-  /** For each part of the key, finds it within texts. Many texts have a small number, so that is not looked for. */
+  /** A matcher for each part of the key within strings. Small numbers are too common to search for. */
   readonly #keyInTexts: readonly TextReplacer[];
   /** The distinctive texts of the row. */
   readonly #ownTexts: ReadonlySet<string>;

@@ -18,7 +18,7 @@ import { TextReplacer } from '../texts/text-replacer.js';
 const OF_COMMANDS = ['command', 'outcome', 'code', 'traceparent', 'tracestate', RECORDING];
 /** The properties of `meta` that memoir writes itself, other than `actor`. */
 const OWN_META = new Set([...OF_COMMANDS, 'erases', 'merges', 'timer', 'undoes', 'undoesRange', 'upgrade']);
-/** Those that a state machine adds. */
+/** The properties of `meta` that a state machine adds. */
 const OF_ENTRIES = ['index', 'term'];
 
 /** Finds the undeclared events, `meta` and commands about an erased row that keep values which no search can judge. */
@@ -27,12 +27,12 @@ export class UndeclaredSearch {
   readonly #settings: ErasureParts['settings'];
   readonly #tables: ErasureParts['engine']['tables'];
   readonly #erased: RowPatch;
-  /** The erased row, and those that go with it. */
+  /** The erased row, and the rows that are erased with it. */
   readonly #rows: RowPatches;
-  /** Their keys. Of a composite one, only the strings: its numbers are often positions, which many rows share. */
+  /** The keys of these rows. Only the strings of a composite key count: its numbers are often shared positions. */
   readonly #keys = new Set<unknown>();
   readonly #keyTexts: ReadonlySet<string>;
-  /** Those that show whose data are: a small number is too common for that, unless it is the erased row's key. */
+  /** The keys that identify whose data a value is. A small number is too common, unless it is the erased row's key. */
   readonly #tellingKeys: ReadonlySet<unknown>;
   /** The texts that show that data are about one of these rows. */
   readonly #marks: TextReplacer;
@@ -67,7 +67,7 @@ export class UndeclaredSearch {
     this.#distinctive = new TextReplacer(distinctive, spared);
   }
 
-  /** None if the erased fields have only had texts, whose copies the search finds. */
+  /** The undeclared data. Empty if the erased fields only held strings, since the erasure finds copies of those. */
   get found(): readonly UndeclaredData[] {
     return this.#erased.fields === undefined || this.#erasesNonText ? [...this.#found.values()] : [];
   }

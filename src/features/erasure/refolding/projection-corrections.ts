@@ -53,7 +53,7 @@ export class ProjectionCorrections {
     return this.#refold?.incomplete ?? new Map();
   }
 
-  /** The first state from which rows were removed, after a number of them were. */
+  /** The earliest offset from which a row was removed, ignoring the first `count` removals. */
   removedSince(count: number): number {
     return (this.#refold?.removed.slice(count) ?? []).reduce((first, { from }) => Math.min(first, from!), Infinity);
   }

@@ -30,18 +30,18 @@ export interface RefoldParts {
 
 /**
  * Folds projections again, from a history without the erased values, and compares the results with the rows that were
- * stored. A stored row that differs was made from erased values: it goes from that state on.
+ * stored. A stored row that differs was made from erased values: it is removed from that state on.
  */
 export class Refold {
   /** The projections whose past states are incomplete, with the first such state. */
   readonly incomplete = new Map<string, number>();
-  /** The stored rows that go. */
+  /** The stored rows to remove. */
   readonly removed: RowPatch[] = [];
   readonly #parts: RefoldParts;
   /** The tables of the projections, and copies of their sources. */
   readonly #engine: Engine;
   readonly #projector: Projector;
-  /** By table, its projection. */
+  /** The projection that owns each table. */
   readonly #owners = new Map<string, string>();
   /** By projection, the first state that is compared. Earlier ones have no erased values. */
   readonly #since = new Map<string, number>();
@@ -136,7 +136,7 @@ export class Refold {
     this.#projector.pipeline?.unsubscribe();
   }
 
-  /** Gives tables of the store the rows that they have here. Default: those of the projections. */
+  /** Overwrites tables of the store with the refolded rows. Default: the tables of the projections. */
   replaceTables(tx: OpenTransaction, tables: Iterable<string> = this.#owners.keys()): void {
     for (const name of tables) {
       const { savepoint } = tx.engine;

@@ -15,7 +15,7 @@ export interface BatchSource {
   readonly floor: () => number;
   /** The batches between two offsets, inclusive. May leave out those for whose bytes `isWanted` returns false. */
   batches(from: number, to: number, isWanted: ByteSearch): AsyncIterable<AnyBatch> | Iterable<AnyBatch>;
-  /** Of each of these batches, the rows of a table as they were written, if that was under other definitions. */
+  /** For each batch in the range, a table's rows as originally written, if that was under other definitions. */
   writtenRows?(
     table: string,
     range: Record<'floor' | 'head', number>,
@@ -49,7 +49,7 @@ export async function forEachInSlices<A>(
   }
 }
 
-/** By table and `keyId`. */
+/** Rows by table and `keyId`. */
 export type RowsByTable = ReadonlyMap<string, ReadonlyMap<string, Row | undefined>>;
 
 /** The state of a store at one moment, and all batches before it. They are kept, with later ones, until `close`. */

@@ -79,7 +79,7 @@ export function statementChanges(parts: ErasureParts, request: ErasureRequest): 
 /** What was found in the history. */
 export interface PlanInput {
   readonly texts: OldTexts;
-  /** For the rows that refer to the erased one. */
+  /** The patches for the rows that refer to the erased one. */
   readonly patches: readonly RowPatch[];
   /** The tables of the projections that cannot be folded again. */
   readonly searched: readonly string[];
@@ -107,8 +107,8 @@ function targetOf({ table, key, fields }: ErasureRequest, after: Row | undefined
 }
 
 /**
- * How the history of a row changes that a searched projection changes when it folds the erasure. If the row is deleted,
- * its history goes. Otherwise, its fields that had an old text have their new values from the start.
+ * The patch for the history of a row that a searched projection changes when it folds the erasure. A deleted row loses
+ * its history. Otherwise, the fields that held an erased string get their new values in all versions.
  */
 function patchOfCopy({ table, key, before, after }: AnyChange, texts: OldTexts): RowPatch | undefined {
   if (before === undefined) return undefined;

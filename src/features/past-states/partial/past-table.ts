@@ -29,9 +29,9 @@ export class PastTable {
   base: number | undefined;
   /** The number of rows at the offset, including those of the base. */
   size: number;
-  /** The rows that it has itself. Nothing writes them while a view is open. */
+  /** The rows that are stored here, not in the base. Nothing writes them while a view is open. */
   own: TableState;
-  /** How many rows of the base scans have passed over. */
+  /** The number of base rows that scans have skipped. */
   skipped = 0;
   #engine: Engine;
   /** The rows of the base that do not exist at the offset. */
@@ -58,12 +58,12 @@ export class PastTable {
     return this.own.definition.indexes;
   }
 
-  /** The number of entries that it keeps in memory. */
+  /** The number of entries that the table keeps in memory. */
   get weight(): number {
     return this.own.rowCountAt(Infinity) + this.#absent.size;
   }
 
-  /** True if the row of the base with this key does not count. */
+  /** True if the row of the base with this key is overridden or absent at the offset. */
   replaces(key: Key): boolean {
     return this.own.rowByKey(key) !== undefined || (this.#absent.size > 0 && this.#absent.has(rowId('', key)));
   }
@@ -151,14 +151,14 @@ export class PastTable {
     this.#absent.clear();
   }
 
-  /** Adds those of the indexes that it lacks. */
+  /** Adds the wanted indexes that the table lacks. */
   *addIndexes(wanted: readonly IndexDefinition[], pacer: Pacer): Steps<void> {
     if (wanted.every((index) => this.indexes.includes(index))) return;
     const others = this.indexes.filter(({ name }) => !wanted.some((index) => index.name === name));
     yield* this.rebuild([...others, ...wanted], pacer);
   }
 
-  /** True if it has an index of the store's table, and a scan of that can begin at once. */
+  /** True if this table has the given index of the store's table, ready to be scanned. */
   isSorted({ plan }: TableIndex): boolean {
     // An index may have been dropped, and its name given to another one.
     const hasIt = plan.name === PRIMARY || this.indexes.includes(plan);

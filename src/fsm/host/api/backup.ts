@@ -84,7 +84,7 @@ async function consumersOf(plan: LogPlan, found: BackupState, lineage: string) {
 /** Waits for the working members to copy the history. Until then, it could be lost with this node. */
 async function whenInstalled(host: Host, deadline: Abort): Promise<void> {
   const { state } = host;
-  // Its index is higher than any that a member can report for the replaced state.
+  // The index of this entry is higher than any that a member can report for the replaced state.
   const { index } = await host.proposeEmpty(deadline);
   const left = () => state.membersBehind(index);
   if (await state.until(() => left().length === 0, deadline)) return;

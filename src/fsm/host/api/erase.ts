@@ -35,7 +35,7 @@ interface Erasure {
   readonly deadline: Abort;
   /** The lineage of the erased history. */
   readonly lineage: string;
-  /** Those of the copy's store. They are true of the cluster only after the switch. */
+  /** The warnings of the copy's store. They apply to the cluster only after the switch. */
   readonly warnings: MemoirError[];
 }
 
@@ -65,7 +65,7 @@ export async function eraseInCluster(host: Host, target: unknown, given: Request
   const erasure: Erasure = { host, leader, row, options, deadline, lineage, warnings: [] };
   const receipt = await (isDryRun ? withCopy(erasure, (copy) => copy.erase(row, options)) : erase(erasure));
   const tables = receipt.undefinedTables.map((table) => `the table ${table}, which is not defined here`);
-  // Every member has replaced all its files, and the names of the copy's would say nothing.
+  // Every member has replaced all its files, and the file names of the copy would be meaningless.
   return { ...receipt, files: { rewritten: [], removed: [] }, notReached: [...NOT_REACHED, ...tables] };
 }
 
@@ -149,7 +149,7 @@ async function prepare(erasure: Erasure, copy: ErasableCopy) {
   return { receipt, snapshot, index };
 }
 
-/** @throws if they never will be */
+/** Whether all members have stored the erased history. @throws if they never will */
 function areAllPrepared(erasure: Erasure): boolean {
   const { members } = erasure.host.state;
   checkCanContinue(erasure);

@@ -42,7 +42,7 @@ const HISTORY_FULL_MS = 100;
 /** Applies the entries and snapshots of the replicated log to the machine of a node, one call at a time. */
 export class LogApplier {
   readonly #parts: LogApplierParts;
-  /** By the clock of this node. */
+  /** When this node started, by its own clock. */
   readonly #startedAt: number;
   /** The wait for the results of the log, if this node has joined after the first activation. */
   #joining: object | undefined;

@@ -16,7 +16,7 @@ export class DueEntries {
     this.#parts = parts;
   }
 
-  /** Returns the time until the next one is due, in ms. */
+  /** Returns the time until the next entry is due, in ms. */
   async propose(machine: NodeMachine): Promise<number> {
     if (this.#leftWork?.machine !== machine) this.#leftWork = new LeftWork(this.#parts, machine);
     if (await this.#leftWork.retry()) return 0;

@@ -10,7 +10,7 @@ interface Declaration {
   readonly fields: object;
 }
 
-/** @param options validated ones */
+/** @param options must have been validated */
 export function recordDigests({ record = false, commands }: AnyFsmOptions): Digests {
   if (record === false) return {};
   const { user = [], personal, bytesMax } = record === true ? {} : record;

@@ -19,7 +19,7 @@ export interface NodeRelease extends GivenRelease {
   /** One hash over `digests` and `skipBackfill`, by which members compare their definitions. */
   readonly digest: string;
   readonly checksum: string | undefined;
-  /** True if it has an option that version 0.7 refuses, so that every node which runs it supports `RULES`. */
+  /** True if the release has an option that version 0.7 refuses, so that every node which runs it supports `RULES`. */
   readonly needsRules: boolean;
   /** An empty machine, which encodes the commands of the release whether it is active or not. */
   readonly encoder: ReplicatedFsm;
@@ -48,7 +48,7 @@ export class Releases {
     return (this.newest.options as { readonly environment?: string }).environment;
   }
 
-  /** By release number; undefined if no release has one. */
+  /** The checksums by release number; undefined if no release has one. */
   get checksums(): Readonly<Record<number, string>> | undefined {
     const given = this.all.flatMap(({ number, checksum }) =>
       checksum === undefined ? [] : [[number, checksum] as const],

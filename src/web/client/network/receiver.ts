@@ -45,7 +45,7 @@ export class Receiver {
   #keys: Set<string> | undefined;
   #revision = 0;
   #isOnline = false;
-  /** False if a request was too large with it: it repeats the queries of the last stream. */
+  /** False if the resume data, which repeat the queries of the last stream, have made a request too large. */
   #sendsResume = true;
   /** True if the server's log has lost its end, but has kept its lineage. */
   #isRewound = false;
@@ -79,7 +79,7 @@ export class Receiver {
   /** Call when commands were answered, or have come from other tabs. */
   noteCommands(): void {
     const { queue } = this.#parts;
-    // A tab that polls asks at once for the effects of its own.
+    // A polling tab asks immediately for the results of its own commands.
     const isDue =
       this.#stream !== undefined || queue.all.some((one) => queue.isOwn(one) && one.acceptedAt !== undefined);
     if (isDue && !this.#knowsTabs()) this.loop.wake();

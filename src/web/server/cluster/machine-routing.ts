@@ -82,7 +82,7 @@ class Gate {
     context.onAbort(() => this.#open.delete(context));
     this.#checkLater();
     const reply = await route.handle(context);
-    // It is complete, and only waits to be read.
+    // A long answer is complete, and only waits to be read.
     if (reply.body instanceof LongAnswer) this.#open.delete(context);
     return reply;
   }

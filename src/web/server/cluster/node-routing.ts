@@ -33,7 +33,7 @@ export function nodeRouting(node: NodeInternals, parts: ReadParts, options: AnyN
     checkCommands(release, given);
     return routingOf(node, { fsm: release.encoder, release, retired: AbortSignal.abort() }, parts, given);
   };
-  // It refuses all requests, and is used only until a running machine is found.
+  // This routing refuses all requests, and is used only until a running machine is found.
   let routing = check(newest, options);
   warnOfIgnoredRecord(newest, options, parts.warn);
   let ofPrevious: AnyServeOptions | undefined;

@@ -31,7 +31,7 @@ type InputOrRefusal = CheckedInput & { readonly refusal?: Refusal };
 
 export interface JobSettings {
   readonly commands: ReadonlyMap<string, ServedCommand>;
-  /** Those of the release that a node has yet to activate. */
+  /** The commands of the release that a node has yet to activate. */
   readonly nextCommands: ReadonlyMap<string, ServedCommand> | undefined;
   readonly retention: CommandRetention;
   readonly recorders: ReadonlyMap<string, CommandRecorder> | undefined;
@@ -45,7 +45,7 @@ export interface JobSettings {
 /**
  * Reads the commands of a request. One that cannot run gets a refusal, and keeps its place in the queue.
  *
- * @param sizes those of their inputs
+ * @param sizes the sizes of the commands' inputs
  * @throws `ProblemError` if an input does not fit because the client defines it differently; nothing runs then
  */
 export function* createJobs(

@@ -30,7 +30,7 @@ const RECHECK_SECONDS = 60;
 /** Why a command is refused. */
 export interface NoRoom {
   readonly limit: 'outcomeBytesPerUser' | 'outcomeBytesPerStore';
-  /** In seconds. */
+  /** When to retry, in seconds. */
   readonly retryAfter: number;
 }
 
@@ -39,7 +39,7 @@ export type Admission = 'new' | 'repeated' | NoRoom | Promise<unknown>;
 
 interface InFlight {
   bytes: number;
-  /** They resolve when their commands have ended, oldest first. */
+  /** A promise for the end of each command in flight, oldest first. */
   readonly ends: Set<Promise<void>>;
 }
 

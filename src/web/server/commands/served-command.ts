@@ -8,9 +8,9 @@ import { ProblemError } from '../http/problems.js';
 import { invalidOption } from '../limits.js';
 
 export interface CheckedInput {
-  /** In the version of the client. */
+  /** The input in the version of the client. */
   readonly sent: unknown;
-  /** In the current version. */
+  /** The input in the current version. */
   readonly input: unknown;
 }
 
@@ -19,13 +19,13 @@ export class ServedCommand {
   readonly version: number;
   /** The versions before this one have no upcasts. */
   readonly oldest: number;
-  /** Of the input of the current version. */
+  /** The digest of the input definition of the current version. */
   readonly digest: string;
   /** Undefined if the command cannot be undone. */
   readonly undo: AnyUndoOptions | undefined;
-  /** True if it has the option `omit`. Its stored outcome must then say nothing about its input. */
+  /** True if the command has the option `omit`. Its stored outcome must then say nothing about its input. */
   readonly hasSecrets: boolean;
-  /** True if it declares personal fields. No erasure can tell whom an invalid input is about. */
+  /** True if the command declares personal fields. No erasure can tell whom an invalid input is about. */
   readonly hasPersonalFields: boolean;
   readonly recorded: RecordedPaths;
   readonly #readers = new Map<number, ReadInput>();
