@@ -31,7 +31,7 @@ export interface IdCall extends AnyCall {
 
 export type Call = SequenceCall | IdCall;
 
-/** What became of a call. */
+/** The outcome of a call. */
 export interface CallResult extends CallAnswer, StoredOutcome {}
 
 type Tx = Transaction<SessionTables>;
@@ -121,7 +121,7 @@ export function expiredRefusal(cause: string): Refusal {
 export function refusalAfter({ refusal }: Call, error: unknown): Refusal | undefined {
   if (refusal === undefined) return refusalOf(error);
   const { code, data, userMessage } = refusal;
-  // Its data may be too large, or not plain. Even the message may be too large for the limits of the store.
+  // The refusal's data may be too large, or not plain. Even its message may exceed the limits of the store.
   if (data !== undefined) return { code, ...optionalDetails({ userMessage }) };
   return userMessage === undefined ? undefined : { code };
 }
@@ -144,7 +144,7 @@ export function refusalOf(error: unknown): Refusal {
   return { code: reason.code, ...optionalDetails(reason) };
 }
 
-/** Those of the two members that have a value. An outcome is part of the state, so it has no others. */
+/** Omits `data` and `userMessage` if undefined. An outcome is part of the state, so it has no undefined fields. */
 export function optionalDetails({ data, userMessage }: { data?: unknown; userMessage?: string | undefined }) {
   return { ...(data !== undefined && { data }), ...(userMessage !== undefined && { userMessage }) };
 }

@@ -32,7 +32,7 @@ export interface OutcomeRow extends StoredOutcome {
 export interface CommandIdRow extends StoredOutcome {
   readonly user: string;
   readonly id: string;
-  /** Of the command's name and input. */
+  /** The digest of the command's name and input. */
   readonly digest: number;
   readonly expires: number;
 }

@@ -36,7 +36,7 @@ export const PAST = Symbol.for('memoir.past');
 export const SETUP = Symbol.for('memoir.setup');
 export const STORED_LAST_BATCH = Symbol.for('memoir.storedLastBatch');
 
-/** Of every store of `memoir`. */
+/** The internals of every store of `memoir`. */
 export interface ReaderInternals {
   [HISTOGRAMS](): Histograms;
   /** Absent in version 0.4. */
@@ -52,7 +52,7 @@ export interface PastReads {
   timeline(query: (view: never) => unknown, options: TimelineOptions): Observable<TimelinePoint<unknown>>;
 }
 
-/** Of the stores that run transactions. */
+/** The internals of the stores that run transactions. */
 export interface WriterInternals extends HasWrittenBatches {
   readonly [IS_ASYNC]: boolean;
   /** As `lastBatch`, without a copy of its changes. */
@@ -63,12 +63,12 @@ export interface WriterInternals extends HasWrittenBatches {
   [OLD_EVENTS](): OldEvents | undefined;
 }
 
-/** Of the read-only store of a state machine. */
+/** The internals of the read-only store of a state machine. */
 export interface MachineInternals extends ReaderInternals {
   [COMPACT](before: number): unknown;
 }
 
-/** Of the stores that write to a durable log. Absent up to version 0.5. */
+/** The internals of the stores that write to a durable log. Absent up to version 0.5. */
 export interface LoggedInternals {
   /** @throws `StoreClosed`, `OptionInvalid` */
   [CONSUMER_ADMIN](): ConsumerAdmin;
@@ -113,7 +113,7 @@ export interface StoreSetup {
   readonly codec?: string;
   /** Lists a stopped projection of the store that this one replaces, until it is closed. Absent before version 0.7. */
   readonly adoptStopped?: (projected: object, failure: MemoirError | undefined) => void;
-  /** Of the store of a node: true once it runs another state machine, so that this setup is out of date. */
+  /** Only for a node's store: true once it runs another state machine, so that this setup is out of date. */
   readonly isReplaced?: () => boolean;
   /** Undefined for a store without a schema history. */
   trace(kind: 'tables' | 'events', name: string, field?: string): NameTrace | undefined;

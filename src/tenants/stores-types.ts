@@ -8,7 +8,7 @@ import type { ForEachOptions, ForEachResult, ImportedStore, ImportStoreOptions }
 /** The options of `openStore` that describe one log, and so do not apply to many. */
 type OfOneLog = 'log' | 'snapshot' | 'lineage' | 'readOnly' | 'waitForLock';
 
-/** Options of `openStores`. Those of `openStore`, such as `tables` and `limits`, apply to each store. */
+/** Options of `openStores`. The options of `openStore`, such as `tables` and `limits`, apply to each store. */
 export interface StoresOptions<S extends Tables, E extends Events, IsShared extends boolean = boolean> extends Omit<
   LogOptions<S, E>,
   OfOneLog | 'onError'

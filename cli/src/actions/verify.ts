@@ -57,7 +57,7 @@ async function hasTornTail(dir: string, { files, lost, missing, faults: others }
   try {
     const reader = await fileLog({ dir }).follow();
     try {
-      // It reports damage at the end once it has seen it three times.
+      // A follower reports damage at the end of the log only after seeing it three times.
       await reader.look();
       await reader.look();
     } finally {

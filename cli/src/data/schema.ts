@@ -22,7 +22,7 @@ export function parseSchema(text: string): StoreSchema {
   return 'tables' in data ? data : { tables: data, events: [] };
 }
 
-/** The fields of a row. Those of a union are the optional fields of all its forms, with the shapes of all. */
+/** The fields of a row. For a union, these are the fields of all branches, as optional and with merged shapes. */
 export function fieldsOf(row: Shape): readonly FieldShape[] {
   if (row.kind === 'record') return row.fields;
   if (row.kind !== 'union') return [];

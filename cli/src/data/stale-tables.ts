@@ -87,7 +87,7 @@ function ownersIn(transitions: readonly Transition[], defined: DefinedOwners): R
     for (const [projection, status] of transition.statuses) {
       const isCurrent = status === 'current';
       if (isCurrent && !isAddedBy(transition, projection, transitions)) continue;
-      // Its tables have come with its build, or have gone with the batch that it has missed.
+      // A projection's tables appear with its build, or disappear with the batch that it has missed.
       const moved = transition.moved.filter((table) => transition.tables.includes(table) === isCurrent);
       const unknown = moved.filter((table) => !known.has(table));
       const isGuess = unknown.length > 1 || [...known.values()].includes(projection);

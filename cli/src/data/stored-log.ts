@@ -32,14 +32,14 @@ export interface SetPart {
 
 /** The data that a command works on: a folder, or a log in PostgreSQL. */
 export interface StoredLog {
-  /** What messages call it. It has no password. */
+  /** The log's name in messages, without any password. */
   readonly label: string;
   readonly ofSet: SetPart;
   /** Changes nothing. Fails with a sentence if there is no such log. */
   inspect(): Promise<Contents>;
   /** Whether there is nothing in its place yet. */
   isMissing(): Promise<boolean>;
-  /** For a read-only store. Call `inspect` first. @param onRead gets the size of each read, if the log tells it */
+  /** The plan for a read-only store. Call `inspect` first. @param onRead gets the size of each read, if known */
   toRead(library: Library, onRead?: (bytes: number) => void): Promise<ReadablePlan>;
   /** Opens a store that deletes no history. Fails if a program has the log for itself. */
   openToWrite(program: Program): Promise<WritingStore>;

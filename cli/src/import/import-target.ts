@@ -9,7 +9,7 @@ import { keyOf, writeRows, type OnConflict } from './row-writer.js';
 
 /** Where an import writes to: the log, or the program that has it open. */
 interface ImportTarget {
-  /** What to check the rows on before; undefined for a program, which must not wait for a check of all rows. */
+  /** The store to check the rows on first. Undefined for a running program, which must not wait for that check. */
   readonly checked: Pick<AnyStore<Tables, Events>, 'with'> | undefined;
   /** Writes rows in one transaction. */
   write(rows: readonly GivenRow[], meta: Readonly<Record<string, string>>): Promise<unknown>;

@@ -12,7 +12,7 @@ type Bytes = AsyncIterable<Uint8Array>;
 export interface InputFile {
   readonly name: string;
   readonly encoding: string;
-  /** Its text, in pieces, without the byte order mark. */
+  /** The file's text, in pieces, without the byte order mark. */
   text(): AsyncGenerator<string, void, undefined>;
 }
 

@@ -63,7 +63,7 @@ export async function writeInBatches(
       );
     const some = rows.slice(done, done + size);
     try {
-      // One at a time, so that no later row is written if these fail.
+      // One transaction at a time, so that no later row is written if these fail.
       await commit(some);
     } catch (error) {
       const mayComeLater = isMemoirError(error) && error.reason === 'ReferenceViolation' && done + size < rows.length;

@@ -66,10 +66,10 @@ export interface Table extends TableSchema {
 
 /** A table reference in `from`. A table that is named twice is two sources. */
 export interface Source {
-  /** Its number among all sources of the statement. */
+  /** The source's number among all sources of the statement. */
   readonly slot: number;
   readonly table: Table;
-  /** Its alias, or else the name of the table. */
+  /** The source's alias, or else the name of the table. */
   readonly name: string;
   readonly place: Place;
 }

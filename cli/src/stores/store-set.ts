@@ -8,7 +8,7 @@ import type { PostgresLog } from '../postgres/postgres-log.js';
 
 /** The stores of a root folder, or of one `postgresLogs`. */
 export interface StoreSet {
-  /** What messages call it. It has no password. */
+  /** The set's name in messages, without any password. */
   readonly label: string;
   readonly logs: StoreLogs;
   /** Changes nothing, and takes no lock. */

@@ -1,10 +1,10 @@
 import { sizeOf } from '../../codecs/values/plain-data.js';
 import type { AnyBatch } from '../../log/batch.js';
 
-// What V8 needs beside the values, in bytes. The fixed size of a batch includes its first change.
+// V8's memory overhead, in bytes. The fixed size of a batch includes its first change.
 const CHANGE_BYTES = 80;
 const EVENT_BYTES = 100;
-/** An event in the stream index. Those of long streams take less. */
+/** The size of an event in the stream index. Events of long streams take less. */
 const STREAM_ENTRY_BYTES = 180;
 
 /** The memory of a batch that limits do not count: `meta`, the objects of changes and events, and the stream index. */

@@ -3,7 +3,7 @@ import { binarySearch } from '../../platform/collections/binary-search.js';
 /** Dropped entries take room at the start of the arrays until there are this many. */
 const TRIMMED_MIN = 4096;
 
-/** What V8 needs for a batch beside its values, in bytes. */
+/** V8's memory overhead for a batch, in bytes. */
 const BATCH_BYTES = 322;
 
 /** Overhead is counted in steps of at least this many bytes, so that small batches need no entry for it. */

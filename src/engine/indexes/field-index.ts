@@ -32,7 +32,7 @@ export class FieldIndex implements TableIndex, EntryKeyReader, KeyMatcher {
   readonly #slots: Slots;
   readonly #rows: ChunkedArray<Row>;
   readonly #fields: readonly string[];
-  /** Its own fields whose values may not be key parts. */
+  /** The index's own fields whose values may not be key parts. */
   readonly #checked: readonly string[];
   readonly width: number;
   #hashedRow: Row | undefined;

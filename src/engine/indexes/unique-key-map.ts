@@ -92,7 +92,7 @@ export class UniqueKeyMap {
     let mayBeDuplicate = false;
     for (; this.#pairs[2 * at + 1]! > 0; at = (at + 1) & this.#mask)
       if (this.#pairs[2 * at] === hash) mayBeDuplicate = true;
-    // It replaces a tombstone, behind which there may be an equal key.
+    // If the entry replaces a tombstone, an equal key may follow in the probe sequence.
     if (this.#pairs[2 * at + 1] === 0) this.#used++;
     else mayBeDuplicate = true;
     this.#pairs[2 * at] = hash;

@@ -6,7 +6,7 @@ import { rowSizer } from '../../codecs/values/row-sizer.js';
 export class RowSize {
   /** The size of one row. */
   readonly of: (row: Row) => number;
-  /** That of all rows, if a limit needs it. Includes the running transaction. */
+  /** The size of all rows, if a limit needs it. Includes the running transaction. */
   current = 0;
   /** The same before the running transaction. */
   committed = 0;

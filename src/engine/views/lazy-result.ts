@@ -9,7 +9,7 @@ import { ViewFacade } from './view.js';
 /** How deep a result is searched for promises and unread scans. */
 const DEPTH_MAX = 3;
 
-/** What reads the view when it is used. */
+/** The classes whose instances read the view lazily. */
 const LAZY = [Scan, ScanIterator, ProtectedScan, ProtectedIterator, UntypedTableReader, ViewFacade];
 
 /**

@@ -156,7 +156,7 @@ export class ScanIterator implements RowIterator {
     return false;
   }
 
-  /** For an index that has not changed since the version, so that the version sees exactly the current tree. */
+  /** Takes a block of rows. The index must be unchanged since the version, which then sees the current tree. */
   #takeBlock(room: number): number {
     const { table, index, version } = this.#plan;
     const taken = this.#head.take(slots, room);

@@ -161,7 +161,7 @@ export type Readers<S extends Tables> = {
   readonly [N in keyof S]: TableReader<RowOf<S[N]>, KeyOf<S[N]>, IndexesOf<S[N]>>;
 };
 
-/** The tables of a transaction, by name. Those of projections are read-only. */
+/** The tables of a transaction, by name. The tables of projections are read-only. */
 export type Writers<S extends Tables> = {
   readonly [N in keyof S]: S[N] extends Derived
     ? TableReader<RowOf<S[N]>, KeyOf<S[N]>, IndexesOf<S[N]>>

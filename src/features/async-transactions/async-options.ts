@@ -6,7 +6,7 @@ import type { AnyTransactOptions } from '../../txn/transaction-runner.js';
 
 /** The options of `transactAsync`, with defaults. */
 export interface AsyncOptions {
-  /** Those of the transaction that commits what the body has written. */
+  /** The options of the transaction that commits what the body has written. */
   readonly commit: AnyTransactOptions;
   /** The option `at`, in ms. */
   readonly at: number | undefined;
@@ -39,7 +39,7 @@ export function resolveOptions(given: unknown, pinnedBytesDefault: number): Asyn
   const wait = numberFrom0('retry.firstMs', firstMs, 2);
   if (wait === Infinity) throw invalid('retry.firstMs', 'be finite', wait);
   return {
-    // They are used again after the body has waited.
+    // The options are copied, because they are used again after the body has waited.
     commit: copyGraph(commit),
     at: givenTime(commit.at),
     retry: { times: numberFrom0('retry.times', times, 10), firstMs: wait },

@@ -19,7 +19,7 @@ export interface DeliveryRecorderParts {
   readonly onError: (error: unknown) => void;
 }
 
-/** For outcomes that the log did not take. */
+/** The backoff for retrying outcomes that could not be written to the log. */
 const BACKOFF: Backoff = { firstMs: 100, maxMs: 10_000 };
 
 /**

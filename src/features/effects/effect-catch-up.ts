@@ -142,7 +142,7 @@ export class EffectCatchUp {
     const { parts, outbox, definition } = this.#parts;
     const { retained, log } = parts;
     const { marks, batches } = portion;
-    // What was read may have values that are erased now.
+    // The portion that was read may have values that are erased now.
     const isReplaced = !portion.stamp.isValid || retained.isErasing;
     if (isReplaced || marks.some(({ key, from }) => firstMissed(tx.storedSequences, key) !== from))
       throw new MemoirError('Conflict', `the log has changed while the effect ${definition.name} was catching up`);

@@ -53,7 +53,7 @@ export class EffectLease {
       for (const effect of held) await this.#pass(effect, log.process, undefined);
       await log.endHeartbeat(log.process);
     } catch {
-      // They find out by themselves.
+      // The other processes take over when they miss the heartbeats.
     }
   }
 
@@ -105,7 +105,7 @@ export class EffectLease {
     this.#offered.set(effect, runner === undefined ? left : 0);
     await this.#pass(effect, runner, log.process);
     this.#silence.forget(effect);
-    // It does no harm if it stays.
+    // Deleting the old runner's heartbeat is only cleanup.
     if (runner !== undefined) await log.endHeartbeat(runner);
   }
 

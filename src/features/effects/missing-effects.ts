@@ -21,7 +21,7 @@ type EffectsPlan = { readonly runsEffects?: false | 'manual' };
 /** The time between two checks on a log with several writers, in ms. */
 const CHECK_MS = 60_000;
 
-/** For the only process that may run effects. */
+/** Warns of due deliveries of removed effects, on a log where no other process may run effects. */
 export function warnOfMissingEffects(parts: EffectParts, plan: LogPlan & EffectsPlan): void {
   if (plan.runsEffects === false) return;
   for (const effect of formerEffects(parts)) {
@@ -30,7 +30,7 @@ export function warnOfMissingEffects(parts: EffectParts, plan: LogPlan & Effects
   }
 }
 
-/** For a shared log. @param roles tells whether this process writes */
+/** Watches for missing effects on a shared log. @param roles tells whether this process writes */
 export function watchMissingEffects(
   parts: EffectParts,
   log: BlockLog,

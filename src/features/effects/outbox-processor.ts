@@ -17,7 +17,7 @@ import { OutboxWriter, type OutboxLog } from './outbox-writer.js';
 
 /** What differs between the effects of a store and those of a node. */
 export interface OutboxHost {
-  /** What messages call the object that has the property `effects`. */
+  /** The name, in messages, of the object that has the property `effects`. */
   readonly owner: 'store' | 'node';
   readonly writer: OutboxLog;
   /** How long `close` waits for running handlers before it tells them to stop, and how long after that, in ms. */

@@ -120,7 +120,7 @@ export class SegmentEncoder {
    */
   step(): EncodedSegment | null | undefined {
     const batch = this.#batches[this.#bodies.length];
-    // One that was stored under another schema would have to be decoded first, which can take long.
+    // A batch that was stored under another schema would have to be decoded first, which can take long.
     if (batch instanceof EncodedBatch && batch.fingerprint !== this.#codec.fingerprint) return null;
     if (batch !== undefined && !(batch instanceof EncodedBatch) && hasUnknownEvents(batch)) return null;
     try {

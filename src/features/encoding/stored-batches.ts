@@ -153,7 +153,7 @@ interface BatchReader {
   readonly written: StoreSchema;
   /** True if the batches were written with the current codec and schema. */
   readonly isCurrent: boolean;
-  /** That of the history along which it converts them. */
+  /** The version of the schema history by which the batches are converted. */
   readonly historyVersion: number | undefined;
 }
 

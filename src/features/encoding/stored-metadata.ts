@@ -18,7 +18,7 @@ import { SequenceJumps } from './sequence-jumps.js';
 import type { Log } from '../../log/log.js';
 import { CommittedHeads, PendingHeads } from './stream-heads.js';
 
-/** What V8 needs for a sequence or an input digest, and for a number in a set, in bytes. */
+/** The memory that V8 needs for a sequence or an input digest, and for a number in a set, in bytes. */
 const ENTRY_BYTES = 120;
 const OFFSET_BYTES = 30;
 
@@ -329,7 +329,7 @@ function copyEntry<A>(from: ReadonlyMap<string, A>, to: Map<string, A>, name: st
   else to.set(name, value);
 }
 
-/** What the state hash covers of an id. */
+/** The part of a remembered id that the state hash covers. */
 function hashedId({ id, offset }: RememberedId): unknown {
   return [id, offset];
 }

@@ -1,6 +1,6 @@
 // The last position of each event stream. A store can have millions of streams, so it has only one map of them all.
 
-/** What V8 needs for an entry of a map and for its name, beside the characters, in bytes. */
+/** V8's memory overhead for a map entry and its name, without the characters, in bytes. */
 const HEAD_BYTES = 64;
 
 /** Entries of batches that have become durable are not removed before there are this many entries. */

@@ -23,7 +23,7 @@ const ATTEMPTS = 10;
 /** Later attempts ignore the values that other rows get meanwhile, which could prevent the erasure for ever. */
 const ATTEMPTS_WITH_OTHERS = 3;
 
-/** What no store can reach. */
+/** The copies of data that no store's erasure can reach. */
 const NOT_REACHED = [
   'backups, snapshots and copies of the folder that were made earlier',
   'what consumers of the streams have stored, and replicas that are not connected',

@@ -34,7 +34,7 @@ export class Findings {
     return this.#listed(false);
   }
 
-  /** Those that are meant to stay, and are not in `remaining`. */
+  /** The rows that are meant to stay, and are not in `remaining`. */
   get kept(): readonly ListedRow[] {
     return this.#listed(true);
   }

@@ -33,7 +33,7 @@ class LoadedStreams implements OldEvents {
   #bytes = 0;
   readonly #parts: EventParts;
   readonly #streams = new Map<string, ScannedStream>();
-  /** Of the log from which they were loaded. */
+  /** Identifies the history of the log from which the streams were loaded. */
   #stamp: HistoryStamp;
   #unpin: (() => void) | undefined;
 

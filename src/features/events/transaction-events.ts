@@ -31,7 +31,7 @@ export interface EventContext {
 export class TransactionEvents implements BatchEvents {
   /** The streams that it truncates, each with the first position that stays. */
   truncations: Map<string, number> | undefined;
-  /** Those of them that it forgets, unless events follow the truncation. */
+  /** The truncated streams that the transaction forgets, unless events follow the truncation. */
   forgotten: Set<string> | undefined;
   /** Set if the caller of the transaction loads the events that are not in memory. */
   scanOf: ((stream: string) => StreamScan) | undefined;

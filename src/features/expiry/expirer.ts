@@ -141,7 +141,7 @@ export class Expirer {
    */
   expire(tx: OpenTransaction, isPortion = false): void {
     const { engine } = this.#parts;
-    // What `next` remembers is right as long as the transaction has written nothing.
+    // The cached result of `next` is valid as long as the transaction has written nothing.
     if (this.#isPaused) return;
     if (this.#stuck.length > 0) this.#stuck = [];
     if (engine.savepoint === 0 && this.next() > tx.at) return;

@@ -15,7 +15,7 @@ type Needed = EffectParts & ExpiryParts & TimerParts & { readonly settings: { re
 /** A clock that goes back further, in ms, is probably being set to date batches. */
 const BACK_MAX_MS = 3_600_000;
 
-/** They replace the settings of expiry and timers. @throws `DefinitionInvalid` */
+/** The settings for `importing`, which override the settings of expiry and timers. @throws `DefinitionInvalid` */
 export function importSettings({ importing = false }: { readonly importing?: unknown }) {
   if (typeof importing !== 'boolean') throw invalid('importing', `must be true or false, got ${show(importing)}`);
   return { importing, ...(importing && ({ expiry: 'transactions', timers: 'manual' } as const)) };

@@ -21,7 +21,7 @@ export class MemoryBudget {
   /** The bytes of the batches since the last check. */
   #written = 0;
   #handled: HeapReading['nearlyFull'];
-  /** Of the stores that have cached something. They need not have written anything. */
+  /** The memory usage of the stores that have cached something. They need not have written anything. */
   readonly #caching = new WeakMembers<MemoryUsage>();
   #releasedFor: HeapReading['nearlyFull'];
 

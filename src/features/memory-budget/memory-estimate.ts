@@ -6,7 +6,7 @@ import type { TableState } from '../../engine/tables/table-state.js';
 import type { RetainedLog } from '../../log/retained-log.js';
 import type { StateReconstruction } from '../past-states/state-reconstruction.js';
 
-// What V8 needs beside the values themselves, in bytes.
+// V8's memory overhead in addition to the values, in bytes.
 const INDEX_BYTES = 2000;
 const ROW_BYTES = 60;
 
@@ -14,7 +14,7 @@ const ROW_BYTES = 60;
 const SAMPLE_SLOTS = 256;
 const SAMPLE_BYTES = 2 ** 22;
 
-/** Its multiples spread evenly over the slots, and match no cycle in the sizes of rows. */
+/** Multiples of this ratio spread evenly over the slots, and match no cycle in the sizes of rows. */
 const GOLDEN_RATIO = 0.6180339887498949;
 
 /** The estimated memory of a store, in bytes. A row that is in the state and in a batch counts for both. */

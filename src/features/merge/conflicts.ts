@@ -19,9 +19,9 @@ export type AnyResolve = (conflict: AnyConflict) => unknown;
 
 /** The conflicts of a merge. */
 export interface FoundConflicts {
-  /** Those that are open. Their rows stay as we have them. */
+  /** The unresolved conflicts. Their rows keep the values of `ours`. */
   readonly conflicts: AnyConflict[];
-  /** Those that `resolve` has decided. */
+  /** The conflicts that `resolve` has decided. */
   readonly resolved: AnyConflict[];
 }
 

@@ -43,8 +43,8 @@ export function deletedByExpiry<A extends MissingRow>(parts: MergeParts, missing
 }
 
 /**
- * Of the missing rows that a batch has changed last, the ids of those that have expired. Those that it has not deleted
- * have expired in the open transaction, since its body has written nothing yet.
+ * The ids of the expired rows among the missing rows that this batch was the last to change. A row that the batch did
+ * not delete must have expired in the open transaction, whose body has written nothing yet.
  */
 function expiredInOrAfter(related: RelatedTables, { changes, at }: AnyBatch): ReadonlySet<string> {
   const left = changes.filter(({ after }) => after !== undefined).map(({ table, key }) => rowId(table, tupleOf(key)));

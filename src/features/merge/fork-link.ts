@@ -28,7 +28,7 @@ export interface ForkLink<Parts = EncodingParts> {
   lookAhead?: LookAhead;
   /** The warnings from all replays onto this fork. */
   readonly warnings: ReplayWarning[];
-  /** Its events up to `headAtBase` that the parent has not emitted. */
+  /** The fork's events up to `headAtBase` that the parent has not emitted. */
   readonly newEvents: AnyEvent[];
   /** Set by each replay, with its commands. */
   replayLater?: ReplayLater;

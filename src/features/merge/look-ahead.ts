@@ -11,7 +11,7 @@ import { mergeFields } from './merge-fields.js';
 /** Notes what expires in a fork whose clock is ahead. A merge leaves that out: the parent has its own clock. */
 export class LookAhead implements Listener {
   readonly #parts: MergeParts;
-  /** For each row, oldest first. Its references may be set to null before it is deleted. */
+  /** The changes that expiry made to each row, oldest first. References may be set to null before a deletion. */
   readonly #expired = new Map<string, AnyChange[]>();
 
   constructor(parts: MergeParts) {
@@ -47,7 +47,7 @@ export class LookAhead implements Listener {
   }
 }
 
-/** What the fork has written to the row after its expiry stays. */
+/** Reverts a change made by expiry, but keeps the fork's later writes to the row. */
 function revert(row: Row | undefined, { before, after }: AnyChange): Row | undefined {
   if (after === undefined) return row ?? before;
   return row && mergeFields(after, row, before!).merged;

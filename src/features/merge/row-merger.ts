@@ -19,7 +19,7 @@ export interface Versions extends Pick<AnyConflict, 'base' | 'ours' | 'theirs'> 
 
 type Cause = Pick<AnyConflict, 'kind' | 'fields' | 'merged'>;
 
-/** What each side's name stands for in a conflict. */
+/** The row that `ours` and `theirs` each stand for in a conflict. */
 type Sides = Readonly<Record<'ours' | 'theirs', () => Row | undefined>>;
 
 /** Merges one or more changes into one row, and collects their conflicts. It writes nothing. */

@@ -5,7 +5,7 @@ import { ResultLimit } from '../../log/result-limit.js';
 import { heap, HEAP_SHARE } from '../../platform/runtime/heap.js';
 import type { Engine } from '../../engine/tables/engine.js';
 
-/** What a row takes in a table beside its values, in bytes. */
+/** The memory overhead of a row in a table, in bytes. */
 const ROW_BYTES = 100;
 
 /** Keeps the load of a past state from filling the heap. Pass each row through it that was read for the load. */

@@ -29,7 +29,7 @@ export class ReplayedRange {
   readonly #isForward: boolean;
   /** The engine version of each state, by its distance from `#start`. */
   #versions: number[];
-  /** Of the batches between its states. */
+  /** The size of the batches between the states of the range. */
   #bytes = 0;
 
   /**

@@ -53,7 +53,7 @@ export function* stateSources(
   const { retained } = parts;
   const encoded = yield* encodedStates(parts, checkpoints, pacer);
   const oldest = oldestSource(parts, offset, pacer);
-  // Of those at the same distance, the first loads fastest.
+  // Sources that load faster come first, which breaks ties in distance.
   const sources: StateSource[] = [
     { offset: 0, load: (to) => paced(copyRowsInSteps(new Map(), 0, to), pacer) },
     oldestInMemory(parts, pacer),
@@ -109,7 +109,7 @@ export function* encodedStates(
 
 function oldestInMemory({ retention }: StateSourceParts, pacer: Pacer): StateSource {
   return {
-    // It moves on while other sources are tried.
+    // A getter, because the oldest offset advances while other sources are tried.
     get offset(): number {
       return retention.oldestInMemory;
     },

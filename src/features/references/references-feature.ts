@@ -6,7 +6,7 @@ import type { References } from './references.js';
 
 export interface ReferenceSettings {
   readonly linker: TableLinker;
-  /** Those that `linker` has collected. Their indexes are among the definitions. */
+  /** The references that `linker` has collected. Their indexes are among the definitions. */
   readonly references: References;
 }
 

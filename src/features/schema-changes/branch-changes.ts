@@ -5,7 +5,7 @@ import { dereference } from '../../codecs/shapes/named-shapes.js';
 interface BranchField {
   readonly position: Position;
   readonly optional: boolean;
-  /** Its only value, by which the branch can be told from others. */
+  /** The field's only possible value, which distinguishes the branch from others. */
   readonly tag: string | undefined;
 }
 

@@ -30,7 +30,7 @@ export function customCodecsOf(
   ].sort((a, b) => compareKeys([a.kind, a.root, a.path], [b.kind, b.root, b.path]));
 }
 
-/** Those within objects belong to their fields. */
+/** The codec names in a shape. Names within objects are left out, because they belong to the objects' fields. */
 function namesIn(shape: Shape): readonly string[] {
   if (shape.kind === 'list' || shape.kind === 'map') return namesIn(shape.item);
   if (shape.kind === 'tuple') return shape.items.flatMap(namesIn);

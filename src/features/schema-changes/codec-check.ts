@@ -156,7 +156,7 @@ export class CodecCheck implements StepObserver {
     };
   }
 
-  /** For the tables of streams, timers and deliveries. A row that could not be migrated keeps its older version. */
+  /** Checks the events in rows of streams, timers and deliveries. A row that failed to migrate keeps its version. */
   #eventRowCheck(): ((row: Row) => void) | undefined {
     if (![...this.#events.keys()].some((type) => this.#testsOfEvent(type).size > 0)) return undefined;
     return ({ type, version, data, offset }) => {

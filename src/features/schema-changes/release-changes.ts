@@ -143,7 +143,7 @@ class Comparison {
     if (old.version === now.version) return this.#fields(sides, writer.root, reader.root);
     const note = 'the older release is refused once this one has written a batch or a snapshot';
     this.#add(`migrates the ${noun} ${now.name} from version ${old.version} to ${now.version}`, 'unsafe', note);
-    // That change stands for those of the fields, so only their turnovers are kept.
+    // The migration stands for all changes of fields, so only their turnovers are kept.
     const ofFields = new Comparison(this.#mapping, this.#since);
     ofFields.#fields(sides, writer.root, reader.root);
     for (const turnover of ofFields.turnovers) {

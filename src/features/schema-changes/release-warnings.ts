@@ -24,7 +24,7 @@ export interface PastReleases {
   readonly wasUpgraded: (table: string, field: string) => boolean;
 }
 
-/** What looks like a mistake in a release, compared with the one before it. It reads no data. */
+/** Finds likely mistakes in a release, compared with the one before it. It reads no data. */
 export function releaseWarnings(mapping: SchemaMapping, { stored, upgraded, past }: ReleaseContext): ReleaseWarning[] {
   const since = stored.releases.length;
   const { turnovers } = releaseChanges(mapping, since);

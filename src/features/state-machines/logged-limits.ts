@@ -8,7 +8,7 @@ type LimitParts = EncodingParts & QuotaParts;
 
 /** Makes the transactions of a store adhere to the limits in its log, and to those of its options until it has some. */
 export class LoggedLimits {
-  /** Those of the options. */
+  /** The limits in this node's options. */
   readonly own: NamedLimits;
   readonly #parts: LimitParts;
   #adopted: ReadonlyMap<string, number> | undefined;
@@ -24,7 +24,7 @@ export class LoggedLimits {
     this.own = Object.fromEntries(all.filter(([, limit]) => limit !== Infinity));
   }
 
-  /** Those in the log; undefined if it has none. */
+  /** The limits in the log; undefined if it has none. */
   get logged(): NamedLimits | undefined {
     return limitsIn(this.#parts.metadata.settings);
   }

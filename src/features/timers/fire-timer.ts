@@ -1,4 +1,4 @@
-// What the transactions write that fire and park a timer. Stores and state machines share it.
+// The writes that fire and park a timer, shared by stores and state machines.
 
 import type { Row } from '../../codecs/definitions/index-definition.js';
 import { nameOfId } from '../../codecs/schema-history/schema-history.js';
@@ -74,12 +74,12 @@ export function parkTimer(tx: OpenTransaction, row: TimerRow, error: string): re
   return tx.engine.changes(changeOf);
 }
 
-/** What a parked timer stores of an error. */
+/** The error message that a parked timer stores. */
 export function storedMessage(error: unknown): string {
   return messageWithoutHints(error).slice(0, ERROR_LENGTH_MAX).toWellFormed();
 }
 
-/** What `onError` gets when a timer is parked. */
+/** The error that `onError` gets when a timer is parked. */
 export function parkedError({ timerKey, type: stored }: TimerRow, cause: unknown): MemoirError {
   const type = nameOfId(stored);
   const message =

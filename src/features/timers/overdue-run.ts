@@ -16,7 +16,7 @@ type Stored = Scheduled & { readonly timerKey: string };
 
 const machines = new WeakSet<Engine>();
 
-/** For a state machine, whose entries must give the same state in every version of memoir. It warns instead. */
+/** Makes a state machine drop overdue runs with a warning: all versions of memoir must reach the same state. */
 export function dropOverdueRunsIn(engine: Engine): void {
   machines.add(engine);
 }

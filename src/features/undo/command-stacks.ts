@@ -39,9 +39,9 @@ export interface StepHooks {
 export interface UndoStep {
   /** The command that began it, however often it has been undone and redone since. */
   readonly command: string;
-  /** For the `meta` of the batch that undoes it. */
+  /** The `meta` for the batch that undoes this step. */
   readonly undoneMeta: Meta;
-  /** For the `meta` of the batch that records a rejection instead. */
+  /** The `meta` for the batch that records a rejection instead. */
   readonly skippedMeta: Meta;
   /** @throws as `store.undo` */
   undo(tx: object, hooks: StepHooks): void;
@@ -57,9 +57,9 @@ export interface StackTop {
 
 /** The names of a server's commands. */
 export interface CommandNames {
-  /** Those that can be undone. */
+  /** The commands that can be undone. */
   readonly undoable: ReadonlySet<string>;
-  /** The one that undoes them. Any other command that undoes a batch is a redo. */
+  /** The undo command. Any other command that undoes a batch is a redo. */
   readonly undo: string;
 }
 

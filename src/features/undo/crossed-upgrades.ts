@@ -8,7 +8,7 @@ import type { OpenTransaction } from '../../txn/transaction.js';
 import type { EncodingParts } from '../encoding/encoding-feature.js';
 
 /**
- * What an upgrade has made of some rows would not follow when they get their old values.
+ * An undo restores rows, but would not update the data that an upgrade has derived from them.
  *
  * @throws `Conflict` if an upgrade has written a batch, or has later read a table that the batch changed
  */

@@ -28,7 +28,7 @@ interface AnyUndoOptions extends Pick<AnyTransactOptions, 'meta' | 'id' | 'expec
 
 /** What is undone. Each run of the transaction calls both functions, in this order. */
 interface Target {
-  /** What the new batch says of it. */
+  /** The `meta` by which the new batch names what it undoes. */
   readonly meta: () => Meta;
   /** Newest first. */
   readonly batches: () => readonly BatchToUndo[];

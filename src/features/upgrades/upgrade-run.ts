@@ -142,7 +142,7 @@ export class UpgradeRun {
     const hasWork = portions === undefined || rows.length > 0;
     return (tx) => {
       const result = hasWork ? run(old.facade, tx, rows) : undefined;
-      // It is refused, since a transaction is synchronous.
+      // Return the promise, so that the synchronous transaction refuses it.
       if (isThenable(result)) return result;
       const open = PublicTransaction.openOf(tx);
       recordPortion(open, name, state, isLast ? 0 : this.#start.base);

@@ -63,7 +63,7 @@ export interface UpgradeOptions<F extends Tables, T extends Tables, N extends ke
 export interface UpgradeDefinition {
   readonly name: string;
   readonly from: ReadonlyMap<string, TableDefinition>;
-  /** Those of these tables and their fields that `run` may read, such as `users` and `users.address.zip`. */
+  /** The tables and fields of `from` that `run` may read, such as `users` and `users.address.zip`. */
   readonly reads: readonly string[];
   readonly to: Tables;
   readonly migrate: unknown;

@@ -20,7 +20,7 @@ interface OldTable {
 }
 
 interface PresentTable extends OldTable {
-  /** Its rows before the first upgrade. */
+  /** The table's rows before the first upgrade. */
   readonly start: TableState;
 }
 
@@ -84,7 +84,7 @@ function withChanges(old: OldTable, present: PresentTable): Iterable<Row> | unde
   return rows;
 }
 
-/** Its result gives an old row the values that have changed in the present one, if they have an old form. */
+/** Returns a function that copies a row's changed values to its old version, if they have an old form. */
 function rowChanger(old: PlacedDefinition, present: PlacedDefinition) {
   const pairs = Array.from(old.root.fields.values(), (field) => {
     const same = [...present.root.fields.values()].find((one) => present.idsAt(one).includes(old.idAt(field)));

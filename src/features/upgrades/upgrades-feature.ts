@@ -35,6 +35,6 @@ export function addUpgrades({ transactions, settings: { upgrades, releases } }: 
 /** Adds to the last batch of an upgrade what it has read, and which releases may lack it. */
 export function recordUpgrade(tx: OpenTransaction, { name, from }: UpgradeDefinition, releases: Releases): void {
   const release = releases.toStore()?.release ?? 0;
-  // Those that the log has missed come before this release, but are not stored yet.
+  // The releases that the log has missed come before this release, but are not stored yet.
   recordUpgradeFacts(tx, name, [...from.keys()], { release, known: Math.max(release, releases.storedCount) });
 }

@@ -10,7 +10,7 @@ export interface SnapshotBytes {
 
 /** A state machine that writes its batches to a folder, in the background. */
 export interface FolderMachine {
-  /** Its `restore` replaces the content of the folder, too. */
+  /** The machine's `restore` replaces the content of the folder, too. */
   readonly fsm: ReplicatedFsm;
   /** Undefined for a machine in memory. */
   readonly folder: OpenFolder | undefined;

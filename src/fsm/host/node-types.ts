@@ -164,10 +164,7 @@ export interface Committed<A> {
 
 /** A member's status, from its latest report to the leader. */
 export interface MemberStatus extends Member, MemberErasureStatus {
-  /**
-   * False if the leader has not heard from the member for some seconds. The other fields are then missing, or out of
-   * date.
-   */
+  /** False if the leader has not heard from the member for some seconds. Other fields are then missing or outdated. */
   readonly isReachable: boolean;
   readonly state?: NodeStatus['state'];
   readonly problem?: string;

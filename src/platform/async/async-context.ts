@@ -1,7 +1,7 @@
 // Work that serves many callers would inherit the `AsyncLocalStorage` context of the one that happens to start it, and
 // keep that context alive. Such work starts through `detached`. See docs/adr/047-async-context.md.
 
-/** Of `node:async_hooks`. It captures the context in which it is created. */
+/** The class from `node:async_hooks`. It captures the context in which it is created. */
 interface AsyncResource {
   runInAsyncScope<A>(work: () => A): A;
 }

@@ -20,7 +20,7 @@ export const DURATION_LIMITS: readonly number[] = [
 export class DurationHistogram {
   /** Called with each duration, in seconds. */
   readonly listeners = new Set<(seconds: number) => void>();
-  /** One for each limit, without the durations up to the limit before, and one for longer durations. */
+  /** The count of each bucket, not cumulative: one bucket for each limit, and one for longer durations. */
   readonly #counts: number[] = Array.from({ length: DURATION_LIMITS.length + 1 }, () => 0);
   #seconds = 0;
 

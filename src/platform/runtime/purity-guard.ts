@@ -264,7 +264,7 @@ function report(name: string, instead: string): void {
 }
 
 function promiseError(run: PureCall, promise: PromiseLike<unknown>): MemoirError {
-  // Its later use of `tx` fails; nobody awaits that, so it must not be reported as unhandled.
+  // The function's later use of `tx` fails. Nobody awaits the promise, so it must not be reported as unhandled.
   ignoreRejection(promise);
   run.violation ??= new MemoirError('ImpureFold', `${run.name} returned a promise: ${ASYNCHRONOUS}`);
   return run.violation;

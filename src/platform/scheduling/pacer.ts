@@ -11,5 +11,5 @@ export interface Pacer {
   pause(): Promise<void>;
 }
 
-/** For work that runs to its end in one call. */
+/** The pacer for work that runs to its end in one call. */
 export const SYNC: Pacer = { isSync: true, isDue: () => false, pause: () => Promise.resolve() };

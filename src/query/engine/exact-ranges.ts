@@ -17,7 +17,7 @@ type Bounds = Scan['bounds'];
 /** A scan whose ranges hold exactly the rows of a read, each once. */
 export interface ExactRanges {
   readonly scan: Scan;
-  /** Those of the scan, narrowed to one type. */
+  /** The bounds of the scan, narrowed to one type. */
   readonly bounds: Bounds;
   /** The prefixes for the key of a lookup. */
   prefixesFor(key: Key): readonly Key[];

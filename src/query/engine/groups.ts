@@ -141,7 +141,7 @@ function compileGroupKey({ column, by }: GroupKey): ColumnReader {
 export interface Group {
   /** A period is the number of its first ms, which is faster to look up than a Date. */
   readonly key: readonly unknown[];
-  /** One for each measure. */
+  /** One accumulator for each measure. */
   readonly accumulators: readonly Accumulator[];
   /** An estimate of its memory, as if all values that it counts were distinct. */
   bytes: number;
@@ -163,7 +163,7 @@ type GroupTrie = Map<unknown, GroupTrie | Group>;
 /** The memory of a key or a measure of a group, in bytes. */
 const PART_BYTES = 200;
 
-/** What the id of a value takes besides that value: bytes become a text, with two bytes for each character. */
+/** The extra memory for the id of a value: bytes become a string, with two bytes for each character. */
 function copiedBytes(value: unknown): number {
   return typeof value === 'object' ? 3 * lengthOf(value) : 0;
 }
@@ -180,7 +180,7 @@ export class Aggregation {
   /** The position of the key that is an element of an array, or −1. */
   readonly #elementAt: number;
   readonly #valueReaders: readonly ColumnReader[];
-  /** Those of the value readers that follow a link, and those of `countDistinct`. */
+  /** The value readers that follow a link, and the value readers of `countDistinct`. */
   readonly #linkReaders: readonly ColumnReader[];
   readonly #distinctReaders: readonly ColumnReader[];
   readonly #newAccumulators: () => Accumulator[];

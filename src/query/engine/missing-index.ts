@@ -10,9 +10,9 @@ import type { Plan, Read } from './plan-types.js';
 
 /** The fields of the best ordinary index for a read. */
 interface IdealIndex {
-  /** Those that are compared for equality. They come first, in any order. */
+  /** The fields that are compared for equality. They come first, in any order. */
   readonly equal: readonly string[];
-  /** Those of the order, or else one that has a range. */
+  /** The fields of the sort order, or else one field with a range condition. */
   readonly following: readonly string[];
 }
 

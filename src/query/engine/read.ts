@@ -91,7 +91,7 @@ export function compileRead(read: Read): FindRows {
   return withoutPauses(compileSteps(read));
 }
 
-/** For runs without a meter. */
+/** Makes a read synchronous, for runs without a meter. */
 export function withoutPauses(read: ReadRows): FindRows {
   return (...args) => runStepsNow(read(...args));
 }

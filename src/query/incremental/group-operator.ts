@@ -23,7 +23,7 @@ interface LiveGroup extends Group {
   readonly id: unknown;
   /** Undefined while `having` or the cursor excludes the group. */
   item: Item | undefined;
-  /** Its `bytes` as they count in the memory of the operator. */
+  /** The group's `bytes` as they count in the memory of the operator. */
   countedBytes: number;
 }
 

@@ -30,9 +30,9 @@ import { Tracker, type QueryContext } from './tracker.js';
 /** A row or a group in a window. A change replaces its item. */
 export interface Item {
   readonly id: unknown;
-  /** What the order reads. */
+  /** The row by which the item is sorted. */
   readonly row: Row;
-  /** What the result shows. Subscribers share it, so it is frozen unless it is a stored row. */
+  /** The item's value in the result. Subscribers share it, so it is frozen unless it is a stored row. */
   value: unknown;
 }
 

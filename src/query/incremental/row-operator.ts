@@ -60,7 +60,7 @@ class RowOperator extends Operator<RowWindow> {
   readonly identity: readonly string[];
   #capacity: number;
   readonly #relations: readonly Relation[];
-  /** Of all items that it has made. Their average stands for those that it holds. */
+  /** The count and size of all items created so far. Their average estimates the size of the items held now. */
   readonly #made = { items: 0, bytes: 0 };
   readonly #sortKeyOf: (row: Row, run: Run) => Row;
   /** The items of all windows, by id. */

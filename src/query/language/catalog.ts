@@ -192,7 +192,7 @@ const RELATIONS_MAX = 8;
 /** A name without the relations at its start. */
 export interface Followed {
   readonly relations: readonly Relation[];
-  /** Of the table that they lead to. */
+  /** The scope of the table that the relations lead to. */
   readonly scope: Scope;
   readonly rest: unknown;
 }

@@ -219,7 +219,7 @@ function checkValue(scope: Scope, data: unknown, at: string, onParam: OnParam, h
   throw invalidQuery(at, `must be of the type ${[...new Set(types)].join(' or ')}, got ${showOutline(value)}`, hint);
 }
 
-/** For a name that is no field, but an operator without its `$`. */
+/** A hint for an unknown field name that is an operator without its `$`. */
 function hintForField(name: string): string | undefined {
   return /^(and|or|not)$/i.test(name) ? COMBINING_HINT : undefined;
 }

@@ -77,7 +77,7 @@ export class EntryCursor {
       }
       return entries;
     } catch (error) {
-      // What was only read ahead must not fail the read.
+      // An error in reading ahead must not fail the read.
       if (entries.length > 0) return entries;
       // The synchronous read notices if another process has replaced the file.
       if (indexed !== undefined && error instanceof MemoirError && error.code === 'Damaged')

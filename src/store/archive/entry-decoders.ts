@@ -24,7 +24,7 @@ export interface EntrySchema {
 
 /** Decodes old entries of a log for the tables that a store has now. It changes nothing in the store. */
 export class EntryDecoders {
-  /** It does not collect the fields that the definitions lack, which the store would then write. */
+  /** This schema does not collect the fields that the definitions lack, which the store would then write. */
   readonly current: CurrentSchema;
   /** Converts an entry to the current schema. @throws `SchemaIncompatible`, `FormatUnknown`, `Damaged` */
   readonly decode: (entry: LogEntry) => AnyBatch;

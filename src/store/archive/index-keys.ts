@@ -22,7 +22,7 @@ function hashText(start: number, text: string): number {
   return Math.imul(hash, FNV_PRIME) >>> 0;
 }
 
-/** It does not depend on the types of the parts, which a change of the schema can widen. */
+/** The hash of a row's key. It ignores the types of the key's parts, which a schema change can widen. */
 export function rowKey(table: string, key: Key): number {
   let hash = tableKey(table);
   for (const part of key) hash = hashText(hash, String(part instanceof Date ? part.getTime() : part));
@@ -34,12 +34,12 @@ export function groupOf(position: number): number {
   return Math.floor((position - 1) / EVENTS_PER_KEY);
 }
 
-/** It begins as the key of a table without a name would. */
+/** The hash of a group of a stream's events, computed like that of a row in a table with an empty name. */
 export function streamKey(stream: string, group: number): number {
   return rowKey('', [stream, group]);
 }
 
-/** That of a row without a key. */
+/** The hash of a table, which equals `rowKey` with an empty key. */
 export function tableKey(table: string): number {
   return hashText(FNV_BASIS, table);
 }
@@ -53,7 +53,7 @@ export function collectTableKeys({ changes }: AnyBatch, add: (key: number) => vo
   }
 }
 
-/** Those of rows and streams. */
+/** Collects the index keys of a batch's rows and streams. */
 export function collectKeys({ changes, events }: AnyBatch, add: (key: number) => void): void {
   for (const { table, key } of changes) add(rowKey(table, tupleOf(key)));
   let last: number | undefined;

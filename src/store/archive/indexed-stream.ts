@@ -14,7 +14,7 @@ export interface IndexedStreamParts {
 
 /** The events of a group in one batch. */
 interface Found {
-  /** Its index among the offsets. */
+  /** The batch's index among the offsets. */
   readonly index: number;
   readonly events: readonly FoundEvent[];
 }

@@ -35,7 +35,7 @@ type OnGrowth = (bytes: number) => void;
 export class ScannedStreams {
   readonly #parts: FullParts;
   readonly #find: Find;
-  /** The one that was used last comes last. */
+  /** The cached streams, least recently used first. */
   readonly #cached = new Map<string, EventList>();
   /** Each resolves when its scan ends, to undefined if that has failed. */
   readonly #running = new Map<string, Promise<EventList | undefined>>();

@@ -88,7 +88,7 @@ export class ParentArchive implements Archive, StoredBatches {
     await this.#parent.streams.stored?.whenStable();
   }
 
-  /** It also reads the parent's batches after the origin. */
+  /** The reader also reads the parent's batches after the origin. */
   reader(pacer: Pacer): BatchReader {
     const batches = this.#parent.retained.reader(pacer);
     const { convert } = this;

@@ -10,7 +10,7 @@ export interface ParentStreamParts {
   readonly origin: number;
   /** The parent's batches in memory. */
   readonly memory: MemoryLog;
-  /** Its events before these, if it has any. */
+  /** The stream's events from before the batches in memory, if any. */
   readonly older: ArchivedStream | undefined;
   /** To the definitions of the fork. */
   readonly convert: (batch: AnyBatch) => AnyBatch;

@@ -30,7 +30,7 @@ export function fullWindow({ keep }: FullSettings, log: ArchivedLog, defaultBatc
   return { firstOffset: () => log.head + 1 - batches };
 }
 
-/** What `keep` allows, except older batches if they can be read on demand. */
+/** The window that `keep` allows, without older batches if they can be read on demand. */
 export function defaultWindow(settings: FullSettings, log: ArchivedLog): HistoryWindow {
   // A log with a retention of its own may be much longer than a limit of age or size allows.
   const full = fullWindow(settings, log, settings.retain === 'window' ? Infinity : DEFAULT_KEEP.batches);

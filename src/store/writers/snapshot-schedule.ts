@@ -8,7 +8,7 @@ export interface GrowthLimits {
   readonly closingBytesMin: number;
   /** Not before this many appends, unless they are large. */
   readonly appendsMin: number;
-  /** What the log stores for each append beside its batches. */
+  /** The bytes that the log stores for each append beside its batches. */
   readonly appendBytes: number;
 }
 

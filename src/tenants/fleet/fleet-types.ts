@@ -55,7 +55,7 @@ export interface ImportedStore extends MomentReached {
 
 /** The part of a catalog that copies stores. */
 export interface StoreCopies {
-  /** That of the logs. */
+  /** The codec of the stores' logs. */
   readonly codec: ByteCodec;
   /** Undefined if there is no such store, or if it has no log yet. */
   export(name: string, dir: string): Promise<LogReport | undefined>;

@@ -25,7 +25,7 @@ export function postgresCopies(
   codec: ByteCodec,
 ): StoreCopies {
   const { client, tables, fleet } = parts;
-  // One at a time: they keep their connection for long, and commits and the lease need the others.
+  // Copies run one at a time: each holds a connection for long, and commits and the lease need the others.
   const queue = new SerialQueue();
   const connected = <A>(work: (query: Query) => Promise<A>) => queue.run(() => withPooledConnection(client, work));
   const placeOf = (log: string) => ({ ...tables, name: log, channel: channelOf(tables, log), sender: '' });

@@ -15,7 +15,7 @@ export type Shown =
   | { readonly date: number }
   /** The first bytes, in hexadecimal. */
   | { readonly bytes: string; readonly length: number }
-  /** What JSON has no number for, such as `12n` and `NaN`. */
+  /** A number that JSON cannot represent, such as `12n` and `NaN`. */
   | { readonly special: string }
   | { readonly list: readonly Shown[]; readonly length: number }
   | { readonly fields: Fields; readonly length: number };

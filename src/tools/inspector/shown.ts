@@ -11,9 +11,9 @@ interface Limits {
   readonly depth: number;
 }
 
-/** For a cell of a table. */
+/** The limits for a cell of a table. */
 export const CELL: Limits = { text: 120, items: 12, depth: 3 };
-/** For a row or value by itself. */
+/** The limits for a row or value that is shown by itself. */
 export const DETAIL: Limits = { text: 2000, items: 100, depth: 8 };
 
 /** Values in one result, however deep; those of a row may nest lists in lists. */

@@ -32,7 +32,7 @@ export class WorkLimit {
     return this.takeTurns();
   }
 
-  /** For a search that cannot be continued, and so has to go on. Returns true. */
+  /** Pauses if the time slice is over, but ignores the limit: for a search that cannot be resumed. Returns true. */
   async takeTurns(): Promise<true> {
     if (this.#slice.isDue()) await this.#slice.pause();
     return true;

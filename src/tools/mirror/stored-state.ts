@@ -32,14 +32,14 @@ export interface State extends Position {
   readonly releases: string;
   /** `MirrorSettings.versions`. Undefined if version 0.4 has written it. */
   readonly versions?: string;
-  /** That of the layout. */
+  /** The digest of the layout. */
   readonly digest: string;
   /** Counts the comparisons. It tells a takeover by another process from a database that went back to a backup. */
   readonly generation: number;
   readonly tables: readonly MadeTable[];
   /** Whether dates with signed years have a sort key in SQLite. A mirror keeps the form that it was made with. */
   readonly sortsDates?: boolean;
-  /** That of the store that has written it. */
+  /** The environment of the store that wrote the mirror. */
   readonly environment?: string | undefined;
   /** The end of its lease, in ms since 1970. Undefined if version 0.4 has written it. */
   readonly heldUntil?: number | undefined;

@@ -94,7 +94,7 @@ export class TableChanges {
       ...target.columns.map((column) => columnDefinition(database, column)),
       // PostgreSQL would name the index `users_pkey`, which another table may need.
       `constraint memoir_key_${platform.lineage()} primary key (_key)`,
-      // Its index finds the events that the log has dropped.
+      // The index of this constraint finds the events that the log has dropped.
       ...(target.isEvent ? [`constraint memoir_order_${platform.lineage()} unique (_offset, _index)`] : []),
       markConstraint(this.#settings.mark),
     ];

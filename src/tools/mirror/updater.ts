@@ -69,7 +69,7 @@ export class Updater {
     if (!standsBy) this.#own = state;
   }
 
-  /** Of processes of one log that disagree, the one that began last has the mirror. */
+  /** If processes of one log disagree, the one that started last owns the mirror. */
   #leavesToOther(state: State): boolean {
     const { store, layout, timeoutMs } = this.#settings;
     if (state.lineage !== store.lineage) return false;

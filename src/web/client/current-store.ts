@@ -33,9 +33,9 @@ export class CurrentStore {
   readonly #parts: CurrentStoreParts;
   /** True with the option `store`, which names the store in every request. */
   readonly #isFixed: boolean;
-  /** What the server has told last, or else the storage. */
+  /** The store that the server has named last, or else the one in the client's storage. */
   #known: Origin | undefined;
-  /** That of the last state from the server. */
+  /** The origin of the last state from the server. */
   #last: Origin | undefined;
   /** The names and lineages whose commands the server has refused since it has last told the store. */
   readonly #refused = new Set<string | undefined>();
@@ -51,7 +51,7 @@ export class CurrentStore {
     return this.#hidingTimer !== undefined || changesStore(this.#known, this.#parts.replica.state);
   }
 
-  /** That of a command which is made now. */
+  /** The origin that a new command gets. */
   get origin(): Origin | undefined {
     return this.#hidingTimer === undefined ? this.#known : undefined;
   }

@@ -15,7 +15,7 @@ interface Entry extends Subscribed {
   timer?: ReturnType<typeof setTimeout> | undefined;
   /** Absent for a query that only the storage has named. */
   live?: LiveResult;
-  /** What the server is asked for instead, until it refuses that. */
+  /** The split query that is sent instead of the whole one, until the server refuses it. */
   split?: SplitQuery | undefined;
   /** Set while it is asked for as a whole to save room: the number of queries at which it is split again. */
   splitAt?: number | undefined;

@@ -355,7 +355,7 @@ export class SyncedClient {
     return {
       connection: this.#connection,
       position: replica.state?.position,
-      // It is made on demand, since thousands of commands may wait.
+      // The list is built on demand, since thousands of commands may wait.
       get waiting() {
         return (waiting ??= Object.freeze(
           commands

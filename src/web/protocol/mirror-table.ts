@@ -29,7 +29,7 @@ export interface MirrorTable {
   readonly table: Table;
   readonly hidden: readonly string[];
   readonly primaryKey: readonly string[];
-  /** Its references to the tables that the client has. */
+  /** The table's references to the tables that the client has. */
   readonly references: readonly MirrorReference[];
   /** The fields that the keys of an index consist of; none if they are computed. */
   readonly fieldsOf: (index: unknown) => readonly string[];

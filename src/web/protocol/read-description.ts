@@ -2,7 +2,7 @@ import { readShape } from '../../codecs/schema/parse-shape.js';
 import type { FieldShape, Shape } from '../../codecs/shapes/shape.js';
 import type { Described } from './definitions.js';
 
-/** It limits by how much a row can grow when its fields are renamed. */
+/** This length limits by how much a row can grow when its fields are renamed. */
 const NAME_LENGTH_MAX = 256;
 
 type Json = Readonly<Record<string, unknown>>;

@@ -10,7 +10,7 @@ import { typeOf } from '../../query/engine/values.js';
 export type CheckRow = (row: unknown, mayLack: (name: string) => boolean) => boolean;
 
 /**
- * For the rows of a server that does not read a client's definitions. They may have further fields, but not one that
+ * Checks the rows of a server that does not read a client's definitions. They may have further fields, but not one that
  * the client knows as the former name of a missing field.
  */
 export function rowCheck(name: string, table: Table): CheckRow {

@@ -9,7 +9,7 @@ type Fields = Readonly<Record<string, unknown>>;
  * commands again.
  */
 export function rowReuser(): Reuse {
-  /** What has taken the place of an emitted row, so that each row is compared only once. */
+  /** The replacement of each emitted row, so that each row is compared only once. */
   const replacements = new WeakMap<object, unknown>();
 
   function reuse(last: unknown, next: unknown): unknown {

@@ -134,7 +134,7 @@ function snapshotOf(user: User): User {
   try {
     return structuredClone(user);
   } catch {
-    // It has a function, which is compared by identity.
+    // The user object has a function, which is compared by identity.
     return user;
   }
 }

@@ -30,7 +30,7 @@ export interface CheckedLogin {
   readonly expires: number;
   /** With many stores: the result of `storeOf`. */
   readonly store?: string;
-  /** What limits count by, if that is not the id of the user. */
+  /** The key by which limits are counted, if it is not the user's id. */
   readonly userKey?: string | undefined;
 }
 
@@ -49,7 +49,7 @@ export function checkLogin(login: Login | undefined | null): CheckedLogin {
   return { user: login.user, expires };
 }
 
-/** For a call that waits: its caller may use the object again for the next one. */
+/** Copies the user for an asynchronous call, because the caller may reuse the object for the next call. */
 export function copyOfUser(user: User): User {
   return isPlainObject(user) ? { ...user } : user;
 }

@@ -13,7 +13,7 @@ export async function warnOfFixedUser(authenticate: Authenticate, context: Reque
     const login = await authenticate(head, observed(source, read));
     if (login === undefined || login === null || !read.has(String(login.user.id))) return;
   } catch {
-    // It may need the source itself, for example as the key of a map. The regular calls report real failures.
+    // `authenticate` may need the original source, for example as a map key. The regular calls report real failures.
     return;
   }
   warn(

@@ -10,7 +10,7 @@ export interface Mark {
 /** The authenticated requests whose answers are not over, so that the program can end them. */
 export class OpenRequests {
   readonly #all = new Set<RequestContext>();
-  /** Those whose whole answer only waits to be read. */
+  /** The requests whose whole answer only waits to be read. */
   readonly #answered = new WeakSet<RequestContext>();
   readonly #closed: AbortSignal;
   #mark: Mark = {};

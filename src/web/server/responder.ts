@@ -34,7 +34,7 @@ export interface ResponderParts extends ServerParts {
 /** The parts that differ between one store and many. */
 export type Routing = Pick<ResponderParts, 'router' | 'authenticator' | 'headersFor'> & {
   readonly readAs: ReturnType<typeof readAs>;
-  /** What a call in this process waits for: unlike a client, it does not come again. */
+  /** Resolves when the routes are ready. A call in this process waits for it: unlike a client, it does not retry. */
   readonly whenReady?: () => Promise<void>;
 };
 

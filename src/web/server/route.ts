@@ -13,15 +13,15 @@ export interface Route {
   readonly method: 'GET' | 'POST';
   /** Relative to the handler, with placeholders as in OpenAPI: `tables/{table}/history`. */
   readonly path: string;
-  /** It may throw: a `ProblemError` is the answer, and of any other error the caller gets only the code. */
+  /** Answers a request. A thrown `ProblemError` becomes the answer; of other errors, the caller gets only the code. */
   handle(context: RequestContext): Reply | Promise<Reply>;
-  /** Its Operation Object for OpenAPI, without the answer for errors. It adds the schemas that it refers to. */
+  /** The route's OpenAPI Operation Object, without the error response. Adds the schemas that it refers to. */
   describe(schemas: Record<string, JsonObject>): JsonObject;
 }
 
 /** What the routes of one handler share. */
 export interface ServerParts extends RequestParts {
-  /** Of a state machine, its `store`. */
+  /** The served store; for a state machine, its `store`. */
   readonly store: ServedStore;
   readonly users: UserLimits;
   readonly reader: StateReader;

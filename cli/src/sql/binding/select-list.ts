@@ -12,7 +12,7 @@ import { findByName } from './names.js';
 
 export interface SelectList {
   readonly outputs: readonly Output[];
-  /** Those of the outputs that are named by `as`. */
+  /** The outputs that are named by `as`. */
   readonly aliases: readonly Output[];
 }
 

@@ -14,7 +14,7 @@ import { formatCount, LIMITS } from '../limits.js';
 import { refusal, type Place } from '../refusal.js';
 import { expressionsIn, type Expression, type Select, type Value } from '../statement.js';
 
-/** What each row of a table, and each value in it, adds to the default limits. */
+/** The amounts that each row of a table, and each value in it, add to the default limits. */
 const STEPS_PER_ROW = 20;
 const VALUES_PER_ROW = 30;
 const VALUES_PER_FIELD = 4;

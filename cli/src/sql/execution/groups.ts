@@ -41,7 +41,7 @@ interface Measure {
 interface Group {
   /** The row of each source that started the group, in the order of `from`. */
   readonly firstRows: readonly (Row | undefined)[];
-  /** One for each measure. */
+  /** One state for each measure. */
   readonly states: readonly State[];
 }
 

@@ -18,7 +18,7 @@ export function compileJoin({ oneTimeFilters, loops, stepsPerRow }: JoinPlan, ex
   };
 }
 
-/** What the outermost loop is joined to: rows without columns. One of them is also the input of `select 1`. */
+/** The input of the outermost loop: rows without columns. One of them is also the input of `select 1`. */
 function emptyRows(count: number): Advance {
   let remaining = count;
   return () => {

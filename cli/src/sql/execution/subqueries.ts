@@ -16,7 +16,7 @@ const MAX_CACHED_VALUES = 100_000;
 
 /** What is kept of the rows of a subquery. */
 interface Summary<A> {
-  /** It passes each value of the first column that it keeps to `holdText`. */
+  /** Must pass each value of the first column that it keeps to `holdText`. */
   readonly summarize: (rows: Iterable<readonly Value[]>, holdText: (value: Value) => void) => A;
   /** The number of values that a result keeps in memory. */
   readonly sizeOf: (result: A) => number;

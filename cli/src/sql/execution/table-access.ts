@@ -248,7 +248,7 @@ export class TableAccess {
       const isNullSmallest = isDescending ? !hasNullsFirst : hasNullsFirst;
       if (!isNullSmallest) break;
       order.push({ path: expression.path, descending: isDescending });
-      // It puts missing values before null. For SQL they tie, so their rows are not sorted by the next key.
+      // `memoir/query` puts missing values before null. In SQL they tie, so the next key is out of order.
       if (this.#isOptional(expression.path[0]!)) break;
     }
     return order;

@@ -7,7 +7,7 @@ import type { Value } from '../statement.js';
 
 export type Numeric = number | bigint;
 
-/** What a row holds, as a value of SQL. */
+/** Converts a stored value to an SQL value. */
 export function fromStored(stored: unknown): Value {
   return stored === undefined || Number.isNaN(stored) ? null : stored;
 }

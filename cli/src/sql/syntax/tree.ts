@@ -6,7 +6,7 @@ export function kindOf(node: Node): string {
   return Object.keys(node)[0]!;
 }
 
-/** The node's own location. That of an operator is between its operands. */
+/** The node's own location. An operator's location is between its operands. */
 export function locationOf(node: Node): number | undefined {
   const { location = -1 } = Object.values(node)[0] as { readonly location?: number };
   return location < 0 ? undefined : location;

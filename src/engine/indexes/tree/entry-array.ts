@@ -3,7 +3,7 @@ export const ENTRY_BITS = 2;
 /** Index of that version among an entry's numbers. */
 export const ADDED = 3;
 
-/** For arrays that are allocated on first use. Even an empty typed array takes 200 bytes. */
+/** Placeholders for arrays that are allocated on first use. Even an empty typed array takes 200 bytes. */
 export const NO_FLOATS = new Float64Array(0);
 export const NO_INTS = new Int32Array(0);
 

@@ -11,7 +11,7 @@ import { fixedTextsOf, type FixedTexts } from '../texts/fixed-texts.js';
 
 /** Looks for texts that an erasure does not replace. */
 export interface TextSearch {
-  /** For data outside the program's tables, which only a declaration or `texts` reaches. */
+  /** Searches data outside the program's tables, which only a declaration or `texts` reaches. */
   searchData(data: unknown, place: Place, isDeclared: boolean, fixed?: FixedTexts): void;
   searchRow(table: string, key: unknown, row: Row, since: number): void;
 }

@@ -37,21 +37,21 @@ export interface StoredFields {
   readonly hasDropped?: boolean;
   /** The defined fields that get the value of another field in data that were written without them. */
   readonly copies?: readonly string[];
-  /** Those of the stored data; undefined if they are the present ones. */
+  /** The fixed texts of the stored data; undefined if they are the present ones. */
   readonly fixed?: FixedTexts;
 }
 
 export interface StoredTable extends StoredFields {
-  /** Its present name. */
+  /** The table's current name. */
   readonly name: string;
-  /** Its stored fields that the definition lacks, unless a migration step may read them. */
+  /** The table's stored fields that the definition lacks, unless a migration step may read them. */
   readonly removed: readonly string[];
   /** True if rows of a projection have fields that its folds no longer write, so that they can only be searched. */
   readonly isOutdated: boolean;
 }
 
 export interface StoredEventType extends StoredFields {
-  /** Its present name; undefined if it is not defined. */
+  /** The event type's current name; undefined if it is not defined. */
   readonly name: string | undefined;
   readonly isMigrated: boolean;
   /** True if another release has migration steps for it that this one lacks. */
@@ -62,7 +62,7 @@ export interface StoredEventType extends StoredFields {
 
 const SAME_FIELDS: StoredFields = { namesOf: (field) => [field], droppedAs: () => [], withoutDropped: (data) => data };
 
-/** For data that are converted already. */
+/** The identity mapping, for data that are converted already. */
 export const SAME_NAMES: StoredNames = {
   table: (name) => ({ ...SAME_FIELDS, name, removed: [], isOutdated: false }),
   isDropped: () => false,

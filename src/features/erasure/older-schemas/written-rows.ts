@@ -14,10 +14,10 @@ import { isDroppedAs, storedFields } from './stored-names.js';
 
 /** A version of a row as it was written, with the fields that were removed, dropped or migrated since. */
 export interface WrittenRow {
-  /** Its present primary key; in a dropped table, the one that it had. */
+  /** The row's current primary key; in a dropped table, the one that it had. */
   readonly key: readonly unknown[];
   readonly row: Row;
-  /** What it has for a defined field: under any of its names, also in dropped fields. */
+  /** The row's values for a defined field: under any of its names, also in dropped fields. */
   readonly valuesOf: (field: string) => readonly unknown[];
   /** The literals of its stored type. */
   readonly literals: ReadonlySet<string>;

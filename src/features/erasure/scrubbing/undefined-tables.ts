@@ -24,7 +24,7 @@ interface RowScrubber {
 export class UndefinedTables {
   /** A projection that the log has had, and that this release lacks. */
   readonly projection: string | undefined;
-  /** Those whose rows were only searched for the old texts. */
+  /** The tables whose rows were only searched for the old texts. */
   readonly searched = new Set<string>();
   readonly #metadata: ErasureParts['metadata'];
   readonly #scrubber: RowScrubber;

@@ -28,7 +28,7 @@ export interface ErasureLog extends BatchSource {
 
 export const NO_FILES: RewrittenFiles = { rewritten: [], removed: [] };
 
-/** For a store in memory. @param alone see `ErasureLog` */
+/** The `ErasureLog` of a store in memory. @param alone see `ErasureLog` */
 export function memoryErasureLog(parts: ErasureParts, alone: ErasureLog['alone']): ErasureLog {
   return {
     ...batchesInMemory(parts),
@@ -120,7 +120,7 @@ export class AppendedLog implements Pick<ByteLog, 'caps' | 'append'> {
   }
 }
 
-/** For a store with a durable log. @param commit see `StoreWriter` */
+/** The `ErasureLog` of a store with a durable log. @param commit see `StoreWriter` */
 export function durableErasureLog(
   parts: ErasureParts,
   durableLog: ByteLog,

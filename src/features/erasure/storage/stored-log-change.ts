@@ -32,7 +32,7 @@ const SPARE_BYTES = 2 ** 16;
 /** What is erased from a stored log. */
 export interface StoredErasure {
   readonly scrubber: Scrubber;
-  /** That of the erased row. */
+  /** The table of the erased row. */
   readonly table: string;
   /** Called before the scrubber gets a batch. */
   readonly reach: (offset: number) => void;
@@ -68,7 +68,7 @@ export class StoredLogChange implements LogChange {
   readonly entry = (entry: LogEntry): Uint8Array | undefined => {
     const { offset, body, schema } = entry;
     this.#reach(offset);
-    // What a projection has derived need not have a key or a text.
+    // Rows that a projection has derived may contain neither the erased key nor an erased string.
     const lacksProjection = this.#scrubber.undefinedTables?.projection !== undefined;
     if (!lacksProjection && !this.#mayHave(entry, this.#scrubber.mayChange)) return undefined;
     try {

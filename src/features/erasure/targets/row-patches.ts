@@ -46,7 +46,7 @@ export class RowPatches {
     return this.#bySpelling.get(spellingId(table, key)) ?? NONE;
   }
 
-  /** Those that apply to the state at an offset. */
+  /** The patches of a row that apply to the state at an offset. */
   at(table: string, key: unknown, offset: number): readonly RowPatch[] {
     const all = this.of(table, key);
     return all === NONE ? all : all.filter((patch) => covers(patch, offset));

@@ -10,7 +10,7 @@ export function foldCase(text: string): string {
 }
 
 function foldCharacter(character: string): string {
-  // Its small letter has two code points.
+  // The lower case of İ has two code points.
   if (character === 'İ') return 'i';
   // By way of the capital, which ς and σ have in common.
   const folded = [character.toUpperCase().toLowerCase(), character.toLowerCase()];

@@ -60,7 +60,7 @@ export function visibleRows(parts: {
   };
 }
 
-/** What the state has of a stream. @param head its last position before the running transaction */
+/** A stream's row in the state. @param head its last position before the running transaction */
 export function streamRow(read: ReadRow, stream: string, head: number): StreamRow {
   return (read(STREAMS_TABLE, [stream]) as StreamRow | undefined) ?? { stream, start: 1, floor: head + 1 };
 }

@@ -23,7 +23,7 @@ import { THRESHOLDS } from './thresholds.js';
 /** About how long one unit of the loader's costs takes, in ms. */
 const MS_PER_COST = 0.005;
 
-/** What a row takes in a past table, with its index entries. */
+/** The bytes that a row takes in a past table, with its index entries. */
 const ROW_BYTES = 250;
 
 /** The rows of a table that were looked up one by one. */

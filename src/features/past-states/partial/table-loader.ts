@@ -36,7 +36,7 @@ export type WantedTables = ReadonlyMap<string, readonly IndexDefinition[]>;
 export interface TableSource {
   readonly offset: number;
   readonly isStored?: boolean;
-  /** Of loading it and moving it to the offset. */
+  /** The cost of loading the state and moving it to the wanted offset. */
   readonly cost: number;
   readonly load: () => Steps<readonly PastTable[]>;
 }

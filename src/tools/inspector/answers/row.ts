@@ -12,7 +12,7 @@ import { ignoreStale } from './up-to-date.js';
 
 /** Changes of a row in an answer. */
 const CHANGES_MAX = 100;
-/** Those of them that may be later than the moment. */
+/** How many of these changes may be later than the selected moment. */
 const LATER_MAX = 20;
 /** Batches that are searched for recent changes, and changes in them. */
 const BATCHES_MAX = 1000;
@@ -47,7 +47,7 @@ export const rowAnswer: Answer<'row'> = async (inspected, parameters) => {
   };
 };
 
-/** That of a projection which a release has changed begins with its rebuild. */
+/** The readable history of a row. If a release has changed its projection, the history begins at the rebuild. */
 async function readableHistory(source: Source, table: string, key: unknown): Promise<readonly AnyRowChange[]> {
   const whole = await source.historyAsync(table, key, { from: source.retainedFrom }).catch(ignoreStale);
   return whole ?? (await source.historyAsync(table, key, {}));

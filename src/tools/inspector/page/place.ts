@@ -18,7 +18,7 @@ export interface Place {
   readonly table: string;
   readonly actor: string;
   readonly event: string;
-  /** What is open beside it: a row, as table and key, or a batch. */
+  /** The detail that is open beside the view: a row, as table and key, or a batch. */
   readonly row: string;
   readonly batch: number | undefined;
 }

@@ -13,7 +13,7 @@ export interface Screen {
    * dropped the one that was the newest a moment ago.
    */
   readonly at: number | undefined;
-  /** The one that was shown before, to highlight what has changed. */
+  /** The offset that was shown before, to highlight what has changed. */
   readonly since: number | undefined;
   /** Shows something else. */
   go(change: Partial<Place>): void;

@@ -31,7 +31,7 @@ export const SQLITE_TYPES: Database['types'] = {
   json: { sql: 'text', encode: jsonText },
 };
 
-/** For a mirror whose state lacks `sortsDates`. */
+/** The column types for a mirror whose state lacks `sortsDates`. */
 export const SQLITE_TYPES_UNSORTED: Database['types'] = {
   ...SQLITE_TYPES,
   date: { sql: 'text', encode: (value: Date) => value.toJSON() },

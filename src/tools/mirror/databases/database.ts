@@ -10,7 +10,7 @@ export interface ColumnType {
   encode(value: never): unknown;
 }
 
-/** What has a name in the database: a table, a view or an index. */
+/** A named object in the database: a table, a view or an index. */
 export interface Relation {
   /** True for a table with a constraint of the given name. */
   readonly hasMark: boolean;

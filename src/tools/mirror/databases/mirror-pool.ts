@@ -17,7 +17,7 @@ export interface Client extends Emitter {
   release(destroy: boolean): void;
 }
 
-/** What is used of pg, which this entry does not import. */
+/** The part of pg's `Pool` that a mirror uses. This entry point does not import pg. */
 export interface Pool {
   readonly totalCount: number;
   readonly ending: boolean;

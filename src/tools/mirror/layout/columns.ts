@@ -4,7 +4,7 @@ import { sqlNames } from './names.js';
 export type ColumnKind = 'boolean' | 'int' | 'number' | 'bigint' | 'date' | 'string' | 'bytes' | 'json';
 
 export interface Column {
-  /** Its name in the database. */
+  /** The column's name in the database. */
   readonly name: string;
   readonly kind: ColumnKind;
 }

@@ -5,9 +5,9 @@ import { sqlNames } from './names.js';
 
 /** A table of the database, for a table or an event type of the store. */
 export interface Target {
-  /** Its name in the database. */
+  /** The table's name in the database. */
   readonly name: string;
-  /** Its name in the store, and its former names. */
+  /** The table's name in the store, and its former names. */
   readonly source: string;
   readonly aliases: readonly string[];
   readonly isEvent: boolean;

@@ -82,7 +82,7 @@ export class SimulatedNodes<N extends AsyncDisposable> extends Simulation<HostRu
       if (!runner.stopped.aborted) this.#nodes.set(name, node);
       if (!runner.stopped.aborted) await new Promise<void>((resolve) => void onAbort(stopped, resolve));
       if (this.#nodes.get(name) === node) this.#nodes.delete(name);
-      // It is cut off from the cluster by now. This only ends its calls and timers.
+      // The node is cut off from the cluster by now. This only ends its calls and timers.
       await node[Symbol.asyncDispose]();
     } catch (error) {
       onError(error);

@@ -68,7 +68,7 @@ class GuardedTable {
     this.#giveUp = giveUp;
   }
 
-  /** What the command gets. */
+  /** The transaction object that the command's handler gets. */
   proxy(): object {
     const methods = this.#methods();
     return new Proxy(this.#writer, {

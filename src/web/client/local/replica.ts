@@ -29,7 +29,7 @@ export class ClientReplica {
   state: ServerState | undefined;
   /** How often the server has replaced all rows, as it does for other rights or another lineage. */
   wholeStates = 0;
-  /** It is replaced when other fields become hidden. */
+  /** The local store is replaced when other fields become hidden. */
   local: LocalStore;
   readonly #parts: ReplicaParts;
   /** The commands that were run on the present rows of the server. */

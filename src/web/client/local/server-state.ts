@@ -10,7 +10,7 @@ type Named = Pick<ServerState, 'store'>;
 
 /** What the client knows of the server's state, besides its rows. It is stored with them. */
 export interface ServerState extends SyncStart {
-  /** Those of the stream that has sent it. */
+  /** The subscriptions of the stream that sent this state. */
   readonly subscriptions: readonly Subscribed[];
   /** The digest of the tables of the client that has received it. */
   readonly tables?: string;

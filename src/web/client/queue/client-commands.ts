@@ -36,7 +36,7 @@ export class ClientCommands {
     return this.#definitions.get(name)?.version;
   }
 
-  /** For the `definitions` of a request. Undefined if the client has no such command. */
+  /** A command's digest for the `definitions` of a request. Undefined if the client has no such command. */
   digestOf(name: string): string | undefined {
     const definition = this.#definitions.get(name);
     return definition && digestOfInput(definition);

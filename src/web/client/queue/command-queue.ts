@@ -84,7 +84,7 @@ export class CommandQueue {
   #commands: QueuedCommand[] = [];
   /** The callers of this client's own commands. */
   readonly #waiters = new Map<QueuedCommand, Waiter & { value?: unknown }>();
-  /** Those that another tab has taken from the storage, with the time at which this one has noticed that. */
+  /** The commands that another tab has removed from the storage, each with the time when this tab noticed. */
   readonly #removedAt = new WeakMap<QueuedCommand, number>();
   readonly #ended = new WeakSet<QueuedCommand>();
 
@@ -92,7 +92,7 @@ export class CommandQueue {
     return this.#commands;
   }
 
-  /** Those that this client has to send. */
+  /** The commands that this client has to send. */
   get unanswered(): readonly QueuedCommand[] {
     return this.#commands.filter((command) => this.isUnanswered(command));
   }

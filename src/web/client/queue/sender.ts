@@ -30,7 +30,7 @@ export interface SenderParts {
   readonly storage: ClientStorage | undefined;
   readonly current: CurrentStore;
   readonly post: Post;
-  /** That of the state which the client shows. */
+  /** The position of the state which the client shows. */
   readonly position: () => Position | undefined;
   /** Called with the outcomes' newest position, and true if that shows that the server has lost batches. */
   readonly onAnswer: (position: Position | undefined, isRewound: boolean) => void;

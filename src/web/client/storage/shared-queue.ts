@@ -73,7 +73,7 @@ export class SharedQueue {
     this.#queue.inherited = new WeakSet(this.#queue.all.filter((command) => !this.#queue.isOwn(command)));
   }
 
-  /** Tells the queue that no command is stored any more. Those of other tabs end. */
+  /** Tells the queue that no command is stored any more. The commands of other tabs end. */
   receiveNone(): void {
     this.#receive([], new Map(this.#known));
     this.#queue.settle((command) => !this.#queue.isOwn(command));

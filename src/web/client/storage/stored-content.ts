@@ -31,6 +31,6 @@ export interface StoredState extends ServerState {
 }
 
 export interface StoredCommand extends QueuedCommand {
-  /** Its place in the queue; `Infinity` until it has one. Absent if memoir 0.3 has written it. */
+  /** The command's place in the queue; `Infinity` until it has one. Absent if memoir 0.3 has written it. */
   readonly order?: number;
 }

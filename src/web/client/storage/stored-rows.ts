@@ -43,7 +43,7 @@ export class StoredRows {
   #replaceableLineage: string | undefined;
   /** The newest state that differs from the one before it in more than its position. */
   #needed: ServerState | undefined;
-  /** The one of these that the timer was started for, once it has fired. */
+  /** The `#needed` state that the timer was started for, once the timer has fired. */
   #overdue: ServerState | undefined;
   #timer: ReturnType<typeof setTimeout> | undefined;
   /** True if the user has turned to this tab, or to other queries in it. A reload must then find their rows. */

@@ -23,7 +23,7 @@ function isOpen(read: unknown): boolean {
   try {
     return (typeof read === 'function' && read.length === 0 ? (read as () => unknown)() : read) === true;
   } catch {
-    // It needs a request, such as one in an `AsyncLocalStorage`.
+    // The rule needs a request, such as one in an `AsyncLocalStorage`.
     return false;
   }
 }

@@ -136,7 +136,7 @@ export class Policy {
     return blaming(`access.${table}`, () => this.#compile(table, valueFor(read, user), valueFor(hide, user)));
   }
 
-  /** Of all tables. @throws as `grant` */
+  /** The fields that are hidden from a user, in all tables. @throws as `grant` */
   hiddenFields(user: User): readonly HiddenField[] {
     return Object.entries(this.#options.access ?? {}).flatMap(([table, rule]) =>
       blaming(`access.${table}`, () =>
@@ -220,7 +220,7 @@ export function tableOf(view: View<Tables>, name: string): TableDefinition {
   return (view as unknown as HasDefinitions)[DEFINITION_OF](name)!;
 }
 
-/** Of the reader of a table, `queryOnView` needs no more than this. */
+/** A stub of a table reader, with only the members that `queryOnView` needs. */
 export function readerWith(definition: object): object {
   return { scan: true, statistics: { definition } };
 }

@@ -93,7 +93,7 @@ export class UserQuery {
     return restrict(limited, (table, where) => ({ kind: 'and', of: [ruleOf(table), COUNT_ROW, where] }));
   }
 
-  /** For a result of `guarded`. */
+  /** Describes how to encode a result of `guarded`. */
   resultPart(selection = this.selection, asked = this.#asked): ResultPart {
     const { table, group, with: included } = selection;
     const omitted = [...(group === undefined ? this.rights.of(table).hidden : []), ...included.map(({ name }) => name)];

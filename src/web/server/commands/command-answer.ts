@@ -19,7 +19,7 @@ export class CommandAnswer {
   #text: string;
   #output: Output | undefined;
   #count = 0;
-  /** Of the first command that was refused. */
+  /** The error of the first command that was refused. */
   #refusal: ProblemError | undefined;
   #refusedPath: string | undefined;
   /** If the body is one command, and that is rejected. */

@@ -19,7 +19,7 @@ export interface Job {
   readonly record: StoredRecording | undefined;
   /** Undefined if results are sent as they are. */
   readonly filter: FilterResult | undefined;
-  /** For a stored outcome, which may have the rows of the previous release. */
+  /** The filter for a stored outcome, which may have the rows of the previous release. */
   readonly previousFilter: FilterResult | undefined;
   readonly request: CommandRequest;
 }

@@ -9,7 +9,7 @@ import type { SessionTables } from '../../../commands/session-tables.js';
 import { COMMAND_IDS, OUTCOMES, SESSIONS, type Steps, type View } from '../../../core/facade.js';
 import { measure } from './measure.js';
 
-/** What a row takes besides its values: its key, and its entries in indexes. */
+/** The memory overhead of a row: its key, and its entries in indexes. */
 const ROW_BYTES = 250;
 
 /** Bytes of rows that are read per step. */

@@ -21,7 +21,7 @@ export interface JobRunner {
 
 interface Group {
   readonly started: readonly Promise<Executed>[];
-  /** Of the job after them, if that was refused. */
+  /** Why the job after the started ones was refused, if it was. */
   readonly refusal?: NoRoom;
 }
 
@@ -83,7 +83,7 @@ function* startGroup(
 
 function start(job: Job, admission: 'new' | 'repeated', { executor, bound }: JobRunner): Promise<Executed> {
   const running = executor.execute(job);
-  // It may fail while later jobs wait for their turn, before anything awaits it.
+  // The job may fail while later jobs wait for their turn, before anything awaits it.
   running.catch(() => undefined);
   job.request.context.onCommand?.(running);
   if (admission === 'new') bound.track(job, running);

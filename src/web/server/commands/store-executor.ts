@@ -44,7 +44,7 @@ const STORE_FAILURES: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
   'StoreClosed',
 ]);
 
-/** Of those, the ones that need the operator. Callers get only the status 503. */
+/** The store's failures that need the operator. Callers get only the status 503. */
 const OUTAGES: ReadonlySet<ErrorCode> = new Set<ErrorCode>(['HistoryFull', 'LogRefused', 'OutcomeUnknown']);
 
 /** Runs each command as a transaction of a store. */

@@ -9,7 +9,7 @@ export function undoUnavailable(): Rejection {
   return new Rejection('UndoUnavailable', 'no command has canUndo, or what is served has no undo');
 }
 
-/** Its handler runs only where no `UndoExecutor` takes the command. */
+/** This command's handler runs only where no `UndoExecutor` takes the command. */
 const REFUSING: AnyCommand = {
   codec: t.null,
   handler: () => {

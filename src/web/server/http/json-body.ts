@@ -4,7 +4,7 @@ import type { Incoming } from './exchange.js';
 import { badRequest, limitExceeded, ProblemError } from './problems.js';
 import { receiveBody, SMALL_BYTES, type BodyContext, type ReceivedBody } from './request-body.js';
 
-/** What V8 takes for an empty object, and for a member with a number or the header of a string, in bytes. */
+/** The memory that V8 takes for an empty object, and for a member with a number or the header of a string, in bytes. */
 const OBJECT_BYTES = 56;
 const MEMBER_BYTES = 24;
 

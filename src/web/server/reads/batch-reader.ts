@@ -19,7 +19,7 @@ import type { ServerParts } from '../route.js';
 const GROUP_ITEMS = 512;
 const GROUP_MS = 1;
 
-/** What a follower of a log outside the process reads ahead. */
+/** The bytes that a follower of a log outside the process reads ahead. */
 const READ_AHEAD_BYTES = 2 ** 20;
 
 /** The memory of a change without its rows. */

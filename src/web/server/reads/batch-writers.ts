@@ -16,7 +16,7 @@ import { visibleMeta } from './visible-meta.js';
 
 /** What a stream has been asked for. */
 export interface Selected {
-  /** Of tables, or of types of events. */
+  /** The names of tables, or of event types. */
   readonly names: ReadonlySet<string>;
   readonly lineage: string;
   readonly format: StreamFormat;

@@ -72,7 +72,7 @@ function* answer(
   const charge = context.charge();
 
   function* reply(view: View<Tables>, past?: PastRights): Steps<Reply> {
-    // It begins again after an erasure, and when a part of a past state has been loaded.
+    // The reply starts over after an erasure, and when a part of a past state has been loaded.
     charge.resize(0);
     using working = context.charge();
     const read = compileQuery(query.guarded({ ruleOf: past && ((table) => past.ruleOf(table, view.offset)) }));

@@ -42,7 +42,7 @@ export class VisibleHistory {
   readonly #request: HistoryRequest;
   readonly #rights: Rights;
   readonly #metaNames: readonly string[];
-  /** For the changes that have been found, and then for the answer. */
+  /** The memory charged for the changes that have been found, and then for the answer. */
   readonly #charge: Charge;
 
   constructor(parts: ReadParts, context: RequestContext, request: HistoryRequest) {

@@ -44,7 +44,7 @@ function findReference(table: TableTranslation, name: string, fields: readonly s
   return found.length === 1 && name !== '' ? found[0] : found.find((one) => one.name === name);
 }
 
-/** Those whose tables and fields the client has. */
+/** The relations whose tables and fields the client has. */
 function statedRelations(
   table: TableTranslation,
   relations: Readonly<Record<string, StatedRelation>>,

@@ -6,7 +6,7 @@ import { badRequest, definitionsDiffer } from '../http/problems.js';
 /** The most tables or commands that a request describes. */
 const DEFINITIONS_MAX = 1000;
 const ALIASES_MAX = 100;
-/** Of the name of a table, and of a digest. */
+/** The maximum length of a table name, and of a digest. */
 const TEXT_LENGTH_MAX = 256;
 /** Enough for about 500 fields. The work for each translated row grows with it. */
 const DESCRIPTION_LENGTH_MAX = 32_768;

@@ -97,7 +97,7 @@ export class Charge {
     return this.#holders.get(user) ?? new Set();
   }
 
-  /** It may be refused at once. */
+  /** Adds a holder to the charge. The holder may be refused immediately. */
   share(holder: Holder): this {
     const { userId } = holder;
     if (this.#holders.get(userId)?.add(holder) !== undefined) return this;
@@ -136,7 +136,7 @@ export class Charge {
     this.release();
   }
 
-  /** For `MemoryAccount`. */
+  /** Refuses a user's holders of this charge. `MemoryAccount` calls it. */
   refuse(user: string, error: ProblemError): void {
     const holders = this.#holders.get(user);
     if (holders === undefined) return;

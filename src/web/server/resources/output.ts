@@ -9,7 +9,7 @@ const decoder = new TextDecoder();
 /** The text of an answer or a message while it is written. Each chunk is charged, so it cannot outgrow the limits. */
 export class Output {
   readonly chunks: Uint8Array[] = [];
-  /** What follows the chunks. */
+  /** The text that follows the chunks. */
   rest = '';
 
   /** @param onFirstChunk is called before anything is charged, which a short text never is */

@@ -16,7 +16,7 @@ import { host } from '../host.js';
 import type { Charge } from './memory-account.js';
 import { LABEL, StoreStates, type ServedStore } from './store-states.js';
 
-/** What a row takes in a rebuilt state, with its index entries. */
+/** The bytes that a row takes in a rebuilt state, with its index entries. */
 const REBUILT_ROW_BYTES = 250;
 
 /** The request that a job works for. */

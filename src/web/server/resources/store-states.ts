@@ -26,7 +26,7 @@ export const LABEL = 'memoir/server';
  * maintains nothing within a commit.
  */
 export class StoreStates implements Maintainer {
-  /** They are called within each commit, so they must only take note of it. */
+  /** Listeners are called within each commit, so they must only take note of it. */
   readonly listeners = new Set<StateListener>();
   /** How often the store has been restored. */
   restores = 0;

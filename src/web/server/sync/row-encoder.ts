@@ -71,7 +71,7 @@ export class TableEncoder {
     return plainToJson(this.#rights.keyOf(this.#served, row));
   }
 
-  /** Its visible fields, under the client's names. */
+  /** A row's visible fields, under the client's names. */
   visibleOf(row: Row): Row {
     const own = without(row, this.#omitted);
     return this.#translation?.translate(own, (field) => this.#hidden!.includes(field)) ?? own;

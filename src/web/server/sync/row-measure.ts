@@ -3,7 +3,7 @@ import type { Row } from '../access/policy.js';
 
 /** The hash and size of a row's JSON. They are computed without encoding: a resuming client needs few of its rows. */
 export interface RowMeasure {
-  /** It does not depend on the order of properties. */
+  /** The hash does not depend on the order of properties. */
   readonly hash: number;
   /** The length in UTF-8, or a little more. */
   readonly bytes: number;

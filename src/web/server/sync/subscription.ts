@@ -100,7 +100,7 @@ export class Subscription {
     return this.#base ?? this.#pending[0]?.state;
   }
 
-  /** Its version in the newest state, if that is known. */
+  /** The subscription's version in the newest state, if that is known. */
   get #current(): Version | undefined {
     const isCurrent = this.#work === undefined && (this.#base ?? this.#parts.feed.newest) === this.#parts.feed.newest;
     return isCurrent ? this.#version : undefined;

@@ -27,7 +27,7 @@ export class ActivityView implements Part {
   }
 
   update(): void {
-    // It has a timer of its own.
+    // This view refreshes on its own timer.
   }
 
   close(): void {

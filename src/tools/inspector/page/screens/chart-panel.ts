@@ -22,7 +22,7 @@ export class ChartPanel implements Part {
   readonly #every = h('select', { ariaLabel: 'Interval', title: 'A short interval shows only the newest part' });
   readonly #stop = button('Stop', '', () => (this.#loading === undefined ? void this.#draw() : this.#loading.abort()));
   #loading: AbortController | undefined;
-  /** What the chart is of. */
+  /** Identifies the data that the chart shows. */
   #drawn = '';
 
   /** @param subject returns the parameters that say what to draw; undefined if there is nothing */

@@ -36,7 +36,7 @@ export class TableView implements Part {
   readonly #loads: Newest;
   /** Where each page up to the present one begins. */
   #starts: readonly string[] = [''];
-  /** What the pages are of; with another filter or order, the first page is shown. */
+  /** Identifies the listing that the pages belong to; with another filter or order, the first page is shown. */
   #listed = '';
   #following = '';
 
