@@ -22,7 +22,7 @@ type certificates struct {
 	chain  []*x509.Certificate // the node's own, and then its issuers
 }
 
-// loadCertificates ignores their dates: a node with an expired certificate still starts.
+// loadCertificates ignores the validity dates: a node with an expired certificate still starts.
 func loadCertificates(files pemFiles, address string) (*certificates, error) {
 	pair, err := tls.X509KeyPair([]byte(files.Cert), []byte(files.Key))
 	if err != nil {

@@ -22,7 +22,7 @@ const greetingBytesMax = 1 << 20
 type description struct {
 	ID      string  `json:"id"`
 	Cluster cluster `json:"cluster"`
-	// True until it has founded or joined a cluster.
+	// True until the node has founded or joined a cluster.
 	IsEmpty bool `json:"isEmpty"`
 	// Only in the reply. Members has addresses by id: for an empty node, those of its option bootstrap.
 	LastIndex uint64            `json:"lastIndex,omitempty"`

@@ -65,7 +65,7 @@ type process struct {
 	snapshots        atomic.Int32
 	refusesSnapshots atomic.Bool
 
-	// Only if it runs in the test's process.
+	// Set only if the node runs in the test's process.
 	node *node
 
 	mutex                  sync.Mutex

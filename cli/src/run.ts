@@ -34,7 +34,7 @@ function hidingPasswords(terminal: Terminal, args: readonly string[]): Terminal 
     progress: (line) => terminal.progress(line),
     columns: terminal.columns,
     input: terminal.input,
-    // Asking for it changes how the process handles signals.
+    // A getter, because reading `signal` changes how the process handles signals.
     get signal() {
       return terminal.signal;
     },

@@ -83,7 +83,7 @@ export async function* readLog<
       scheduler: platform,
     };
     let next = from === undefined ? source.floor : Math.max(1, first);
-    // From the batch before: if the log has removed that one, it may have removed batches that are asked for.
+    // Start one batch earlier: if the log has removed that one, it may have removed batches that are asked for.
     if (since !== undefined) next = Math.max(1, await offsetAtTime(source, since - 1));
     let mayBeginLater = from === undefined;
     for (let isRead = false; !isRead;) {

@@ -122,7 +122,7 @@ export class StoreReader<S extends Tables, E extends Events>
     checkOptions('waitFor', options, ['signal']);
     const { log, feed, streams } = this.#parts;
     const offset = offsetOf(log, point);
-    // Also during the delivery of that batch, which is over before the caller continues.
+    // This also holds during the delivery of that batch, which is over before the caller continues.
     if (log.head >= offset) return;
     streams.checkOpen();
     this.#waiters ??= new OffsetWaiters(log, feed);

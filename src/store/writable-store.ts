@@ -53,7 +53,7 @@ import type { FiredTimers } from '../features/timers/timer-types.js';
 export interface WritableStoreParts extends Omit<StoreReaderParts, 'close'> {
   /** How the store commits. */
   readonly writer: FullWriter;
-  /** Undefined if it has none. */
+  /** Undefined if the store has no effects. */
   readonly effects: OutboxProcessor | undefined;
 }
 

@@ -42,7 +42,7 @@ export class StoreCache {
       settings,
       limit: new OpeningLimit(),
       counts: this.#counts,
-      // Not at once: a hold can be released within a transaction.
+      // Deferred, because a hold can be released within a transaction.
       onChange: (slot) => queueMicrotask(() => this.#changed(slot)),
       onOpened: (resident) => this.#opened(resident),
       onClosing: (name, store) => this.#closing(name, store),

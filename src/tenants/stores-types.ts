@@ -23,7 +23,7 @@ export interface StoresOptions<S extends Tables, E extends Events, IsShared exte
    * is reported, and counts as half of it.
    */
   readonly memoryBytesMax?: number;
-  /** The same for the number of open stores. Default: 10,000. */
+  /** Above this number of open stores, the least recently used ones close. Default: 10,000. */
   readonly openMax?: number;
   /**
    * With false, this process is a script: it opens no store for its timers, effects or expiring rows, cancels no

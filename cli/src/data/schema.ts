@@ -47,7 +47,7 @@ function unionOf(shapes: readonly Shape[]): Shape {
   return branches.length === 1 ? branches[0]! : { kind: 'union', branches };
 }
 
-/** The same for shapes that differ only in the names of their types. */
+/** A key that is equal for shapes that differ only in the names of their types. */
 function structureOf(shape: Shape): string {
   return JSON.stringify(shape, (_, part: Shape | null) =>
     part?.kind === undefined || part.kind === 'ref' ? part : { ...part, name: undefined },

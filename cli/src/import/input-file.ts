@@ -92,7 +92,7 @@ function refuseWorkbook(chunk: Uint8Array, name: string): void {
   throw new Failure(EXIT.usage, `${name} is a workbook or an archive: save the sheet as CSV (UTF-8)`);
 }
 
-/** By the byte order mark; without one, UTF-16 has a zero in every other byte of the letters that most files have. */
+/** Detects the encoding by the byte order mark. Without one, ASCII letters in UTF-16 show as alternating zeros. */
 function encodingOf(chunk: Uint8Array): string {
   if (chunk[0] === 0xff && chunk[1] === 0xfe) return 'utf-16le';
   if (chunk[0] === 0xfe && chunk[1] === 0xff) return 'utf-16be';

@@ -18,7 +18,7 @@ export interface ReadingOptions {
   readonly round?: boolean;
 }
 
-/** Adds them to a command. */
+/** Adds the options for reading a file to a command. */
 export function addReadingOptions(command: Command): void {
   const choice = (flags: string, description: string, choices: readonly string[]): Option =>
     new Option(flags, description).choices(choices);

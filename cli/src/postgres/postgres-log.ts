@@ -27,7 +27,7 @@ const TAKEOVER_MS = 2 ** 30;
 /** A log in PostgreSQL. */
 export class PostgresLog implements StoredLog {
   readonly label: string;
-  /** Where it is, without the password. */
+  /** Where the log is, without the password. */
   readonly place: { readonly database: string; readonly schema: string; readonly log: string };
   readonly ofSet: SetPart;
   readonly #maintenance: LogMaintenance;

@@ -5,7 +5,7 @@ import { textWidth } from '../output/text-width.js';
 /** A position in a statement. */
 export interface Place {
   readonly text: string;
-  /** In UTF-16 units. */
+  /** The position in the text, in UTF-16 units. */
   readonly index: number;
 }
 

@@ -34,7 +34,7 @@ export class SetReader {
     return loadReleases(this.#catalog.releases);
   }
 
-  /** In the order of their code points. */
+  /** The names of the stores, in code point order. */
   names(): AsyncIterable<string> {
     return this.#catalog.list('');
   }

@@ -8,14 +8,14 @@ export function hashKey(key: Key, width = key.length): number {
   return finalize(hash);
 }
 
-/** The same for a key read from a row's fields, without allocating the key. */
+/** Like `hashKey`, for a key read from a row's fields, without allocating the key. */
 export function hashFields(row: Row, fields: readonly string[], width: number): number {
   let hash = width;
   for (let i = 0; i < width; i++) hash = Math.imul(hash ^ hashPart(row[fields[i]!] as KeyPart), 0x9e3779b1);
   return finalize(hash);
 }
 
-/** The same for a key of one string. */
+/** Like `hashKey`, for a key of one string. */
 export function hashStringKey(text: string): number {
   return finalize(Math.imul(1 ^ hashString(text), 0x9e3779b1));
 }

@@ -8,7 +8,7 @@ export function copyRows(from: Engine['tables'], version: number, engine: Engine
 /** Rows per step. */
 const COPIED_ROWS = 64;
 
-/** The same in steps, between which the other tables can be written to while that version is pinned. */
+/** Copies rows in steps. The source tables can be written between steps, as long as the version is pinned. */
 export function* copyRowsInSteps(from: Engine['tables'], version: number, engine: Engine): Generator<undefined> {
   engine.begin();
   for (const [name, table] of engine.tables) {

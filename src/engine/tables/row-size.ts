@@ -8,7 +8,7 @@ export class RowSize {
   readonly of: (row: Row) => number;
   /** The size of all rows, if a limit needs it. Includes the running transaction. */
   current = 0;
-  /** The same before the running transaction. */
+  /** The size of all rows before the running transaction. */
   committed = 0;
   isMeasured: boolean;
 

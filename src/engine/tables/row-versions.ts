@@ -59,7 +59,7 @@ class Chunk {
  */
 export class RowVersions {
   readonly #chunks: Chunk[] = [];
-  /** By slot, for slots with many old versions. */
+  /** The version chains of the slots that have many old versions. */
   readonly #chains = new Map<number, VersionChain<Row>>();
   /** The position at which the first chunk begins. */
   #base = 1;

@@ -28,7 +28,7 @@ const sink = new Float64Array(1);
  * numbered slot from its first insertion until no version sees it any more. Its earlier versions are in `#oldVersions`.
  */
 export class TableState implements KeyMatcher {
-  /** By slot; undefined if the slot is free or its row is deleted. */
+  /** The row in each slot; undefined if the slot is free or its row is deleted. */
   readonly rows = new ChunkedArray<Row>();
   /** The slots below this one are in the order of their primary keys. The loader of a snapshot raises it. */
   orderedSlots = 0;
@@ -129,8 +129,8 @@ export class TableState implements KeyMatcher {
   }
 
   /**
-   * The same for a table whose key is one field, and a string that has not been checked. Most lookups are of this kind.
-   * A string that equals a stored key needs no check, and no tuple. @throws `KeyInvalid`
+   * Like `rowByKey`, for a table whose key is one field, and a string that has not been checked. Most lookups are of
+   * this kind. A string that equals a stored key needs no check, and no tuple. @throws `KeyInvalid`
    */
   rowByString(text: string, version: number): Row | undefined {
     const likely = this.#slotByKey.find(hashStringKey(text), undefined);

@@ -177,7 +177,7 @@ export class ScanIterator implements RowIterator {
     return taken;
   }
 
-  /** The same for a cached leaf, whose list of rows becomes the block. Undefined if the cache does not apply. */
+  /** Like `#takeBlock`, but a cached leaf's rows become the block. Undefined if the cache does not apply. */
   #takeCached(room: number): number | undefined {
     const { table, index, version, reverse } = this.#plan;
     if (reverse || this.#head.ended || index.plan.fields === undefined || !table.isCurrent(version)) return undefined;

@@ -39,7 +39,7 @@ export function statisticsOf(table: TableState, { version, offset, filterRows }:
   };
 }
 
-/** Without those that were added after the offset, and those of a rebuilt state that were dropped since. */
+/** A table's indexes, except those added after the offset and, in a rebuilt state, those dropped since. */
 function usableIndexes({ registry: { all, lookup } }: TableState, offset: number): readonly TableIndex[] {
   if (lookup === undefined) return all;
   const usable = all.filter((index) => {

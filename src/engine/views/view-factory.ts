@@ -125,7 +125,7 @@ export class ViewFactory implements Listener {
     return this.trackedOn({ version, offset, tables, release: keepPinned }, reads);
   }
 
-  /** The same for another state. */
+  /** A view of the given state that records what is read. The caller must close it. */
   trackedOn(state: PinnedState, reads?: ReadSet): TrackedView {
     return this.#tracked(this.#viewOn(state, reads));
   }

@@ -24,7 +24,7 @@ interface Entry {
 /** Keeps the history that asynchronous transactions need, and ends those that cannot go on. */
 export class OpenTransactions implements Listener {
   readonly #parts: OpenTransactionsParts;
-  /** By their `pinnedBytesMax`: of those with the same limit, the oldest one passes it first. */
+  /** The transactions, by `pinnedBytesMax`: among those with the same limit, the oldest exceeds it first. */
   readonly #byLimit = new Map<number, OffsetHeap<Entry>>();
   #stopListening: (() => void) | undefined;
 

@@ -7,7 +7,7 @@ import type { OutboxLog } from './outbox-writer.js';
 /** The result of a delivery that is over, or was given up. */
 export interface DeliveryOutcome {
   readonly key: string;
-  /** Undefined if it was successful. The text of the error is made when it is written, without what is erased then. */
+  /** Undefined if the delivery succeeded. The error text is built when it is written, to omit erased values. */
   readonly parked: { readonly attempts: number; readonly error: () => string } | undefined;
 }
 

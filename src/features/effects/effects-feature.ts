@@ -9,7 +9,7 @@ import type { Outbox } from './outbox.js';
 export interface EffectSettings {
   /** Undefined if the store has no effects. Its tables are among the definitions. */
   readonly outbox: Outbox | undefined;
-  /** True if its events are history: nothing becomes due for them, and no effect runs. */
+  /** True if the store imports past events: they cause no deliveries, and no effect runs. */
   readonly importing: boolean;
 }
 

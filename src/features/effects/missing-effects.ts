@@ -51,7 +51,7 @@ export function oldestOrphanAt(parts: EffectParts): number {
 class MissingEffectWatch implements Listener {
   readonly #parts: EffectParts;
   readonly #log: BlockLog;
-  /** By effect, its runner and the heartbeat of that at the last check. */
+  /** For each effect, its runner and the runner's heartbeat at the last check. */
   readonly #signs = new Map<string, string>();
   #cancel = (): void => {};
 

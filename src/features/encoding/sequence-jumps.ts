@@ -16,7 +16,7 @@ export class SequenceJumps {
   #log: Pick<Log, 'floor'> | undefined;
   #start = Infinity;
   #trimAt = TRIM_EVERY;
-  /** By offset, ascending, and by sequence. */
+  /** The value of each sequence before a jump, by ascending offset and by sequence. */
   readonly #before = new Map<number, Map<string, number | undefined>>();
 
   get bytes(): number {

@@ -3,7 +3,7 @@ const STREAM_BYTES = 270;
 
 /** The events that were skipped, as far as they have been read, because the definitions lack their types. */
 export class SkippedEvents {
-  /** By stream and by the id of the type, its last position. */
+  /** The position of the last skipped event, by stream and by the id of the event type. */
   readonly #streams = new Map<string, Map<string, number>>();
   readonly #inherited: SkippedEvents | undefined;
 

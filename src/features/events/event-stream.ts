@@ -41,7 +41,7 @@ export class LoggedStream {
   readonly #scrubbed: (batch: AnyBatch) => AnyBatch;
   /** The events whose batches are not in memory, if the log has an index. */
   #indexed: ArchivedStream | undefined;
-  /** If it has none. */
+  /** The scan for those events, if the log has no index. */
   #scan: StreamScan | undefined;
 
   constructor({ log, name, head, tail, scrubbed = (batch) => batch }: StreamSource) {

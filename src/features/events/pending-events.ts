@@ -8,7 +8,7 @@ type PendingBatch = Committer['pending'][number];
 /** Finds the events of a stream in the pending batches, without reading all of them for each stream. */
 export class PendingEvents {
   readonly #pending: readonly PendingBatch[];
-  /** By the oldest pending batch, so that an index goes when that batch is in the log or was reverted. */
+  /** Indexes are keyed by the oldest pending batch, so each is dropped when that batch is logged or reverted. */
   readonly #indexes = new WeakMap<PendingBatch, Index>();
 
   /** @param pending the array that its owner adds batches to and removes them from */

@@ -88,7 +88,7 @@ export class Expirer {
       // If the clock has jumped, `onError` is called, which may write to the store.
       if (made === batches || !this.#hasMore(left, at)) return Math.max(at, committer.lastAt);
       const { appended } = transactions.run(NO_BODY, NO_OPTIONS) as { readonly appended?: false };
-      // The others cannot be deleted.
+      // The remaining expired rows cannot be deleted.
       if (appended === false) return at;
     }
   }

@@ -85,7 +85,7 @@ export function historyBytes({ log, retention }: EstimatedParts): number {
   return retention.versions.memoryFrom(Math.min(log.floor, retention.oldestInMemory + 1));
 }
 
-/** The same without what only readers hold. */
+/** Like `historyBytes`, without the history that only readers hold. */
 export function windowBytes({ retention }: EstimatedParts): number {
   return retention.versions.memoryFrom(retention.windowStart);
 }

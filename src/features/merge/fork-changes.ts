@@ -17,7 +17,7 @@ import type { ForkChanges, ForkLink } from './fork-link.js';
 interface Reading {
   /** The offset at which the fork began. */
   readonly origin: number;
-  /** Undefined to read them if the fork still has all. */
+  /** Whether to read the fork's events. If undefined, they are read if the fork still has all of them. */
   readonly withEvents: boolean | undefined;
   readonly signal: Abort | undefined;
 }

@@ -22,9 +22,9 @@ export interface ForkLink<Parts = EncodingParts> {
   /** The fork's own head when `base` was set. */
   headAtBase: number;
   readonly sequencesAtOrigin: ReadonlyMap<string, number>;
-  /** True once it has tried to fire a timer by its own clock. A replay only repeats the parent's firings. */
+  /** True once the fork has tried to fire a timer by its own clock. A replay only repeats the parent's firings. */
   hasFiredTimers: boolean;
-  /** Set once its clock was advanced. */
+  /** Set once the fork's clock was advanced. */
   lookAhead?: LookAhead;
   /** The warnings from all replays onto this fork. */
   readonly warnings: ReplayWarning[];
@@ -60,7 +60,7 @@ export interface ForkChanges {
 
 /** Replays the parent's batches after the end of a replay. It works on a copy, so the fork stays as it is. */
 export interface LaterBatches {
-  /** Replays those that are committed, in time slices. */
+  /** Replays the batches that are committed, in time slices. */
   read(): Promise<void>;
   /** Replays the rest at once, also pending batches. Returns false if that needs another `read`. */
   finish(): boolean;

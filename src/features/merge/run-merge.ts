@@ -64,7 +64,7 @@ function refusalOf(writer: StoreWriter): readonly MemoirError[] {
   }
 }
 
-/** Checks those of the options that are given. @throws `OptionInvalid` */
+/** Checks the types of the options that are given. @throws `OptionInvalid` */
 export function checkTypes(type: 'boolean' | 'function', options: Readonly<Record<string, unknown>>): void {
   for (const [path, value] of Object.entries(options)) {
     if (value !== undefined && typeof value !== type)

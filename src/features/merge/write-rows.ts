@@ -14,9 +14,9 @@ import { isOrphan, relatedTables, type MergeParts } from './expired-rows.js';
 export interface RowWrite {
   readonly table: TableState;
   readonly key: Key;
-  /** In normal form; undefined to delete the row. */
+  /** The row in normal form; undefined to delete the row. */
   readonly row: Row | undefined;
-  /** True if it was deleted with an expired row that it refers to. It comes back only if that one does. */
+  /** True if the row was deleted with an expired row that it refers to. It is restored only if that row is. */
   readonly hasExpiredWithOthers: boolean;
 }
 

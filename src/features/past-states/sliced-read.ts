@@ -44,7 +44,7 @@ export class SlicedRead {
     return runSteps(this.steps(work));
   }
 
-  /** The same for a caller that runs the steps itself. */
+  /** The work as steps, for a caller that runs them itself. */
   *steps<A>(work: (pacer: Pacer) => Steps<A>): Steps<A> {
     const { retained, streams } = this.#parts;
     for (;;) {

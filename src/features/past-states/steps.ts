@@ -44,7 +44,7 @@ export function stepsOf(parts: PastStateParts, range: AnyStepsRange): Iterable<A
   };
 }
 
-/** The same in time slices. */
+/** Like `stepsOf`, but in time slices. */
 export function stepsInSlices(
   parts: PastStateParts,
   range: AnyStepsRange & { readonly signal?: Abort },

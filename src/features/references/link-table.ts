@@ -123,7 +123,7 @@ export class TableLinker {
     this.#projections = projections;
   }
 
-  /** Including those that were added at run time. */
+  /** All tables, including those that were added at run time. */
   get tables(): Tables {
     return Object.fromEntries(this.#tables);
   }

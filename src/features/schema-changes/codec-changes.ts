@@ -63,7 +63,7 @@ export function codecChanges(mapping: SchemaMapping, codecs: readonly CustomCode
   });
 }
 
-/** The same for a field under all its names. */
+/** An identity for a field that is the same under all its names. */
 function identityAt(definition: PlacedDefinition, { path }: CustomCodec): unknown {
   const position = allPositions(definition.root).find((one) => one.path === path);
   return position && definition.identityAt(position);

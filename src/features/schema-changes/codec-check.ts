@@ -48,7 +48,7 @@ const SAMPLES_MAX = 1024;
  */
 export class CodecCheck implements StepObserver {
   readonly #current: CurrentSchema;
-  /** Without those of projections, whose past a rebuild leaves as it is. */
+  /** The tables, except those of projections, whose past a rebuild leaves as it is. */
   readonly #tables: ReadonlyMap<string, TableDefinition>;
   readonly #events: ReadonlyMap<string, EventDefinition>;
   readonly #warn: Warn;

@@ -42,7 +42,7 @@ export interface Turnover {
   readonly added: readonly Added[];
   /** True for the fields of rows that a step converts. */
   readonly isMigrated?: boolean;
-  /** True if it is that of an earlier release. */
+  /** True if the turnover belongs to an earlier release. */
   readonly isPast?: boolean;
 }
 

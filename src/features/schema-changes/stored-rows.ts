@@ -40,7 +40,7 @@ export function storedRows({ metadata, settings, engine }: EncodingParts, name: 
   return { keptAs, rows: unknown.rowsOf(keptAs)!.map(convert) };
 }
 
-/** Inserts them into the table, which now has a definition, as a batch of its own. */
+/** Inserts the stored rows into the table, which now has a definition, as a batch of its own. */
 export function insertStoredRows(
   parts: EncodingParts,
   writer: StoreWriter,

@@ -5,7 +5,7 @@ import type { Log } from '../../log/log.js';
 
 /** 32-bit words per hash. */
 const WORDS = 4;
-/** In hashes. */
+/** The minimum capacity, in hashes. */
 const CAPACITY_MIN = 64;
 
 /**
@@ -13,7 +13,7 @@ const CAPACITY_MIN = 64;
  * costs two hashes of a row, an id one when it is added and one when it is forgotten, and each offset 16 bytes.
  */
 export class StateHashHistory {
-  /** Hashes below its floor are dropped. None are before there is a log. */
+  /** Hashes below the floor of this log are dropped. Until it is set, all hashes are kept. */
   log: Pick<Log, 'floor'> | undefined;
   #current = new StateHash();
   /** The hash at each offset from `#base` on. */

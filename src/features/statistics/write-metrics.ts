@@ -4,7 +4,7 @@ import { MemoirError } from '../../platform/errors.js';
 
 /** How long transactions take, and why some were refused. */
 export class WriteMetrics {
-  /** From the call of `transact` to its end, without the transactions that failed. */
+  /** The times from the call of `transact` to its end, without the transactions that failed. */
   readonly durations = new DurationHistogram();
   /** How long the log takes to make batches durable; undefined for a log in memory. */
   syncs: DurationHistogram | undefined;

@@ -28,7 +28,7 @@ export interface RecoveredSchema {
 /** Finds and reports the batches in which older releases have changed what the upgrades of a store have read. */
 export class LateWrites {
   readonly #parts: UpgradeParts;
-  /** By the fingerprint of a schema. They convert nothing, so they also show tables that are no longer defined. */
+  /** The decoders, by schema fingerprint. They convert nothing, so they also show tables that are no longer defined. */
   readonly #decoders = new Map<string, BatchDecoder>();
 
   constructor(parts: UpgradeParts) {

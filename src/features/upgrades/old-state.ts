@@ -60,7 +60,7 @@ export async function readOldState(
   }
 }
 
-/** The same for a snapshot, synchronously. */
+/** Like `readOldState`, but synchronous, and from a snapshot. */
 export function loadOldState(settings: Settings, upgrade: UpgradeDefinition, image: VerifiedSnapshotFile): OldView {
   const old = oldSettings(settings, upgrade);
   const engine = new Engine(old.definitions);

@@ -50,7 +50,7 @@ export async function runUpgrades({
   }
 }
 
-/** The same for a store in memory that started from a snapshot, synchronously. */
+/** Runs the pending upgrades of a store in memory that started from a snapshot, synchronously. */
 export function runUpgradesNow(parts: UpgradeParts, writer: UpgradeWriter, image: VerifiedSnapshotFile): void {
   const upgrades = pendingUpgrades(parts);
   if (upgrades.length === 0) return;

@@ -43,7 +43,7 @@ export interface ConsensusHealth {
   readonly clusterProblem?: string | undefined;
   /** Names a certificate that has expired, or will soon. Each new text gives a warning. */
   readonly certificateProblem?: string | undefined;
-  /** In ms since 1970. */
+  /** When the certificate expires, in ms since 1970. */
   readonly certificateExpiresAt?: number | undefined;
 }
 

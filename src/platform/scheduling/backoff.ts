@@ -5,7 +5,7 @@ export interface Backoff {
   readonly firstMs: number;
   readonly maxMs: number;
   /**
-   * Keeps those who failed together from coming back together. With `equal`, half of each wait is random, and with
+   * Keeps callers that failed together from retrying together. With `equal`, half of each wait is random, and with
    * `full` all of it: https://aws.amazon.com/blogs/architecture/exponential-backoff-and-jitter/
    */
   readonly jitter?: 'equal' | 'full';

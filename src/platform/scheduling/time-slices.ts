@@ -56,7 +56,7 @@ export function proportionalScheduler({ elapsed, pause }: Scheduler, maxMs: numb
 export interface SliceOptions {
   /** How long the work may block the event loop, in ms. */
   readonly ms?: number;
-  /** When it is told to pause. By default, 60 % are left for a long last step, compilation and garbage collection. */
+  /** When the work should pause. By default, 60 % are left for a long last step, compilation and garbage collection. */
   readonly dueMs?: number;
   /** The clock is read once in up to this many steps, and at each step after some that took longer than `slowMs`. */
   readonly strideMax?: number;

@@ -232,7 +232,7 @@ export class Aggregation {
 
   /** Adds a row to the measures of a group; with the sign −1, removes it. */
   add(group: Group, row: Row, run: Run, sign: 1 | -1): void {
-    // These may be suspended, which must not happen between two measures.
+    // The link readers may be suspended, which must not happen between two measures.
     for (const read of this.#linkReaders) read(row, run);
     for (const read of this.#distinctReaders) {
       const bytes = sign * (ENTRY_BYTES + copiedBytes(read(row, run)));

@@ -35,7 +35,7 @@ export type FindRows = (
   visit?: (row: Row) => void,
 ) => readonly Row[];
 
-/** The same as steps, which pause if the meter of the run says so. */
+/** Like `FindRows`, but as steps, which pause if the meter of the run says so. */
 export type ReadRows = (...args: Parameters<FindRows>) => Steps<readonly Row[]>;
 
 /** A read with its plan for the view of one run. */

@@ -41,7 +41,7 @@ export interface Window {
   readonly id: unknown;
   /** Undefined for the window of all keys that match nothing, such as null. */
   readonly key: readonly KeyPart[] | undefined;
-  /** In order, with the skipped ones. Those past the limit are spares, which move up when others leave. */
+  /** The sorted items, including skipped ones. Items past the limit are spares, which move up when others leave. */
   items: Item[];
   /** The items whose values contain this result. */
   readonly owners: Set<Item>;

@@ -71,7 +71,7 @@ export interface StoredTable {
   readonly steps: readonly unknown[];
 }
 
-/** By their current names. Several stored tables can have been merged into one. */
+/** The stored tables, by their current names. Several stored tables can have been merged into one. */
 export function storedTables(mapping: SchemaMapping): ReadonlyMap<string, StoredTable> {
   const tables = new Map<string, StoredTable>();
   for (const { name, version } of mapping.written.tables) {
@@ -90,7 +90,7 @@ export function migrationId(tables: ReadonlyMap<string, StoredTable>): string | 
   return ids.length === 0 ? undefined : ids.join(' ');
 }
 
-/** The same for all steps of a schema, as one number. */
+/** The `migrationId` for all steps of a schema, as one number. */
 export function allMigrationsId({ tables }: CurrentSchema): string {
   const all = new Map(tables.map(({ name, upcasts }) => [name, { names: [name], steps: upcasts }]));
   return hashText(FNV_BASIS, migrationId(all) ?? '').toString(16);

@@ -29,7 +29,7 @@ export function recordRetention(settings: FullSettings, log: RecordingLog, plan:
   return retain === WINDOW && isKeepOverruled(settings, log) ? { ...settings, retain: undefined } : settings;
 }
 
-/** The same for the new log of a fork, which has only the options of its plan. */
+/** Sets the retention to record in the new log of a fork, which has only the options of its plan. */
 export function recordSavedRetention(log: RecordingLog, { keep }: LogPlan): void {
   log.retention?.setDefault(firstRecord(log, typeof keep === 'object'));
 }

@@ -13,7 +13,7 @@ export interface StoredBatches {
   readonly floor: number;
   /** See `StoredSource`. Absent in a fork. */
   deletesBatches?(): boolean;
-  /** The caller discards it, and what it has read, if the store is restored or values are erased. */
+  /** The caller discards the cursor, and the batches read from it, after a restore or an erasure. */
   cursor(): StoredCursor;
   /**
    * Reads the batches from an offset on synchronously, if `keep` allows them in memory and they just have not been

@@ -33,7 +33,7 @@ function* hasSequencesAt(parts: FullParts, offset: number, pacer: Pacer): Steps<
   const missing = new Set<string>();
   for (let later = offset + 1; later <= retained.head; later++)
     for (const name of Object.keys((yield* batches.at(later)).sequences ?? {})) missing.add(name);
-  // The others mark upgrades, erasures and rebuilds, which do more than their batches show.
+  // Sequences other than counters mark upgrades, erasures and rebuilds, which do more than their batches show.
   if (![...missing].every(isCounter)) return false;
   const oldest = Math.max(retained.retainedFrom, offset - reachOf(parts));
   for (let earlier = offset; missing.size > 0 && earlier >= oldest; earlier--)

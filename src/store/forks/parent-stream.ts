@@ -12,7 +12,7 @@ export interface ParentStreamParts {
   readonly memory: MemoryLog;
   /** The stream's events from before the batches in memory, if any. */
   readonly older: ArchivedStream | undefined;
-  /** To the definitions of the fork. */
+  /** Converts a batch to the definitions of the fork. */
   readonly convert: (batch: AnyBatch) => AnyBatch;
 }
 

@@ -2,11 +2,11 @@ import type { LogEntry, SnapshotEvery } from '../../log/byte-log.js';
 
 /** When a snapshot is due if the caller has not said so. */
 export interface GrowthLimits {
-  /** Not before the log has grown by this many bytes. */
+  /** No snapshot is due before the log has grown by this many bytes. */
   readonly bytesMin: number;
-  /** The same when the store is closed. Then, no snapshot is saved after `bytesMin`, since that could take long. */
+  /** The minimum growth for a snapshot at closing. None is saved above `bytesMin`, since that could take long. */
   readonly closingBytesMin: number;
-  /** Not before this many appends, unless they are large. */
+  /** No snapshot is due before this many appends, unless they are large. */
   readonly appendsMin: number;
   /** The bytes that the log stores for each append beside its batches. */
   readonly appendBytes: number;

@@ -40,7 +40,7 @@ export class FolderCatalog implements Catalog {
   readonly #disk: Disk;
   readonly #lock: WriterLock;
   readonly #wakeFiles: WakeFiles;
-  /** These count releases instead of milliseconds. */
+  /** These wake files count releases instead of milliseconds. */
   readonly #leftFiles: WakeFiles;
   readonly #claimed = new Set<string>();
   /** Stores that a process left open before it fell silent. The root's lock has waited for it, so theirs need not. */
@@ -195,7 +195,7 @@ export class FolderCatalog implements Catalog {
     return isFolder(this.#pathOf('replacements', name));
   }
 
-  /** Completes those that a crash has interrupted. */
+  /** Completes the replacements that a crash has interrupted. */
   async #finishReplacements(): Promise<void> {
     if (!(await isFolder(this.#pathOf('replacements')))) return;
     for (const name of await namesIn(this.#options.root, 'replacements')) {

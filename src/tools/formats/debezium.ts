@@ -24,7 +24,7 @@ export interface DebeziumChange {
     readonly table: string;
     readonly lineage: string;
     readonly offset: number;
-    /** Whether it is part of a load. */
+    /** Whether the change is part of a load. */
     readonly snapshot: 'true' | 'false';
     /** The time of the batch, in milliseconds since 1970. */
     readonly ts_ms: number;

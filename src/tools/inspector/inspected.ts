@@ -19,7 +19,7 @@ export interface Inspected {
   readonly sql: SqlRunner | undefined;
 }
 
-/** The same before a request, which may choose the store. */
+/** An `Inspected` as it is known before a request, which may choose the store. */
 export interface Inspection extends Omit<Inspected, 'source' | 'title'> {
   readonly access: StoreAccess;
   readonly title: string | undefined;

@@ -7,7 +7,7 @@ import { quote } from './layout/names.js';
 import type { Made, MadeTable } from './stored-state.js';
 
 export class Leftovers {
-  /** To report once the transaction has committed. */
+  /** The warnings to report once the transaction has committed. */
   readonly warnings: MemoirError[] = [];
   readonly #session: Session;
   readonly #layout: Layout;
@@ -30,7 +30,7 @@ export class Leftovers {
     return { ...table, fields: [...used, ...(await this.#removeColumns(table, others))] };
   }
 
-  /** Returns those that it could only empty. */
+  /** Removes columns, and returns those that could only be emptied. */
   async #removeColumns(target: Made, columns: Iterable<Made>): Promise<Made[]> {
     const { database, query } = this.#session;
     const table = database.table(target.name);

@@ -30,7 +30,7 @@ export function pair<A extends Made>(before: readonly A[], wanted: readonly Made
   return pairs;
 }
 
-/** True if they are the same under two names. After a rollback, it is `made` that has the alias. */
+/** True if both are the same table or column under two names. After a rollback, it is `made` that has the alias. */
 export function isFormer(made: Made, wanted: Made): boolean {
   return overlap(made.ids, wanted.ids) || overlap(namesOf(made), namesOf(wanted));
 }

@@ -12,7 +12,7 @@ export interface Made {
   /** Absent for a column. */
   readonly isEvent?: boolean;
   readonly aliases?: readonly string[];
-  /** From its trace, if the store has a schema history. */
+  /** The ids from its trace, if the store has a schema history. */
   readonly ids?: readonly string[] | undefined;
 }
 
@@ -41,7 +41,7 @@ export interface State extends Position {
   readonly sortsDates?: boolean;
   /** The environment of the store that wrote the mirror. */
   readonly environment?: string | undefined;
-  /** The end of its lease, in ms since 1970. Undefined if version 0.4 has written it. */
+  /** The end of the writer's lease, in ms since 1970. Undefined if version 0.4 has written the state. */
   readonly heldUntil?: number | undefined;
 }
 

@@ -11,13 +11,13 @@ import { splitQuery, type SplitQuery } from './local/split-query.js';
 
 interface Entry extends Subscribed {
   users: number;
-  /** Set while it has no users. */
+  /** Set while the query has no users. */
   timer?: ReturnType<typeof setTimeout> | undefined;
   /** Absent for a query that only the storage has named. */
   live?: LiveResult;
   /** The split query that is sent instead of the whole one, until the server refuses it. */
   split?: SplitQuery | undefined;
-  /** Set while it is asked for as a whole to save room: the number of queries at which it is split again. */
+  /** Set while the query is sent unsplit to save room: the number of queries at which it is split again. */
   splitAt?: number | undefined;
 }
 
@@ -45,7 +45,7 @@ export interface SubscriptionsParts {
 export class Subscriptions {
   readonly #entries = new Map<string, Entry>();
   readonly #parts: SubscriptionsParts;
-  /** By the data of their queries. */
+  /** The selections, by the data of their queries. */
   readonly #selections = new WeakMap<object, Selection | undefined>();
   #local: LocalStore;
   #state: ServerState | undefined;
@@ -60,7 +60,7 @@ export class Subscriptions {
     this.#parts = parts;
   }
 
-  /** In the order of their keys, so that a server sees the same list from equal clients. */
+  /** All subscriptions, sorted by key, so that a server sees the same list from equal clients. */
   get all(): readonly Subscribed[] {
     const byKey = new Map([...this.#entries.values()].flatMap(askedFor).map(({ key, data }) => [key, data]));
     return Array.from(byKey, ([key, data]) => ({ key, data })).sort((a, b) => (a.key < b.key ? -1 : 1));

@@ -31,7 +31,7 @@ export class RequestContext {
   readonly #parts: RequestParts;
   #expires = Infinity;
   #cancelTimer: (() => void) | undefined;
-  /** Set when it aborts. */
+  /** Set when the request aborts. */
   #end: { readonly reason: unknown } | undefined;
   /** Created on first use, which a small command never makes: it takes a large part of that command's time. */
   #controller: AbortController | undefined;

@@ -7,7 +7,7 @@ import type { Context } from './context.js';
 import { expression } from './nodes.js';
 import { checkType, NUMERIC } from './types.js';
 
-/** By the names that the parser gives: `integer` becomes `int4`, for example. */
+/** The cast types, by the parser's names: `integer` becomes `int4`, for example. */
 const CAST_TYPES: ReadonlyMap<string, CastType> = new Map([
   ['int2', 'integer'],
   ['int4', 'integer'],

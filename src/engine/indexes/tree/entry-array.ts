@@ -52,7 +52,7 @@ export class EntryArray {
     this.copyAs(from.refs[at]!, from, at, to);
   }
 
-  /** The same, with a given ref. A caller that knows the entry's own ref saves reading it. */
+  /** Copies an entry with a given ref. A caller that knows the entry's own ref saves reading it. */
   copyAs(ref: number, from: EntryArray, at: number, to: number): void {
     copyNumbers(from.numbers, at << ENTRY_BITS, this.numbers, to << ENTRY_BITS);
     this.refs[to] = ref;

@@ -34,7 +34,7 @@ export function encodePrefix(parts: Key, cut: boolean, padding: Padding, into: F
   finish(at, padding, into, skip);
 }
 
-/** The same for a key read from a row's fields, without allocating the key. */
+/** Computes the prefix of a key read from a row's fields, without allocating the key. */
 export function encodeFieldsPrefix(row: Row, fields: readonly string[], into: Float64Array, skip = 0): void {
   const end = skip + PREFIX_BYTES;
   let at = 0;

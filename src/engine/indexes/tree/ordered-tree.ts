@@ -101,7 +101,7 @@ export class OrderedTree implements EntryOrder, TieBreaker {
     return this.#deferred.size > 0 || this.#pending.length > PENDING_MANY;
   }
 
-  /** Inserts some of them, so that the first reader need not wait for all. */
+  /** Inserts some of the pending and deferred entries, so that the first reader need not wait for all. */
   catchUp(): void {
     this.#encodeDeferred(DEFERRED_SLICE);
     this.#insertPending();
@@ -253,7 +253,7 @@ export class OrderedTree implements EntryOrder, TieBreaker {
     return low;
   }
 
-  /** The same, for a target that is not before leaf `first`. Gallops, since the next entry of a sorted run is near. */
+  /** Like `#findLeaf`, from leaf `first` on. Gallops, since the next entry of a sorted run is near. */
   #findLeafFrom(first: number): number {
     const last = this.#leaves.length - 1;
     let low = first;
@@ -307,7 +307,7 @@ export class OrderedTree implements EntryOrder, TieBreaker {
     if (this.#deferred.size > 0 && !this.#deferred.takeStart(start, this.#keys, add)) {
       const isLoad = this.#leaves.size === 0 && this.#deferred.size >= REBUILD_MIN;
       if (isLoad) this.#deferred.moveTo(this.#leaves, this.#keys);
-      // These first, so that the deferred ones are a run in the order of their refs.
+      // The pending entries go first, so that the deferred ones are a run in the order of their refs.
       this.#insertPending();
       this.#encodeDeferred(Infinity);
     }

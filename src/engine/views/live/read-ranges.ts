@@ -14,7 +14,7 @@ export interface ReadRange<O> {
 
 /** The index ranges that readers have read, in an interval tree for each index. */
 export class ReadRanges<O> {
-  /** By the name of the table. */
+  /** The interval trees, by table name and index. */
   readonly #trees = new Map<string, Map<TableIndex, IntervalTree<O>>>();
 
   add({ index, interval }: Read, reader: O): ReadRange<O> {

@@ -61,7 +61,7 @@ export class LeasedConsumers implements ConsumerRegistry, StoredFollowers {
   readonly #openedAt = platform.clock();
   /** For each consumer that this process has read from, the head of the log when its record was last seen. */
   readonly #lastSeen = new Map<string, Progress>();
-  /** As of the last update. */
+  /** The consumer records as of the last update. */
   #records: ConsumerRecords = new Map();
   #nextSave: Promise<boolean> | undefined;
   #savedRestore: Promise<unknown> | undefined;

@@ -16,7 +16,7 @@ interface CascadedText {
   readonly table: string;
   /** The batch that wrote it there; 0 if that is before the oldest batch. */
   readonly since: number;
-  /** Where it stays. The rows are by `rowId`. */
+  /** Where the text remains. The rows are by `rowId`. */
   readonly rows: Map<string, { readonly table: string; readonly key: unknown }>;
   readonly places: Place[];
   /** True if another row of that table has it, or if a row of any table had it first. */

@@ -17,7 +17,7 @@ import type { NamesOf } from '../targets/row-patches.js';
 
 /** How stored data correspond to the definitions. */
 export interface StoredNames {
-  /** Undefined if it is not defined. */
+  /** Looks up a table by its stored name; undefined if the table is not defined. */
   readonly table: (stored: string) => StoredTable | undefined;
   readonly isDropped: (stored: string) => boolean;
   /** True if a stored table is dropped, and had a name of a defined one. */

@@ -16,7 +16,7 @@ import type { Scrubber } from '../scrubbing/scrubber.js';
 interface TableChanges {
   /** The number of stored rows. */
   count: number;
-  /** By the position of the stored row; undefined for one that is removed. */
+  /** The replacement rows, by the position of the stored row; undefined for a removed row. */
   readonly replaced: Map<number, Row | undefined>;
 }
 

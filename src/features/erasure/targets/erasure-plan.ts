@@ -80,7 +80,7 @@ export function keyId(table: string, key: unknown): string {
   return toBase64Url(encodeKey(toKey(tupleOf(key), { table, index: PRIMARY })));
 }
 
-/** The same for the rows of all tables. */
+/** An id for a row that is unique across all tables. */
 export function rowId(table: string, key: unknown): string {
   return `${table.length} ${table}${keyId(table, key)}`;
 }

@@ -39,7 +39,7 @@ type Changes = Pick<AnyBatch, 'offset' | 'changes'>;
 export class Referrers {
   readonly #engine: Engine;
   readonly #references: References;
-  /** By `rowId`. */
+  /** The deleted rows, by `rowId`. */
   readonly #gone = new Map<string, GoneRow[]>();
   readonly #nulled = new Map<string, RowPatch>();
   /** Rows that have referred to a row that goes, and may stay, by `rowId`. */

@@ -12,9 +12,9 @@ const NONE: readonly RowPatch[] = [];
 /** The patches of an erasure, by row. */
 export class RowPatches {
   readonly all: RowPatch[] = [];
-  /** By table and `keyId`. */
+  /** The patches, by table and `keyId`. */
   readonly #byRow = new Map<string, Map<string, readonly RowPatch[]>>();
-  /** By `spellingId`. */
+  /** The patches, by `spellingId`. */
   readonly #bySpelling = new Map<string, readonly RowPatch[]>();
 
   constructor(patches: readonly RowPatch[] = []) {

@@ -12,7 +12,7 @@ export function foldCase(text: string): string {
 function foldCharacter(character: string): string {
   // The lower case of İ has two code points.
   if (character === 'İ') return 'i';
-  // By way of the capital, which ς and σ have in common.
+  // Fold through upper case, which ς and σ have in common.
   const folded = [character.toUpperCase().toLowerCase(), character.toLowerCase()];
   return folded.find(({ length }) => length === character.length) ?? character;
 }

@@ -16,7 +16,7 @@ export const ERASED_TEXT = 'erased';
 
 /** Shorter texts say little, and are part of many others. */
 const LENGTH_MIN = 4;
-/** The same for texts without letters, such as numbers: those of a year or a price are common. */
+/** The minimum length of texts without letters: short numbers, such as years and prices, are common. */
 const NUMBER_LENGTH_MIN = 7;
 
 /** A text that is part of more values of other rows is too common to be replaced everywhere. */
@@ -40,7 +40,7 @@ type TextPlan = Required<Pick<ErasurePlan, 'texts' | 'spared' | 'keys'>>;
 /** The row to erase, as `erase` was given it. */
 export interface ErasedValues {
   readonly table: TableState;
-  /** As callers write it. */
+  /** The primary key, in the form that callers pass. */
   readonly key: unknown;
   /** The new values of the erased fields; undefined if the whole row goes. */
   readonly fields: Readonly<Record<string, unknown>> | undefined;
@@ -57,7 +57,7 @@ export class OldTexts {
   hasRow = false;
   /** By `valueId`, the erased values that data with the key of the row must not keep. */
   readonly values = new Set<string>();
-  /** The same for the values that say nothing: the key, and replacements. */
+  /** The `valueId`s of the values that reveal nothing: the key, and the replacements. */
   readonly #neutral: ReadonlySet<string>;
   readonly #erased: ErasedValues;
   readonly #id: string;

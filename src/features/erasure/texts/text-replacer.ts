@@ -22,7 +22,7 @@ export class TextReplacer {
   /** By folded text, its spellings. */
   readonly #texts = new Map<string, Replacement[]>();
   readonly #find: FindTexts;
-  /** By folded text, and by their position and length. */
+  /** The spared values, by folded text, and then by position and length. */
   readonly #spared = new Map<string, Map<string, SparedValues>>();
 
   constructor(texts: readonly Replacement[], spared: readonly string[] = []) {

@@ -29,7 +29,7 @@ const ROW_BYTES = 250;
 /** The rows of a table that were looked up one by one. */
 interface LookedUp {
   readonly rows: Map<string, Row | undefined>;
-  /** The time that they have taken, with that of the runs which they have ended. */
+  /** The time spent on these lookups, including the runs that they have interrupted. */
   spentMs: number;
   /** The time that loading the table would take, once that has been estimated. */
   tableMs: number | undefined;

@@ -170,7 +170,7 @@ class Timeline {
         if ((await this.#catchUp()) || (await this.#wait(COMMIT_WAIT_MS))) continue;
         return false;
       }
-      // Not longer, since the clock can be set.
+      // The wait is capped, since the clock can be set.
       if (last === log.head && !(await this.#wait(Math.min(left, COMMIT_WAIT_MS)))) return false;
     }
   }

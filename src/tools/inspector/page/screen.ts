@@ -9,7 +9,7 @@ export interface Screen {
   /** The offset whose state is shown. */
   readonly offset: number;
   /**
-   * The same for requests: undefined for the newest state, since a store that keeps little history may already have
+   * The offset for requests: undefined for the newest state, since a store that keeps little history may already have
    * dropped the one that was the newest a moment ago.
    */
   readonly at: number | undefined;

@@ -20,7 +20,7 @@ export interface Target {
 
 export interface Layout {
   readonly targets: readonly Target[];
-  /** The same, by their names in the store. */
+  /** The target tables, by their names in the store. */
   readonly tables: ReadonlyMap<string, Target>;
   readonly events: ReadonlyMap<string, Target>;
   /** Changes with all that changes columns or values without a batch: names, types, defaults, migration steps. */

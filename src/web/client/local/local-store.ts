@@ -46,7 +46,7 @@ interface Writer {
 
 /** The effects of the waiting commands. */
 interface Overlay {
-  /** The state before them. */
+  /** The state before these commands. */
   readonly view: View<Tables>;
   readonly coverage: Coverage;
   /** The rows that they have changed, by table and `idOfRow`. */

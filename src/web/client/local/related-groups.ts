@@ -10,7 +10,7 @@ const keyOf = cached(({ from }: Included) => compileKey(from));
 
 /** The groups and measures that the server has sent for the rows of a split query. */
 export class RelatedGroups {
-  /** By their part of the query, and by the id of the key that relates them. */
+  /** The groups, by their part of the query, and by the id of the key that relates them. */
   readonly #values = new Map<Included, Map<unknown, unknown>>();
 
   /** @param result that of the query for the groups */
@@ -24,7 +24,7 @@ export class RelatedGroups {
   }
 
   /**
-   * Puts them into a result on the local rows, in place of the groups of those few related rows that are held.
+   * Puts the server's groups into a result on the local rows, replacing groups computed from partial data.
    *
    * @param server gives the groups of other keys. With waiting commands, a count would go back when the server sends it
    */

@@ -11,7 +11,7 @@
 // - No tab sends another one's command that has left the storage: it was answered, or discarded at a logout.
 
 import { MemoirError, type Position } from '../../../core/facade.js';
-// Not from the entry: the package would then have it in one chunk with the state machine.
+// Not imported from the entry point: the package would then have this code in one chunk with the state machine.
 import { rejectionOfRefusal, type Rejection } from '../../../commands/rejection.js';
 import { sequenceId } from '../../../features/sessions/caller.js';
 import type { CommandOutcome } from '../../protocol/commands.js';
@@ -35,7 +35,7 @@ export interface QueuedCommand {
   readonly sequence: number;
   readonly name: string;
   readonly version: number;
-  /** In the form of the wire. */
+  /** The input in wire format. */
   readonly input: unknown;
   /** When it was made, in ms since 1970. */
   readonly at: number;
@@ -43,7 +43,7 @@ export interface QueuedCommand {
   madeIn?: Origin | undefined;
   /** When it was first sent. */
   sentAt?: number | undefined;
-  /** The state that its sender showed then, which therefore lacks it. */
+  /** The position of the sender's state when the command was first sent. That state lacks the command. */
   sentAfter?: Position | undefined;
   /** A state that includes it, once the server has accepted it. */
   acceptedAt?: Position | undefined;

@@ -11,13 +11,13 @@ export interface LinkedKey {
 
 /** What the definitions say about a link. */
 export interface LinkKeys {
-  /** The keys that its values contain: those of its two tables, and those that their references lead to. */
+  /** The keys within the link's values: the keys of its two tables, and those that their references lead to. */
   readonly keys: readonly LinkedKey[];
-  /** Set if it leads to a row by its primary key. */
+  /** Set if the link leads to a row by its primary key. */
   readonly target: LinkedKey | undefined;
-  /** True if it leads to a row by a unique index. */
+  /** True if the link leads to a row by a unique index. */
   readonly isUnique: boolean;
-  /** True if it leads back along the only reference that the related rows have to the source. */
+  /** True if the link leads back along the only reference that the related rows have to the source. */
   readonly leadsToChildren: boolean;
 }
 

@@ -51,7 +51,7 @@ type Relations = Readonly<Record<string, Readonly<Record<string, StatedRelation>
 /** The access options of a handler, checked against its store. */
 export class Policy {
   readonly tables = new Map<string, TableDefinition>();
-  /** Also the tables without a rule, which rules may read. */
+  /** All tables, including those without a rule, which rules may read. */
   readonly allTables: ReadonlyMap<string, TableDefinition>;
   readonly servedRelations: Relations;
   readonly #options: AnyServeOptions;

@@ -5,7 +5,7 @@ import type { Row } from './policy.js';
 
 /** What the rules of a user need to know about a table. */
 export class TableNeeds {
-  /** The fields that they read. */
+  /** The fields that the rules read. */
   readonly fields = new Set<string>();
   /** The fields by which they link its rows. Without any, only deletes matter. */
   readonly linked = new Set<string>();

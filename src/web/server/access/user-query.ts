@@ -21,7 +21,7 @@ export interface GuardOptions {
 export interface ResultPart {
   /** The row without its hidden fields and its related rows. @throws `ProblemError` if it does not fit the client */
   readonly present: (row: Row) => Row;
-  /** By the client's name for them: the field that has the related rows in the result. */
+  /** The result's fields that hold related rows, by the client's name for the relation. */
   readonly related: ReadonlyMap<string, { readonly field: string; readonly part: ResultPart }>;
 }
 
@@ -93,7 +93,7 @@ export class UserQuery {
     return restrict(limited, (table, where) => ({ kind: 'and', of: [ruleOf(table), COUNT_ROW, where] }));
   }
 
-  /** Describes how to encode a result of `guarded`. */
+  /** Describes how the rows in a result of `guarded` are converted for the client. */
   resultPart(selection = this.selection, asked = this.#asked): ResultPart {
     const { table, group, with: included } = selection;
     const omitted = [...(group === undefined ? this.rights.of(table).hidden : []), ...included.map(({ name }) => name)];

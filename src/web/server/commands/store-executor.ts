@@ -32,7 +32,7 @@ export interface WritableStore {
   transact(body: (tx: Transaction<Tables>) => CallResult, options: { meta: Meta }): Committed | Promise<Committed>;
 }
 
-/** These say nothing about a command. Its outcome stays open, and the client sends it again. */
+/** These errors say nothing about a command. Its outcome stays open, and the client sends it again. */
 const STORE_FAILURES: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
   'Aborted',
   'Defect',

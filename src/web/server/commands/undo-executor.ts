@@ -118,7 +118,7 @@ function failingWork(error: unknown): Work {
 
 function checkSynchronous(result: unknown): void {
   if (!(result instanceof Promise)) return;
-  // The rest of it fails, because its transaction has ended by then.
+  // The rest of the async function fails, because its transaction has ended by then.
   result.catch(() => undefined);
   throw new MemoirError('AsyncBody', 'compensate must be synchronous, but returned a promise');
 }

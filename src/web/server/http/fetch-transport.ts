@@ -19,7 +19,7 @@ export async function respondToFetch(respond: Respond, request: Request, source:
   return new Response(body === '' ? null : body, { status, headers });
 }
 
-/** Not by `instanceof`: some frameworks have a `Request` class of their own. */
+/** This check avoids `instanceof`: some frameworks have a `Request` class of their own. */
 function checkRequest(request: Partial<Request> | undefined): void {
   if (typeof request?.headers?.get === 'function') return;
   throw new MemoirError(

@@ -19,7 +19,7 @@ interface Converter {
   readonly jsonSchema?: { readonly input: (options: { readonly target: string }) => JsonObject };
 }
 
-/** The same for the input of a command. The schema's library also knows its defaults and conditions. */
+/** The JSON Schema for the input of a command. The schema's library also knows its defaults and conditions. */
 export function inputSchemaOf(
   { codec, schema }: { readonly codec: Codec; readonly schema?: StandardSchema },
   schemas: Schemas,

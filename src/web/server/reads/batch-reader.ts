@@ -32,7 +32,7 @@ export class BatchReader {
   #follower: AsyncIterator<AnyBatch> | undefined;
   /** The offset of the follower's next batch. */
   #next = 0;
-  /** From before the follower's last read. */
+  /** The history stamp from before the follower's last read. */
   #stamp: HistoryStamp | undefined;
 
   constructor(parts: ServerParts, context: RequestContext, lineage = parts.store.lineage) {

@@ -60,7 +60,7 @@ export class LogStream implements Watcher, AsyncIterable<Chunk> {
   #taken: Position;
   /** True once the stream has reached the head. */
   #isLive: boolean;
-  /** From when the output was written. */
+  /** The history stamp from when the output was written. */
   #stamp: HistoryStamp | undefined;
   #erasuresNoted: Promise<unknown> = Promise.resolve();
   #wake: (() => void) | undefined;

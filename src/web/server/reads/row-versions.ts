@@ -139,7 +139,7 @@ export class RowVersions {
     return changed === BUSY_SAMPLES;
   }
 
-  /** Undefined if it takes too much time or memory. */
+  /** Undefined if the lookup takes too much time or memory. */
   *#lookUp(first: number): Steps<readonly StoredChange[] | undefined> {
     const { store, reader, scheduler } = this.#parts;
     const { table, key } = this.#range;

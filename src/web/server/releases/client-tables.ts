@@ -13,7 +13,7 @@ import { TableTranslation } from './table-translation.js';
 export class ClientTables {
   /** The server's version of each table that the client has named, and that is served. */
   readonly versions: Readonly<Record<string, number>>;
-  /** By the client's name. */
+  /** The translation of each table, by the client's name. */
   readonly #tables = new Map<string, TableTranslation>();
   /** Names that are ambiguous, or that this server lacks although the client has had them, or the next release has. */
   readonly #lost: ReadonlySet<string>;

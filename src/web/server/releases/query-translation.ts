@@ -19,7 +19,7 @@ type Path = Column['path'];
 
 /** Translates a query to the names of the server, and its result back. The access rules apply in between. */
 export class QueryTranslation {
-  /** In the server's names. */
+  /** The selection, in the server's names. */
   readonly selection: Selection;
   readonly #asked: Selection;
   readonly #tables: ClientTables;

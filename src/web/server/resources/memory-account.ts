@@ -73,7 +73,7 @@ export class Charge {
   readonly #onRefused: OnRefused | undefined;
   /** By user. */
   readonly #holders = new Map<string, Set<Holder>>();
-  /** Set once it has been refused to its last user. */
+  /** Set once the charge has been refused to its last user. */
   #refusal: ProblemError | undefined;
 
   constructor(account: MemoryAccount, onRefused: OnRefused | undefined) {

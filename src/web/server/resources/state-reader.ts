@@ -63,7 +63,7 @@ export class StateReader {
   }
 
   /**
-   * The same for a past state. An exception also ends the work whenever a part of the state has to be loaded, and it
+   * Runs work on a past state. An exception also ends the work whenever a part of the state has to be loaded, and it
    * begins again. So it must not catch what it does not know, and must reset what it has charged.
    *
    * @throws the errors of `asOf`

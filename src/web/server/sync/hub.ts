@@ -48,7 +48,7 @@ export class Hub implements FeedListener {
   readonly #mergeable = new Map<string, Channel>();
   readonly #channelsOf = new SetMap<Subscription, Channel>();
   readonly #channelOf = new Map<Connection, Channel>();
-  /** By the id of their user. */
+  /** The connections, by the id of their user. */
   readonly #connectionsOf = new SetMap<string, Connection>();
   /** Connections that report every new position, because their clients wait for the position of a replaced stream. */
   readonly #catchingUp = new Set<Connection>();

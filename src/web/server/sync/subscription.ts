@@ -48,7 +48,7 @@ export class Subscription {
   holders = 0;
   readonly #parts: SubscriptionParts;
   readonly #router: Router | undefined;
-  /** Undefined until it is read, and after `forget`. */
+  /** Undefined until the subscription is read, and after `forget`. */
   #live: LiveQuery | undefined;
   #version: Version | undefined;
   #base: State | undefined;
@@ -82,7 +82,7 @@ export class Subscription {
     return all.map(({ version }) => version!);
   }
 
-  /** False until it has been read. */
+  /** False until the subscription has been read. */
   get hasVersion(): boolean {
     return this.#version !== undefined;
   }
@@ -113,7 +113,7 @@ export class Subscription {
     this.#parts.feed.lagging.add(this);
   }
 
-  /** Drops its result and the states that it needs. It is read again when it is asked for. */
+  /** Drops the subscription's result and the states that it needs. It is read again when it is asked for. */
   forget(): void {
     if (!this.hasFailed) this.#end(undefined);
   }

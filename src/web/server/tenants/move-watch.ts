@@ -10,7 +10,7 @@ const LOOK_MS = 100;
 /** A request is left alone for this long, in ms: its target may have yet to claim the store. */
 const PATIENCE_MS = 400;
 
-/** The same while the stores are closing, when `reach` names any process instead of the owner. */
+/** Replaces `PATIENCE_MS` while the stores are closing, when `reach` names any process instead of the owner. */
 const CLOSING_PATIENCE_MS = 3000;
 
 interface Watched {

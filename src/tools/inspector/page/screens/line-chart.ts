@@ -79,7 +79,7 @@ export class LineChart {
     return steps.join('');
   }
 
-  /** In percent of the width. */
+  /** The horizontal position of a point, in percent of the width. */
   #x({ at }: SeriesPoint): number {
     const start = this.#points[0]!.at;
     return ((at - start) / Math.max(1, this.#points.at(-1)!.at - start)) * 100;
