@@ -1,10 +1,10 @@
 import { execSync } from 'node:child_process';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
+import { suiteFolder } from './support/folders/temporary-folders.js';
 import { openInTypeScript5, openInTypeScript7, type LanguageServer } from './support/repository/language-servers.js';
 
 const root = join(import.meta.dirname, '..');
@@ -147,7 +147,7 @@ const CASES = Object.entries({
   'const access: AccessRules<typeof tables> = { issues: { read: () => ({ | }) } }': ISSUE,
 }).map(([code, names], i) => ({ code, names: names.split(' '), line: PRELUDE.length + i }));
 
-const folder = mkdtempSync(join(tmpdir(), 'memoir-completions-'));
+const folder = suiteFolder();
 const file = join(folder, 'program.mts');
 
 beforeAll(() => {
@@ -156,7 +156,6 @@ beforeAll(() => {
   const config = { extends: join(root, 'tsconfig.json'), compilerOptions, include: [], files: [file] };
   writeFileSync(join(folder, 'tsconfig.json'), JSON.stringify(config));
 });
-afterAll(() => rmSync(folder, { recursive: true }));
 
 describe.each([
   ['5.9', openInTypeScript5],

@@ -1,10 +1,10 @@
 import { spawnSync } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { beforeAll, describe, expect, it } from 'vitest';
 
+import { suiteFolder } from './support/folders/temporary-folders.js';
 import {
   blocksIn,
   claimsIn,
@@ -38,11 +38,10 @@ const { compilerOptions } = JSON.parse(readFileSync(join(root, 'tsconfig.json'),
 };
 
 describe.skipIf(blocks.length === 0)('the code in the documentation', () => {
-  let folder: string;
+  const folder = suiteFolder();
   let reports: ReadonlyMap<DocBlock, Report>;
 
   beforeAll(() => {
-    folder = mkdtempSync(join(tmpdir(), 'memoir-docs-'));
     // On Windows, a junction needs no privilege, unlike a symbolic link. Other systems ignore the type.
     symlinkSync(join(root, 'node_modules'), join(folder, 'node_modules'), 'junction');
     writeFileSync(join(folder, 'package.json'), '{"private":true,"type":"module"}');
@@ -63,8 +62,6 @@ describe.skipIf(blocks.length === 0)('the code in the documentation', () => {
     for (const [i, block] of run.entries()) writeFileSync(join(folder, `run-${i}.ts`), instrumented(block, i));
     reports = runAll(folder);
   }, 200_000);
-
-  afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
   it('compiles, with each block as a separate module', () => {
     const tsc = join(root, 'node_modules/typescript/bin/tsc');

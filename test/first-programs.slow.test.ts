@@ -2,13 +2,13 @@
 // ends its process by force. The web tutorial, which starts servers, is tested in `integration/examples`.
 
 import { spawnSync } from 'node:child_process';
-import { mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 import { build } from 'esbuild';
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import { beforeAll, expect, it } from 'vitest';
 
+import { folderIn, suiteFolder } from './support/folders/temporary-folders.js';
 import { blocksIn } from './support/repository/doc-blocks.js';
 import { filesIn, root } from './support/repository/repository.js';
 
@@ -24,11 +24,10 @@ const programs = documents
   .filter(({ ignored, code }) => ignored === undefined && !code.includes('.listen('))
   .map((block, i) => ({ ...block, file: `program-${i}` }));
 
-let folder: string;
+const folder = suiteFolder();
 
 // One build for all programs takes much less time than tsx on memoir's sources in each process.
 beforeAll(async () => {
-  folder = mkdtempSync(join(tmpdir(), 'memoir-programs-'));
   symlinkSync(join(root, 'node_modules'), join(folder, 'node_modules'), 'junction');
   writeFileSync(join(folder, 'package.json'), '{"type":"module"}');
   for (const { file, code } of programs) writeFileSync(join(folder, `${file}.ts`), code);
@@ -44,8 +43,6 @@ beforeAll(async () => {
   });
 });
 
-afterAll(() => rmSync(folder, { recursive: true, force: true }));
-
 it('finds programs in the README and in docs/start', () => {
   const pages = programs.map(({ name }) => name.split(':')[0]);
   expect(pages).toEqual(expect.arrayContaining(['README.md', 'docs/start/state-machine.md']));
@@ -53,7 +50,7 @@ it('finds programs in the README and in docs/start', () => {
 
 it.each(programs)('$name ends by itself, without an error or a warning', ({ file }) => {
   const { status, signal, stderr } = spawnSync(process.execPath, [join(folder, `${file}.js`)], {
-    cwd: mkdtempSync(join(folder, 'run-')),
+    cwd: folderIn(folder),
     env: { ...process.env, NODE_ENV: undefined, NODE_OPTIONS: undefined },
     encoding: 'utf8',
     timeout: RUN_MS_MAX,

@@ -1,17 +1,16 @@
 import { spawnSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, readFileSync, realpathSync, writeFileSync } from 'node:fs';
 import { dirname, join, sep } from 'node:path';
 
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it } from 'vitest';
 
+import { testFolder } from './support/folders/temporary-folders.js';
 import { root } from './support/repository/repository.js';
 
 /** The problems that oxlint finds in files with the rules of this repository: `path: rule`. */
 function lint(files: Readonly<Record<string, string>>): string[] {
   // To find cycles, each file needs one path. On Windows, that of the temporary folder can be a short form.
-  const folder = realpathSync.native(mkdtempSync(join(tmpdir(), 'memoir-imports-')));
-  onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
+  const folder = realpathSync.native(testFolder());
   const config = readFileSync(join(root, '.oxlintrc.json'), 'utf8');
   writeFileSync(join(folder, '.oxlintrc.json'), config.replace('"typeAware": true', '"typeAware": false'));
   for (const [path, text] of Object.entries(files)) {

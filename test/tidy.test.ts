@@ -110,6 +110,16 @@ describe('the repository', () => {
     expectNone(testNameProblems(tests), 'Write "returns the row", not "should return".');
   });
 
+  it('takes the temporary folders of its tests from one fixture', () => {
+    const fixture = 'test/support/folders/temporary-folders.ts';
+    const problems = tests
+      .filter(({ path }) => /^(cli\/)?test\//.test(path) && path !== fixture)
+      .filter(({ path, text }) => path.endsWith('.test.ts') || text.includes("from 'vitest';"))
+      .filter(({ text }) => /\bmkdtemp\w*\(/.test(text))
+      .map(({ path }) => `${path} calls mkdtemp`);
+    expectNone(problems, `Use ${fixture}.`);
+  });
+
   it("mentions no paths or tools of a developer's machine", () => {
     expectNone(privateProblems(all), 'Use paths relative to the repository, and tools that every reader has.');
   });

@@ -8,8 +8,9 @@ import { beginBlock, ByteWriter, containerHead } from 'memoir/internal/avro';
 import { fileLog } from 'memoir/log/file';
 import { describe, expect, it } from 'vitest';
 
+import { testFolder } from '../../test/support/folders/temporary-folders.js';
 import { parseSchema } from '../src/data/schema.js';
-import { memoir, memoirIn, root, scratch } from './support/memoir.js';
+import { memoir, memoirIn, root } from './support/memoir.js';
 import { events, modulePath, tables, type Order } from './support/order-store.js';
 import { readRows } from './support/read-file.js';
 
@@ -42,14 +43,14 @@ const ORDERS = [
 const orders = parseSchema(describeSchema({ tables })).tables[0]!;
 
 async function importFile(content: Uint8Array, ...flags: readonly string[]) {
-  const file = join(scratch(), 'orders.avro');
-  const dir = join(scratch(), 'data');
+  const file = join(testFolder(), 'orders.avro');
+  const dir = join(testFolder(), 'data');
   writeFileSync(file, content);
   return { dir, ...(await memoir('import', dir, 'orders', file, '--definitions', modulePath, '--create', ...flags)) };
 }
 
 async function exportRows(rows: readonly Order[], ...flags: readonly string[]) {
-  const dir = scratch();
+  const dir = testFolder();
   await using store = await openStore({ tables, events, log: fileLog({ dir, codec: json }) });
   await store.transact((tx) => rows.forEach((row) => tx.orders.put(row)), { evenEmpty: true });
   const chunks: Uint8Array[] = [];
@@ -71,7 +72,7 @@ describe('import of files that fastavro wrote', () => {
     const ended = await memoirIn(
       { input },
       'import',
-      scratch(),
+      testFolder(),
       'orders',
       '-',
       '--definitions',
@@ -246,7 +247,7 @@ describe('export as Avro', () => {
     ['needs --format avro', '--compression', 'snappy'],
     ['Avro is binary', '--format', 'avro'],
   ])('refuses on a terminal: %s', async (message, ...flags) => {
-    const ended = await memoirIn({ columns: 80 }, 'export', scratch(), 'orders', ...flags);
+    const ended = await memoirIn({ columns: 80 }, 'export', testFolder(), 'orders', ...flags);
     expect(ended).toMatchObject({ code: 2, err: expect.stringContaining(message) });
   });
 });

@@ -4,11 +4,11 @@ import { localCluster } from 'memoir/testing';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import * as z from 'zod';
 
+import { testFolder } from '../../test/support/folders/temporary-folders.js';
 import { openApp } from '../starter/cluster/app.js';
 import { tables } from '../starter/cluster/definitions/schema.js';
 import type { Run } from '../starter/cluster/definitions/effects.js';
 import { developmentConfig } from '../starter/config.js';
-import { scratch } from './support/memoir.js';
 
 const user = { id: 'ada' };
 const Id = z.object({ id: z.string() });
@@ -25,7 +25,7 @@ it('lets effects run commands, and builds them once for releases that share them
   ]);
   const releaseOf = (release: number) =>
     ({ definitions: { tables, events, commands, release }, createEffects: shared, served: { commands } }) as never;
-  const config = { ...developmentConfig({}), dir: scratch() };
+  const config = { ...developmentConfig({}), dir: testFolder() };
   const { node, handler } = await openApp(config, [releaseOf(2), releaseOf(1)], localCluster().member('a'));
   onTestFinished(() => node.close());
   await node.waitForRelease();

@@ -10,8 +10,9 @@ import { fileLog } from 'memoir/log/file';
 import { localCluster } from 'memoir/testing';
 import { expect, it, onTestFinished, vi } from 'vitest';
 
+import { testFolder } from '../../test/support/folders/temporary-folders.js';
 import { modulePath } from './support/everything-store.js';
-import { memoir, scratch, valuesIn } from './support/memoir.js';
+import { memoir, valuesIn } from './support/memoir.js';
 
 const tables = { jobs: table(t.strict({ id: t.string }), { primaryKey: 'id' }) };
 const v1 = { tables, commands: { add: commandOn(tables)(t.string, (tx, id) => void tx.jobs.put({ id })) } };
@@ -21,7 +22,7 @@ const failure = (code: number, text: string) => ({ code, err: expect.stringConta
 async function twoNodes(release = v1) {
   const cluster = localCluster();
   const start = async (id: string) => {
-    const dir = scratch();
+    const dir = testFolder();
     const folder = id === 'a' && { log: fileLog({ dir }) };
     const node = await openNode({ ...release, ...folder, consensus: cluster.member(id), onError: () => undefined });
     const control = await openControlSocket(node, { dir });
@@ -79,11 +80,11 @@ it('stops waiting for a node that does not answer', async () => {
 
 it('restores a snapshot file only on the leader, and only when confirmed', async () => {
   const { a, b } = await twoNodes();
-  const backup = relative('', join(scratch(), 'snapshot'));
+  const backup = relative('', join(testFolder(), 'snapshot'));
   writeFileSync(backup, await a.node.store.snapshot().toBytes());
   await a.node.run('add', 'later');
   expect(await b.run('restore', backup, '--yes')).toMatchObject(failure(1, 'run it on a'));
-  expect(await a.run('restore', scratch(), '--yes')).toMatchObject(failure(3, 'no memoir data'));
+  expect(await a.run('restore', testFolder(), '--yes')).toMatchObject(failure(3, 'no memoir data'));
   expect(await a.run('restore', backup)).toMatchObject(failure(2, 'add --yes'));
   expect(await b.node.read((db) => db.jobs.size)).toBe(3);
   expect(await a.run('restore', backup, '--yes')).toMatchObject({ code: 0, err: '' });
@@ -97,7 +98,7 @@ it('manages consumers through a node, and refuses import', async () => {
   const { offset } = await node.run('add', 'c');
   expect(await memoir('consumers', dir, 'seek', 'search', '--after', String(offset))).toMatchObject({ code: 0 });
   expect(valuesIn(await memoir('consumers', dir, '--json'))).toMatchObject([{ name: 'search', offset }]);
-  const file = join(scratch(), 'pairs.csv');
+  const file = join(testFolder(), 'pairs.csv');
   writeFileSync(file, 'a,b\nx,1\n');
   expect(await memoir('import', dir, 'pairs', file, '--definitions', modulePath)).toMatchObject(
     failure(1, 'takes no import'),
@@ -155,7 +156,7 @@ it('resumes an effect after a restore, from a time', async () => {
 });
 
 it('refuses the socket of a store', async () => {
-  const dir = scratch();
+  const dir = testFolder();
   await using store = await openStore({ tables, log: fileLog({ dir }) });
   await using _control = await openControlSocket(store, { dir });
   expect(await memoir('cluster', dir)).toMatchObject(failure(2, 'not a node'));
@@ -171,5 +172,5 @@ it.each([
   ['delete-history yesterday', 2, 'needs the offset'],
   ['recover', 2, 'add --yes'],
 ])('reports a mistake in "%s"', async (line, code, text) => {
-  expect(await memoir('cluster', scratch(), ...line.split(' '))).toMatchObject(failure(code, text));
+  expect(await memoir('cluster', testFolder(), ...line.split(' '))).toMatchObject(failure(code, text));
 });

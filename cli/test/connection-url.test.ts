@@ -2,8 +2,9 @@ import { join } from 'node:path';
 
 import { expect, it } from 'vitest';
 
+import { testFolder } from '../../test/support/folders/temporary-folders.js';
 import { publicUrl, resemblesAddress, withoutPasswords } from '../src/postgres/connection-url.js';
-import { memoir, scratch } from './support/memoir.js';
+import { memoir } from './support/memoir.js';
 import { writeTasks } from './support/task-store.js';
 
 it.each([
@@ -32,7 +33,7 @@ it.each([
   'jdbc:postgresql://db/shop?password=secret',
   'host=db password=secret',
 ])('does not repeat the password of %s, wherever it is given', async (address) => {
-  const dir = join(scratch(), 'data');
+  const dir = join(testFolder(), 'data');
   await writeTasks(dir);
   for (const args of [
     [address],
@@ -58,5 +59,5 @@ it.each(['C:\\app\\@shop\\data', 'c:/app/@shop/data', 'C://app/data'])(
 );
 
 it('refuses --log for a folder', async () => {
-  expect((await memoir('info', scratch(), '--log', 'orders')).err).toContain('--log needs a URL');
+  expect((await memoir('info', testFolder(), '--log', 'orders')).err).toContain('--log needs a URL');
 });

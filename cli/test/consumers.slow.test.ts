@@ -2,14 +2,15 @@ import { openControlSocket } from 'memoir/control';
 import { firstValueFrom, retry } from 'rxjs';
 import { expect, it } from 'vitest';
 
-import { memoir, scratch, valuesIn } from './support/memoir.js';
+import { testFolder } from '../../test/support/folders/temporary-folders.js';
+import { memoir, valuesIn } from './support/memoir.js';
 import { openTasks, writeTasks } from './support/task-store.js';
 
 const BILLING = { name: 'billing', from: 1 };
 
 /** A folder with three batches, of which billing has acknowledged none. */
 async function folder() {
-  const dir = scratch();
+  const dir = testFolder();
   await writeTasks(dir);
   await using store = await openTasks(dir);
   store.changes(BILLING).subscribe().unsubscribe();

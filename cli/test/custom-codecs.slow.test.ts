@@ -6,8 +6,9 @@ import { openStore } from 'memoir';
 import { fileLog } from 'memoir/log/file';
 import { describe, expect, it } from 'vitest';
 
+import { testFolder } from '../../test/support/folders/temporary-folders.js';
 import { modulePath, tables } from './support/custom-store.js';
-import { memoir, scratch, valuesIn } from './support/memoir.js';
+import { memoir, valuesIn } from './support/memoir.js';
 
 const ROWS = [2019, 2021, 2022].map((year, i) => {
   const placed = new Date(`${year}-01-01`);
@@ -19,7 +20,7 @@ const ROWS = [2019, 2021, 2022].map((year, i) => {
 });
 
 async function folder(): Promise<string> {
-  const dir = join(scratch(), 'data');
+  const dir = join(testFolder(), 'data');
   await using store = await openStore({ tables, log: fileLog({ dir }) });
   await store.transact((tx) => ROWS.map((row) => tx.orders.insert(row)));
   return dir;
@@ -64,7 +65,7 @@ describe.each([[[]], [['--definitions', modulePath]]])('SQL on custom codecs, wi
 
 describe('a date of a custom codec', () => {
   async function imported(text: string) {
-    const [dir, file] = [join(scratch(), 'data'), join(scratch(), 'orders.csv')];
+    const [dir, file] = [join(testFolder(), 'data'), join(testFolder(), 'orders.csv')];
     writeFileSync(file, text);
     const ended = await memoir('import', dir, 'orders', file, '--definitions', modulePath, '--create');
     expect(ended).toMatchObject({ code: 0, err: '' });

@@ -5,14 +5,15 @@ import { pathToFileURL } from 'node:url';
 
 import { expect, it } from 'vitest';
 
-import { memoir, scratch } from './support/memoir.js';
+import { testFolder } from '../../test/support/folders/temporary-folders.js';
+import { memoir } from './support/memoir.js';
 
 const node = (...args: string[]) =>
   execFileSync(process.execPath, ['--import', 'tsx', ...args], { encoding: 'utf8', stdio: 'pipe' });
 
 /** The cluster starter, with definitions that need no packages. */
 async function frozenProject(files: Readonly<Record<string, string>> = {}) {
-  const project = scratch();
+  const project = testFolder();
   const path = (name: string) => join(project, 'server', name);
   const write = (name: string, text: string) => {
     mkdirSync(dirname(path(name)), { recursive: true });

@@ -7,7 +7,8 @@ import { fileLog } from 'memoir/log/file';
 import { describe, expect, it } from 'vitest';
 
 import { allowWarnings } from '../../test/support/assertions/warnings.js';
-import { memoir, memoirIn, scratch, valuesIn } from './support/memoir.js';
+import { testFolder } from '../../test/support/folders/temporary-folders.js';
+import { memoir, memoirIn, valuesIn } from './support/memoir.js';
 import { modulePath as limitedModule } from './support/limited-store.js';
 import { modulePath } from './support/task-store.js';
 import { modulePath as treeModule, tables as treeTables } from './support/tree-store.js';
@@ -20,7 +21,7 @@ const OPTIONS = ['--definitions', modulePath, '--empty', 'absent'];
 
 /** A file to import, and the folder to import it to, which does not exist yet. */
 function fileOf(lines: readonly string[]) {
-  const dir = scratch();
+  const dir = testFolder();
   const [file, data] = [join(dir, 'tasks.csv'), join(dir, 'data')];
   writeFileSync(file, `${HEADER}${lines.join('\n')}\n`);
   return { file, data, args: ['import', data, 'tasks', file, ...OPTIONS] };
@@ -107,7 +108,7 @@ describe('memoir import', () => {
   });
 
   it('keeps rows together that refer to later ones', async () => {
-    const dir = scratch();
+    const dir = testFolder();
     const [file, data] = [join(dir, 'parts.csv'), join(dir, 'data')];
     const partOf = (i: number): string => (i === 2400 ? '' : `p${i < 1500 ? i + 2 : 2400}`);
     const lines = Array.from({ length: 3001 }, (_, i) => `p${i},${partOf(i)}`);
@@ -119,7 +120,7 @@ describe('memoir import', () => {
 
   /** A file of the staff of one firm, with the boss of each. */
   function staffOf(bosses: readonly (readonly [id: number, boss: number | ''])[]) {
-    const dir = scratch();
+    const dir = testFolder();
     const [file, data] = [join(dir, 'staff.csv'), join(dir, 'data')];
     writeFileSync(file, `firm,id,boss\n${bosses.map((pair) => `a,${pair.join()}\n`).join('')}`);
     return { data, args: ['import', data, 'staff', file, '--definitions', treeModule, '--create'] };
@@ -162,7 +163,7 @@ describe('memoir import', () => {
   });
 
   it('adheres to the limits of the store that the module exports', async () => {
-    const dir = scratch();
+    const dir = testFolder();
     const [file, data] = [join(dir, 'notes.csv'), join(dir, 'data')];
     const args = ['import', data, 'notes', file, '--definitions', limitedModule, '--create'];
     writeFileSync(file, 'id,text\n1,a\n2,b\n3,c\n');
@@ -173,7 +174,7 @@ describe('memoir import', () => {
   });
 
   it('marks a new folder as upgraded, as the program does', async () => {
-    const dir = scratch();
+    const dir = testFolder();
     const [file, data] = [join(dir, 'notes.csv'), join(dir, 'data')];
     writeFileSync(file, 'id,text\n1,a\n');
     const args = ['import', data, 'notes', file, '--definitions', upgradedModule, '--create'];

@@ -7,12 +7,13 @@ import { fileLog } from 'memoir/log/file';
 import { sessionTables } from 'memoir/server';
 import { describe, expect, it } from 'vitest';
 
-import { golden, memoir, root, scratch, valuesIn } from './support/memoir.js';
+import { testFolder } from '../../test/support/folders/temporary-folders.js';
+import { golden, memoir, root, valuesIn } from './support/memoir.js';
 import { writeTasks } from './support/task-store.js';
 
 describe('memoir info', () => {
   it('tells what a folder holds', async () => {
-    const dir = join(scratch(), 'data');
+    const dir = join(testFolder(), 'data');
     await writeTasks(dir);
     const { code, out } = await memoir('info', dir);
     expect(code).toBe(0);
@@ -25,7 +26,7 @@ describe('memoir info', () => {
   });
 
   it('lists system tables apart', async () => {
-    const dir = join(scratch(), 'data');
+    const dir = join(testFolder(), 'data');
     const log = fileLog({ dir });
     const own = table(t.strict({ id: t.string }), { primaryKey: 'id' });
     const store = await openStore({ tables: { ...sessionTables(), 'memoir.timers': own }, log });
@@ -52,7 +53,7 @@ describe('memoir info', () => {
   });
 
   it('says in one sentence what is wrong with a folder', async () => {
-    const dir = scratch();
+    const dir = testFolder();
     expect(await memoir('info', join(dir, 'nothing'))).toMatchObject({
       code: 3,
       err: expect.stringMatching(/does not exist/) as string,

@@ -4,15 +4,16 @@ import { dirname, join } from 'node:path';
 import awsClient from '@aws-sdk/client-s3/package.json' with { type: 'json' };
 import { describe, expect, it } from 'vitest';
 
+import { testFolder } from '../../test/support/folders/temporary-folders.js';
 import { nodeConfig } from '../starter/cluster/node-config.js';
 import { deployedConfig, developmentConfig } from '../starter/config.js';
-import { memoir, scratch } from './support/memoir.js';
+import { memoir } from './support/memoir.js';
 
 const dependencies = { memoir: 'file:../memoir.tgz' };
 const installed = (rest = {}) => ({ 'package.json': JSON.stringify({ dependencies, ...rest }) });
 
 function projectWith(files: Readonly<Record<string, string>>) {
-  const dir = scratch();
+  const dir = testFolder();
   for (const [path, text] of Object.entries(files)) {
     mkdirSync(dirname(join(dir, path)), { recursive: true });
     writeFileSync(join(dir, path), text);
@@ -99,7 +100,7 @@ describe("the starter's configuration", () => {
   const token = 'x'.repeat(32);
   const deployed = () => ({
     APP_ENV: 'staging',
-    DATA_DIR: scratch(),
+    DATA_DIR: testFolder(),
     MEMOIR_SECRET: token,
     API_TOKENS: `eve:${token}`,
   });
@@ -129,6 +130,6 @@ describe("the starter's configuration", () => {
   it('keeps development away from deployments', () => {
     for (const env of [{ NODE_ENV: 'production' }, { APP_ENV: 'staging' }])
       expect(() => developmentConfig(env)).toThrow('only for development');
-    expect(developmentConfig({ DATA_DIR: scratch(), HOST: '0.0.0.0' })).toEqual(developmentConfig({}));
+    expect(developmentConfig({ DATA_DIR: testFolder(), HOST: '0.0.0.0' })).toEqual(developmentConfig({}));
   });
 });

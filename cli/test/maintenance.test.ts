@@ -5,12 +5,13 @@ import { openStore, type MemoirError } from 'memoir';
 import { fileLog } from 'memoir/log/file';
 import { expect, it } from 'vitest';
 
-import { golden, memoir, memoirIn, scratch, valuesIn } from './support/memoir.js';
+import { testFolder } from '../../test/support/folders/temporary-folders.js';
+import { golden, memoir, memoirIn, valuesIn } from './support/memoir.js';
 import { modulePath, openTasks, writeTasks } from './support/task-store.js';
 import { modulePath as upgradedModule, tables as notes } from './support/upgraded-store.js';
 
 async function tasks(): Promise<string> {
-  const dir = join(scratch(), 'data');
+  const dir = join(testFolder(), 'data');
   await writeTasks(dir);
   return dir;
 }
@@ -42,7 +43,7 @@ it('reports damage, and repairs it', async () => {
 });
 
 it('repairs a folder from its backup, and refuses that of another log', async () => {
-  const [dir, backup] = [await tasks(), join(scratch(), 'backup')];
+  const [dir, backup] = [await tasks(), join(testFolder(), 'backup')];
   await memoir('backup', dir, backup, '--update');
   damage(dir, 30);
   const refused = await memoir('repair', dir, '--from', await tasks());
@@ -57,7 +58,7 @@ it.each(['consumers', 'clean'])('reports and repairs a damaged file %s', async (
   writeFileSync(join(dir, name), 'damaged');
   const { code, out } = await memoir('verify', dir);
   expect([code, out]).toEqual([4, expect.stringMatching(`${name} +DAMAGED`)]);
-  expect((await memoir('backup', dir, join(scratch(), 'backup'))).err).toContain(`${dir}/${name}`);
+  expect((await memoir('backup', dir, join(testFolder(), 'backup'))).err).toContain(`${dir}/${name}`);
   expect((await memoir('repair', dir)).out).toContain('kept batches 1 to 3');
   await (await openTasks(dir)).close();
 });
@@ -76,7 +77,7 @@ it('takes an append that a crash interrupted for no damage', async () => {
   const dir = await tasks();
   const store = await openTasks(dir);
   await store.transact((tx) => tx.emit('Shipped', { task: 't1' }));
-  const copy = join(scratch(), 'copy');
+  const copy = join(testFolder(), 'copy');
   cpSync(dir, copy, { recursive: true });
   await store.close();
   const file = join(
@@ -94,14 +95,14 @@ it('takes an append that a crash interrupted for no damage', async () => {
 it('copies a folder that is written to, and restores it', async () => {
   const dir = await tasks();
   const store = await openTasks(dir);
-  const to = join(scratch(), 'backup');
+  const to = join(testFolder(), 'backup');
   expect(await memoir('backup', dir, to)).toMatchObject({
     code: 0,
     out: expect.stringMatching(/batches 1 to 3/) as string,
   });
   await store.close();
   expect((await memoir('restore', to, dir)).code).toBe(2);
-  const restored = join(scratch(), 'restored');
+  const restored = join(testFolder(), 'restored');
   expect((await memoir('restore', to, restored)).code).toBe(0);
   expect((await memoir('rows', restored, 'tasks')).out).toBe((await memoir('rows', dir, 'tasks')).out);
 });
@@ -149,7 +150,7 @@ it('deletes old batches, and keeps those that no snapshot replaces', async () =>
 });
 
 it('upgrades the data before it deletes old batches, which an upgrade may need', async () => {
-  const dir = join(scratch(), 'data');
+  const dir = join(testFolder(), 'data');
   const store = await openStore({ tables: notes, log: fileLog({ dir }) });
   await store.transact((tx) => tx.notes.insert({ id: '1', text: 'a' }));
   await store.close();
@@ -171,7 +172,7 @@ async function addNote(dir: string, options: object): Promise<void> {
 }
 
 it('does not record the limit of `compact` as what the log retains', async () => {
-  const dir = join(scratch(), 'data');
+  const dir = join(testFolder(), 'data');
   await addNote(dir, {});
   // The upgrade appends a batch.
   expect((await memoir('compact', dir, '--keep', '1', '--definitions', upgradedModule)).code).toBe(0);
@@ -180,9 +181,9 @@ it('does not record the limit of `compact` as what the log retains', async () =>
 });
 
 it('carries what a log retains into an updated backup, and into a restored moment', async () => {
-  const [dir, backup] = [join(scratch(), 'data'), join(scratch(), 'backup')];
+  const [dir, backup] = [join(testFolder(), 'data'), join(testFolder(), 'backup')];
   const restoredAt = async (at: string): Promise<string> => {
-    const to = join(scratch(), 'restored');
+    const to = join(testFolder(), 'restored');
     expect((await memoir('restore', backup, to, '--at', at)).code).toBe(0);
     return to;
   };
@@ -197,13 +198,13 @@ it('carries what a log retains into an updated backup, and into a restored momen
 it('names the damaged file of the original when a backup is refused', async () => {
   const dir = await tasks();
   damage(dir, 300);
-  const { code, err } = await memoir('backup', dir, join(scratch(), 'copy'));
+  const { code, err } = await memoir('backup', dir, join(testFolder(), 'copy'));
   expect([code, err]).toEqual([4, expect.stringContaining(`memoir: ${dir}/log-`)]);
 });
 
 it.each(['backup', 'restore'])('leaves nothing behind when a %s is interrupted', async (command) => {
   const dir = await tasks();
-  const to = scratch();
+  const to = testFolder();
   const ended = await memoirIn({ signal: AbortSignal.abort() }, command, dir, join(to, 'copy'));
   expect(ended).toEqual({
     code: 130,
@@ -221,7 +222,7 @@ it('reads, checks and copies a folder from which something was erased', async ()
   });
   expect((await memoir('info', dir)).out).toContain('batches  1 to 8');
   expect((await memoir('history', dir, 'everything', 'one')).out).toContain('text: "gone"');
-  const copy = join(scratch(), 'copy');
+  const copy = join(testFolder(), 'copy');
   expect((await memoir('backup', dir, copy)).code).toBe(0);
   expect(await memoir('verify', copy)).toMatchObject({
     code: 0,

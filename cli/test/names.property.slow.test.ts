@@ -8,9 +8,10 @@ import { createStore, describeSchema, openStore, readAt, table } from 'memoir';
 import { fileLog } from 'memoir/log/file';
 import { expect, it } from 'vitest';
 
+import { testFolder } from '../../test/support/folders/temporary-folders.js';
 import { runs } from '../../test/support/setup/runs.js';
 import { parseSchema } from '../src/data/schema.js';
-import { memoir, memoirIn, scratch, valuesIn } from './support/memoir.js';
+import { memoir, memoirIn, valuesIn } from './support/memoir.js';
 import { readRows } from './support/read-file.js';
 
 const PRIMITIVES = ['null', 'boolean', 'int', 'long', 'float', 'double', 'bytes', 'string'];
@@ -43,7 +44,7 @@ async function checkNames(tableName: string, field: string, name: string): Promi
   const { definitions, rows, data } = programOf(tableName, field, name);
   using memory = createStore(definitions);
   memory.transact((tx) => rows.forEach((row) => tx[tableName]!.insert(row)));
-  const dir = scratch();
+  const dir = testFolder();
   for (const row of rows) {
     await using writer = await openStore({ ...definitions, log: fileLog({ dir }) });
     await writer.transact((tx) => {

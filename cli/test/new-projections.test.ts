@@ -4,7 +4,8 @@ import { count, groupBy } from 'memoir/folds';
 import { fileLog } from 'memoir/log/file';
 import { beforeEach, expect, it } from 'vitest';
 
-import { memoir, scratch, valuesIn } from './support/memoir.js';
+import { testFolder } from '../../test/support/folders/temporary-folders.js';
+import { memoir, valuesIn } from './support/memoir.js';
 
 const orders = table(t.strict({ id: t.number, customer: t.string }), { primaryKey: 'id' });
 const notes = table(t.strict({ id: t.number }), { primaryKey: 'id' });
@@ -15,7 +16,7 @@ let dir: string;
 
 /** Two orders, the builds of `counts` and `totals` by a release that also adds `notes`, and a note. */
 beforeEach(async () => {
-  dir = scratch();
+  dir = testFolder();
   const log = fileLog({ dir, fsync: 'never' });
   const older = await openStore({ tables: { orders }, log });
   for (const id of [1, 2]) await older.transact((tx) => tx.orders.insert({ id, customer: 'ada' }));

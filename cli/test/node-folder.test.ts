@@ -3,14 +3,15 @@ import { join } from 'node:path';
 
 import { expect, it } from 'vitest';
 
-import { memoir, scratch } from './support/memoir.js';
+import { testFolder } from '../../test/support/folders/temporary-folders.js';
+import { memoir } from './support/memoir.js';
 import { modulePath, writeTasks } from './support/task-store.js';
 
 it('reads the folder of a node, and refuses to write to it', async () => {
-  const dir = join(scratch(), 'data');
+  const dir = join(testFolder(), 'data');
   await writeTasks(dir);
   writeFileSync(join(dir, 'memoir-node'), '');
-  const rows = join(scratch(), 'rows.jsonl');
+  const rows = join(testFolder(), 'rows.jsonl');
   writeFileSync(rows, (await memoir('rows', dir, 'tasks', '--json')).out);
   const definitions = ['--definitions', modulePath];
   for (const args of [

@@ -6,12 +6,13 @@ import { toCloudEvents, toDebezium } from 'memoir/formats';
 import { fileLog } from 'memoir/log/file';
 import { describe, expect, it } from 'vitest';
 
-import { memoir, memoirIn, scratch, valuesIn } from './support/memoir.js';
+import { testFolder } from '../../test/support/folders/temporary-folders.js';
+import { memoir, memoirIn, valuesIn } from './support/memoir.js';
 import { openTasks, writeTasks } from './support/task-store.js';
 
 describe('memoir log --format', () => {
   it('prints what the program would publish, with the same ids, and takes the filters', async () => {
-    const dir = join(scratch(), 'data');
+    const dir = join(testFolder(), 'data');
     await writeTasks(dir);
     await using store = await openTasks(dir);
     const { lineage } = store;
@@ -28,7 +29,7 @@ describe('memoir log --format', () => {
   });
 
   it('follows the log', async () => {
-    const dir = join(scratch(), 'data');
+    const dir = join(testFolder(), 'data');
     await writeTasks(dir);
     await using store = await openTasks(dir);
     const stop = new AbortController();
@@ -43,7 +44,7 @@ describe('memoir log --format', () => {
 
 describe('memoir export --plain', () => {
   async function exported(Row: t.Mixed, rows: readonly object[], ...args: string[]) {
-    const dir = join(scratch(), 'data');
+    const dir = join(testFolder(), 'data');
     const tables = { all: table(Row as t.Type<{ id: string }>, { primaryKey: 'id' }) };
     await using store = await openStore({ tables, log: fileLog({ dir }) });
     await store.transact((tx) => rows.map((row) => tx.all.insert(row as { id: string })));

@@ -5,11 +5,12 @@ import { openStore, table } from 'memoir';
 import { fileLog } from 'memoir/log/file';
 import { describe, expect, it } from 'vitest';
 
-import { memoir, memoirIn, golden, scratch, valuesIn } from './support/memoir.js';
+import { testFolder } from '../../test/support/folders/temporary-folders.js';
+import { memoir, memoirIn, golden, valuesIn } from './support/memoir.js';
 import { modulePath, openTasks, writeTasks } from './support/task-store.js';
 
 async function tasks(): Promise<string> {
-  const dir = join(scratch(), 'data');
+  const dir = join(testFolder(), 'data');
   await writeTasks(dir);
   return dir;
 }
@@ -85,7 +86,7 @@ it('values that are too long for a terminal are cut there, and whole elsewhere',
 });
 
 it('rows prints names of fields without control characters', async () => {
-  const dir = join(scratch(), 'data');
+  const dir = join(testFolder(), 'data');
   const odd = table(t.strict({ id: t.string, 'a\n\u001b[2J': t.string }), { primaryKey: 'id' });
   const store = await openStore({ tables: { odd }, log: fileLog({ dir }) });
   await store.transact((tx) => tx.odd.insert({ id: 'x', 'a\n\u001b[2J': 'y' }));

@@ -5,11 +5,12 @@ import { fileLog } from 'memoir/log/file';
 import { serve, sessionTables } from 'memoir/server';
 import { expect, it } from 'vitest';
 
+import { testFolder } from '../../test/support/folders/temporary-folders.js';
 import { recordedShop } from '../../test/support/servers/recorded-shop.js';
-import { memoir, memoirIn, scratch } from './support/memoir.js';
+import { memoir, memoirIn } from './support/memoir.js';
 
 it('memoir log shows a recorded command in a line of its own', async () => {
-  const dir = scratch();
+  const dir = testFolder();
   await using store = await openStore({ tables: sessionTables(), log: fileLog({ dir }) });
   const login = commandOn({})(t.strict({ mail: t.string, pin: t.number }), () => 0, { omit: ['pin'] });
   const handler = serve(store, { commands: { login }, authenticate: () => ({ user: { id: 'ada' } }), record: true });
@@ -23,7 +24,7 @@ it('memoir log shows a recorded command in a line of its own', async () => {
 });
 
 async function twoAccounts(): Promise<string> {
-  const dir = scratch();
+  const dir = testFolder();
   const { store, send } = recordedShop();
   for (const id of ['a', 'b']) await send('open', id);
   await (await store.fork()).save(fileLog({ dir }));

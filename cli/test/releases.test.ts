@@ -3,14 +3,15 @@ import { openStore, table } from 'memoir';
 import { fileLog } from 'memoir/log/file';
 import { describe, expect, it } from 'vitest';
 
-import { memoir, scratch, valuesIn } from './support/memoir.js';
+import { testFolder } from '../../test/support/folders/temporary-folders.js';
+import { memoir, valuesIn } from './support/memoir.js';
 import { drop, modulePath, tables } from './support/renamed-store.js';
 
 const optional = t.union([t.string, t.undefined]);
 
 /** A folder of the release before that of `renamed-store.ts`. */
 async function olderFolder(name: t.Mixed = t.string, value: unknown = 'mail'): Promise<string> {
-  const dir = scratch();
+  const dir = testFolder();
   const jobs = table(t.strict({ id: t.string, name, note: optional, secret: optional }), { primaryKey: 'id' });
   await using store = await openStore({ tables: { jobs }, log: fileLog({ dir }) });
   await store.transact((tx) => tx.jobs.insert({ id: 'a', name: value, note: 'kept', secret: 'gone' }));

@@ -5,8 +5,9 @@ import { replay } from 'memoir/replay';
 import { expect, it, onTestFinished } from 'vitest';
 
 import { eventually } from '../../test/support/async/eventually.js';
+import { testFolder } from '../../test/support/folders/temporary-folders.js';
 import { command, commands, events, recordedShop, sender, tables } from '../../test/support/servers/recorded-shop.js';
-import { memoir, memoirIn, scratch, valuesIn } from './support/memoir.js';
+import { memoir, memoirIn, valuesIn } from './support/memoir.js';
 import * as next from './support/next-shop.js';
 import { modulePath } from './support/recorded-store.js';
 import * as tasks from './support/task-store.js';
@@ -15,7 +16,7 @@ const DAY_MS = 86_400_000;
 
 /** A running program with two commands of three days ago, and four of now. */
 async function runningShop(options: object = {}) {
-  const dir = scratch();
+  const dir = testFolder();
   let now = Date.now() - 3 * DAY_MS;
   const log = fileLog({ dir });
   const store = await openStore({ tables, events, log, clock: () => now, clockJumpMax: Infinity, ...options });
@@ -82,7 +83,7 @@ it('passes an upgrade and a new projection in the range', async () => {
 });
 
 it('is untested if a handler needs a field of the user, and says where the log begins', async () => {
-  const dir = scratch();
+  const dir = testFolder();
   const { store, send } = recordedShop({}, { record: true });
   for (const name of ['open', 'rename', 'hold']) await send(name, 'a');
   store.compact(2);
@@ -93,7 +94,7 @@ it('is untested if a handler needs a field of the user, and says where the log b
 });
 
 it('prints the corrections that a later command overwrites', async () => {
-  const dir = scratch();
+  const dir = testFolder();
   const open = command(t.string, (tx, id) => tx.accounts.insert({ id, owner: 'clerk', balance: 0 }));
   const { store, send } = recordedShop({}, { commands: { ...commands, open } });
   for (const name of ['open', 'rename']) for (const id of ['a', 'b']) await send(name, id);

@@ -3,17 +3,17 @@ import { join } from 'node:path';
 
 import { expect, it } from 'vitest';
 
+import { testFolder } from '../../test/support/folders/temporary-folders.js';
 import { isRoot, storeAt } from '../src/stores/root-folder.js';
-import { scratch } from './support/memoir.js';
 
 it('takes a folder for a root only if stores and lock are folders', () => {
-  const dir = scratch();
+  const dir = testFolder();
   for (const name of ['stores', 'lock']) writeFileSync(join(dir, name), '');
   expect(isRoot(dir)).toBe(false);
 });
 
 it('finds the folder of a store by each spelling that the file system accepts', () => {
-  const root = scratch();
+  const root = testFolder();
   for (const name of ['stores', 'lock']) mkdirSync(join(root, name));
   const found = { root, name: 'acme' };
   const ignoresCase = existsSync(join(root, 'Stores'));

@@ -7,9 +7,10 @@ import { equalPlain } from 'memoir/internal';
 import { fileLog } from 'memoir/log/file';
 import { expect, it } from 'vitest';
 
+import { testFolder } from '../../test/support/folders/temporary-folders.js';
 import { mark, unmark } from '../src/csv/formulas.js';
 import { modulePath, tables } from './support/everything-store.js';
-import { memoir, scratch } from './support/memoir.js';
+import { memoir } from './support/memoir.js';
 
 const HURTFUL = [
   '',
@@ -66,7 +67,7 @@ interface Rows {
 }
 
 it('every value survives an export and an import, in each format', async () => {
-  const dir = scratch();
+  const dir = testFolder();
   const open = (name: string) => openStore({ tables, log: fileLog({ dir: join(dir, name) }) });
   const source = await open('data');
   await source.transact((tx) => {

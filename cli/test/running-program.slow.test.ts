@@ -12,14 +12,15 @@ import { askProgram, openControlSocket } from 'memoir/control';
 import { fileLog } from 'memoir/log/file';
 import { describe, expect, it, onTestFinished } from 'vitest';
 
-import { memoir, scratch } from './support/memoir.js';
+import { testFolder } from '../../test/support/folders/temporary-folders.js';
+import { memoir } from './support/memoir.js';
 import { modulePath, openTasks, tables, writeTasks } from './support/task-store.js';
 
 const HEADER = 'id,queue,priority,done,due,note\n';
 
 /** A program that has a data folder open, and a file to import. */
 async function running(lines: readonly string[], hasSocket = true) {
-  const folder = scratch();
+  const folder = testFolder();
   const [dir, file] = [join(folder, 'data'), join(folder, 'tasks.csv')];
   await writeTasks(dir);
   writeFileSync(file, `${HEADER}${lines.join('\n')}\n`);
@@ -81,7 +82,7 @@ describe('while the program runs', () => {
 });
 
 it('undo says that the program has ended before it answered', async () => {
-  const dir = join(scratch(), 'data');
+  const dir = join(testFolder(), 'data');
   await writeTasks(dir);
   const server = createServer((request) => request.socket.destroy());
   await new Promise<void>((resolve) => void server.listen(join(dir, 'control.sock'), resolve));
@@ -101,7 +102,7 @@ it.each([
   ],
   [{ code: 'OptionInvalid' }, 2, ''],
 ])('undo reports %o from a program on 0.5, which sends no summary', async (reply, code, advice) => {
-  const dir = join(scratch(), 'data');
+  const dir = join(testFolder(), 'data');
   await writeTasks(dir);
   const server = createServer((_, response) =>
     response.setHeader('connection', 'close').end(serialize({ ...reply, message: 'refused' })),
@@ -123,7 +124,7 @@ it('undo prints a key unchanged that looks like advice', async () => {
 });
 
 it('undo opens the folder with the definitions if no program does', async () => {
-  const dir = join(scratch(), 'data');
+  const dir = join(testFolder(), 'data');
   await writeTasks(dir);
   expect(await memoir('undo', dir, '3', '--definitions', modulePath, '--json')).toEqual({
     code: 0,
@@ -158,7 +159,7 @@ it.each([true, false])('undo merges a range, after a dry run (the program runs: 
 });
 
 it('a control socket is only for the same user, and replaces one that a crash has left', async () => {
-  const dir = join(scratch(), 'data');
+  const dir = join(testFolder(), 'data');
   await writeTasks(dir);
   await using store = await openTasks(dir);
   const path = join(dir, 'control.sock');
@@ -174,7 +175,7 @@ describe('a control socket', () => {
   const ping = { kind: 'ping' } as const;
 
   async function opened() {
-    const dir = join(scratch(), 'data');
+    const dir = join(testFolder(), 'data');
     await writeTasks(dir);
     const store = await openTasks(dir);
     return { dir, store, [Symbol.asyncDispose]: () => store.close() };
@@ -214,7 +215,7 @@ describe('a control socket', () => {
   });
 
   it('that cannot be reached by a long path is not taken for a missing one', async () => {
-    const dir = join(scratch(), 'd'.repeat(100));
+    const dir = join(testFolder(), 'd'.repeat(100));
     await writeTasks(dir);
     expect((await memoir('undo', dir, '3')).err).toContain('needs --definitions');
     writeFileSync(join(dir, 'control.sock'), '');

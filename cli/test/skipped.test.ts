@@ -6,7 +6,8 @@ import { fileLog } from 'memoir/log/file';
 import { fileLogs, openStores } from 'memoir/stores';
 import { expect, it } from 'vitest';
 
-import { memoir, scratch, valuesIn } from './support/memoir.js';
+import { testFolder } from '../../test/support/folders/temporary-folders.js';
+import { memoir, valuesIn } from './support/memoir.js';
 import { modulePath, openTasks, tables, writeTasks } from './support/task-store.js';
 
 const part = (count: number) => ({ shop: 'paris', part: 17, count });
@@ -15,7 +16,7 @@ const line = `memoir: skipped ${skipped[0]!.message}\n`;
 
 /** A folder with the batches 4 and 5. */
 async function shortened(): Promise<string> {
-  const dir = join(scratch(), 'data');
+  const dir = join(testFolder(), 'data');
   using store = createStore({ tables });
   for (const count of [1, 2, 3, 4, 5]) store.transact((tx) => tx.stock.put(part(count)));
   store.compact(4);
@@ -46,7 +47,7 @@ it('names the batches that the log no longer has, and succeeds', async () => {
 });
 
 it('counts the stores whose first batches a plan could not try', async () => {
-  const [dir, root] = [await shortened(), scratch()];
+  const [dir, root] = [await shortened(), testFolder()];
   await using stores = await openStores({ tables, logs: fileLogs({ dir: root }) });
   await stores.import('a', dir);
   const ended = await memoir('plan', root, '--definitions', modulePath, '--json');
@@ -55,7 +56,7 @@ it('counts the stores whose first batches a plan could not try', async () => {
 });
 
 it('says nothing of a whole log, but that a diff lacks what was erased', async () => {
-  const dir = join(scratch(), 'data');
+  const dir = join(testFolder(), 'data');
   await writeTasks(dir);
   const verified = await memoir('verify', dir, '--json');
   expect([verified.err, valuesIn(verified)[0]!['skipped']]).toEqual(['', undefined]);
@@ -66,7 +67,7 @@ it('says nothing of a whole log, but that a diff lacks what was erased', async (
 });
 
 it('names a snapshot whose rows it cannot decode', async () => {
-  const dir = join(scratch(), 'data');
+  const dir = join(testFolder(), 'data');
   await using store = await openStore({ tables, log: fileLog({ dir, codec: { ...json, name: 'mine' } }) });
   await store.transact((tx) => tx.stock.put(part(1)));
   await store.saveSnapshot();
@@ -78,7 +79,7 @@ it('verifies a projection with batches that only the folder has', async () => {
   const on = { changes: { stock: (sum: number) => sum + step } };
   const sources = { stock: tables.stock };
   const projections = [valueProjection({ name: 'writes', sources, value: t.number, initial: 0, on })];
-  const log = fileLog({ dir: join(scratch(), 'data') });
+  const log = fileLog({ dir: join(testFolder(), 'data') });
   await using store = await openStore({ tables, projections, log, keep: { batches: 1 }, retain: 'all' });
   for (const count of [1, 2, 3]) await store.transact((tx) => tx.stock.put(part(count)));
   store.check();

@@ -5,14 +5,15 @@ import { openStore, table } from 'memoir';
 import { fileLog } from 'memoir/log/file';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 
+import { testFolder } from '../../test/support/folders/temporary-folders.js';
 import { Source } from '../src/data/source.js';
-import { memoir, scratch, valuesIn } from './support/memoir.js';
+import { memoir, valuesIn } from './support/memoir.js';
 
 const COUNT = 'select count(*) as n from tickets';
 
 /** A ticket at noon on each of 1 to 3 March. */
 async function folder(): Promise<string> {
-  const dir = join(scratch(), 'data');
+  const dir = join(testFolder(), 'data');
   const tickets = table(t.strict({ id: t.number }), { primaryKey: 'id' });
   let now = 0;
   await using store = await openStore({ tables: { tickets }, log: fileLog({ dir }), clock: () => now });

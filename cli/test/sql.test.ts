@@ -3,11 +3,12 @@ import { Readable } from 'node:stream';
 
 import { describe, expect, it } from 'vitest';
 
-import { memoir, memoirIn, scratch, valuesIn } from './support/memoir.js';
+import { testFolder } from '../../test/support/folders/temporary-folders.js';
+import { memoir, memoirIn, valuesIn } from './support/memoir.js';
 import { modulePath, openTasks, writeTasks } from './support/task-store.js';
 
 async function folder(): Promise<string> {
-  const dir = join(scratch(), 'data');
+  const dir = join(testFolder(), 'data');
   await writeTasks(dir);
   return dir;
 }

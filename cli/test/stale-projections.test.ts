@@ -3,7 +3,8 @@ import { openStore, projection, table, type Projection } from 'memoir';
 import { fileLog } from 'memoir/log/file';
 import { expect, it } from 'vitest';
 
-import { memoir, scratch, valuesIn } from './support/memoir.js';
+import { testFolder } from '../../test/support/folders/temporary-folders.js';
+import { memoir, valuesIn } from './support/memoir.js';
 import * as migrated from './support/migrated-store.js';
 
 const DAY = 86_400_000;
@@ -23,7 +24,7 @@ const WITH = { projections: [copyFrom(0)] };
 
 /** Each release adds two orders, a day apart. */
 async function logOf(...releases: readonly { projections?: readonly Projection[]; more?: object }[]): Promise<string> {
-  const dir = scratch();
+  const dir = testFolder();
   let id = 0;
   for (const { projections = [], more } of releases) {
     const log = fileLog({ dir, fsync: 'never' });
@@ -77,7 +78,7 @@ it('warns of the empty second table of a projection that is named after its firs
 });
 
 it('refuses a difference from before the migration of its input', async () => {
-  const dir = scratch();
+  const dir = testFolder();
   const { tables, projections, migrate, modulePath } = migrated;
   for (const [id, more] of [{}, { migrate }].entries()) {
     await using store = await openStore({ tables, projections, ...more, log: fileLog({ dir, fsync: 'never' }) });
@@ -90,7 +91,7 @@ it('refuses a difference from before the migration of its input', async () => {
 });
 
 it('refuses the states from which an erasure has taken rows, also without the definitions', async () => {
-  const dir = scratch();
+  const dir = testFolder();
   const { tables, projections } = migrated;
   await using store = await openStore({ tables, projections, log: fileLog({ dir, fsync: 'never' }) });
   for (const id of [1, 2]) await store.transact((tx) => tx.orders.insert({ id, customer: 'lovelace', price: 5 }));

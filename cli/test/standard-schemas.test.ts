@@ -7,15 +7,16 @@ import { fileLog } from 'memoir/log/file';
 import { describe, expect, it } from 'vitest';
 
 import { itemOf, LIBRARIES } from '../../test/support/codecs/schema-libraries.js';
+import { testFolder } from '../../test/support/folders/temporary-folders.js';
 import { modulePath, tables } from './support/library-store.js';
-import { memoir, scratch } from './support/memoir.js';
+import { memoir } from './support/memoir.js';
 
 const open = (dir: string) => openStore({ tables, log: fileLog({ dir }) });
 const importInto = (dir: string, name: string, file: string) =>
   memoir('import', dir, name, file, '--definitions', modulePath, '--create', '--empty', 'absent');
 
 it.each(LIBRARIES)('exports a table of %s as CSV without its definition, and imports it again', async (library) => {
-  const folder = scratch();
+  const folder = testFolder();
   const [source, target, file] = [join(folder, 'source'), join(folder, 'target'), join(folder, 'items.csv')];
   const rows = [0, 1, 2].map(itemOf);
   const store = await open(source);
@@ -31,7 +32,7 @@ it.each(LIBRARIES)('exports a table of %s as CSV without its definition, and imp
 
 describe.each([false, true])('an import, with a running program: %s', (isRunning) => {
   async function imported(text: string, times = 1) {
-    const folder = scratch();
+    const folder = testFolder();
     const [dir, file] = [join(folder, 'data'), join(folder, 'users.csv')];
     writeFileSync(file, text);
     const store = await open(dir);

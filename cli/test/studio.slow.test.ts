@@ -7,7 +7,8 @@ import { count, groupBy } from 'memoir/folds';
 import { fileLog } from 'memoir/log/file';
 import { expect, it, vi } from 'vitest';
 
-import { memoir, memoirIn, scratch } from './support/memoir.js';
+import { testFolder } from '../../test/support/folders/temporary-folders.js';
+import { memoir, memoirIn } from './support/memoir.js';
 import { openTasks, tables, writeTasks } from './support/task-store.js';
 
 /** Starts the command, and asks it as its page does. */
@@ -32,7 +33,7 @@ async function studio(dir: string, ...options: readonly string[]) {
 const SOON = { timeout: 30_000, interval: 200 };
 
 it('memoir studio shows a folder, follows its program, and learns of new tables', async () => {
-  const dir = join(scratch(), 'data');
+  const dir = join(testFolder(), 'data');
   await writeTasks(dir);
   const { url, headers, get, stop } = await studio(dir);
   expect(JSON.parse(await get('/rows?table=tasks&at=2'))).toMatchObject({ offset: 2, size: 2 });
@@ -60,7 +61,7 @@ it('memoir studio shows a folder, follows its program, and learns of new tables'
 });
 
 it('memoir studio --keep shows only the newest batches', async () => {
-  const dir = join(scratch(), 'data');
+  const dir = join(testFolder(), 'data');
   await writeTasks(dir);
   const store = await openTasks(dir);
   await store.saveSnapshot();
@@ -72,7 +73,7 @@ it('memoir studio --keep shows only the newest batches', async () => {
 });
 
 it('memoir studio goes on with a folder that a backup has replaced', async () => {
-  const dir = join(scratch(), 'data');
+  const dir = join(testFolder(), 'data');
   await writeTasks(dir);
   await memoir('backup', dir, `${dir}-backup`);
   const store = await openTasks(dir);
@@ -88,7 +89,7 @@ it('memoir studio goes on with a folder that a backup has replaced', async () =>
 });
 
 it('memoir studio keeps the history when values are erased', async () => {
-  const dir = join(scratch(), 'data');
+  const dir = join(testFolder(), 'data');
   await writeTasks(dir);
   const store = await openTasks(dir);
   const { get, stop } = await studio(dir);
@@ -99,7 +100,7 @@ it('memoir studio keeps the history when values are erased', async () => {
 });
 
 it('memoir studio answers SQL at any moment', async () => {
-  const dir = join(scratch(), 'data');
+  const dir = join(testFolder(), 'data');
   await writeTasks(dir);
   const { get, stop } = await studio(dir);
   const ask = async (text: string, at = '') =>
@@ -112,11 +113,11 @@ it('memoir studio answers SQL at any moment', async () => {
 });
 
 it('memoir studio says what is wrong with a folder', async () => {
-  expect(await memoir('studio', scratch())).toMatchObject({ code: 3 });
+  expect(await memoir('studio', testFolder())).toMatchObject({ code: 3 });
 });
 
 it('memoir studio refuses a projection during a rollback that it has followed', async () => {
-  const dir = scratch();
+  const dir = testFolder();
   const orders = table(t.strict({ id: t.number }), { primaryKey: 'id' });
   const totals = groupBy({ name: 'totals', of: { orders }, by: 'id', measures: { n: count() } });
   const release = async (projections: readonly (typeof totals)[]) => {

@@ -2,8 +2,9 @@ import { join } from 'node:path';
 
 import { expect, it } from 'vitest';
 
+import { testFolder } from '../../test/support/folders/temporary-folders.js';
 import { cutToWidth, textWidth } from '../src/output/text-width.js';
-import { memoir, scratch } from './support/memoir.js';
+import { memoir } from './support/memoir.js';
 import { openTasks } from './support/task-store.js';
 
 it.each([
@@ -34,7 +35,7 @@ it.each([
 });
 
 it('the columns of a table are aligned with wide characters', async () => {
-  const dir = join(scratch(), 'data');
+  const dir = join(testFolder(), 'data');
   const store = await openTasks(dir);
   await store.transact((tx) => {
     for (const [id, queue] of [

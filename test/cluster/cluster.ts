@@ -1,10 +1,9 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
 import { expect, inject, onTestFailed, onTestFinished, vi } from 'vitest';
 
 import { freePorts } from '../support/databases/database-cluster.js';
+import { testFolder } from '../support/folders/temporary-folders.js';
 import { certificate } from '../support/network/certificate.js';
 import type * as Client from './client.js';
 import { Network } from './network.js';
@@ -31,7 +30,7 @@ export async function timed(what: string, step: () => Promise<unknown>): Promise
 
 /** Processes of the installed package on loopback, with mutual TLS. They end with the test. */
 export class Cluster {
-  readonly folder = mkdtempSync(join(tmpdir(), 'memoir-cluster-'));
+  readonly folder = testFolder();
   readonly inbox = join(this.folder, 'inbox');
   /** Those that are open, by id. */
   readonly nodes = new Map<string, NodeProcess>();
@@ -48,7 +47,6 @@ export class Cluster {
     onTestFailed(() => console.error(this.reports, ...this.outputs.map((output) => output.slice(-2000))));
     onTestFinished(async () => {
       await Promise.all(this.#started.map((node) => node.stop('a crash')));
-      rmSync(this.folder, { recursive: true });
     });
   }
 

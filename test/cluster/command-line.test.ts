@@ -1,12 +1,11 @@
 import { execFile } from 'node:child_process';
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
 import type { ClusterStatus } from 'memoir/control';
 import { expect, inject, it, onTestFinished } from 'vitest';
 
 import { freePorts } from '../support/databases/database-cluster.js';
+import { testFolder } from '../support/folders/temporary-folders.js';
 import { until } from './cluster.js';
 import { NodeProcess } from './node-process.js';
 import type { Order } from './program.js';
@@ -16,11 +15,10 @@ const failure = (code: number, text: string) => ({ code, err: expect.stringConta
 
 /** Starts three nodes with control sockets. The command line has a different working directory than they do. */
 async function found() {
-  const cwd = mkdtempSync(join(tmpdir(), 'memoir-cluster-'));
+  const cwd = testFolder();
   const nodes: Record<string, NodeProcess> = {};
   onTestFinished(async () => {
     await Promise.all(Object.values(nodes).map((node) => node.stop('a crash')));
-    rmSync(cwd, { recursive: true });
   });
   const [a, b, c, ...spare] = (await freePorts(5)).map((port) => `127.0.0.1:${port}`);
   const bootstrap: Record<string, string> = { a: a!, b: b!, c: c! };

@@ -4,8 +4,8 @@ import { setTimeout } from 'node:timers/promises';
 import type { MemoirError } from 'memoir';
 import { expect, inject, it, onTestFinished, vi } from 'vitest';
 
-import { scratch } from '../../cli/test/support/memoir.js';
 import { freePorts } from '../support/databases/database-cluster.js';
+import { testFolder } from '../support/folders/temporary-folders.js';
 import { RemoteNode, type Report } from './remote-node.js';
 import type { ShopCalls, ShopOrder } from './shop-program.js';
 
@@ -29,7 +29,7 @@ function modelAfter(count: number) {
 }
 
 it('corrects what a wrong handler and a wrong pipeline have written, under load and with a killed leader', async () => {
-  const root = scratch();
+  const root = testFolder();
   const ports = await freePorts(IDS.length);
   const bootstrap = Object.fromEntries(IDS.map((id, i) => [id, `127.0.0.1:${ports[i]}`]));
   const nodes = new Map<string, RemoteNode<ShopCalls>>();

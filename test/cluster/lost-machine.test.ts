@@ -3,18 +3,8 @@
 import { execFileSync, spawn } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
-import {
-  appendFileSync,
-  cpSync,
-  mkdirSync,
-  mkdtempSync,
-  readFileSync,
-  rmSync,
-  symlinkSync,
-  writeFileSync,
-} from 'node:fs';
+import { appendFileSync, cpSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { createServer, type AddressInfo } from 'node:net';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { gunzipSync } from 'node:zlib';
@@ -24,6 +14,7 @@ import { buildSync } from 'esbuild';
 import { afterAll, beforeAll, expect, inject, it, onTestFinished, vi } from 'vitest';
 
 import { S3Server } from '../support/databases/s3-server.js';
+import { folderIn, suiteFolder } from '../support/folders/temporary-folders.js';
 import { root } from '../support/repository/repository.js';
 
 const TOKEN = randomUUID();
@@ -44,9 +35,9 @@ export const effects = [effect({ name: 'emails', events, on: { TaskCompleted } }
 `;
 
 /** It has no node_modules. */
-const image = mkdtempSync(join(tmpdir(), 'memoir-image-'));
+const image = suiteFolder();
 const emails = join(image, 'emails');
-const project = mkdtempSync(join(tmpdir(), 'memoir-drill-'));
+const project = suiteFolder();
 const data = join(project, 'volume');
 const command = join(project, 'node_modules/memoir/dist/cli/memoir.js');
 let s3: S3Server;
@@ -71,17 +62,14 @@ beforeAll(async () => {
   s3 = await S3Server.start();
 }, 120_000);
 
-afterAll(async () => {
-  for (const dir of [project, image]) rmSync(dir, { recursive: true });
-  await s3.stop();
-});
+afterAll(() => s3.stop());
 
 function replaceDisk(): void {
   rmSync(data, { recursive: true, force: true, maxRetries: 5 });
   mkdirSync(data);
 }
 
-const newDisk = () => mkdtempSync(join(project, 'disk-'));
+const newDisk = () => folderIn(project);
 const delivered = () => readFileSync(emails, 'utf8').split('\n').slice(0, -1);
 const memoir = (...args: string[]) => String(execFileSync(process.execPath, [command, ...args], { env: s3.env }));
 

@@ -1,20 +1,20 @@
 import { spawn } from 'node:child_process';
 import { X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
-import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
+import { beforeAll, expect, it, onTestFinished, vi } from 'vitest';
 
 import { freePorts } from '../support/databases/database-cluster.js';
+import { folderIn, suiteFolder } from '../support/folders/temporary-folders.js';
 import { createContainers, PATIENTLY, post, type Container } from './starter/container.js';
 import { buildImage, rebuildImage, unreadableFiles, type Image } from './starter/image.js';
 import { Load, type Task } from './starter/load.js';
 import { composeSpecs, kubernetesResources, podSpecs, secretsOf } from './starter/manifests.js';
 import { createProject, edit, shell } from './starter/project.js';
 
-const scratch = mkdtempSync(join(tmpdir(), 'starter-'));
+const scratch = suiteFolder();
 const project = join(scratch, 'app');
 const file = (path: string) => join(project, 'server', path);
 const run = (command: string) => shell(command, project);
@@ -35,7 +35,6 @@ beforeAll(async () => {
   const [, firstDeploy] = /## Deploy.*?```sh(.*?)```/s.exec(readFileSync(file('README.md'), 'utf8'))!;
   await run(`set -e; ${firstDeploy!.replace('certificates', 'certificates 127.0.0.1 db.example')}`);
 }, 600_000);
-afterAll(() => rmSync(scratch, { recursive: true, maxRetries: 5 }), 300_000);
 
 it('has valid types, Dockerfiles and Kubernetes resources', async () => {
   const typed = (await kubernetesResources(project)).map((resource) => {
@@ -141,7 +140,7 @@ it('goes through a handler fix, a new field and a rollback under load, with no f
   restoreCommands();
   edit(file('definitions/schema.ts'), 'export const', "export const drop = ['tasks.tag'];\nexport const");
   await run('npm run freeze');
-  nodes[1]!.volume = mkdtempSync(`${project}-volume-`); // this node also loses its disk in the middle of the rollout
+  nodes[1]!.volume = folderIn(scratch); // this node also loses its disk in the middle of the rollout
   await rollOut(nodes, image, 5);
   expect(await load.laterTask()).not.toHaveProperty('tag');
 

@@ -1,10 +1,11 @@
 import { execFile } from 'node:child_process';
+import { join } from 'node:path';
 import { promisify } from 'node:util';
 
 import { beforeAll, describe, expect, it } from 'vitest';
 
 import { freePorts } from '../support/databases/database-cluster.js';
-import { temporaryFolder } from '../support/git/git-folders.js';
+import { suiteFolder } from '../support/folders/temporary-folders.js';
 import { bundleScript } from '../support/processes/bundle-script.js';
 import type { Sample, Soak } from '../support/processes/starter-soak-process.js';
 import { root } from '../support/repository/repository.js';
@@ -14,12 +15,12 @@ import { buildRaftd } from '../support/state-machines/raft-nodes.js';
 const SCALE = Number(process.env['MEMOIR_SCALE'] ?? 0.005);
 const isFullSize = SCALE === 1;
 
-const folder = temporaryFolder();
+const folder = suiteFolder();
 let script: string;
 
 beforeAll(async () => {
   buildRaftd();
-  script = await bundleScript('test/support/processes/starter-soak-process.ts', folder('bundle'));
+  script = await bundleScript('test/support/processes/starter-soak-process.ts', join(folder, 'bundle'));
 });
 
 describe.each([
@@ -29,7 +30,7 @@ describe.each([
   async function run(scenario: string): Promise<Soak> {
     const [port] = await freePorts(1);
     const flags = ['--expose-gc', `--max-old-space-size=${heap}`];
-    const args = [starter, scenario, folder(`${starter}-${scenario}`), `127.0.0.1:${port}`, String(SCALE)];
+    const args = [starter, scenario, join(folder, `${starter}-${scenario}`), `127.0.0.1:${port}`, String(SCALE)];
     const { stdout } = await promisify(execFile)(process.execPath, [...flags, script, ...args], { cwd: root });
     if (isFullSize) console.log(starter, scenario, stdout);
     return JSON.parse(stdout) as Soak;

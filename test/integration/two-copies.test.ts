@@ -1,11 +1,9 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-
 import * as t from 'io-ts';
 import { firstValueFrom } from 'rxjs';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { z } from 'zod';
+
+import { testFolder } from '../support/folders/temporary-folders.js';
 
 /** Loads memoir with classes and module state of its own, and defines an application with it, as each bundle does. */
 async function loadCopy() {
@@ -101,8 +99,7 @@ describe('with two copies of memoir in a process', () => {
   });
 
   it('the second to open a folder is told to share the store', async () => {
-    const dir = mkdtempSync(join(tmpdir(), 'memoir-copies-'));
-    onTestFinished(() => rmSync(dir, { recursive: true }));
+    const dir = testFolder();
     await using _store = await first.openStore({ tables: first.tables, log: first.fileLog({ dir }) });
     const again = second.openStore({ tables: second.tables, log: second.fileLog({ dir }) });
     await expect(again).rejects.toThrow(/open for writing in this process.*globalThis/);

@@ -1,12 +1,12 @@
 import { spawnSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 import { build } from 'esbuild';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 
 import { freePorts } from '../support/databases/database-cluster.js';
+import { testFolder } from '../support/folders/temporary-folders.js';
 import { TestProcess } from '../support/processes/test-processes.js';
 import { blocksIn } from '../support/repository/doc-blocks.js';
 import { root } from '../support/repository/repository.js';
@@ -41,8 +41,7 @@ function copyOf(records: readonly KafkaRecord[]): Record<string, Price> {
 
 /** Starts a broker, and creates the topic with the command of the page. */
 async function deploy() {
-  const dir = mkdtempSync(join(tmpdir(), 'memoir-kafka-'));
-  onTestFinished(() => rmSync(dir, { recursive: true, force: true }));
+  const dir = testFolder();
   const broker = await startBroker(dir);
   await broker.tool('org.apache.kafka.tools.TopicCommand', /--create.*/.exec(text.replaceAll('\\\n', ''))![0]);
   const [port] = await freePorts(1);

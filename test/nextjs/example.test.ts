@@ -1,18 +1,17 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
 import type { Page } from 'playwright';
 import { expect, it, onTestFinished } from 'vitest';
 
+import { testFolder } from '../support/folders/temporary-folders.js';
 import { openPages } from '../support/network/chromium-pages.js';
 import { root } from '../support/repository/repository.js';
 
 /** Runs `next start` or `next dev` on an empty data folder until the end of the test. */
 async function startNext(command: 'start' | 'dev') {
-  const dir = mkdtempSync(join(tmpdir(), 'memoir-nextjs-'));
+  const dir = testFolder();
   const NODE_ENV = command === 'dev' ? 'development' : 'production';
   const server = spawn(process.execPath, ['node_modules/next/dist/bin/next', command, '-H', '127.0.0.1', '-p', '0'], {
     cwd: join(root, 'examples/nextjs'),
@@ -23,7 +22,6 @@ async function startNext(command: 'start' | 'dev') {
   const stop = () => (server.kill(), exited);
   onTestFinished(async () => {
     await stop();
-    rmSync(dir, { recursive: true });
   });
   let output = '';
   server.stdout.on('data', (chunk: Buffer) => (output += String(chunk)));

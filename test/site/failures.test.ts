@@ -1,10 +1,10 @@
 import { spawnSync } from 'node:child_process';
-import { cpSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { cpSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it } from 'vitest';
 
+import { testFolder } from '../support/folders/temporary-folders.js';
 import { root } from '../support/repository/repository.js';
 
 const SOUND = {
@@ -20,8 +20,7 @@ const SOUND = {
 
 /** Builds the site of a small repository that has some files changed. */
 function build(changes: Readonly<Record<string, string>>): { status: number | null; problems: string[] } {
-  const folder = mkdtempSync(join(tmpdir(), 'memoir-site-'));
-  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const folder = testFolder();
   for (const [path, text] of Object.entries({ ...SOUND, ...changes })) {
     mkdirSync(dirname(join(folder, path)), { recursive: true });
     writeFileSync(join(folder, path), text);

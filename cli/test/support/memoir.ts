@@ -1,9 +1,7 @@
-import { cpSync, mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { cpSync } from 'node:fs';
 import { join } from 'node:path';
 
-import { onTestFinished } from 'vitest';
-
+import { testFolder } from '../../../test/support/folders/temporary-folders.js';
 import { run } from '../../src/run.js';
 import type { Terminal } from '../../src/output/terminal.js';
 
@@ -64,16 +62,9 @@ export function valuesIn<A = Readonly<Record<string, unknown>>>({ out }: Ended):
     .map((line) => JSON.parse(line) as A);
 }
 
-/** A folder that is removed after the test. */
-export function scratch(): string {
-  const dir = mkdtempSync(join(tmpdir(), 'memoir-cli-'));
-  onTestFinished(() => rmSync(dir, { recursive: true, force: true }));
-  return dir;
-}
-
 /** A copy of a folder in test/golden. */
 export function golden(path: string): string {
-  const dir = join(scratch(), 'data');
+  const dir = join(testFolder(), 'data');
   cpSync(join(root, 'test/golden', path), dir, { recursive: true });
   return dir;
 }

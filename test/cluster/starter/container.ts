@@ -1,12 +1,12 @@
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 
 import type { NodeStatus } from 'memoir/fsm';
 import { expect, onTestFinished } from 'vitest';
 
 import { freePorts } from '../../support/databases/database-cluster.js';
+import { folderIn } from '../../support/folders/temporary-folders.js';
 import type { Image } from './image.js';
 import type { ContainerSpec } from './manifests.js';
 
@@ -40,7 +40,7 @@ export class Container {
   constructor(project: string, ports: Ports) {
     this.#project = project;
     this.#ports = ports;
-    this.volume = mkdtempSync(`${project}-volume-`);
+    this.volume = folderIn(dirname(project));
     onTestFinished(() => void this.#child?.kill('SIGKILL'));
   }
 

@@ -1,7 +1,8 @@
 // Stands in for `docker build`. Each stage is a folder, and the tools of this machine replace the base images.
-import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, statSync, symlinkSync } from 'node:fs';
-import { join, matchesGlob, relative } from 'node:path';
+import { cpSync, mkdirSync, readdirSync, readFileSync, statSync, symlinkSync } from 'node:fs';
+import { dirname, join, matchesGlob, relative } from 'node:path';
 
+import { folderIn } from '../../support/folders/temporary-folders.js';
 import { shell, type Variables } from './project.js';
 
 export interface Image {
@@ -14,7 +15,7 @@ export interface Image {
 const installations = new Map<string, string>();
 
 const linesOf = (path: string): string[] => readFileSync(path, 'utf8').match(/^[^#\n].*/gm)!;
-const newRoot = (project: string): string => mkdtempSync(`${project}-image-`);
+const newRoot = (project: string): string => folderIn(dirname(project));
 
 export async function buildImage(project: string, folder: string): Promise<Image> {
   const stages = new Map<string | undefined, Image>();

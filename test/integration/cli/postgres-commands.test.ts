@@ -8,9 +8,10 @@ import { postgresLog, type SharedLogOptions } from 'memoir/log/postgres';
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
 
 import * as mailing from '../../../cli/test/support/mailing-store.js';
-import { memoir, memoirIn, root, scratch, valuesIn } from '../../../cli/test/support/memoir.js';
+import { memoir, memoirIn, root, valuesIn } from '../../../cli/test/support/memoir.js';
 import { modulePath, writeTasks } from '../../../cli/test/support/task-store.js';
 import { PostgresServer, sql } from '../../support/databases/postgres-server.js';
+import { testFolder } from '../../support/folders/temporary-folders.js';
 import { snapshotBytes } from '../../support/logs/snapshot-bytes.js';
 
 const SECRET = 'readers-secret';
@@ -46,13 +47,13 @@ async function start(options: SharedLogOptions) {
 }
 
 function stockFile(): string {
-  const file = join(scratch(), 'stock.csv');
+  const file = join(testFolder(), 'stock.csv');
   writeFileSync(file, 'shop,part,count\nrome,2,5\n');
   return file;
 }
 
 it('answers as for a folder, to a role that may only select', async () => {
-  const dir = join(scratch(), 'data');
+  const dir = join(testFolder(), 'data');
   await writeTasks(dir);
   await memoir('restore', dir, server.url, '--log', 'same');
   for (const [command, ...args] of [
@@ -140,7 +141,7 @@ it('leaves the only writer alone, and writes through its control socket or after
   const { store, errors, put } = await start({ name: 'one' });
   expect((await on('one', 'undo', String(store.head), ...DEFINITIONS)).code).toBe(5);
   expect((await on('one', 'lock', '--take-over')).code).toBe(5);
-  const dir = scratch();
+  const dir = testFolder();
   const control = await openControlSocket(store, { dir });
   expect((await on('one', 'import', 'stock', stockFile(), '--control', dir, ...DEFINITIONS)).code).toBe(0);
   await control.close();
@@ -159,7 +160,7 @@ it.each(['present', 'older'])('refuses the control socket of another log, with t
   if (version === 'older') await put(3);
   const { head } = store;
   const withoutLineage = { head, transact: store.transact.bind(store), undo: store.undo.bind(store) };
-  const dir = scratch();
+  const dir = testFolder();
   await using _control = await openControlSocket(version === 'older' ? withoutLineage : store, { dir });
   const importTo = (name: string) => on(name, 'import', 'stock', stockFile(), '--control', dir, ...DEFINITIONS);
   for (const { code, err } of [await importTo(staging), await on(staging, 'undo', String(head), '--control', dir)]) {
@@ -254,7 +255,7 @@ it('removes a damaged snapshot, and says why it cannot repair a block', async ()
     where log = 'damaged' and substring(value for 3) = 'Obj'`,
   );
   expect((await on('damaged', 'verify')).code).toBe(4);
-  const { code, err } = await on('damaged', 'backup', join(scratch(), 'copy'));
+  const { code, err } = await on('damaged', 'backup', join(testFolder(), 'copy'));
   expect([code, err]).toEqual([0, expect.stringContaining('skipped the snapshot')]);
   expect((await on('damaged', 'repair')).out).toContain('Removed the damaged snapshots');
   expect((await on('damaged', 'verify')).code).toBe(0);
@@ -292,7 +293,7 @@ it('lists, moves and removes consumers beside their program', async () => {
     .toMatchObject([{ name: 'billing', status: 'held', offset: 2, lag: 0 }]);
   expect((await on('consumed', 'consumers', 'seek', 'billing', '--after', '1')).out).toContain('repeats batch 2');
   await expect.poll(() => offsets, { timeout: 20_000 }).toEqual([1, 2, 2]);
-  const dir = scratch();
+  const dir = testFolder();
   await using _control = await openControlSocket(store, { dir });
   await on('consumed', 'consumers', 'seek', 'billing', '--after', '0', '--control', dir);
   await expect.poll(() => offsets, { timeout: 20_000 }).toEqual([1, 2, 2, 1, 2]);

@@ -9,17 +9,18 @@ import { fileLog } from 'memoir/log/file';
 import { postgresLog } from 'memoir/log/postgres';
 import { expect, it, onTestFinished, vi } from 'vitest';
 
-import { golden, memoir, memoirIn, root, scratch, valuesIn } from '../../../cli/test/support/memoir.js';
+import { golden, memoir, memoirIn, root, valuesIn } from '../../../cli/test/support/memoir.js';
 import { BlockSnapshots } from '../../../src/log/blocks/block-snapshots.js';
 import { TransactionStore } from '../../../src/log/postgres/maintenance/transaction-store.js';
 import { sql } from '../../support/databases/postgres-server.js';
 import { createDatabase } from '../../support/databases/shared-postgres.js';
+import { testFolder } from '../../support/folders/temporary-folders.js';
 
 const databaseUrl = await createDatabase();
 
 const inPostgres = (name: string) => postgresLog({ connectionString: databaseUrl, name, codec: avro });
 const maintenanceOf = (name: string) => new LogMaintenance({ connectionString: databaseUrl, schema: 'public', name });
-const newDir = () => join(scratch(), 'data');
+const newDir = () => join(testFolder(), 'data');
 
 async function copy(from: string, to: string, name: string): Promise<void> {
   const { code, err } = await memoir(to === databaseUrl ? 'restore' : 'backup', from, to, '--log', name);
@@ -219,7 +220,7 @@ it('leaves no folder if a backup is interrupted, and none that opens if it is ki
   const dir = newDir();
   expect((await memoirIn({ signal: AbortSignal.abort() }, 'backup', databaseUrl, dir, '--log=killed')).code).toBe(130);
   expect(readdirSync(dirname(dir))).toEqual([]);
-  const left = scratch();
+  const left = testFolder();
   let reads = 0;
   await maintenanceOf('killed').backup(dir, () => {
     if (++reads === 2) cpSync(dirname(dir), left, { recursive: true, filter: (file) => !file.includes('lock-') });

@@ -2,8 +2,7 @@
 
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { appendFileSync, mkdtempSync, readFileSync, realpathSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { appendFileSync, readFileSync, realpathSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { promisify } from 'node:util';
@@ -13,6 +12,7 @@ import { chromium } from 'playwright';
 import { expect, it, onTestFinished } from 'vitest';
 import { createViteServer } from 'vitest/node';
 
+import { testFolder } from '../../support/folders/temporary-folders.js';
 import { root } from '../../support/repository/repository.js';
 
 const { compilerOptions } = JSON.parse(readFileSync(join(root, 'tsconfig.json'), 'utf8')) as {
@@ -36,8 +36,7 @@ function bundleEntries(outdir: string): readonly (readonly [string, string])[] {
 
 /** Creates a project from the blocks that start with a file name. */
 function createProject(): string {
-  const dir = realpathSync(mkdtempSync(join(tmpdir(), 'memoir-develop-')));
-  onTestFinished(() => rmSync(dir, { recursive: true, force: true }));
+  const dir = realpathSync(testFolder());
   const write = (name: string, text: string): void => writeFileSync(join(dir, name), text);
   for (const page of ['web-application', 'develop']) {
     const text = readFileSync(join(root, `docs/start/${page}.md`), 'utf8');

@@ -1,7 +1,3 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-
 import { connect } from 'memoir/client';
 import type { Locator } from 'playwright';
 import { expect, it, onTestFinished } from 'vitest';
@@ -9,6 +5,7 @@ import { expect, it, onTestFinished } from 'vitest';
 import { board } from '../../../examples/helpdesk/queries.js';
 import { startHelpdesk } from '../../../examples/helpdesk/server.js';
 import { tables } from '../../../examples/helpdesk/tables.js';
+import { testFolder } from '../../support/folders/temporary-folders.js';
 import { openPages } from '../../support/network/chromium-pages.js';
 
 const click = (within: Locator, name: string) => within.getByRole('button', { name }).click();
@@ -16,10 +13,10 @@ const card = (desk: Locator, status: string, subject: string) =>
   desk.getByRole('group', { name: status }).getByRole('article', { name: subject });
 
 async function start() {
-  const dir = mkdtempSync(join(tmpdir(), 'helpdesk-'));
+  const dir = testFolder();
   const mails: string[] = [];
   const { url, stop } = await startHelpdesk(dir, 0, ({ text }) => Promise.resolve(void mails.push(text)));
-  onTestFinished(() => stop().then(() => rmSync(dir, { recursive: true })));
+  onTestFinished(() => stop());
   return { url, mails };
 }
 

@@ -1,11 +1,13 @@
 // `npm run test:long -- pipelines` runs this with 300,000 events.
+import { join } from 'node:path';
+
 import { openStore, planRelease } from 'memoir';
 import { postgresLog } from 'memoir/log/postgres';
 import { expect, it, onTestFinished } from 'vitest';
 
 import { events, tables } from '../../../examples/shop-analytics.js';
 import { createDatabase } from '../../support/databases/shared-postgres.js';
-import { temporaryFolder } from '../../support/git/git-folders.js';
+import { suiteFolder } from '../../support/folders/temporary-folders.js';
 import { bundleScript } from '../../support/processes/bundle-script.js';
 import { TestProcess } from '../../support/processes/test-processes.js';
 import { emitAll, naiveViews, shopEvents, viewsIn, type ShopEvent } from '../../support/stores/shop-events.js';
@@ -14,7 +16,7 @@ import { LIVE_EVENTS, releases, type Release } from '../../support/stores/shop-r
 const COUNT = Number(process.env['MEMOIR_EVENTS'] ?? 3000);
 const PER_BATCH = 50;
 const FAILURE = /sales .*batch \d+: no such city/;
-const folder = temporaryFolder();
+const folder = suiteFolder();
 
 function naivePayments(batches: readonly (readonly ShopEvent[])[]) {
   const cities = new Map<number, string>();
@@ -48,7 +50,7 @@ it(
   { timeout: 240_000 + 10 * COUNT },
   async () => {
     const connectionString = await createDatabase();
-    const script = await bundleScript('test/support/processes/shop-process.ts', folder('script'));
+    const script = await bundleScript('test/support/processes/shop-process.ts', join(folder, 'script'));
     const log = postgresLog({ connectionString, name: 'shop' });
     const optionsOf = (release: Release) =>
       ({ tables, events, projections: releases[release], log, mode: 'production' }) as const;

@@ -8,12 +8,12 @@ import { fileLogs, openStores } from 'memoir/stores';
 import { expect, it, onTestFinished } from 'vitest';
 
 import { events, HOUR, projections, sales, tables, traffic, visits } from '../../../examples/shop-analytics.js';
-import { temporaryFolder } from '../../support/git/git-folders.js';
+import { suiteFolder } from '../../support/folders/temporary-folders.js';
 import { TestProcesses } from '../../support/processes/test-processes.js';
 import { ADA, emitAll, naiveViews, shopEvents, viewsIn } from '../../support/stores/shop-events.js';
 
 const COUNT = Number(process.env['MEMOIR_EVENTS'] ?? 3000);
-const folder = temporaryFolder();
+const folder = suiteFolder();
 
 function hasText(dir: string, text: string): boolean {
   return readdirSync(dir, { recursive: true, withFileTypes: true })
@@ -28,11 +28,11 @@ it('the views of the shop outlast a kill, a restart, a restore, an erasure and a
   const errors: unknown[] = [];
   const onError = (error: unknown) => errors.push(error);
   const options = { tables, events, onError, retain: 'all', keep: { batches: 100 }, mode: 'production' } as const;
-  const logIn = (name: string) => fileLog({ dir: folder(name) });
+  const logIn = (name: string) => fileLog({ dir: join(folder, name) });
   const open = (name: string, sessions = visits()) =>
     openStore({ ...options, projections: [traffic, sessions, sales], log: logIn(name) });
 
-  const { signal, stderr } = spawnSync(process.execPath, [processes.script, folder('data'), `${COUNT}`]);
+  const { signal, stderr } = spawnSync(process.execPath, [processes.script, join(folder, 'data'), `${COUNT}`]);
   expect(signal, String(stderr)).toBe('SIGKILL');
   let store = await open('data');
   onTestFinished(() => store.close());
@@ -46,18 +46,18 @@ it('the views of the shop outlast a kill, a restart, a restore, an erasure and a
   expect(store.head, 'a rebuild would have appended a batch').toBe(offset);
   expect(store.read(viewsIn), 'after the restart').toEqual(naiveViews(all));
   expect(await readAt(store, 500, viewsIn), 'in the past').toEqual(naiveViews(all.slice(0, 500)));
-  await logIn('data').backup(folder('backup'));
+  await logIn('data').backup(join(folder, 'backup'));
   await store.close();
 
-  await logIn('restored').restore(folder('backup'));
+  await logIn('restored').restore(join(folder, 'backup'));
   store = await open('restored');
   expect([store.head, store.read(viewsIn)], 'after the restore').toEqual([offset, naiveViews(all)]);
 
-  expect(hasText(folder('restored'), 'Ambridge')).toBe(true);
+  expect(hasText(join(folder, 'restored'), 'Ambridge')).toBe(true);
   expect(await store.erase({ table: 'users', key: ADA.id })).toMatchObject({ isComplete: true, searched: [] });
   expect(store.read(viewsIn), 'after the erasure').toEqual(naiveViews(all, { isErased: true }));
   await store.close();
-  expect(hasText(folder('restored'), 'Ambridge')).toBe(false);
+  expect(hasText(join(folder, 'restored'), 'Ambridge')).toBe(false);
 
   store = await open('restored', visits({ version: 2, gap: HOUR }));
   expect(store.read(viewsIn), 'with a new version').toEqual(naiveViews(all, { isErased: true, gap: HOUR }));
@@ -65,7 +65,7 @@ it('the views of the shop outlast a kill, a restart, a restore, an erasure and a
 });
 
 it('tenants share the pipelines of the shop, but not their state', async () => {
-  const open = () => openStores({ tables, events, projections, logs: fileLogs({ dir: folder('tenants') }) });
+  const open = () => openStores({ tables, events, projections, logs: fileLogs({ dir: join(folder, 'tenants') }) });
   const input = Object.entries({ acme: shopEvents(200), globex: shopEvents(400).slice(200) });
   for (const end of [100, 200]) {
     await using tenants = await open();

@@ -1,22 +1,21 @@
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, readFileSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 import { build } from 'esbuild';
-import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 
 import { AppProxy } from '../../support/browsers/app-proxy.js';
 import { Browser, BROWSERS, type BrowserName } from '../../support/browsers/browser.js';
 import { TutorialPage } from '../../support/browsers/tutorial-page.js';
+import { suiteFolder } from '../../support/folders/temporary-folders.js';
 import { root } from '../../support/repository/repository.js';
 
-let cwd: string;
+const cwd = suiteFolder();
 
 /** Saves each block of the tutorial under the name in its first line. `memoir` stands for the sources. */
 beforeAll(() => {
-  cwd = mkdtempSync(join(tmpdir(), 'memoir-tutorial-'));
   const text = readFileSync(join(root, 'docs/start/web-application.md'), 'utf8');
   for (const [, code, name] of text.matchAll(/^```.+\n(\/\/ (\S+)\n[^]*?)^```$/gm))
     writeFileSync(join(cwd, name!), code!);
@@ -41,8 +40,6 @@ beforeAll(async () => {
     external: ['esbuild', 'avsc'],
   });
 });
-
-afterAll(() => rmSync(cwd, { recursive: true, force: true }));
 
 /** Starts the server without data, and returns the address that it prints. */
 async function startServer(): Promise<string> {

@@ -10,8 +10,9 @@ import { openStores, type StoreLogs } from 'memoir/stores';
 import { localCluster } from 'memoir/testing';
 import { expect } from 'vitest';
 
-import { memoir, scratch } from '../../../cli/test/support/memoir.js';
+import { memoir } from '../../../cli/test/support/memoir.js';
 import { freePorts } from '../../support/databases/database-cluster.js';
+import { testFolder } from '../../support/folders/temporary-folders.js';
 import { runServed, type Deployment, type Release, type ShopStore } from './site.js';
 
 export type OnError = (error: unknown) => void;
@@ -53,7 +54,7 @@ interface Place {
 }
 
 function onLog(onError: OnError, emptyPlace: () => Place): Deployment {
-  const backup = join(scratch(), 'backup');
+  const backup = join(testFolder(), 'backup');
   let place = emptyPlace();
   let release: Release;
   let store: ShopStore | undefined;
@@ -77,7 +78,7 @@ function onLog(onError: OnError, emptyPlace: () => Place): Deployment {
 }
 
 export function onFolder(onError: OnError): Deployment {
-  const root = scratch();
+  const root = testFolder();
   return onLog(onError, () => {
     const dir = join(root, randomUUID());
     return { log: fileLog({ dir }), args: [dir] };
@@ -92,7 +93,7 @@ export function onPostgres(onError: OnError, connectionString: string): Deployme
 }
 
 export function inTenant(onError: OnError, logs: StoreLogs): Deployment {
-  const backup = join(scratch(), 'backup');
+  const backup = join(testFolder(), 'backup');
   const open = (next: Release) => openStores({ ...definitionsOf(next), ...WINDOW, logs, onError });
   let release: Release;
   let tenants: Awaited<ReturnType<typeof open>> | undefined;
@@ -130,7 +131,7 @@ export function localConsensus(): ConsensusOf {
 }
 
 export async function realRaft(): Promise<ConsensusOf> {
-  const root = scratch();
+  const root = testFolder();
   const ports = await freePorts(NODE_IDS.length);
   const bootstrap = Object.fromEntries(NODE_IDS.map((id, i) => [id, `127.0.0.1:${ports[i]}`]));
   return (id) => hashicorpRaft({ id, dir: join(root, id), address: bootstrap[id]!, bootstrap, onLog: () => undefined });
@@ -138,7 +139,7 @@ export async function realRaft(): Promise<ConsensusOf> {
 
 /** Three nodes with folders. Each deploy is a numbered release that goes node by node. */
 export function onCluster(onError: OnError, consensusOf: ConsensusOf): Deployment {
-  const root = scratch();
+  const root = testFolder();
   const backup = join(root, 'backup');
   let active: (Release & { readonly release: number }) | undefined;
   const open = (id: string, release: Release) =>

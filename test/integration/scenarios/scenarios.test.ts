@@ -8,9 +8,9 @@ import { fileLogs } from 'memoir/stores';
 import { postgresLogs } from 'memoir/stores/postgres';
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 
-import { scratch } from '../../../cli/test/support/memoir.js';
 import { rejectionOf } from '../../support/assertions/thrown-errors.js';
 import { createDatabase } from '../../support/databases/shared-postgres.js';
+import { testFolder } from '../../support/folders/temporary-folders.js';
 import { root } from '../../support/repository/repository.js';
 import { buildRaftd } from '../../support/state-machines/raft-nodes.js';
 import {
@@ -42,7 +42,7 @@ const DEPLOYMENTS: [string, Column, (onError: OnError) => Deployment | Promise<D
   ['in memory', 'memory', inMemory],
   ['on a folder', 'folder', onFolder],
   ['on PostgreSQL', 'PostgreSQL', (onError) => onPostgres(onError, connectionString)],
-  ['in a tenant with a folder', 'tenant', (onError) => inTenant(onError, fileLogs({ dir: scratch() }))],
+  ['in a tenant with a folder', 'tenant', (onError) => inTenant(onError, fileLogs({ dir: testFolder() }))],
   [
     'in a tenant on PostgreSQL',
     'tenant',

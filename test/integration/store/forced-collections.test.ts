@@ -1,15 +1,16 @@
 import { execFileSync } from 'node:child_process';
+import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 
 import { expect, it } from 'vitest';
 
-import { temporaryFolder } from '../../support/git/git-folders.js';
+import { suiteFolder } from '../../support/folders/temporary-folders.js';
 import { bundleScript } from '../../support/processes/bundle-script.js';
 
-const folder = temporaryFolder();
+const folder = suiteFolder();
 
 it('leaves a gap after two forced collections that find the heap full', async () => {
-  const url = pathToFileURL(await bundleScript('src/platform/runtime/heap.ts', folder('bundle')));
+  const url = pathToFileURL(await bundleScript('src/platform/runtime/heap.ts', join(folder, 'bundle')));
   // The heap stays full, and a full collection takes 100 ms of a simulated clock.
   const program = `import('${url.href}').then(({ heap }) => {
     const full = { ...v8.getHeapStatistics(), used_heap_size: heap.limit };

@@ -1,8 +1,7 @@
-import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { cpSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 
 import { avro } from '../../../src/entries/avro.js';
 import { createStore, json, openStore, readSnapshot } from '../../../src/entries/index.js';
@@ -11,6 +10,7 @@ import { eraseSome } from '../../golden/erased-history.js';
 import { eventsInMemory, eventTables, goldenEvents } from '../../golden/event-history.js';
 import { goldenTables, inMemory } from '../../golden/history.js';
 import { streamOptions } from '../../golden/stream-history.js';
+import { suiteFolder } from '../../support/folders/temporary-folders.js';
 import { root } from '../../support/repository/repository.js';
 
 const golden = join(root, 'test/golden');
@@ -18,11 +18,7 @@ const CURRENT_FORMAT = 'format-2';
 const formats = readdirSync(golden).filter((name) => name.startsWith('format-'));
 const cases = formats.flatMap((format) => [avro, json].map((codec) => [format, codec.name, codec] as const));
 
-let folder: string;
-beforeAll(() => {
-  folder = mkdtempSync(join(tmpdir(), 'memoir-golden-'));
-});
-afterAll(() => rmSync(folder, { recursive: true, force: true }));
+const folder = suiteFolder();
 
 it('the folders of all formats exist', () => {
   expect(readdirSync(golden)).toEqual(

@@ -1,17 +1,18 @@
 import { execFileSync } from 'node:child_process';
 import { totalmem } from 'node:os';
+import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 
 import { beforeAll, expect, it } from 'vitest';
 
-import { temporaryFolder } from '../../support/git/git-folders.js';
+import { suiteFolder } from '../../support/folders/temporary-folders.js';
 import { bundleScript } from '../../support/processes/bundle-script.js';
 
-const folder = temporaryFolder();
+const folder = suiteFolder();
 let print: string;
 
 beforeAll(async () => {
-  const url = pathToFileURL(await bundleScript('src/platform/runtime/heap-limits.ts', folder('bundle')));
+  const url = pathToFileURL(await bundleScript('src/platform/runtime/heap-limits.ts', join(folder, 'bundle')));
   print = `import('${url.href}').then(({ readHeapLimits }) => console.log(String(readHeapLimits().heap / 2 ** 20)))`;
 });
 

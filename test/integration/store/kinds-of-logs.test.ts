@@ -1,10 +1,8 @@
 /** What a program can rely on in a folder and in PostgreSQL alike. docs/storage/logs.md lists what differs. */
 import { randomUUID } from 'node:crypto';
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-import { afterAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
+import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import * as z from 'zod';
 
 import { commandOn } from '../../../src/entries/commands.js';
@@ -14,6 +12,7 @@ import { postgresLog } from '../../../src/entries/log-postgres.js';
 import { serve, sessionTables } from '../../../src/entries/server.js';
 import { sql } from '../../support/databases/postgres-server.js';
 import { createDatabase } from '../../support/databases/shared-postgres.js';
+import { suiteFolder } from '../../support/folders/temporary-folders.js';
 import { useSmallRuns } from '../../support/logs/small-runs.js';
 
 const cards = table(z.object({ id: z.string(), owner: z.string(), n: z.number() }), { primaryKey: 'id' });
@@ -28,9 +27,8 @@ const total = decider({
 /** The offsets of the batches of the card `rare`, among 100. Batch n has the time n seconds. */
 const RARE = [1, 30, 60];
 
-const root = mkdtempSync(join(tmpdir(), 'memoir-kinds-'));
+const root = suiteFolder();
 const databaseUrl = await createDatabase();
-afterAll(() => rmSync(root, { recursive: true }));
 beforeEach(useSmallRuns);
 
 const LOGS = {

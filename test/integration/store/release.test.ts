@@ -1,22 +1,18 @@
-import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { cpSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 import { json } from 'memoir';
 import { avro } from 'memoir/avro';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 
 import { applyEntries, createMachine, describeStore, folders, openFolder, write } from '../../golden/release.js';
+import { suiteFolder } from '../../support/folders/temporary-folders.js';
 import { root } from '../../support/repository/repository.js';
 
 const golden = join(root, 'test/golden');
 const releases = readdirSync(golden).filter((name) => name.startsWith('release-'));
 
-let temporary: string;
-beforeAll(() => {
-  temporary = mkdtempSync(join(tmpdir(), 'memoir-release-'));
-});
-afterAll(() => rmSync(temporary, { recursive: true, force: true }));
+const temporary = suiteFolder();
 
 describe.each(releases.flatMap((release) => [avro, json].map((codec) => ({ release, codec }))))(
   'data of $release, encoded as $codec.name',

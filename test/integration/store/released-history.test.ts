@@ -1,19 +1,18 @@
-import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { cpSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 import { openStore } from 'memoir';
 import { fileLog } from 'memoir/log/file';
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it } from 'vitest';
 
+import { testFolder } from '../../support/folders/temporary-folders.js';
 import { events, tables } from '../../support/stores/ledger.js';
 import { root } from '../../support/repository/repository.js';
 
 // The folders have the first 150 batches of `fill` in support/stores/ledger.ts.
 
 function copyOf(name: string) {
-  const dir = mkdtempSync(join(tmpdir(), 'memoir-'));
-  onTestFinished(() => rmSync(dir, { recursive: true }));
+  const dir = testFolder();
   cpSync(join(root, 'test/golden', name), dir, { recursive: true });
   const errors: unknown[] = [];
   const files = (kind: string) => readdirSync(dir).filter((file) => file.startsWith(kind));

@@ -1,12 +1,12 @@
-import { cpSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { cpSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 import { createStore, openStore, readSnapshot } from 'memoir';
 import { fileLog } from 'memoir/log/file';
-import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 
 import { program, projections, takings } from '../../golden/projections.js';
+import { testFolder } from '../../support/folders/temporary-folders.js';
 import { root } from '../../support/repository/repository.js';
 
 const golden = join(root, 'test/golden/projections-9f0e254');
@@ -14,8 +14,7 @@ const snapshotOf = (name: string) => readSnapshot(new Uint8Array(readFileSync(jo
 const migrate = { votes: { 2: (row: { cents: number }) => ({ ...row, cents: 100 * row.cents }) } };
 
 function copyOf(name: string) {
-  const dir = mkdtempSync(join(tmpdir(), 'memoir-'));
-  onTestFinished(() => rmSync(dir, { recursive: true }));
+  const dir = testFolder();
   cpSync(join(golden, name), dir, { recursive: true });
   return fileLog({ dir });
 }

@@ -2,13 +2,11 @@
  * Three processes that share a log in PostgreSQL, while they and the server are killed and paused, and a synchronous
  * standby is promoted. MEMOIR_SECONDS=3600 npm run test:long -- cluster repeats the faults for an hour.
  */
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 
+import { suiteFolder } from '../../support/folders/temporary-folders.js';
 import { bundleScript } from '../../support/processes/bundle-script.js';
 import { PgBouncer, PostgresServer } from '../../support/databases/postgres-server.js';
 import { ProcessGroup } from '../../support/sharing/process-group.js';
@@ -20,17 +18,14 @@ const seed = Number(process.env['MEMOIR_SEED'] ?? 1);
 /** How long a server is paused, in ms. */
 const PAUSE_MS = 1000;
 
-const dir = mkdtempSync(join(tmpdir(), 'memoir-processes-'));
+const dir = suiteFolder();
 let script: string;
 let primary: PostgresServer;
 beforeAll(async () => {
   primary = await PostgresServer.start();
   script = await bundleScript('test/support/sharing/counting-process.ts', dir);
 });
-afterAll(async () => {
-  await primary.stop();
-  rmSync(dir, { recursive: true });
-});
+afterAll(() => primary.stop());
 
 /** Loses nothing: the standby has every commit that was acknowledged, or visible to any process. */
 async function failOver(): Promise<void> {

@@ -1,21 +1,22 @@
 import { execFile } from 'node:child_process';
+import { join } from 'node:path';
 import { promisify } from 'node:util';
 
 import { beforeAll, expect, it } from 'vitest';
 
-import { temporaryFolder } from '../../support/git/git-folders.js';
+import { suiteFolder } from '../../support/folders/temporary-folders.js';
 import { bundleScript } from '../../support/processes/bundle-script.js';
 
-const folder = temporaryFolder();
+const folder = suiteFolder();
 let script: string;
 
 beforeAll(async () => {
-  script = await bundleScript('test/support/processes/small-heap-process.ts', folder('bundle'));
+  script = await bundleScript('test/support/processes/small-heap-process.ts', join(folder, 'bundle'));
 });
 
 async function run(scenario: string) {
   const flags = scenario === 'puts of the same text' ? ['--expose-gc'] : [];
-  const args = ['--max-old-space-size=128', ...flags, script, scenario, folder(scenario)];
+  const args = ['--max-old-space-size=128', ...flags, script, scenario, join(folder, scenario)];
   return JSON.parse((await promisify(execFile)(process.execPath, args)).stdout);
 }
 

@@ -13,8 +13,9 @@ import { postgresLogs } from 'memoir/stores/postgres';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import * as z from 'zod';
 
-import { memoir, memoirIn, scratch, valuesIn } from '../../../cli/test/support/memoir.js';
+import { memoir, memoirIn, valuesIn } from '../../../cli/test/support/memoir.js';
 import type { Row, Tx } from '../../model/harness/store-types.js';
+import { testFolder } from '../../support/folders/temporary-folders.js';
 import { sender } from '../../support/servers/recorded-shop.js';
 import { deployer, scheduleIn, upgradeOf, useSets, write } from '../../support/stores/deployed-stores.js';
 import { openRelease, put, rowsOf, rowsWith, text } from '../../support/stores/releases.js';
@@ -25,7 +26,7 @@ const { url } = useSets();
 const DONE = { code: 0, err: '' };
 const HOUR = 3_600_000;
 
-const inFolders = (dir = scratch()) => ({ ...deployer(fileLogs({ dir, fsync: 'never' })), data: [dir] });
+const inFolders = (dir = testFolder()) => ({ ...deployer(fileLogs({ dir, fsync: 'never' })), data: [dir] });
 const inPostgres = (name = randomUUID()) => ({
   ...deployer(postgresLogs({ connectionString: url(), name })),
   data: [url(), '--log', name],
@@ -36,7 +37,7 @@ const KINDS = [
 ] as const;
 
 function fileWith(name: string, content: string): string {
-  const file = join(scratch(), name);
+  const file = join(testFolder(), name);
   writeFileSync(file, content);
   return file;
 }

@@ -6,9 +6,10 @@ import { fileLogs, openStores, type StoreLogs } from 'memoir/stores';
 import { postgresLogs } from 'memoir/stores/postgres';
 import { describe, expect, it } from 'vitest';
 
-import { memoir, root, scratch, valuesIn } from '../../../cli/test/support/memoir.js';
+import { memoir, root, valuesIn } from '../../../cli/test/support/memoir.js';
 import { createDatabase } from '../../support/databases/shared-postgres.js';
 import { tables } from '../../../cli/test/support/team-store.js';
+import { testFolder } from '../../support/folders/temporary-folders.js';
 import { until } from '../../support/stores/teams.js';
 
 const databaseUrl = await createDatabase();
@@ -23,13 +24,13 @@ async function filled(logs: StoreLogs, data: readonly string[]) {
   for (const name of [NAME, 'new']) await teams.create(name);
   await teams.use(NAME, (store) => store.transact((tx) => tx.invites.insert({ id: 'i1', until: 8e15 })));
   const head = String(await teams.use(NAME, (store) => store.head));
-  const file = join(scratch(), 'invites.csv');
+  const file = join(testFolder(), 'invites.csv');
   writeFileSync(file, 'id,until\ni2,8000000000000000\n');
   const run = (store: string, ...[command, ...args]: string[]) => memoir(command!, ...data, ...args, '--store', store);
   return { open, data, head, run, rows: ['invites', file, ...DEFINITIONS] };
 }
 
-const inFolders = (dir = scratch()) => filled(fileLogs({ dir }), [dir]);
+const inFolders = (dir = testFolder()) => filled(fileLogs({ dir }), [dir]);
 const inPostgres = (name = randomUUID()) =>
   filled(postgresLogs({ connectionString: databaseUrl, name }), [databaseUrl, '--log', name]);
 
@@ -47,7 +48,7 @@ describe.each([
     for (const args of [
       ...commands.map((line) => line.split(' ')),
       ['plan', ...DEFINITIONS],
-      ['backup', join(scratch(), 'b'), '--update'],
+      ['backup', join(testFolder(), 'b'), '--update'],
     ]) {
       const ended = await run(NAME, ...args);
       expect(ended).toMatchObject(DONE);
@@ -57,7 +58,7 @@ describe.each([
 
   it('makes a store due by each command that writes', async () => {
     const { open, data, head, run, rows } = await setUp();
-    const backup = join(scratch(), 'backup');
+    const backup = join(testFolder(), 'backup');
     expect(await run(NAME, 'backup', backup)).toMatchObject(DONE);
     for (const write of [
       () => run('new', 'import', ...rows),
@@ -76,7 +77,7 @@ describe.each([
 
   it('replaces a store by a backup', async () => {
     const { open, data, run } = await setUp();
-    const backup = join(scratch(), 'backup');
+    const backup = join(testFolder(), 'backup');
     await run(NAME, 'backup', backup);
     const replace = ['restore', backup, ...data, '--replace', '--at', '2100-01-01'];
     expect((await memoir(...replace)).err).toContain('--replace needs --store');
@@ -94,7 +95,7 @@ describe.each([
     const { data, run, rows } = await setUp();
     expect((await run('typo', 'import', ...rows, '--create')).err).toContain('has no store typo');
     expect((await run('', 'info')).code).toBe(2);
-    const backup = join(scratch(), 'backup');
+    const backup = join(testFolder(), 'backup');
     await run(NAME, 'backup', backup);
     for (const args of [
       ['info', data[0]!],

@@ -4,12 +4,12 @@ import { join } from 'node:path';
 import { fileLogs } from 'memoir/stores';
 import { expect, it } from 'vitest';
 
-import { scratch } from '../../../cli/test/support/memoir.js';
+import { testFolder } from '../../support/folders/temporary-folders.js';
 import { openTeams, until } from '../../support/stores/teams.js';
 import { copyFolder } from '../../support/logs/copy-folder.js';
 
 async function rootWith(...names: string[]) {
-  const dir = scratch();
+  const dir = testFolder();
   const { teams, remind } = await openTeams(fileLogs({ dir }));
   for (const name of names) await remind(name, 't', 1e9);
   await teams.close();
@@ -55,7 +55,7 @@ it('waits once for a silent process, not again for each store that it had open',
   const { dir, logs } = await rootWith();
   await (await openTeams(logs)).add('a', '1');
   // The locks of a copy get no heartbeats, like those of a container that was killed.
-  const copy = scratch();
+  const copy = testFolder();
   await copyFolder(dir, copy);
   const { ids } = await openTeams(fileLogs({ dir: copy }));
   const start = performance.now();

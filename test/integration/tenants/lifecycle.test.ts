@@ -5,14 +5,14 @@ import { fileLogs } from 'memoir/stores';
 import { postgresLogs } from 'memoir/stores/postgres';
 import { describe, expect, it } from 'vitest';
 
-import { scratch } from '../../../cli/test/support/memoir.js';
 import { createDatabase } from '../../support/databases/shared-postgres.js';
+import { testFolder } from '../../support/folders/temporary-folders.js';
 import { openTeams, until } from '../../support/stores/teams.js';
 
 const databaseUrl = await createDatabase();
 
 describe.each([
-  ['folders', () => fileLogs({ dir: scratch() })],
+  ['folders', () => fileLogs({ dir: testFolder() })],
   ['PostgreSQL', () => postgresLogs({ connectionString: databaseUrl, name: randomUUID() })],
 ])('many stores in %s', (_kind, newLogs) => {
   it('creates a store only when told to, and opens it once for all callers', async () => {

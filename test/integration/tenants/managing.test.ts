@@ -11,8 +11,8 @@ import { postgresLogs } from 'memoir/stores/postgres';
 import pg from 'pg';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
-import { scratch } from '../../../cli/test/support/memoir.js';
 import { PostgresServer } from '../../support/databases/postgres-server.js';
+import { testFolder } from '../../support/folders/temporary-folders.js';
 import { openTeams, tables, until } from '../../support/stores/teams.js';
 
 let server: PostgresServer;
@@ -26,7 +26,7 @@ afterAll(async () => {
   await server.stop();
 });
 
-const newFolder = () => join(scratch(), 'copy');
+const newFolder = () => join(testFolder(), 'copy');
 
 function flipBit(path: string): void {
   const bytes = readFileSync(path);
@@ -35,7 +35,7 @@ function flipBit(path: string): void {
 }
 
 describe.each([
-  ['folders', () => fileLogs({ dir: scratch() })],
+  ['folders', () => fileLogs({ dir: testFolder() })],
   ['PostgreSQL', () => postgresLogs({ pool, name: randomUUID() })],
 ])('managing stores in %s', (_, newLogs) => {
   it('exports a store in use, and imports all of it or its history up to a moment', async () => {
@@ -86,7 +86,7 @@ describe.each([
     expect(rivals.filter(({ status }) => status === 'rejected')).toMatchObject([{ reason: { code: 'LogNotEmpty' } }]);
     await expect(teams.import('c', dir, { at: 99 })).rejects.toMatchObject({ code: 'OffsetInFuture' });
     for (const file of readdirSync(dir)) if (file.startsWith('log-')) writeFileSync(join(dir, file), 'damaged');
-    for (const wrong of [dir, scratch(), newFolder(), ''])
+    for (const wrong of [dir, testFolder(), newFolder(), ''])
       await expect(teams.import('c', wrong)).rejects.toMatchObject({ name: 'MemoirError' });
     expect(await teams.has('c')).toBe(false);
   });
@@ -251,7 +251,7 @@ describe.each([
 });
 
 it('moves a store from folders to PostgreSQL with their codec, and back', async () => {
-  const folders = await openTeams(fileLogs({ dir: scratch() }));
+  const folders = await openTeams(fileLogs({ dir: testFolder() }));
   await folders.add('a', '1');
   const { dir } = await folders.teams.export('a', newFolder());
   const withJson = await openTeams(postgresLogs({ pool, name: randomUUID() }));
@@ -264,7 +264,7 @@ it('moves a store from folders to PostgreSQL with their codec, and back', async 
 });
 
 it('leaves nothing of an import into folders that a crash ends before its last step', async () => {
-  const dir = scratch();
+  const dir = testFolder();
   const first = await openTeams(fileLogs({ dir }));
   await first.add('a', '1');
   await first.teams.close();

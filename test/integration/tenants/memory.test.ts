@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
 
-import { scratch } from '../../../cli/test/support/memoir.js';
+import { testFolder } from '../../support/folders/temporary-folders.js';
 import { runWithGc } from '../../support/processes/run-script.js';
 
 it('frees the memory of stores that close after a read', async () => {
-  expect(await runWithGc('test/support/processes/retained-stores.ts', scratch())).toBe(0);
+  expect(await runWithGc('test/support/processes/retained-stores.ts', testFolder())).toBe(0);
 });

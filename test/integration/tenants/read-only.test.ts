@@ -8,8 +8,8 @@ import pg from 'pg';
 import { describe, expect, it } from 'vitest';
 import * as z from 'zod';
 
-import { scratch } from '../../../cli/test/support/memoir.js';
 import type { Store } from '../../model/harness/store-types.js';
+import { testFolder } from '../../support/folders/temporary-folders.js';
 import { deployer, scheduleIn, useSets, write } from '../../support/stores/deployed-stores.js';
 import { rowsOf, rowsWith } from '../../support/stores/releases.js';
 import { until } from '../../support/stores/teams.js';
@@ -42,8 +42,8 @@ describe.each(kinds)('stores in %s with readOnly', (_kind, newLogs) => {
     const { offset } = await teams.use('a', add('2'));
     await hold.store.waitFor(offset);
     expect([rowsOf('tasks')(hold.store).length, 'transact' in hold.store, errors]).toEqual([2, false, []]);
-    expect((await reader.export('a', join(scratch(), 'copy'))).head).toBe(offset);
-    expect((await reader.export('empty', join(scratch(), 'copy'))).head).toBe(0);
+    expect((await reader.export('a', join(testFolder(), 'copy'))).head).toBe(offset);
+    expect((await reader.export('empty', join(testFolder(), 'copy'))).head).toBe(0);
   });
 
   it('refuse to change the set', async () => {
@@ -77,7 +77,7 @@ const yesterday = { ...program, clock: () => Date.now() - 86_400_000 };
 const newerReport = { ...report, tables: { tasks: rowsWith({ note: z.string().optional() }) } };
 
 it('changes no file of a root folder', async () => {
-  const dir = scratch();
+  const dir = testFolder();
   const { deploy } = deployer(fileLogs({ dir }));
   await expect(deploy(report)).rejects.toThrow('has no stores');
   await deploy(yesterday, ['a'], overdue);

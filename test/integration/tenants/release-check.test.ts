@@ -6,8 +6,8 @@ import { fileLogs, type StoreLogs } from 'memoir/stores';
 import { describe, expect, it, vi } from 'vitest';
 import * as z from 'zod';
 
-import { scratch } from '../../../cli/test/support/memoir.js';
 import type { Row } from '../../model/harness/store-types.js';
+import { testFolder } from '../../support/folders/temporary-folders.js';
 import { deployer, upgradeOf, useSets } from '../../support/stores/deployed-stores.js';
 import { put, rowsOf, rowsWith, text } from '../../support/stores/releases.js';
 
@@ -117,7 +117,7 @@ describe.each(kinds)('a new release in %s', (_kind, newLogs) => {
 });
 
 it('ignores damaged stores', async () => {
-  const dir = scratch();
+  const dir = testFolder();
   const { deploy } = await withAda(fileLogs({ dir }));
   const damage = (name: string) => {
     const folder = join(dir, 'stores', name);

@@ -8,8 +8,8 @@ import { fileLog } from 'memoir/log/file';
 import { fileLogs } from 'memoir/stores';
 import { describe, expect, it, vi } from 'vitest';
 
-import { scratch } from '../../../cli/test/support/memoir.js';
 import type { Store } from '../../model/harness/store-types.js';
+import { testFolder } from '../../support/folders/temporary-folders.js';
 import { deployer, upgradeOf, useSets, write } from '../../support/stores/deployed-stores.js';
 import { rowsOf, rowsWith, text } from '../../support/stores/releases.js';
 
@@ -69,9 +69,9 @@ describe.each(kinds)('the list of releases in %s', (_kind, newLogs) => {
 });
 
 it('does not let the drops of old releases destroy an imported store', async () => {
-  const { deploy, start } = deployer(fileLogs({ dir: scratch() }));
+  const { deploy, start } = deployer(fileLogs({ dir: testFolder() }));
   await deploy({ tables: { notes: rowsWith() }, drop: 'all' });
-  const dir = scratch();
+  const dir = testFolder();
   const tables = { ...withStreets, notes: rowsWith() };
   await using single = await openStore({ tables: { ...tables, tags: rowsWith() }, log: fileLog({ dir }) });
   await addAda(single as unknown as Store);
@@ -81,7 +81,7 @@ it('does not let the drops of old releases destroy an imported store', async () 
 });
 
 it('forgets a release whose record is removed, and names one that is damaged', async () => {
-  const dir = scratch();
+  const dir = testFolder();
   const { deploy } = deployer(fileLogs({ dir }));
   await deploy({ tables: withStreets }, ['quiet'], addAda);
   await deploy({ tables: { notes: rowsWith() }, drop: ['customers'] });
@@ -99,7 +99,7 @@ it('forgets a release whose record is removed, and names one that is damaged', a
 
 it('reports a warning about the program for the first store only', async () => {
   const onError = vi.fn();
-  const { deploy } = deployer(fileLogs({ dir: scratch() }));
+  const { deploy } = deployer(fileLogs({ dir: testFolder() }));
   await deploy({ tables: withStreets }, BOTH, addAda);
   const fill = upgradeOf('fill', withStreets, withStreets, () => {});
   await deploy({ tables: withStreets, upgrades: [fill] });
@@ -109,7 +109,7 @@ it('reports a warning about the program for the first store only', async () => {
 
 it('reports a limit for each store that reaches it', async () => {
   const onError = vi.fn();
-  const { deploy } = deployer(fileLogs({ dir: scratch() }));
+  const { deploy } = deployer(fileLogs({ dir: testFolder() }));
   await deploy({ tables: withStreets, limits: { rows: 1 }, onError }, BOTH, addAda);
   expect(onError.mock.calls).toMatchObject(BOTH.map((name) => [{ reason: 'QuotaReached' }, name]));
 });

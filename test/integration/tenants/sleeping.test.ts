@@ -5,8 +5,8 @@ import { effects } from 'memoir';
 import { describe, expect, it } from 'vitest';
 import * as z from 'zod';
 
-import { scratch } from '../../../cli/test/support/memoir.js';
 import type { Row, Store } from '../../model/harness/store-types.js';
+import { testFolder } from '../../support/folders/temporary-folders.js';
 import { deployer, upgradeOf, useSets, write, type UpgradeRun } from '../../support/stores/deployed-stores.js';
 import { rowsOf, rowsWith, text } from '../../support/stores/releases.js';
 
@@ -347,7 +347,7 @@ describe.each(kinds)('a store in %s that sleeps through a release', (_kind, newL
   it('takes that release along when it is exported', async () => {
     const { deploy, start } = deployer(newLogs());
     const last = { tables: { customers: rowsWith({ road: text }) } };
-    const dir = join(scratch(), 'copy');
+    const dir = join(testFolder(), 'copy');
     await deploy({ tables: withStreets }, ['quiet'], addAda);
     await deploy({ tables: { customers: rowsWith({ road: text }, { fields: { road: { aliases: ['street'] } } }) } });
     await (await start(last)).export('quiet', dir);

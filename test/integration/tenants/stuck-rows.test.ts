@@ -3,7 +3,7 @@ import { schedule, table } from 'memoir';
 import { fileLogs, openStores } from 'memoir/stores';
 import { expect, it } from 'vitest';
 
-import { scratch } from '../../../cli/test/support/memoir.js';
+import { testFolder } from '../../support/folders/temporary-folders.js';
 import { events, until } from '../../support/stores/teams.js';
 
 const locks = table(t.strict({ id: t.string, until: t.number }), { primaryKey: 'id', expires: 'until' });
@@ -15,7 +15,7 @@ const owners = table(t.strict({ id: t.string, lock: t.union([t.string, t.null]) 
 
 it('closes a store whose expired row cannot be deleted, and still wakes it up in time for a timer', async () => {
   let now = Date.now();
-  const options = { logs: fileLogs({ dir: scratch() }), idleMs: 0, clock: () => now, onError: () => undefined };
+  const options = { logs: fileLogs({ dir: testFolder() }), idleMs: 0, clock: () => now, onError: () => undefined };
   await using teams = await openStores({ tables: { locks, owners }, events, ...options });
   await teams.create('a');
   await teams.use('a', async (store) => {

@@ -7,15 +7,15 @@ import { fileLogs } from 'memoir/stores';
 import { postgresLogs } from 'memoir/stores/postgres';
 import { describe, expect, it } from 'vitest';
 
-import { scratch } from '../../../cli/test/support/memoir.js';
 import { parsePrometheus } from '../../support/assertions/prometheus-parser.js';
 import { createDatabase } from '../../support/databases/shared-postgres.js';
+import { testFolder } from '../../support/folders/temporary-folders.js';
 import { openTeams } from '../../support/stores/teams.js';
 
 const databaseUrl = await createDatabase();
 
 describe.each([
-  ['folders', () => fileLogs({ dir: scratch() })],
+  ['folders', () => fileLogs({ dir: testFolder() })],
   ['PostgreSQL', () => postgresLogs({ connectionString: databaseUrl, name: randomUUID() })],
 ])('watching stores in %s', (_, newLogs) => {
   it('adds up their metrics, names the largest, and keeps the counters of closed ones', async () => {

@@ -1,10 +1,7 @@
 // Random lives of a chain of projections. The oracle is the rule of ADR 096: a new store with today's definitions.
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-
 import { it } from 'vitest';
 
+import { testFolder } from '../../support/folders/temporary-folders.js';
 import { TestRandom } from '../../support/random/test-random.js';
 import { Life } from './life.js';
 
@@ -16,7 +13,7 @@ it.each(SEEDS)(
   'chained projections equal those of a new store after each step, with seed %i',
   { timeout: 60_000 },
   async (seed) => {
-    const dir = mkdtempSync(join(tmpdir(), 'memoir-chains-'));
+    const dir = testFolder();
     const life = new Life(new TestRandom(seed), dir);
     const trace: string[] = [];
     await life.open();
@@ -32,7 +29,6 @@ it.each(SEEDS)(
       throw new Error(`failed after: ${trace.join(', ')}`, { cause });
     } finally {
       await life.close();
-      rmSync(dir, { recursive: true });
     }
   },
 );

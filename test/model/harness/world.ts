@@ -1,10 +1,7 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-
 import * as t from 'io-ts';
 
 import { table } from '../../../src/entries/index.js';
+import { OwnedFolder } from '../../support/folders/temporary-folders.js';
 import { BlockMedium } from '../../support/logs/memory-block-store.js';
 import { kinds, ON_A_LOG, type Deployment, type KindName, type Site } from './kinds.js';
 import { expectMatch, expectTrue } from './match.js';
@@ -50,7 +47,7 @@ export class World implements Site {
   /** The texts that erasures have removed for certain. */
   readonly erasedTexts = new Set<string>();
   #dir: string | undefined;
-  readonly #dirs: string[] = [];
+  readonly #folders: OwnedFolder[] = [];
   #isOpen = false;
   /** Options of the stores that are being opened. */
   readonly #passed: unknown[] = [];
@@ -100,9 +97,9 @@ export class World implements Site {
 
   /** An empty folder, which is removed at the end of the program. */
   newDir(): string {
-    const dir = mkdtempSync(join(tmpdir(), 'memoir-model-'));
-    this.#dirs.push(dir);
-    return dir;
+    const folder = new OwnedFolder();
+    this.#folders.push(folder);
+    return folder.path;
   }
 
   defineTables(): Tables {
@@ -218,7 +215,7 @@ export class World implements Site {
       await this.tenants.stop();
     } finally {
       this.timers.dispose();
-      for (const dir of this.#dirs) rmSync(dir, { recursive: true, force: true });
+      for (const folder of this.#folders) folder.remove();
     }
   }
 

@@ -1,12 +1,12 @@
 // Where the log of a life is: in a folder, or in blocks that several processes share.
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 import { avro } from '../../../src/entries/avro.js';
 import { json } from '../../../src/entries/index.js';
 import { fileLog } from '../../../src/entries/log-file.js';
 import { sharedLog } from '../../../src/entries/log-shared.js';
+import { OwnedFolder } from '../../support/folders/temporary-folders.js';
 import { fastDisk } from '../../support/logs/fast-disk.js';
 import { BlockMedium } from '../../support/logs/memory-block-store.js';
 import type { Mirror } from './options.js';
@@ -28,7 +28,8 @@ export interface Site {
 }
 
 function folder(options: object): Site {
-  const dir = mkdtempSync(join(tmpdir(), 'memoir-releases-'));
+  const owned = new OwnedFolder();
+  const dir = owned.path;
   const read = (name: string) => {
     try {
       return readFileSync(join(dir, name), 'latin1');
@@ -41,7 +42,7 @@ function folder(options: object): Site {
   return {
     log: () => fileLog({ dir, fsync: 'never', host: { disk: fastDisk }, ...options }),
     contents: () => readdirSync(dir).map(read).join('\n'),
-    remove: () => rmSync(dir, { recursive: true, force: true }),
+    remove: () => owned.remove(),
   };
 }
 

@@ -2,14 +2,14 @@
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
 import { onTestFinished, vi } from 'vitest';
 
 import { freePorts } from '../databases/database-cluster.js';
+import { testFolder } from '../folders/temporary-folders.js';
 import { httpSession, marionetteSession, type Session } from './webdriver.js';
 
 /** Each starts a browser that runs until the end of the test. */
@@ -46,14 +46,14 @@ const CHROMIUM_ARGUMENTS = [
 
 async function chromium(): Promise<Session> {
   const [port] = (await freePorts(1)) as [number];
-  await start(temporaryHome(), port, 'chromedriver', [`--port=${port}`]);
+  await start(testFolder(), port, 'chromedriver', [`--port=${port}`]);
   const binary = process.env['CHROMIUM'] ?? '/usr/bin/chromium';
   return httpSession(port, { 'goog:chromeOptions': { binary, args: CHROMIUM_ARGUMENTS } });
 }
 
 async function firefox(): Promise<Session> {
   const [port] = (await freePorts(1)) as [number];
-  const home = temporaryHome();
+  const home = testFolder();
   const preferences = Object.entries({ ...FIREFOX_PREFERENCES, 'marionette.port': port });
   const lines = preferences.map(([name, value]) => `user_pref("${name}", ${value});\n`);
   writeFileSync(join(home, 'user.js'), lines.join(''));
@@ -64,14 +64,8 @@ async function firefox(): Promise<Session> {
 /** WebKitGTK has no headless mode, so it gets a virtual display. */
 async function webKit(): Promise<Session> {
   const [port] = (await freePorts(1)) as [number];
-  await start(temporaryHome(), port, 'xvfb-run', ['--auto-servernum', 'WebKitWebDriver', `--port=${port}`]);
+  await start(testFolder(), port, 'xvfb-run', ['--auto-servernum', 'WebKitWebDriver', `--port=${port}`]);
   return httpSession(port, {});
-}
-
-function temporaryHome(): string {
-  const home = mkdtempSync(join(tmpdir(), 'memoir-browser-'));
-  onTestFinished(() => rmSync(home, { recursive: true, force: true, maxRetries: 10 }));
-  return home;
 }
 
 /** Starts a program in a process group that ends with the test, and waits until it listens on a port. */

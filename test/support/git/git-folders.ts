@@ -1,9 +1,8 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
 import { afterAll, beforeAll, vi } from 'vitest';
 
+import { suiteFolder } from '../folders/temporary-folders.js';
 import { cleanEnvironment } from './git-fast-import.js';
 
 /**
@@ -12,17 +11,15 @@ import { cleanEnvironment } from './git-fast-import.js';
  *
  * @returns a function that returns the path of a name in the folder
  */
-export function temporaryFolder(): (name: string) => string {
-  let folder = '';
+export function gitFolders(): (name: string) => string {
+  const folder = suiteFolder();
   beforeAll(() => {
-    folder = mkdtempSync(join(tmpdir(), 'memoir-git-'));
     const clean = cleanEnvironment();
     for (const name of Object.keys(process.env)) if (!(name in clean)) vi.stubEnv(name, undefined);
     for (const [name, value] of Object.entries(clean)) vi.stubEnv(name, value);
   });
   afterAll(() => {
     vi.unstubAllEnvs();
-    rmSync(folder, { recursive: true, force: true });
   });
   return (name) => join(folder, name);
 }

@@ -1,18 +1,17 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 import { onTestFinished, vi } from 'vitest';
 
 import { freePorts } from '../databases/database-cluster.js';
+import { testFolder } from '../folders/temporary-folders.js';
 import { PATIENCE } from './board-checks.js';
 
 /** Starts nginx until the end of the test. It passes `/api` on to a server, with its defaults. Returns that URL. */
 export async function startNginx(target: string): Promise<string> {
-  const dir = mkdtempSync(join(tmpdir(), 'memoir-nginx-'));
-  onTestFinished(() => rmSync(dir, { recursive: true, force: true }));
+  const dir = testFolder();
   // Another process can take the port first.
   for (let attempt = 0; attempt < 5; attempt++) {
     const port = (await freePorts(1))[0]!;

@@ -1,9 +1,8 @@
 import { spawn, type ChildProcess } from 'node:child_process';
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 
+import { OwnedFolder } from '../folders/temporary-folders.js';
 import { bundleScript } from './bundle-script.js';
 
 /** Starts processes that run the same script on logs in a temporary folder. */
@@ -11,17 +10,19 @@ export class TestProcesses {
   readonly dir: string;
   /** The path of the bundled script. */
   readonly script: string;
+  readonly #folder: OwnedFolder;
   readonly #started: TestProcess[] = [];
 
-  private constructor(dir: string, script: string) {
-    this.dir = dir;
+  private constructor(folder: OwnedFolder, script: string) {
+    this.#folder = folder;
+    this.dir = folder.path;
     this.script = script;
   }
 
   /** @param script run as `node SCRIPT LOG ARGUMENT` */
   static async open(script: string): Promise<TestProcesses> {
-    const dir = mkdtempSync(join(tmpdir(), 'memoir-processes-'));
-    return new TestProcesses(dir, await bundleScript(script, dir));
+    const folder = new OwnedFolder();
+    return new TestProcesses(folder, await bundleScript(script, folder.path));
   }
 
   /** @param argument what to do with the log, or a seed */
@@ -34,7 +35,7 @@ export class TestProcesses {
   /** Kills all processes, since a failed test may have left some running, and removes the folder. */
   async remove(): Promise<void> {
     await Promise.all(this.#started.map((process) => process.kill()));
-    rmSync(this.dir, { recursive: true, force: true });
+    this.#folder.remove();
   }
 }
 

@@ -1,5 +1,3 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
 import { onTestFinished } from 'vitest';
@@ -11,6 +9,7 @@ import { table, type MemoirError } from '../../../src/entries/index.js';
 import { fileLog } from '../../../src/log/file/file-log.js';
 import { REAL_RUNTIME, RUNTIME, type Runtime } from '../../../src/fsm/host/runtime.js';
 import { localCluster } from '../../../src/tools/testing/local-cluster.js';
+import { testFolder } from '../folders/temporary-folders.js';
 
 export const Job = z.object({ id: z.string(), name: z.string() });
 const tables = { jobs: table(Job, { primaryKey: 'id' }) };
@@ -59,14 +58,13 @@ export type TestNode = Omit<ClusterNode<typeof tables2, Loose>, 'previous'> & {
 /** A cluster in this process, whose nodes do their background work ten times as often. All ends with the test. */
 export function testCluster({ hasFolders = false } = {}) {
   const cluster = localCluster();
-  const root = mkdtempSync(join(tmpdir(), 'memoir-nodes-'));
+  const root = testFolder();
   const nodes: TestNode[] = [];
   const errors: (MemoirError & { node: string })[] = [];
   /** By how much the clock of a node is wrong, in ms. */
   const skews = new Map<string, number>();
   onTestFinished(async () => {
     await Promise.allSettled(nodes.map((node) => node.close()));
-    rmSync(root, { recursive: true, force: true });
   });
   const open = async (id: string, options: object = v1, consensus: ConsensusPlan = cluster.member(id)) => {
     const runtime: Runtime = {

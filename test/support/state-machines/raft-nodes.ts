@@ -1,6 +1,5 @@
 import { execFileSync } from 'node:child_process';
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 
 import { onTestFinished, vi } from 'vitest';
@@ -9,6 +8,7 @@ import { hashicorpRaft, type RaftConsensus, type RaftOptions } from '../../../sr
 import type { ConsensusListener } from '../../../src/fsm/host/consensus.js';
 import type { Entry, FsmSnapshot } from '../../../src/fsm/types.js';
 import { freePorts } from '../databases/database-cluster.js';
+import { testFolder } from '../folders/temporary-folders.js';
 import { root } from '../repository/repository.js';
 
 export const ELECTION_MS = 300;
@@ -77,14 +77,13 @@ export type Id = (typeof IDS)[number];
 
 /** Folders and addresses for four nodes, which are closed when the test ends. */
 export async function raftNodes() {
-  const folder = mkdtempSync(join(tmpdir(), 'memoir-raft-'));
+  const folder = testFolder();
   const ports = await freePorts(IDS.length);
   const addresses = Object.fromEntries(IDS.map((id, i) => [id, `127.0.0.1:${ports[i]}`])) as Record<Id, string>;
   const founders = { a: addresses.a, b: addresses.b, c: addresses.c };
   const started: TestNode[] = [];
   onTestFinished(async () => {
     await Promise.all(started.map(({ raft }) => raft.close()));
-    rmSync(folder, { recursive: true });
   });
   const optionsOf = (id: Id) => ({ id, dir: join(folder, id), address: addresses[id], electionMs: ELECTION_MS });
 

@@ -6,16 +6,16 @@ import { fileLogs, openStores, type StoreLogs, type Stores } from 'memoir/stores
 import { postgresLogs } from 'memoir/stores/postgres';
 import { beforeAll, onTestFinished } from 'vitest';
 
-import { scratch } from '../../../cli/test/support/memoir.js';
 import type { Db, Row, Store, Tx } from '../../model/harness/store-types.js';
 import { createDatabase } from '../databases/shared-postgres.js';
+import { testFolder } from '../folders/temporary-folders.js';
 
 /** Creates a database for the tests of a file. Returns a function for a new, empty set of each kind. */
 export function useSets() {
   let databaseUrl: string;
   beforeAll(async () => void (databaseUrl = await createDatabase()));
   const kinds: [string, () => StoreLogs][] = [
-    ['folders', () => fileLogs({ dir: scratch(), fsync: 'never' })],
+    ['folders', () => fileLogs({ dir: testFolder(), fsync: 'never' })],
     ['PostgreSQL', () => postgresLogs({ connectionString: databaseUrl, name: randomUUID() })],
   ];
   return { kinds, url: () => databaseUrl };

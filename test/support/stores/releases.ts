@@ -1,14 +1,13 @@
 // Releases of a program that take turns on one log.
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-import { onTestFinished } from 'vitest';
 import * as z from 'zod';
 
 import { openStore, table, type LogPlan } from '../../../src/entries/index.js';
 import { fileLog } from '../../../src/entries/log-file.js';
 import type { Row, Store } from '../../model/harness/store-types.js';
+import { testFolder } from '../folders/temporary-folders.js';
 
 /** The options of a store. The tests change its definitions freely, so it is typed loosely. */
 export type Release = Readonly<Record<string, unknown>>;
@@ -43,8 +42,7 @@ export async function openRelease(release: Release, log: LogPlan) {
 
 /** A folder that is removed after the test. @param savesSnapshots true if each release saves one before it closes */
 export function releaseFolder(savesSnapshots = false) {
-  const dir = mkdtempSync(join(tmpdir(), 'memoir-releases-'));
-  onTestFinished(() => rmSync(dir, { recursive: true, force: true }));
+  const dir = testFolder();
   const log = fileLog({ dir, fsync: 'never' });
   return {
     dir,

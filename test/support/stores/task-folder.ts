@@ -1,11 +1,10 @@
 // Stores in a temporary folder with small files and few batches in memory, for tests of followers.
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-
 import * as t from 'io-ts';
 import { openStore, table, type DurableStore, type OpenOptions } from 'memoir';
 import { fileLog, type FileLogOptions } from 'memoir/log/file';
 import { afterEach, beforeEach } from 'vitest';
+
+import { testFolder } from '../folders/temporary-folders.js';
 
 export const tables = { tasks: table(t.strict({ id: t.Int, text: t.string }), { primaryKey: 'id' }) };
 export type TaskStore = DurableStore<typeof tables>;
@@ -15,11 +14,10 @@ export function taskFolder() {
   let root: string;
   const stores: { close(): unknown }[] = [];
   beforeEach(() => {
-    root = mkdtempSync(`${tmpdir()}/memoir-followers-`);
+    root = testFolder();
   });
   afterEach(async () => {
     for (const store of stores.splice(0)) await store.close();
-    rmSync(root, { recursive: true, force: true });
   });
   const folder = (name = 'log') => `${root}/${name}`;
   const closeLater = <A extends { close(): unknown }>(store: A) => (stores.push(store), store);

@@ -1,5 +1,4 @@
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 import * as t from 'io-ts';
@@ -10,10 +9,11 @@ import { fileLog } from 'memoir/log/file';
 import { metrics } from 'memoir/metrics';
 import { fileLogs, openStores } from 'memoir/stores';
 import { localCluster } from 'memoir/testing';
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it } from 'vitest';
 
 import { count, groupBy } from '../../../src/entries/folds.js';
 import { parsePrometheus } from '../../support/assertions/prometheus-parser.js';
+import { testFolder } from '../../support/folders/temporary-folders.js';
 import { root } from '../../support/repository/repository.js';
 import { MemoryMedium } from '../../support/logs/memory-byte-log.js';
 
@@ -27,8 +27,7 @@ interface Dashboard {
 /** The labels of each metric of a store that has everything that can be measured. `instance` is added by Prometheus. */
 async function exported(): Promise<ReadonlyMap<string, ReadonlySet<string>>> {
   const tasks = table(t.strict({ id: t.Int }), { primaryKey: 'id', limits: { rows: 9 } });
-  const dir = mkdtempSync(join(tmpdir(), 'memoir-metrics-'));
-  onTestFinished(() => rmSync(dir, { recursive: true, force: true }));
+  const dir = testFolder();
   const events = { Added: t.strict({ id: t.Int }) };
   const refuse = (): void => {
     throw new Error('down');
@@ -65,8 +64,7 @@ async function exported(): Promise<ReadonlyMap<string, ReadonlySet<string>>> {
 
 /** The metrics of a set of stores, one of which is open. */
 async function exportedByStores(): Promise<string[]> {
-  const dir = mkdtempSync(join(tmpdir(), 'memoir-metrics-'));
-  onTestFinished(() => rmSync(dir, { recursive: true, force: true }));
+  const dir = testFolder();
   const tasks = table(t.strict({ id: t.Int }), { primaryKey: 'id' });
   await using teams = await openStores({ tables: { tasks }, logs: fileLogs({ dir }) });
   await teams.create('acme');

@@ -1,7 +1,3 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 
 import {
@@ -17,14 +13,14 @@ import { tables } from '../../../examples/helpdesk/tables.js';
 import { firstTickets } from '../../../examples/helpdesk/upgrades.js';
 import { openStore } from '../../../src/entries/index.js';
 import { fileLog } from '../../../src/entries/log-file.js';
+import { testFolder } from '../../support/folders/temporary-folders.js';
 
 let dir: string;
 let opened: Helpdesk | undefined;
-beforeEach(() => void (dir = mkdtempSync(join(tmpdir(), 'helpdesk-'))));
+beforeEach(() => void (dir = testFolder()));
 afterEach(async () => {
   await opened?.close();
   opened = undefined;
-  rmSync(dir, { recursive: true });
 });
 
 const open = async () => {

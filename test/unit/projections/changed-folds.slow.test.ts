@@ -1,8 +1,6 @@
-import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { readdirSync } from 'node:fs';
 
-import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { beforeEach, describe, expect, it, vi } from 'vitest';
 import { z } from 'zod';
 
 import { count, groupBy } from '../../../src/entries/folds.js';
@@ -11,6 +9,7 @@ import { fileLog } from '../../../src/entries/log-file.js';
 import { sharedLog } from '../../../src/entries/log-shared.js';
 import type { MemoirError } from '../../../src/platform/errors.js';
 import { platform } from '../../../src/platform/platform.js';
+import { testFolder } from '../../support/folders/temporary-folders.js';
 import { BlockMedium } from '../../support/logs/memory-block-store.js';
 
 const Order = z.object({ id: z.int(), net: z.number(), tax: z.number() });
@@ -46,8 +45,7 @@ beforeEach(() => {
 });
 
 let dir: string;
-beforeEach(() => void (dir = mkdtempSync(join(tmpdir(), 'memoir-'))));
-afterEach(() => rmSync(dir, { recursive: true }));
+beforeEach(() => void (dir = testFolder()));
 
 const open = (given: object, onError: (error: unknown) => void) =>
   openStore({ tables: { orders, notes }, events, log: fileLog({ dir }), stateHash: true, onError, ...given });

@@ -1,13 +1,10 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-
 import * as t from 'io-ts';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { beforeEach, describe, expect, it } from 'vitest';
 
 import { groupBy, sum } from '../../../src/entries/folds.js';
 import { createStore, openStore, projection, readSnapshot, table } from '../../../src/entries/index.js';
 import { fileLog } from '../../../src/entries/log-file.js';
+import { testFolder } from '../../support/folders/temporary-folders.js';
 
 const orders = table(t.strict({ id: t.string, customer: t.string, cents: t.Int }), { primaryKey: 'id' });
 const Total = t.strict({ customer: t.string, orders: t.Int });
@@ -33,8 +30,7 @@ const totalsOf = (from: 'rows' | 'log' = 'log', version = 1) =>
   });
 
 let dir: string;
-beforeEach(() => void (dir = mkdtempSync(join(tmpdir(), 'memoir-'))));
-afterEach(() => rmSync(dir, { recursive: true }));
+beforeEach(() => void (dir = testFolder()));
 
 const openWith = (totals = totalsOf()) =>
   openStore({ tables: { orders }, projections: [totals], log: fileLog({ dir }) });

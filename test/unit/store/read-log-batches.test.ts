@@ -1,12 +1,11 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
 import * as t from 'io-ts';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { beforeEach, describe, expect, it } from 'vitest';
 
 import { openStore, readLog, storedDefinitions, table } from '../../../src/entries/index.js';
 import { fileLog } from '../../../src/entries/log-file.js';
+import { testFolder } from '../../support/folders/temporary-folders.js';
 import { SimulatedDisk } from '../../support/logs/simulated-disk.js';
 import { SimulatedHost } from '../../support/logs/simulated-host.js';
 
@@ -16,12 +15,11 @@ const migrate = { tasks: { 2: ({ id, name }: { id: string; name: string }) => ({
 
 let dir: string;
 beforeEach(async () => {
-  dir = mkdtempSync(join(tmpdir(), 'memoir-read-'));
+  dir = testFolder();
   const store = await openStore({ tables: older, log: fileLog({ dir }) });
   await store.transact((tx) => tx.tasks.insert({ id: 'a', name: 'mail', level: 'high' }));
   await store.close();
 });
-afterEach(() => rmSync(dir, { recursive: true, force: true }));
 
 const open = () => openStore({ tables, migrate, log: fileLog({ dir }), onError: () => undefined });
 const insert = (store: Awaited<ReturnType<typeof open>>, id: string) =>

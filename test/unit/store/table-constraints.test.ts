@@ -1,7 +1,3 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-
 import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
@@ -10,6 +6,7 @@ import { createFsm } from '../../../src/entries/fsm.js';
 import { createStore, openStore, projection, table } from '../../../src/entries/index.js';
 import { fileLog } from '../../../src/entries/log-file.js';
 import { allowWarnings } from '../../support/assertions/warnings.js';
+import { testFolder } from '../../support/folders/temporary-folders.js';
 
 allowWarnings('QuotaNearlyReached', 'QuotaReached');
 
@@ -98,30 +95,26 @@ describe('references and limits', () => {
   });
 
   it('work with a log in files, and with a store that only follows it', async () => {
-    const dir = mkdtempSync(join(tmpdir(), 'memoir-references-'));
-    try {
-      const store = await openStore({ tables, log: fileLog({ dir }) });
-      await store.transact((tx) => {
-        tx.customers.insert({ id: 'ada' });
-        tx.tickets.insert({ id: 't1', customer: 'ada' });
-      });
-      const reader = await openStore({ tables, log: fileLog({ dir }), readOnly: true });
-      const { offset } = await store.transact((tx) => tx.customers.delete('ada'));
-      await reader.waitFor(offset);
-      expect(reader.now().tickets.size).toBe(0);
-      // It checks nothing, so it needs no index for that.
-      expect(Object.keys(reader.stats().tables.tickets.indexes)).toEqual(['primaryKey']);
-      await reader.close();
-      await store.saveSnapshot();
-      await store.close();
-      const again = await openStore({ tables, log: fileLog({ dir }) });
-      await expect(again.transact((tx) => tx.tickets.insert({ id: 't2', customer: 'ada' }))).rejects.toMatchObject({
-        reason: 'ReferenceViolation',
-      });
-      again.check();
-      await again.close();
-    } finally {
-      rmSync(dir, { recursive: true });
-    }
+    const dir = testFolder();
+    const store = await openStore({ tables, log: fileLog({ dir }) });
+    await store.transact((tx) => {
+      tx.customers.insert({ id: 'ada' });
+      tx.tickets.insert({ id: 't1', customer: 'ada' });
+    });
+    const reader = await openStore({ tables, log: fileLog({ dir }), readOnly: true });
+    const { offset } = await store.transact((tx) => tx.customers.delete('ada'));
+    await reader.waitFor(offset);
+    expect(reader.now().tickets.size).toBe(0);
+    // It checks nothing, so it needs no index for that.
+    expect(Object.keys(reader.stats().tables.tickets.indexes)).toEqual(['primaryKey']);
+    await reader.close();
+    await store.saveSnapshot();
+    await store.close();
+    const again = await openStore({ tables, log: fileLog({ dir }) });
+    await expect(again.transact((tx) => tx.tickets.insert({ id: 't2', customer: 'ada' }))).rejects.toMatchObject({
+      reason: 'ReferenceViolation',
+    });
+    again.check();
+    await again.close();
   });
 });

@@ -1,9 +1,8 @@
-import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { cpSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 import * as t from 'io-ts';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { beforeEach, describe, expect, it } from 'vitest';
 
 import { avro } from '../../../src/entries/avro.js';
 import {
@@ -17,13 +16,13 @@ import {
 } from '../../../src/entries/index.js';
 import { fileLog, type FileLogOptions } from '../../../src/entries/log-file.js';
 import { goldenTables } from '../../golden/history.js';
+import { testFolder } from '../../support/folders/temporary-folders.js';
 import { root } from '../../support/repository/repository.js';
 
 const tables = { items: table(t.strict({ id: t.string, text: t.string }), { primaryKey: 'id' }) };
 
 let dir: string;
-beforeEach(() => void (dir = mkdtempSync(join(tmpdir(), 'memoir-'))));
-afterEach(() => rmSync(dir, { recursive: true }));
+beforeEach(() => void (dir = testFolder()));
 
 type Options = Partial<OpenOptions<typeof tables>>;
 const open = (options: Options = {}, log: Partial<FileLogOptions> = {}) =>

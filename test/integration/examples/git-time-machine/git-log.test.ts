@@ -10,11 +10,11 @@ import { LogParser } from '../../../../examples/git-time-machine/log-parser.js';
 import { bigRepository } from '../../../support/git/git-big-repository.js';
 import { FastImport, git, initRepository } from '../../../support/git/git-fast-import.js';
 import { fixtureRepository } from '../../../support/git/git-fixture.js';
-import { temporaryFolder } from '../../../support/git/git-folders.js';
+import { gitFolders } from '../../../support/git/git-folders.js';
 import { collect } from '../../../support/async/async-iterables.js';
 import { expectTreesOf } from '../../../support/git/git-tree-fold.js';
 
-const folder = temporaryFolder();
+const folder = gitFolders();
 
 /** Changes every setting of git that could affect its output. */
 const UNUSUAL_CONFIG = `

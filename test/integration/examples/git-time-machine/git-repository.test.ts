@@ -8,11 +8,11 @@ import { parseInstant } from '../../../../examples/git-time-machine/instant.js';
 import { formatTree } from '../../../../examples/git-time-machine/ls-tree.js';
 import { git, initRepository } from '../../../support/git/git-fast-import.js';
 import { fixtureRepository } from '../../../support/git/git-fixture.js';
-import { temporaryFolder } from '../../../support/git/git-folders.js';
+import { gitFolders } from '../../../support/git/git-folders.js';
 import { collect } from '../../../support/async/async-iterables.js';
 import { applyChanges, expectSameBytes, type Tree } from '../../../support/git/git-tree-fold.js';
 
-const folder = temporaryFolder();
+const folder = gitFolders();
 
 beforeAll(async () => {
   await fixtureRepository(folder('odd'));

@@ -18,11 +18,11 @@ import { bundleScript } from '../../../support/processes/bundle-script.js';
 import { bigRepository } from '../../../support/git/git-big-repository.js';
 import { FastImport, git, initRepository } from '../../../support/git/git-fast-import.js';
 import { fixtureRepository } from '../../../support/git/git-fixture.js';
-import { temporaryFolder } from '../../../support/git/git-folders.js';
+import { gitFolders } from '../../../support/git/git-folders.js';
 import { expectSameBytes } from '../../../support/git/git-tree-fold.js';
 import { root } from '../../../support/repository/repository.js';
 
-const folder = temporaryFolder();
+const folder = gitFolders();
 
 /** The program of `npm start` in one file, which starts in a fraction of the time. */
 let main: string;

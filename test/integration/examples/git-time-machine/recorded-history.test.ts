@@ -6,10 +6,10 @@ import { readCommits } from '../../../../examples/git-time-machine/git-log.js';
 import { openRepository } from '../../../../examples/git-time-machine/git-repository.js';
 import { loadRecordedHistory, RECORDED_HISTORY } from '../../../../examples/git-time-machine/recorded-history.js';
 import { fixtureRepository } from '../../../support/git/git-fixture.js';
-import { temporaryFolder } from '../../../support/git/git-folders.js';
+import { gitFolders } from '../../../support/git/git-folders.js';
 import { collect } from '../../../support/async/async-iterables.js';
 
-const folder = temporaryFolder();
+const folder = gitFolders();
 
 it('the recorded history equals the history of the fixture repository as read from git', async () => {
   await fixtureRepository(folder('odd'));

@@ -1,5 +1,4 @@
-import { mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 
 import { jetstreamManager } from '@nats-io/jetstream';
@@ -9,6 +8,7 @@ import { expect, it, onTestFinished } from 'vitest';
 
 import { DatabaseCluster, freePorts } from '../../../support/databases/database-cluster.js';
 import { LossyProxy } from '../../../support/databases/lossy-proxy.js';
+import { testFolder } from '../../../support/folders/temporary-folders.js';
 import { TestProcess } from '../../../support/processes/test-processes.js';
 import { blocksIn } from '../../../support/repository/doc-blocks.js';
 import { root } from '../../../support/repository/repository.js';
@@ -38,8 +38,7 @@ function bundlePrograms(dir: string): Promise<string[]> {
 
 /** Starts a broker, which the publisher reaches through a proxy. Everything ends with the test. */
 async function deploy() {
-  const dir = mkdtempSync(join(tmpdir(), 'memoir-recipe-'));
-  onTestFinished(() => rmSync(dir, { recursive: true, force: true }));
+  const dir = testFolder();
   const broker = await DatabaseCluster.start('nats', { nodes: 1 });
   onTestFinished(() => broker.stop());
   const url = broker.urls[0]!;

@@ -1,16 +1,15 @@
 import { spawnSync } from 'node:child_process';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it } from 'vitest';
 
+import { testFolder } from '../../../support/folders/temporary-folders.js';
 import { root } from '../../../support/repository/repository.js';
 
 /** Runs the command with a Go that only prints its version, its environment and its arguments. */
 function build(version: string | undefined, ...args: string[]) {
-  const PATH = mkdtempSync(join(tmpdir(), 'memoir-go-'));
-  onTestFinished(() => rmSync(PATH, { recursive: true }));
+  const PATH = testFolder();
   const script = `#!/bin/sh\necho "go${version} $GOOS $GOARCH $GOWORK $*"`;
   if (version !== undefined) writeFileSync(join(PATH, 'go'), script, { mode: 0o755 });
   return spawnSync(process.execPath, [join(root, 'raftd/build.mjs'), 'build', ...args], {

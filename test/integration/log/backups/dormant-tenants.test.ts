@@ -8,9 +8,10 @@ import { postgresLogs } from 'memoir/stores/postgres';
 import { expect, it, vi } from 'vitest';
 import { z } from 'zod';
 
-import { golden, memoir, scratch } from '../../../../cli/test/support/memoir.js';
+import { golden, memoir } from '../../../../cli/test/support/memoir.js';
 import { FakeS3 } from '../../../support/databases/fake-s3.js';
 import { createDatabase } from '../../../support/databases/shared-postgres.js';
+import { testFolder } from '../../../support/folders/temporary-folders.js';
 
 const url = 's3://backups/acme';
 const id = z.number();
@@ -51,23 +52,23 @@ it.each([
   ['PostgreSQL', 'an updated backup'],
 ])('restores a tenant from %s through %s, with the releases that it has missed', async (source, kind) => {
   await FakeS3.start();
-  const data = source === 'a folder' ? scratch() : await createDatabase();
+  const data = source === 'a folder' ? testFolder() : await createDatabase();
   const logs = source === 'a folder' ? fileLogs({ dir: data }) : postgresLogs({ connectionString: data });
-  const backup = kind === 'S3' ? url : scratch();
+  const backup = kind === 'S3' ? url : testFolder();
   const flags = kind === 'an updated backup' ? ['--update'] : [];
   await firstRelease(logs);
   if (kind !== 'a new backup') await succeed('backup', data, backup, ...flags);
   await laterReleases(logs);
   await succeed('backup', data, backup, ...flags);
-  const restored = scratch();
+  const restored = testFolder();
   await succeed('restore', backup, restored);
   expect(await minutesIn(restored)).toBe(60);
 });
 
 it('completes the releases of a set that began with an older backup', async () => {
   await FakeS3.start();
-  const dir = scratch();
-  const restored = scratch();
+  const dir = testFolder();
+  const restored = testFolder();
   await firstRelease(fileLogs({ dir }));
   await updateBackup({ dir, url, store: 'acme' });
   await restoreBackup({ dir: restored, url, store: 'older' });
@@ -79,7 +80,7 @@ it('completes the releases of a set that began with an older backup', async () =
 
 it('refuses a restore into a set with other releases, and warns of such an import', async () => {
   const backup = golden('dormant-tenant');
-  const dir = scratch();
+  const dir = testFolder();
   await using stores = await thirdRelease(fileLogs({ dir }));
   const onWarning = vi.fn<(warning: Error) => void>();
   await stores.import('imported', backup, { onWarning });
@@ -91,17 +92,17 @@ it('refuses a restore into a set with other releases, and warns of such an impor
 
 it('restores the golden backup, but not without its releases', async () => {
   const backup = golden('dormant-tenant');
-  const dir = scratch();
+  const dir = testFolder();
   await succeed('restore', backup, dir);
   expect(await minutesIn(dir)).toBe(60);
   rmSync(join(backup, 'set-releases'));
-  expect((await memoir('restore', backup, scratch(), '--store', 'acme')).err).toContain('set-releases');
+  expect((await memoir('restore', backup, testFolder(), '--store', 'acme')).err).toContain('set-releases');
 });
 
 it('restores tenants into one root in parallel', async () => {
   await FakeS3.start();
   await updateBackup({ dir: golden('dormant-tenant'), url });
-  const dir = scratch();
+  const dir = testFolder();
   const onWarning = vi.fn<(warning: Error) => void>();
   await Promise.all(['a', 'b', 'acme'].map((store) => restoreBackup({ dir, url, store, onWarning })));
   expect([await minutesIn(dir), onWarning.mock.calls]).toEqual([60, []]);
@@ -111,13 +112,13 @@ it('refuses a dormant tenant as a single store in memoir/s3, and warns in the co
   await FakeS3.start();
   const backup = golden('dormant-tenant');
   await updateBackup({ dir: backup, url });
-  const dir = scratch();
+  const dir = testFolder();
   const refusal = { reason: 'ReleasesMissed' };
   for (const at of [undefined, 1]) await expect(restoreBackup({ dir, url, at })).rejects.toMatchObject(refusal);
   const tables = { notes: table(z.object({ id }), { primaryKey: 'id' }) };
   await expect(openStore({ tables, log: claimedLog({ dir, url }) })).rejects.toMatchObject(refusal);
   expect(readdirSync(dir)).toEqual([]);
   const warned = { code: 0, err: expect.stringContaining('closed during release 2 ') };
-  for (const from of [backup, url]) expect(await memoir('restore', from, scratch())).toMatchObject(warned);
+  for (const from of [backup, url]) expect(await memoir('restore', from, testFolder())).toMatchObject(warned);
   expect(await memoir('restore', backup, await createDatabase(), '--log', 'acme')).toMatchObject(warned);
 });

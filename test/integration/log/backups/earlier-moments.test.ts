@@ -8,10 +8,11 @@ import { count, groupBy } from 'memoir/folds';
 import { fileLog, type RestoreBackupOptions } from 'memoir/log/file';
 import { beforeEach, expect, it } from 'vitest';
 
-import { memoir, scratch, valuesIn } from '../../../../cli/test/support/memoir.js';
+import { memoir, valuesIn } from '../../../../cli/test/support/memoir.js';
+import { testFolder } from '../../../support/folders/temporary-folders.js';
 
 let root: string;
-beforeEach(() => void (root = scratch()));
+beforeEach(() => void (root = testFolder()));
 
 const logIn = (name: string) => fileLog({ dir: join(root, name), fsync: 'never', segmentBytes: 100 });
 const restore = (to: string, options: RestoreBackupOptions) => logIn(to).restore(join(root, 'backup'), options);

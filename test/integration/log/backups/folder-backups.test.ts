@@ -6,14 +6,15 @@ import { effects, openStore, projection } from 'memoir';
 import { fileLog } from 'memoir/log/file';
 import { beforeEach, describe, expect, it } from 'vitest';
 
-import { golden, memoir, memoirIn, scratch } from '../../../../cli/test/support/memoir.js';
+import { golden, memoir, memoirIn } from '../../../../cli/test/support/memoir.js';
+import { testFolder } from '../../../support/folders/temporary-folders.js';
 import { idsIn, openPeople, people, textIn } from '../../../support/logs/backups.js';
 
 let data: string;
 let backup: string;
 let restored: string;
 beforeEach(() => {
-  const root = scratch();
+  const root = testFolder();
   [data, backup, restored] = [join(root, 'data'), join(root, 'backup'), join(root, 'restored')];
 });
 

@@ -6,10 +6,11 @@ import { openStore, table, upgrade } from 'memoir';
 import { fileLog, type RestoreBackupOptions } from 'memoir/log/file';
 import { beforeEach, expect, it } from 'vitest';
 
-import { memoir, scratch } from '../../../../cli/test/support/memoir.js';
+import { memoir } from '../../../../cli/test/support/memoir.js';
+import { testFolder } from '../../../support/folders/temporary-folders.js';
 
 let root: string;
-beforeEach(() => void (root = scratch()));
+beforeEach(() => void (root = testFolder()));
 
 const logIn = (name: string) => fileLog({ dir: join(root, name), fsync: 'never' });
 const restore = (to: string, options: RestoreBackupOptions) => logIn(to).restore(join(root, 'backup'), options);

@@ -5,12 +5,13 @@ import type { MemoirError } from 'memoir';
 import { fileLog } from 'memoir/log/file';
 import { beforeEach, expect, it } from 'vitest';
 
-import { memoir, scratch } from '../../../../cli/test/support/memoir.js';
+import { memoir } from '../../../../cli/test/support/memoir.js';
+import { testFolder } from '../../../support/folders/temporary-folders.js';
 import { idsIn, openPeople, textIn } from '../../../support/logs/backups.js';
 
 let root: string;
 beforeEach(() => {
-  root = scratch();
+  root = testFolder();
 });
 
 const path = (...names: string[]) => join(root, ...names);
@@ -124,7 +125,7 @@ it('advises to copy a partial backup again', async () => {
 it('leaves nothing if the source of an update is the folder above the data', async () => {
   await backUp();
   rmSync(path('backup'), { recursive: true });
-  const outside = scratch();
+  const outside = testFolder();
   const to = join(outside, 'new');
   expect((await memoir('backup', root, to, '--update')).err).toContain(`but ${path('data')} has`);
   await expect(logIn('.').updateBackup(to)).rejects.toThrow('the source has no log');
@@ -143,7 +144,7 @@ it.each([
   await update('other');
   damage(path('other', name));
   for (const [command, ...flags] of [['restore'], ['restore', '--at', '3'], ['backup', '--update']]) {
-    const { code, err } = await memoir(command!, path('other'), join(scratch(), 'new'), ...flags);
+    const { code, err } = await memoir(command!, path('other'), join(testFolder(), 'new'), ...flags);
     const isSkipped = command === 'backup' && name.startsWith('snapshot');
     if (isSkipped) expect([code, err]).toEqual([0, expect.stringContaining('skipped the snapshot at offset 2')]);
     else expect([code, err]).toEqual([4, expect.stringMatching(`${name} .*repair.* to ${head} can then be restored`)]);

@@ -5,16 +5,17 @@ import { fileLog } from 'memoir/log/file';
 import { postgresLog } from 'memoir/log/postgres';
 import { expect, it, onTestFinished } from 'vitest';
 
-import { memoir, scratch } from '../../../../cli/test/support/memoir.js';
+import { memoir } from '../../../../cli/test/support/memoir.js';
 import { run } from '../../../../cli/src/run.js';
 import { PostgresServer } from '../../../support/databases/postgres-server.js';
+import { testFolder } from '../../../support/folders/temporary-folders.js';
 import { idsIn, openPeople, people, textIn } from '../../../support/logs/backups.js';
 
 it('keeps a backup of PostgreSQL up to date through a restart and an erasure, and restores a moment', async () => {
   const server = await PostgresServer.start();
   onTestFinished(() => server.stop());
   const logOf = (name: string) => postgresLog({ connectionString: server.url, name });
-  const backup = join(scratch(), 'backup');
+  const backup = join(testFolder(), 'backup');
   const first = await openPeople(logOf('people'));
   await first.add(2);
   await memoir('backup', server.url, backup, '--log', 'people');

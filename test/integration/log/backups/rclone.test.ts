@@ -8,7 +8,8 @@ import { text } from 'node:stream/consumers';
 import { fileLog } from 'memoir/log/file';
 import { expect, it } from 'vitest';
 
-import { memoir, root, scratch } from '../../../../cli/test/support/memoir.js';
+import { memoir, root } from '../../../../cli/test/support/memoir.js';
+import { testFolder } from '../../../support/folders/temporary-folders.js';
 import { idsIn, openPeople, textIn } from '../../../support/logs/backups.js';
 
 const SCRIPT = /```sh\n(set -e\n[^`]*rclone[^`]*)```/.exec(
@@ -32,7 +33,7 @@ async function upload(machine: string, remote: string, settings: Record<string, 
 }
 
 async function restored(copy: string): Promise<readonly number[]> {
-  const log = fileLog({ dir: join(scratch(), 'data') });
+  const log = fileLog({ dir: join(testFolder(), 'data') });
   await log.restore(copy);
   return idsIn(log);
 }
@@ -40,8 +41,8 @@ async function restored(copy: string): Promise<readonly number[]> {
 const openOn = (machine: string) => openPeople(fileLog({ dir: join(machine, 'data') }));
 
 it('has a whole copy off site after an interrupted upload, and no erased value after the next one', async () => {
-  const machine = scratch();
-  const remote = join(scratch(), 'shop');
+  const machine = testFolder();
+  const remote = join(testFolder(), 'shop');
   await using program = await openOn(machine);
   await program.add(2);
   await program.store.saveSnapshot();
@@ -66,9 +67,9 @@ it('has a whole copy off site after an interrupted upload, and no erased value a
 });
 
 it('changes nothing off site from a rebuilt machine, or from an old image of the machine', async () => {
-  const lost = scratch();
-  const image = scratch();
-  const remote = join(scratch(), 'shop');
+  const lost = testFolder();
+  const image = testFolder();
+  const remote = join(testFolder(), 'shop');
   await using program = await openOn(lost);
   await program.add(1);
   expect(await upload(lost, remote)).toMatchObject(DONE);
@@ -76,7 +77,7 @@ it('changes nothing off site from a rebuilt machine, or from an old image of the
   await program.add(1);
   expect(await upload(lost, remote)).toMatchObject(DONE);
 
-  const rebuilt = scratch();
+  const rebuilt = testFolder();
   await using _empty = await openOn(rebuilt);
   for (const machine of [rebuilt, rebuilt, image])
     expect(await upload(machine, remote)).toEqual({ code: 1, err: expect.stringContaining('has another backup') });

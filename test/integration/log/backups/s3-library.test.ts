@@ -11,9 +11,10 @@ import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 
 import { backUpNode } from '../../../../cli/starter/cluster/backup.js';
 import { developmentConfig } from '../../../../cli/starter/config.js';
-import { memoir, memoirIn, scratch } from '../../../../cli/test/support/memoir.js';
+import { memoir, memoirIn } from '../../../../cli/test/support/memoir.js';
 import { NODE_MARK } from '../../../../src/log/file/files/file-names.js';
 import { FakeS3 } from '../../../support/databases/fake-s3.js';
+import { testFolder } from '../../../support/folders/temporary-folders.js';
 import { idsIn, openPeople, people } from '../../../support/logs/backups.js';
 import { testCluster } from '../../../support/state-machines/nodes.js';
 
@@ -23,7 +24,7 @@ let dir: string;
 
 beforeEach(async () => {
   s3 = await FakeS3.start();
-  dir = scratch();
+  dir = testFolder();
   await add();
 });
 
@@ -33,7 +34,7 @@ async function add(): Promise<void> {
 }
 
 async function restoredIds(options = {}) {
-  const copy = scratch();
+  const copy = testFolder();
   await restoreBackup({ url, dir: copy, ...options });
   return idsIn(fileLog({ dir: copy }));
 }
@@ -94,7 +95,7 @@ it('backs up a node of the cluster starter under its id', async () => {
   const { head } = node.store;
   await node.close();
   await backup!.stop();
-  expect(await restoreBackup({ url: `${url}/n1`, dir: scratch() })).toMatchObject({ head });
+  expect(await restoreBackup({ url: `${url}/n1`, dir: testFolder() })).toMatchObject({ head });
 });
 
 describe('a running backup', () => {
@@ -110,7 +111,7 @@ describe('a running backup', () => {
   });
 
   it('reads renewed credentials from their file', async () => {
-    const file = join(scratch(), 'credentials');
+    const file = join(testFolder(), 'credentials');
     const renew = (key: string) => {
       writeFileSync(`${file}.new`, `[default]\naws_access_key_id=${key}\naws_secret_access_key=secret\n`);
       renameSync(`${file}.new`, file);
@@ -139,7 +140,7 @@ describe('a running backup', () => {
     const { backup } = start({ store: 'mistyped' });
     await expect(backup.stop()).rejects.toThrow('does not exist');
     expect(backup.status().state).toBe('failed');
-    await start({ dir: scratch() }).backup.stop();
+    await start({ dir: testFolder() }).backup.stop();
     const ended = await memoirIn({ signal: AbortSignal.abort() }, 'backup', join(dir, 'mistyped'), url, '--every', '1');
     expect(ended).toMatchObject({ code: 0, err: expect.stringContaining('no data yet') });
   });
@@ -150,7 +151,7 @@ describe('a running backup', () => {
   });
 
   it('ends when its folder turns out to have many stores', async () => {
-    const root = scratch();
+    const root = testFolder();
     const { backup } = start({ dir: root });
     await backup.flush();
     await (await fileLogs({ dir: root }).open()).close();
@@ -158,7 +159,7 @@ describe('a running backup', () => {
     await expect(backup.stop()).rejects.toThrow('many stores');
     await expect(restoreBackup({ url, dir: root, ifEmpty: true })).rejects.toThrow('many stores');
     await expect(openPeople(claimedLog({ url, dir: root }))).rejects.toThrow('many stores');
-    await expect(fileLog({ dir: root }).backup(scratch())).rejects.toThrow('many stores');
+    await expect(fileLog({ dir: root }).backup(testFolder())).rejects.toThrow('many stores');
   });
 
   it.each(['S3', 'a folder'])('in %s waits for a node that has not caught up', async (kind) => {
@@ -167,14 +168,14 @@ describe('a running backup', () => {
     const node = await open('n1');
     await node.run('add', { id: 'a', name: 'a' });
     await node.close();
-    const joining = scratch();
+    const joining = testFolder();
     await (await fileLog({ dir: joining }).open()).close();
     writeFileSync(join(joining, NODE_MARK), '');
     const stop = new AbortController();
     const lines: string[] = [];
     const record = (line: string) => void lines.push(line);
     const session = { signal: stop.signal, onWrite: record, onWarn: record };
-    const running = memoirIn(session, 'backup', folder, kind === 'S3' ? url : scratch(), '--every', '0.05');
+    const running = memoirIn(session, 'backup', folder, kind === 'S3' ? url : testFolder(), '--every', '0.05');
     await expect.poll(() => lines.at(-1)).toContain(' new');
     renameSync(folder, join(root, 'caught-up'));
     renameSync(joining, folder);

@@ -12,10 +12,11 @@ import { postgresLog } from 'memoir/log/postgres';
 import { fileLogs, openStores } from 'memoir/stores';
 import { afterAll, afterEach, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
 
-import { memoir, memoirIn, scratch, valuesIn } from '../../../../cli/test/support/memoir.js';
+import { memoir, memoirIn, valuesIn } from '../../../../cli/test/support/memoir.js';
 import { requestEach } from '../../../../src/log/s3/object-store.js';
 import { S3Server } from '../../../support/databases/s3-server.js';
 import { createDatabase } from '../../../support/databases/shared-postgres.js';
+import { testFolder } from '../../../support/folders/temporary-folders.js';
 import { idsIn, openPeople, people } from '../../../support/logs/backups.js';
 import { idsOf, testCluster } from '../../../support/state-machines/nodes.js';
 import * as large from '../../../support/stores/large-rebuild.js';
@@ -26,7 +27,7 @@ beforeAll(async () => void (server = await S3Server.start()), 120_000);
 afterAll(() => server.stop());
 afterEach(() => void vi.unstubAllEnvs());
 
-const newDir = () => join(scratch(), 'data');
+const newDir = () => join(testFolder(), 'data');
 
 async function add(dir: string, count: number): Promise<string> {
   await using program = await openPeople(fileLog({ dir }));

@@ -1,7 +1,6 @@
 import { execFileSync } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { request } from 'node:https';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 
@@ -9,6 +8,7 @@ import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 
 import { EtcdBlockStore, type EtcdOptions } from '../../../../src/log/etcd/etcd-block-store.js';
 import { askEtcd } from '../../../support/databases/ask-etcd.js';
+import { testFolder } from '../../../support/folders/temporary-folders.js';
 import { blocksOf, bytesOf, fill, filled } from '../../../support/logs/block-store-contract.js';
 import { DatabaseCluster } from '../../../support/databases/database-cluster.js';
 
@@ -70,8 +70,7 @@ it('checks the certificates of the nodes', async () => {
 });
 
 it('authenticates as the user that its client certificate names', async () => {
-  const dir = mkdtempSync(join(tmpdir(), 'memoir-certificates-'));
-  onTestFinished(() => rmSync(dir, { recursive: true }));
+  const dir = testFolder();
   const create = (user: string) => {
     const [keyFile, certFile] = [join(dir, `${user}.key`), join(dir, `${user}.pem`)];
     const args = [

@@ -1,7 +1,5 @@
-import { mkdtempSync, rmSync, writeSync } from 'node:fs';
+import { writeSync } from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import timers from 'node:timers/promises';
 
 import * as t from 'io-ts';
@@ -10,6 +8,7 @@ import { fileLog, type Disk, type FileLogOptions } from 'memoir/log/file';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 
 import { nodeDisk } from '../../../../src/log/file/host/node-disk.js';
+import { testFolder } from '../../../support/folders/temporary-folders.js';
 
 vi.mock('node:fs', { spy: true });
 
@@ -17,14 +16,11 @@ const tables = { items: table(t.strict({ id: t.number }), { primaryKey: 'id' }) 
 
 let dir: string;
 beforeEach(() => {
-  dir = mkdtempSync(join(tmpdir(), 'memoir-blocking-'));
+  dir = testFolder();
   // With a clock that stands still, every disk is fast enough for blocking writes.
   vi.spyOn(performance, 'now').mockReturnValue(performance.now());
 });
-afterEach(() => {
-  restoreMocks();
-  rmSync(dir, { recursive: true });
-});
+afterEach(restoreMocks);
 
 function restoreMocks() {
   vi.restoreAllMocks();

@@ -1,15 +1,15 @@
 // Reads files with `avrocat` of Debian's package avro-bin, an independent implementation of Avro.
 import { execFileSync } from 'node:child_process';
-import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 
 import * as t from 'io-ts';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { beforeAll, describe, expect, it } from 'vitest';
 
 import { avro } from '../../../../src/entries/avro.js';
 import { bytes, date, json, openStore, table } from '../../../../src/entries/index.js';
 import { fileLog } from '../../../../src/entries/log-file.js';
+import { suiteFolder } from '../../../support/folders/temporary-folders.js';
 
 const Task = t.intersection([
   t.strict({ id: t.string, rank: t.Int, tags: t.array(t.string), state: t.keyof({ open: null, 'half-done': null }) }),
@@ -23,11 +23,7 @@ const tables = {
 const Line = t.strict({ sku: t.string, n: t.Int });
 const events = { 'Order-placed': t.strict({ at: date, lines: t.array(Line), first: Line }), Noted: t.strict({}) };
 
-let dir: string;
-beforeAll(() => {
-  dir = mkdtempSync(join(tmpdir(), 'memoir-avro-'));
-});
-afterAll(() => rmSync(dir, { recursive: true, force: true }));
+const dir = suiteFolder();
 
 function entries(file: string): readonly Record<string, unknown>[] {
   const lines = execFileSync('avrocat', [join(dir, file)], { encoding: 'utf8', stdio: 'pipe' })

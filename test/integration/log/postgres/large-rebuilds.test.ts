@@ -9,9 +9,10 @@ import { mirror } from 'memoir/mirror';
 import pg from 'pg';
 import { expect, it, onTestFinished } from 'vitest';
 
-import { memoir, root, scratch } from '../../../../cli/test/support/memoir.js';
+import { memoir, root } from '../../../../cli/test/support/memoir.js';
 import { sql } from '../../../support/databases/postgres-server.js';
 import { createDatabase } from '../../../support/databases/shared-postgres.js';
+import { testFolder } from '../../../support/folders/temporary-folders.js';
 import {
   events,
   MIB,
@@ -70,7 +71,7 @@ it('a rebuild above the limit of transactions reaches every reader and copy, and
   const tooLarge = store.transact(joining(USERS + 1, 9 * 256), { meta: { projection: 'offers' } });
   await expect(tooLarge).rejects.toMatchObject({ code: 'BatchTooLarge', limit: 2 ** 23 - 4096 });
 
-  const backup = join(scratch(), 'backup');
+  const backup = join(testFolder(), 'backup');
   expect(await memoir('backup', url, backup, '--log', 'letters')).toMatchObject({ code: 0 });
   expect(await memoir('restore', backup, url, '--log', 'restored')).toMatchObject({ code: 0 });
   // The batch of the erasure has each row as it was and as it becomes.
@@ -99,7 +100,7 @@ it('`memoir plan` measures a rebuild in the codec of the log, against the limit 
     await store.transact(joining(1, 20));
   }
   const plan = (name: string, limit?: number) => {
-    const path = join(scratch(), 'release.mjs');
+    const path = join(testFolder(), 'release.mjs');
     const source = JSON.stringify(join(root, 'test/support/stores/letters.ts'));
     // This character takes six bytes in JSON, and one in Avro.
     const lines = [

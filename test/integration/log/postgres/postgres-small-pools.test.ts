@@ -7,13 +7,13 @@ import { join } from 'node:path';
 import pg from 'pg';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 
-import { scratch } from '../../../../cli/test/support/memoir.js';
 import { createStore, effects, openStore } from '../../../../src/entries/index.js';
 import { postgresLog } from '../../../../src/entries/log-postgres.js';
 import { mirror } from '../../../../src/entries/mirror.js';
 import { postgresLogs } from '../../../../src/entries/stores-postgres.js';
 import { openStores } from '../../../../src/entries/stores.js';
 import { PostgresServer, sql } from '../../../support/databases/postgres-server.js';
+import { testFolder } from '../../../support/folders/temporary-folders.js';
 import { pay } from '../../../support/mirror/bank-stores.js';
 import { ALL, bank } from '../../../support/mirror/bank.js';
 
@@ -106,7 +106,7 @@ describe.each([
     await using stores = await openStores({ ...SHORT_WINDOW, logs });
     await eachTenant(async (name) => {
       await stores.use(name, (store) => store.transact(pay('ada')), { create: true });
-      const dir = join(scratch(), 'copy');
+      const dir = join(testFolder(), 'copy');
       await Promise.all([stores.export(name, dir), stores.use(name, (store) => store.transact(pay('ada')))]);
       await stores.import(`copy of ${name}`, dir);
       await stores.delete(name);

@@ -1,7 +1,3 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-
 import { InMemoryMetricExporter, MeterProvider, PeriodicExportingMetricReader } from '@opentelemetry/sdk-metrics';
 import * as t from 'io-ts';
 import { createStore, effects, openStore, table } from 'memoir';
@@ -12,6 +8,7 @@ import { metrics } from 'memoir/metrics';
 import { localCluster } from 'memoir/testing';
 import { expect, it, onTestFinished } from 'vitest';
 
+import { testFolder } from '../../../support/folders/temporary-folders.js';
 import { ClaimingProgram } from '../../../support/logs/claiming-program.js';
 import { MemoryBucket } from '../../../support/logs/memory-bucket.js';
 
@@ -45,8 +42,7 @@ function startSdk() {
 }
 
 it('OpenTelemetry reads the metrics of a durable store until they are removed', async () => {
-  const dir = mkdtempSync(join(tmpdir(), 'memoir-otel-'));
-  onTestFinished(() => rmSync(dir, { recursive: true, force: true }));
+  const dir = testFolder();
   const { provider, collect } = startSdk();
   await using store = await openStore({ tables, log: fileLog({ dir }) });
   const remove = metrics({ shop: store }).addTo(provider.getMeter('memoir'));

@@ -1,19 +1,15 @@
 // The rows of a projection can change without any batch that has those changes.
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-
-import { afterAll, expect, it } from 'vitest';
+import { expect, it } from 'vitest';
 import * as z from 'zod';
 
 import { commandOn } from '../../../../src/entries/commands.js';
 import { createFsm } from '../../../../src/entries/fsm.js';
 import { createStore, projection, table } from '../../../../src/entries/index.js';
 import { idle } from '../../../support/async/background-work.js';
+import { folderIn, suiteFolder } from '../../../support/folders/temporary-folders.js';
 import { mirrorSite } from '../../../support/mirror/mirror-site.js';
 
-const dir = mkdtempSync(join(tmpdir(), 'memoir-mirror-'));
-afterAll(() => rmSync(dir, { recursive: true }));
+const dir = suiteFolder();
 
 const row = z.object({ id: z.string() });
 const tables = { users: table(row, { primaryKey: 'id' }) };
@@ -41,7 +37,7 @@ it('copies the rows again if a state machine has run with another version of a p
 });
 
 it('compares the rows of a projection that follows a store after an erasure', async () => {
-  const site = mirrorSite({ dir: mkdtempSync(join(dir, 'follower-')) });
+  const site = mirrorSite({ dir: folderIn(dir) });
   using store = createStore({ tables });
   store.transact((tx) => ['ada lovelace', 'bob'].map((id) => tx.users.put({ id })));
   using follower = await store.project(labels(1));

@@ -1,23 +1,18 @@
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 
 import { createStore, openStore } from '../../../../src/entries/index.js';
 import { fileLog } from '../../../../src/entries/log-file.js';
 import { postgresLog } from '../../../../src/entries/log-postgres.js';
 import { createDatabase } from '../../../support/databases/shared-postgres.js';
+import { suiteFolder } from '../../../support/folders/temporary-folders.js';
 import { ALL, bank } from '../../../support/mirror/bank.js';
 import { expectEqual, pay, storeWith } from '../../../support/mirror/bank-stores.js';
 import { mirrorSite } from '../../../support/mirror/mirror-site.js';
 
 const databaseUrl = await createDatabase();
-let dir: string;
-beforeAll(async () => {
-  dir = await mkdtemp(join(tmpdir(), 'memoir-mirror-'));
-});
-afterAll(() => rm(dir, { recursive: true }));
+const dir = suiteFolder();
 
 describe.each(['PostgreSQL', 'SQLite'])('a mirror in %s, as the log drops batches', (kind) => {
   const newSite = () => mirrorSite(kind === 'PostgreSQL' ? { url: databaseUrl } : { dir });

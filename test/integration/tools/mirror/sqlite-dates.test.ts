@@ -1,8 +1,8 @@
 import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
-import { scratch } from '../../../../cli/test/support/memoir.js';
 import { createStore, date, table } from '../../../../src/entries/index.js';
+import { testFolder } from '../../../support/folders/temporary-folders.js';
 import { mirrorSite } from '../../../support/mirror/mirror-site.js';
 
 const tables = { days: table(t.strict({ id: t.Int, day: date }), { primaryKey: 'id' }) };
@@ -13,7 +13,7 @@ const TEXTS = YEARS.flatMap((year) => [`${year}-01-01T00:00:00.000Z`, `${year}-1
 
 /** A mirror of an empty store, and a function that adds the dates in their order. */
 async function emptyMirror() {
-  const site = mirrorSite({ dir: scratch() });
+  const site = mirrorSite({ dir: testFolder() });
   const store = createStore({ tables });
   await site.once(store, DAYS);
   const fill = () => store.transact((tx) => TEXTS.map((text, id) => tx.days.insert({ id, day: new Date(text) })));

@@ -1,16 +1,12 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-
-import { afterAll, describe, expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 
 import { createStore, readSnapshot } from '../../../../src/entries/index.js';
+import { suiteFolder } from '../../../support/folders/temporary-folders.js';
 import { ALL, bank } from '../../../support/mirror/bank.js';
 import { expectEqual, pay, storeWith } from '../../../support/mirror/bank-stores.js';
 import { mirrorSite, type MirrorSite } from '../../../support/mirror/mirror-site.js';
 
-const dir = mkdtempSync(join(tmpdir(), 'memoir-takeover-'));
-afterAll(() => rmSync(dir, { recursive: true, force: true }));
+const dir = suiteFolder();
 const newSite = () => mirrorSite({ dir });
 const setLease = (site: MirrorSite, until: number) =>
   site.sql(`update memoir_mirrors set state = json_set(state, '$.heldUntil', ${until})`);

@@ -1,8 +1,7 @@
 import { execFile } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { createServer, type RequestListener } from 'node:http';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 
@@ -11,6 +10,7 @@ import { nodeHandler } from 'memoir/server/node';
 import { describe, expect, it, onTestFinished } from 'vitest';
 
 import { freePorts } from '../../../support/databases/database-cluster.js';
+import { testFolder } from '../../../support/folders/temporary-folders.js';
 import { TestProcess } from '../../../support/processes/test-processes.js';
 import { root } from '../../../support/repository/repository.js';
 import { openPrices, type Price } from '../../../support/stores/priced-releases.js';
@@ -30,8 +30,7 @@ async function listen(port: number, listener: RequestListener): Promise<() => Pr
 }
 
 async function deploy() {
-  const cwd = mkdtempSync(join(tmpdir(), 'memoir-python-'));
-  onTestFinished(() => rmSync(cwd, { recursive: true, force: true }));
+  const cwd = testFolder();
   const port = (await freePorts(1))[0]!;
   const env = { MEMOIR_URL: `http://127.0.0.1:${port}`, AUTHORIZATION: 'Bearer etl', no_proxy: '127.0.0.1' };
   const python = (args: readonly string[], more = {}) =>

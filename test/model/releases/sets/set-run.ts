@@ -1,9 +1,8 @@
 // Runs the life of a set of stores, and compares each tenant with its twin.
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
 import { MemoirError } from '../../../../src/entries/index.js';
+import { OwnedFolder } from '../../../support/folders/temporary-folders.js';
 import { expectMatch, expectTrue } from '../../harness/match.js';
 import { attemptAsync, inTime, type Outcome } from '../../harness/outcome.js';
 import type { Store } from '../../harness/store-types.js';
@@ -40,7 +39,7 @@ interface Tenant {
 
 class SetRun {
   readonly trace: string[] = [];
-  readonly #dir = mkdtempSync(join(tmpdir(), 'memoir-set-'));
+  readonly #folder = new OwnedFolder();
   readonly #set: TenantSet;
   #tenants: Tenant[] = [];
   /** The releases, oldest first. */
@@ -73,7 +72,7 @@ class SetRun {
     readonly life: Life,
     readonly effects: string[],
   ) {
-    this.#set = new TenantSet(join(this.#dir, 'set'), life.setup);
+    this.#set = new TenantSet(join(this.#folder.path, 'set'), life.setup);
   }
 
   get #newest(): Program {
@@ -103,7 +102,7 @@ class SetRun {
         else this.#planned.push({ name, dice });
       }
     } finally {
-      await inTime('closing', this.#stop()).finally(() => rmSync(this.#dir, { recursive: true, force: true }));
+      await inTime('closing', this.#stop()).finally(() => this.#folder.remove());
     }
   }
 
@@ -205,7 +204,7 @@ class SetRun {
   async #add(dice: Dice): Promise<void> {
     if (this.#tenants.length === TENANTS_MAX) return;
     const name = `tenant${dice.step}`;
-    const twin = new Twin(join(this.#dir, name), this.life.setup, this.#note);
+    const twin = new Twin(join(this.#folder.path, name), this.life.setup, this.#note);
     await twin.create(this.#programs[0]!);
     twin.missed = this.#starts.slice(1);
     this.#tenants.push({ name, twin, offsets: [] });

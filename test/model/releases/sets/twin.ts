@@ -2,12 +2,13 @@
 //
 // Nothing is written to it while its tenant sleeps. So it is opened by these releases only when the tenant wakes up,
 // which lets it make the two exceptions of ADR 062 (`#heldBack` and `withoutDropsOf`). All else is as if it were awake.
-import { cpSync, mkdtempSync } from 'node:fs';
-import { basename, dirname, join } from 'node:path';
+import { cpSync } from 'node:fs';
+import { basename, dirname } from 'node:path';
 
 import { avro } from '../../../../src/entries/avro.js';
 import { json, openStore } from '../../../../src/entries/index.js';
 import { fileLog } from '../../../../src/entries/log-file.js';
+import { folderIn } from '../../../support/folders/temporary-folders.js';
 import { attemptAsync, type Outcome } from '../../harness/outcome.js';
 import type { Event, Store } from '../../harness/store-types.js';
 import { dropListOf, placesIn, type Definition } from '../definitions.js';
@@ -71,7 +72,7 @@ export class Twin {
 
   /** For a reader, and for a release that may be refused: neither takes the tenant any further. */
   copy(): Twin {
-    const copy = new Twin(mkdtempSync(join(dirname(this.dir), 'twin-')), this.setup, this.note);
+    const copy = new Twin(folderIn(dirname(this.dir)), this.setup, this.note);
     cpSync(this.dir, copy.dir, { recursive: true, filter: (path) => !isLock(path) });
     copy.offsets.push(...this.offsets);
     copy.missed = [...this.missed];

@@ -2,8 +2,7 @@
  * Random histories, from which random rows and fields are erased. A naive model keeps the batches as plain data, and
  * replaces each old address by searching all of their strings. All addresses are different, so none may remain.
  */
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 import fc from 'fast-check';
@@ -14,6 +13,7 @@ import { avro } from '../../../../src/entries/avro.js';
 import { json, openReplica, openStore, projection, table } from '../../../../src/entries/index.js';
 import { fileLog } from '../../../../src/entries/log-file.js';
 import type { AnyBatch } from '../../../../src/log/batch.js';
+import { OwnedFolder } from '../../../support/folders/temporary-folders.js';
 import { runs } from '../../../support/setup/runs.js';
 
 const Person = t.strict({ id: t.string, email: t.string, age: t.Int });
@@ -129,7 +129,8 @@ it('the history after erasures is that of a naive model, and no file has an eras
   const scenario = fc.tuple(fc.constantFrom(avro, json), fc.array(action, { minLength: 5, maxLength: 30 }));
   await fc.assert(
     fc.asyncProperty(scenario, async ([codec, actions]) => {
-      const dir = mkdtempSync(join(tmpdir(), 'memoir-erasing-'));
+      using folder = new OwnedFolder();
+      const dir = folder.path;
       const model = new Model();
       let store = await open(dir, codec);
       const replica = openReplica(definitions);
@@ -179,7 +180,6 @@ it('the history after erasures is that of a naive model, and no file has an eras
       } finally {
         replica.close();
         await store.close();
-        rmSync(dir, { recursive: true });
       }
     }),
     { numRuns: runs(60) },

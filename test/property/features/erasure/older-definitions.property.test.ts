@@ -2,8 +2,7 @@
  * Random rows under definitions that change from one release to the next, from which random values are erased. An
  * erasure may be refused, but must not leave a value or a log that reads differently from the store.
  */
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 import fc from 'fast-check';
@@ -13,6 +12,7 @@ import { expect, it } from 'vitest';
 import { avro } from '../../../../src/entries/avro.js';
 import { json, openStore, table, type DurableStore } from '../../../../src/entries/index.js';
 import { fileLog } from '../../../../src/entries/log-file.js';
+import { OwnedFolder } from '../../../support/folders/temporary-folders.js';
 import { fastDisk } from '../../../support/logs/fast-disk.js';
 import { runs } from '../../../support/setup/runs.js';
 
@@ -60,7 +60,8 @@ it('an erasure from data of older definitions leaves no old value, and a log tha
   const scenario = fc.tuple(fc.constantFrom(avro, json), fc.tuple(actions, actions, actions));
   await fc.assert(
     fc.asyncProperty(scenario, async ([codec, [first, ...later]]) => {
-      const dir = mkdtempSync(join(tmpdir(), 'memoir-releases-'));
+      using folder = new OwnedFolder();
+      const dir = folder.path;
       let release = 0;
       const open = async () => {
         const log = fileLog({ dir, codec, segmentBytes: 3000, host: { disk: fastDisk } });
@@ -120,7 +121,6 @@ it('an erasure from data of older definitions leaves no old value, and a log tha
         expect(gone.filter((mail) => files.some((bytes) => bytes.includes(mail)))).toEqual([]);
       } finally {
         await store.close();
-        rmSync(dir, { recursive: true });
       }
     }),
     { numRuns: runs(30) },

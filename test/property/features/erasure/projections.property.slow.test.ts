@@ -2,8 +2,7 @@
  * Random histories with erasures, in stores that keep more or less of their log, while others write and projections
  * follow. In every state that can be read, a projection has the rows that plain code computes from its sources.
  */
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readdirSync, readFileSync } from 'node:fs';
 import { join as joinPath } from 'node:path';
 
 import fc from 'fast-check';
@@ -13,6 +12,7 @@ import { expect, it } from 'vitest';
 import { count, groupBy, topN } from '../../../../src/entries/folds.js';
 import { createStore, MemoirError, openStore, projection, table } from '../../../../src/entries/index.js';
 import { fileLog } from '../../../../src/entries/log-file.js';
+import { OwnedFolder } from '../../../support/folders/temporary-folders.js';
 import { fastDisk } from '../../../support/logs/fast-disk.js';
 import { runs } from '../../../support/setup/runs.js';
 import { allowWarnings } from '../../../support/assertions/warnings.js';
@@ -202,7 +202,8 @@ it.each(Object.entries(KINDS))('projections are right after erasures in %s', asy
   let compared = 0;
   await fc.assert(
     fc.asyncProperty(fc.array(step, { minLength: 8, maxLength: 25 }), async (steps) => {
-      const dir = mkdtempSync(joinPath(tmpdir(), 'memoir-refold-'));
+      using folder = new OwnedFolder();
+      const dir = folder.path;
       const session = new Session();
       let store = (await open(dir)) as unknown as Store & Readable;
       try {
@@ -232,7 +233,6 @@ it.each(Object.entries(KINDS))('projections are right after erasures in %s', asy
         store.check({ report: true });
       } finally {
         await Promise.resolve(store.close());
-        rmSync(dir, { recursive: true });
       }
     }),
     { numRuns: runs(kind.startsWith('memory') ? 8 : 4) },

@@ -3,10 +3,6 @@
  * other defaults, and are migrated. When a release has read the log, and after each write, the hash that is kept with
  * each batch must be that of a snapshot, which is computed from the rows.
  */
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-
 import fc from 'fast-check';
 import * as t from 'io-ts';
 import { expect, it } from 'vitest';
@@ -14,6 +10,7 @@ import { expect, it } from 'vitest';
 import { avro } from '../../../../src/entries/avro.js';
 import { openStore, readSnapshot, table, type DurableStore } from '../../../../src/entries/index.js';
 import { fileLog } from '../../../../src/entries/log-file.js';
+import { OwnedFolder } from '../../../support/folders/temporary-folders.js';
 import { fastDisk } from '../../../support/logs/fast-disk.js';
 import { runs } from '../../../support/setup/runs.js';
 import { allowWarnings } from '../../../support/assertions/warnings.js';
@@ -93,36 +90,33 @@ const unchanged = { hasTable: true, migrates: false, fields: none, actions: [] }
 it('the state hash is that of the rows, whatever definitions they were written with', async () => {
   await fc.assert(
     fc.asyncProperty(fc.array(release, { minLength: 2, maxLength: 5 }), async (releases) => {
-      const dir = mkdtempSync(join(tmpdir(), 'memoir-hashes-'));
+      using folder = new OwnedFolder();
+      const dir = folder.path;
       let version = 1;
       let n = 0;
-      try {
-        for (const { hasTable, fields, migrates, actions } of releases) {
-          if (migrates) version++;
-          const { rows, migrate, drop } = definitionOf(fields, version);
-          const defined = hasTable ? { tables: { rows, others }, drop, ...migrate } : { tables: { others } };
-          const log = fileLog({ dir, host: { disk: fastDisk } });
-          const store = (await openStore({ ...defined, log, stateHash: true } as never)) as unknown as Store;
-          try {
+      for (const { hasTable, fields, migrates, actions } of releases) {
+        if (migrates) version++;
+        const { rows, migrate, drop } = definitionOf(fields, version);
+        const defined = hasTable ? { tables: { rows, others }, drop, ...migrate } : { tables: { others } };
+        const log = fileLog({ dir, host: { disk: fastDisk } });
+        const store = (await openStore({ ...defined, log, stateHash: true } as never)) as unknown as Store;
+        try {
+          await check(store);
+          for (const { do: what, id } of actions) {
+            if (what === 'save' && store.head > 0) await store.saveSnapshot().catch(() => undefined);
+            const own = hasTable ? Object.fromEntries(fieldsOf(fields, 'default').map((name) => [name, n])) : {};
+            await store.transact((tx) => {
+              const written = tx.rows ?? tx.others;
+              if (what === 'put') written.put({ id, n: n++, ...own });
+              else if (written.get(id) === undefined) return;
+              else if (what === 'delete') written.delete(id);
+              else if (what === 'update') written.update(id, { n: n++ });
+            });
             await check(store);
-            for (const { do: what, id } of actions) {
-              if (what === 'save' && store.head > 0) await store.saveSnapshot().catch(() => undefined);
-              const own = hasTable ? Object.fromEntries(fieldsOf(fields, 'default').map((name) => [name, n])) : {};
-              await store.transact((tx) => {
-                const written = tx.rows ?? tx.others;
-                if (what === 'put') written.put({ id, n: n++, ...own });
-                else if (written.get(id) === undefined) return;
-                else if (what === 'delete') written.delete(id);
-                else if (what === 'update') written.update(id, { n: n++ });
-              });
-              await check(store);
-            }
-          } finally {
-            await store.close();
           }
+        } finally {
+          await store.close();
         }
-      } finally {
-        rmSync(dir, { recursive: true });
       }
     }),
     {

@@ -4,13 +4,13 @@ import { join } from 'node:path';
 import { retry } from 'rxjs';
 import { describe, expect, it, onTestFinished } from 'vitest';
 
-import { scratch } from '../../../../cli/test/support/memoir.js';
 import { changeConsumer, listConsumers } from '../../../../src/entries/control.js';
 import { openStore, type LogPlan } from '../../../../src/entries/index.js';
 import { fileLog } from '../../../../src/entries/log-file.js';
 import { metrics } from '../../../../src/entries/metrics.js';
 import { fileLogs, openStores } from '../../../../src/entries/stores.js';
 import { lagOf } from '../../../../src/features/consumers/consumer-lag.js';
+import { testFolder } from '../../../support/folders/temporary-folders.js';
 import { BlockMedium } from '../../../support/logs/memory-block-store.js';
 import { tables } from '../../../support/sharing/counters.js';
 import { MAILER, offsetsOf, processesOn } from '../../../support/sharing/leased-consumers.js';
@@ -23,7 +23,7 @@ const ALL = ['1: insert x', '2: insert y', '3: insert z'];
 const LOAD = ['reset counters', 'rows x,y,z', 'loaded counters'];
 const QUIET = { onError: () => undefined };
 
-async function onFolder(options: object = {}, log: LogPlan = fileLog({ dir: scratch() })) {
+async function onFolder(options: object = {}, log: LogPlan = fileLog({ dir: testFolder() })) {
   const store = await openStore({ tables, log, ...options });
   onTestFinished(() => store.close());
   return store;
@@ -182,7 +182,7 @@ it('removes a name that another process owns', async () => {
 });
 
 it('sums the lag of many stores', async () => {
-  const stores = await openStores({ tables, logs: fileLogs({ dir: scratch() }) });
+  const stores = await openStores({ tables, logs: fileLogs({ dir: testFolder() }) });
   onTestFinished(() => stores.close());
   for (const tenant of ['a', 'b'])
     await stores.use(
@@ -200,7 +200,7 @@ it('sums the lag of many stores', async () => {
 
 describe('a new name is stored before the next batch', () => {
   it('in a folder', async () => {
-    const plan = fileLog({ dir: scratch() });
+    const plan = fileLog({ dir: testFolder() });
     const log = await plan.open();
     const order: string[] = [];
     const save = log.positions!.save.bind(log.positions);
@@ -217,7 +217,7 @@ describe('a new name is stored before the next batch', () => {
   });
 
   it('in a synchronous store', async () => {
-    const [dir, killed] = [scratch(), scratch()];
+    const [dir, killed] = [testFolder(), testFolder()];
     const store = await openStore({ tables, log: fileLog({ dir }), sync: true });
     subscribe(store, { name });
     store.transact((tx) => tx.counters.put({ name: 'x', value: 1 }));
@@ -242,7 +242,7 @@ describe('a new name is stored before the next batch', () => {
 });
 
 it('says that a change has taken effect if it cannot be saved', async () => {
-  const dir = scratch();
+  const dir = testFolder();
   const store = await onFolder(QUIET, fileLog({ dir }));
   await put(store);
   const subscriber = subscribe(store, BROKER);

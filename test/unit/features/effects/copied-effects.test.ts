@@ -1,5 +1,3 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
 import { expect, it, onTestFinished } from 'vitest';
@@ -7,6 +5,7 @@ import { expect, it, onTestFinished } from 'vitest';
 import { createStore, openStore, projection, readSnapshot } from '../../../../src/entries/index.js';
 import { fileLog } from '../../../../src/entries/log-file.js';
 import { events, mailsTo, tables } from '../../../support/effects/mail-effects.js';
+import { testFolder } from '../../../support/folders/temporary-folders.js';
 import { copyFolder } from '../../../support/logs/copy-folder.js';
 
 function withEffects(names: readonly string[]) {
@@ -24,8 +23,7 @@ async function open(dir: string, ...names: readonly string[]) {
 
 /** Its original has had no events, and a program without effects has opened it. */
 async function copiedFolder(): Promise<string> {
-  const root = mkdtempSync(join(tmpdir(), 'memoir-effects-'));
-  onTestFinished(() => rmSync(root, { recursive: true, force: true }));
+  const root = testFolder();
   const { store } = await open(join(root, 'live'));
   await store.transact((tx) => tx.tickets.put({ id: 't1' }));
   await store.close();

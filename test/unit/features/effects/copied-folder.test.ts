@@ -1,12 +1,11 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it } from 'vitest';
 
 import { openStore } from '../../../../src/entries/index.js';
 import { fileLog } from '../../../../src/entries/log-file.js';
 import { events, mailsTo, tables, type Handler } from '../../../support/effects/mail-effects.js';
+import { testFolder } from '../../../support/folders/temporary-folders.js';
 import { copyFolder } from '../../../support/logs/copy-folder.js';
 
 const errors: unknown[] = [];
@@ -21,8 +20,7 @@ const openIn = (dir: string, handler: Handler) =>
   });
 
 it('an effect waits in a copy of the folder, and goes on in the original', async () => {
-  const root = mkdtempSync(join(tmpdir(), 'memoir-effects-'));
-  onTestFinished(() => rmSync(root, { recursive: true, force: true }));
+  const root = testFolder();
   const [dir, copied] = [join(root, 'original'), join(root, 'copy')];
   const down = await openIn(dir, () => {
     throw new Error('down');

@@ -1,7 +1,3 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-
 import * as t from 'io-ts';
 import { afterEach, describe, expect, it, onTestFinished } from 'vitest';
 
@@ -9,6 +5,7 @@ import { effects, event, openStore, table } from '../../../../src/entries/index.
 import { fileLog } from '../../../../src/entries/log-file.js';
 import { sharedLog, type SharedLogPlan } from '../../../../src/entries/log-shared.js';
 import { platform } from '../../../../src/platform/platform.js';
+import { testFolder } from '../../../support/folders/temporary-folders.js';
 import { BlockMedium } from '../../../support/logs/memory-block-store.js';
 
 const Ticket = t.strict({ id: t.string });
@@ -39,9 +36,7 @@ const older = release('older', ['Opened']);
 const newer = release('newer', ['Opened', 'Closed', 'Merged'], events);
 
 function newFolder() {
-  const dir = mkdtempSync(join(tmpdir(), 'memoir-effects-'));
-  onTestFinished(() => rmSync(dir, { recursive: true, force: true }));
-  return fileLog({ dir });
+  return fileLog({ dir: testFolder() });
 }
 
 function newSharedLog(writers: 'one' | 'many') {

@@ -1,19 +1,15 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-
 import * as t from 'io-ts';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { beforeEach, describe, expect, it } from 'vitest';
 
 import { openStore, table } from '../../../../src/entries/index.js';
 import { fileLog, type FileLogOptions } from '../../../../src/entries/log-file.js';
+import { testFolder } from '../../../support/folders/temporary-folders.js';
 
 const tables = { tasks: table(t.strict({ id: t.string }), { primaryKey: 'id' }) };
 const events = { Done: t.strict({ by: t.string }) };
 
 let dir: string;
-beforeEach(() => void (dir = mkdtempSync(join(tmpdir(), 'memoir-'))));
-afterEach(() => rmSync(dir, { recursive: true }));
+beforeEach(() => void (dir = testFolder()));
 
 const openNewer = (options: Partial<FileLogOptions> = {}) =>
   openStore({ tables, events, log: fileLog({ dir, ...options }) });

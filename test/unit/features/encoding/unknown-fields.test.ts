@@ -1,13 +1,10 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-
 import * as t from 'io-ts';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { beforeEach, describe, expect, it } from 'vitest';
 
 import { avro } from '../../../../src/entries/avro.js';
 import { openStore, readSnapshot, table } from '../../../../src/entries/index.js';
 import { fileLog } from '../../../../src/entries/log-file.js';
+import { testFolder } from '../../../support/folders/temporary-folders.js';
 
 const Level = t.keyof({ high: null, low: null });
 const Older = t.strict({ id: t.string, was: Level });
@@ -16,8 +13,7 @@ const older = { tasks: table(Older, { primaryKey: 'id' }) };
 const newer = { tasks: table(Newer, { primaryKey: 'id' }) };
 
 let dir: string;
-beforeEach(() => void (dir = mkdtempSync(join(tmpdir(), 'memoir-'))));
-afterEach(() => rmSync(dir, { recursive: true }));
+beforeEach(() => void (dir = testFolder()));
 
 const options = () => ({ log: fileLog({ dir, keep: { batches: 2 } }), stateHash: true });
 const openOlder = (more = {}) => openStore({ tables: older, ...options(), ...more });

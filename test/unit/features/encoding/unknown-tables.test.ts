@@ -1,20 +1,16 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-
 import * as t from 'io-ts';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { beforeEach, describe, expect, it } from 'vitest';
 
 import { createStore, openStore, readSnapshot, table } from '../../../../src/entries/index.js';
 import { avro } from '../../../../src/entries/avro.js';
 import { fileLog } from '../../../../src/entries/log-file.js';
+import { testFolder } from '../../../support/folders/temporary-folders.js';
 
 const tasks = table(t.strict({ id: t.string, n: t.number }), { primaryKey: 'id' });
 const notes = table(t.strict({ task: t.string, at: t.Int, text: t.string }), { primaryKey: ['task', 'at'] });
 
 let dir: string;
-beforeEach(() => void (dir = mkdtempSync(join(tmpdir(), 'memoir-'))));
-afterEach(() => rmSync(dir, { recursive: true }));
+beforeEach(() => void (dir = testFolder()));
 
 const log = (keep = 1) => fileLog({ dir, keep: { batches: keep } });
 /** A program that knows both tables, and one that knows only `tasks`. */

@@ -1,5 +1,4 @@
-import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { cpSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 
 import avsc from 'avsc';
@@ -8,10 +7,11 @@ import { event, json, openStore, projection, readLog, table } from 'memoir';
 import { avro } from 'memoir/avro';
 import { fileLog, type FileLogOptions } from 'memoir/log/file';
 import { sharedLog } from 'memoir/log/shared';
-import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
+import { beforeEach, describe, expect, it } from 'vitest';
 
 import { goldenTables, inMemory } from '../../../golden/history.js';
 import { eventually } from '../../../support/async/eventually.js';
+import { testFolder } from '../../../support/folders/temporary-folders.js';
 import { fastDisk } from '../../../support/logs/fast-disk.js';
 import { BlockMedium } from '../../../support/logs/memory-block-store.js';
 import { root } from '../../../support/repository/repository.js';
@@ -33,9 +33,8 @@ const definitions = { tables: { people }, events, projections: [greetings] };
 
 let dir: string;
 beforeEach(() => {
-  dir = mkdtempSync(join(tmpdir(), 'memoir-erase-'));
+  dir = testFolder();
 });
-afterEach(() => rmSync(dir, { recursive: true, force: true }));
 
 const logOf = (options: Partial<FileLogOptions> = {}) =>
   fileLog({ dir, segmentBytes: 8000, host: { disk: fastDisk }, ...options });
@@ -191,8 +190,7 @@ describe('what reads the log meanwhile', () => {
       for await (const { offset } of batches) seen.push(offset);
     })();
     await eventually(() => expect(seen).toHaveLength(40));
-    const to = `${dir}-copies`;
-    onTestFinished(() => rmSync(to, { recursive: true, force: true }));
+    const to = join(testFolder(), 'copies');
     const copies = [0, 1, 2].map(async (i) => logOf().backup(join(to, String(i))));
     for (const key of ['p1', 'p2', 'p3']) await store.erase({ table: 'people', key });
     for (const report of await Promise.all(copies)) expect(report.isWhole).toBe(true);

@@ -1,13 +1,13 @@
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 import * as t from 'io-ts';
 import { json, openStore, table, type DurableStore } from 'memoir';
 import { avro } from 'memoir/avro';
 import { fileLog } from 'memoir/log/file';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { beforeEach, describe, expect, it } from 'vitest';
 
+import { testFolder } from '../../../support/folders/temporary-folders.js';
 import { fastDisk } from '../../../support/logs/fast-disk.js';
 import { allowWarnings } from '../../../support/assertions/warnings.js';
 
@@ -15,9 +15,8 @@ allowWarnings('ErasureIncomplete');
 
 let dir: string;
 beforeEach(() => {
-  dir = mkdtempSync(join(tmpdir(), 'memoir-erase-'));
+  dir = testFolder();
 });
-afterEach(() => rmSync(dir, { recursive: true, force: true }));
 
 const codecs = [avro, json];
 const logOf = (codec = avro) => fileLog({ dir, codec, host: { disk: fastDisk } });

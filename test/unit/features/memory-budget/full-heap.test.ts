@@ -1,3 +1,5 @@
+import { join } from 'node:path';
+
 import * as t from 'io-ts';
 import { firstValueFrom, lastValueFrom, Subject } from 'rxjs';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
@@ -8,10 +10,10 @@ import { Snapshot } from '../../../../src/features/snapshots/snapshot.js';
 import { platform } from '../../../../src/platform/platform.js';
 import { rejectionOf } from '../../../support/assertions/thrown-errors.js';
 import { allowWarnings } from '../../../support/assertions/warnings.js';
-import { temporaryFolder } from '../../../support/git/git-folders.js';
+import { suiteFolder } from '../../../support/folders/temporary-folders.js';
 import { doc, openDocs, save, useSmallHeap } from '../../../support/stores/small-heap.js';
 
-const folder = temporaryFolder();
+const folder = suiteFolder();
 
 allowWarnings('HeapNearlyFull');
 
@@ -22,7 +24,7 @@ describe('transactions that pile up', () => {
     { isFull: true, options: { pendingBytesMax: 2 ** 26 }, codes: [undefined] },
   ])('end with $codes, if the heap is full: $isFull, with $options', async ({ isFull, options, codes }) => {
     const heap = useSmallHeap();
-    const store = await openDocs(folder(`pending-${isFull}-${codes.length}`), options);
+    const store = await openDocs(join(folder, `pending-${isFull}-${codes.length}`), options);
     if (isFull) heap.fill();
     const calls = Array.from({ length: 200 }, (_, id) => store.transact((tx) => tx.docs.put({ id, body: '' })));
     const ends = await Promise.allSettled(calls);
@@ -33,7 +35,7 @@ describe('transactions that pile up', () => {
 
 it('a commit waits for a snapshot that holds too much, but only while the heap is nearly full', async () => {
   const heap = useSmallHeap();
-  const store = await openDocs(folder('stall'));
+  const store = await openDocs(join(folder, 'stall'));
   const resumed = new Subject<void>();
   const pause = vi.spyOn(Snapshot.prototype, 'chunks').mockImplementation(async function* (this: Snapshot) {
     pause.mockRestore();
@@ -59,7 +61,7 @@ it('a commit waits for a snapshot that holds too much, but only while the heap i
 
 it('a subscription gets fewer messages ahead while the heap is nearly full', async () => {
   const heap = useSmallHeap();
-  const store = await openDocs(folder('subscription'));
+  const store = await openDocs(join(folder, 'subscription'));
   await save(store, 80);
   heap.fill();
   const unacked: { ack(): void }[] = [];
@@ -76,7 +78,7 @@ it('a subscription gets fewer messages ahead while the heap is nearly full', asy
 
 it('a served history needs memory only for the versions that it returns', async () => {
   useSmallHeap();
-  const store = await openDocs(folder('history'));
+  const store = await openDocs(join(folder, 'history'));
   for (let i = 1; i <= 40; i++) await store.transact((tx) => tx.docs.put({ id: 1, body: `${i}`.padEnd(500_000) }));
   await store.transact((tx) => tx.docs.delete(1));
   const authenticate = () => ({ user: { id: 'ada' } });
@@ -91,7 +93,7 @@ it('a served history needs memory only for the versions that it returns', async 
 describe('a large past state', () => {
   it('shares the rows that have not changed, and keeps few states beside it', async () => {
     useSmallHeap();
-    const store = await openDocs(folder('shared'));
+    const store = await openDocs(join(folder, 'shared'));
     await save(store, 60, 60);
     await store.saveSnapshot();
     await save(store, 100);
@@ -104,7 +106,7 @@ describe('a large past state', () => {
 
   it('is refused while it does not fit, unlike one of its rows', async () => {
     const heap = useSmallHeap();
-    const store = await openDocs(folder('refused'));
+    const store = await openDocs(join(folder, 'refused'));
     await save(store, 180, 60);
     heap.exhaust();
     const count = () => readAt(store, 60, (db) => [...db.docs.scan()].length);

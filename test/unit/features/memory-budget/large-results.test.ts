@@ -1,3 +1,5 @@
+import { join } from 'node:path';
+
 import * as t from 'io-ts';
 import { expect, it, onTestFinished } from 'vitest';
 
@@ -6,14 +8,14 @@ import { serve } from '../../../../src/entries/server.js';
 import { sharedLog } from '../../../../src/log/blocks/shared-log.js';
 import { rejectionOf } from '../../../support/assertions/thrown-errors.js';
 import { allowWarnings } from '../../../support/assertions/warnings.js';
-import { temporaryFolder } from '../../../support/git/git-folders.js';
+import { suiteFolder } from '../../../support/folders/temporary-folders.js';
 import { BlockMedium } from '../../../support/logs/memory-block-store.js';
 import { doc, openDocs, save, tables, useSmallHeap } from '../../../support/stores/small-heap.js';
 import { ResultLimit } from '../../../../src/log/result-limit.js';
 import { replay } from '../../../../src/entries/replay.js';
 import { commandOn } from '../../../../src/entries/commands.js';
 
-const folder = temporaryFolder();
+const folder = suiteFolder();
 
 allowWarnings('HeapNearlyFull');
 
@@ -46,7 +48,7 @@ it.each<[string, string, (store: Awaited<ReturnType<typeof openShared>>) => Prom
 
 it('refuses an erasure whose texts do not fit, and changes nothing', async () => {
   const heap = useSmallHeap();
-  const store = await openDocs(folder('erasure'));
+  const store = await openDocs(join(folder, 'erasure'));
   await save(store, 3);
   heap.exhaust();
   expect(await rejectionOf(store.erase({ table: 'docs', key: 0 }))).toMatchObject({ reason: 'PastTooLarge' });
@@ -87,7 +89,7 @@ it('compares a diff with a refused read by the rows that it keeps, however many 
 
 it('refuses a replay onto a fork that keeps all batches, if they do not fit', async () => {
   const heap = useSmallHeap();
-  const store = await openDocs(folder('replay'));
+  const store = await openDocs(join(folder, 'replay'));
   await save(store, 3);
   const commands = { remove: commandOn(tables)(t.number, (tx, id) => void tx.docs.delete(id)) };
   using whole = await store.fork({ at: 0, keep: 'all' });
@@ -100,7 +102,7 @@ it('refuses a replay onto a fork that keeps all batches, if they do not fit', as
 
 it('returns a small diff of many batches in a full heap', async () => {
   const heap = useSmallHeap();
-  const store = await openDocs(folder('diff'));
+  const store = await openDocs(join(folder, 'diff'));
   for (let i = 0; i < 20; i++) await store.transact((tx) => tx.docs.put({ id: 1, body: `${i}`.padEnd(1000) }));
   heap.exhaust();
   expect(store.diff(1, 20)).toHaveLength(1);
@@ -108,7 +110,7 @@ it('returns a small diff of many batches in a full heap', async () => {
 
 it('keeps each version once, and serves a page of a history that does not fit', async () => {
   const heap = useSmallHeap();
-  const store = await openDocs(folder('history'), { mode: 'production' });
+  const store = await openDocs(join(folder, 'history'), { mode: 'production' });
   await save(store, 40);
   const [first, second] = store.history('docs', 0);
   expect(second!.before).toBe(first!.after);

@@ -1,3 +1,5 @@
+import { join } from 'node:path';
+
 import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
@@ -5,12 +7,12 @@ import { createStore, forgetStream, openStore, undoStacks, type StoreStats } fro
 import { fileLog } from '../../../../src/entries/log-file.js';
 import { sharedLog } from '../../../../src/entries/log-shared.js';
 import { collectWarnings } from '../../../support/assertions/warnings.js';
-import { temporaryFolder } from '../../../support/git/git-folders.js';
+import { suiteFolder } from '../../../support/folders/temporary-folders.js';
 import { fastDisk } from '../../../support/logs/fast-disk.js';
 import { BlockMedium } from '../../../support/logs/memory-block-store.js';
 import { doc, openDocs, save, tables, useSmallHeap } from '../../../support/stores/small-heap.js';
 
-const folder = temporaryFolder();
+const folder = suiteFolder();
 const events = { Done: t.strict({}) };
 const jobs = (batch: number, length = 100) => Array.from({ length }, (_, i) => `job-${batch}-${i}`);
 const bytesOf = (store: { stats(): StoreStats }, use: string) => store.stats().memory!.otherBytes![use]!;
@@ -18,7 +20,7 @@ const bytesOf = (store: { stats(): StoreStats }, use: string) => store.stats().m
 describe('streams', () => {
   it('count with the window, and keep their events and heads when it shrinks', async () => {
     useSmallHeap();
-    const open = () => openStore({ events, log: fileLog({ dir: folder('jobs'), host: { disk: fastDisk } }) });
+    const open = () => openStore({ events, log: fileLog({ dir: join(folder, 'jobs'), host: { disk: fastDisk } }) });
     const writer = await open();
     for (let batch = 0; batch < 20; batch++)
       await writer.transact((tx) => jobs(batch).forEach((stream) => tx.emit('Done', {}, { stream })));
@@ -55,10 +57,10 @@ describe('streams', () => {
 describe('a nearly full heap', () => {
   it('releases the past states and index pages of an idle store', async () => {
     const heap = useSmallHeap();
-    const writer = await openDocs(folder('idle'));
+    const writer = await openDocs(join(folder, 'idle'));
     await save(writer, 60, 5);
     await writer.close();
-    const store = await openDocs(folder('idle'));
+    const store = await openDocs(join(folder, 'idle'));
     const read = () => {
       using past = store.asOf(7);
       return [past.docs.get(1), store.history('docs', 1).length];

@@ -1,3 +1,5 @@
+import { join } from 'node:path';
+
 import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
@@ -6,16 +8,16 @@ import { createFsm } from '../../../../src/entries/fsm.js';
 import { createStore, openStore, undoStacks } from '../../../../src/entries/index.js';
 import { sharedLog } from '../../../../src/entries/log-shared.js';
 import { collectWarnings } from '../../../support/assertions/warnings.js';
-import { temporaryFolder } from '../../../support/git/git-folders.js';
+import { suiteFolder } from '../../../support/folders/temporary-folders.js';
 import { BlockMedium } from '../../../support/logs/memory-block-store.js';
 import { doc, LIMIT, openDocs, save, tables, useSmallHeap } from '../../../support/stores/small-heap.js';
 
-const folder = temporaryFolder();
+const folder = suiteFolder();
 
 describe('the default window on a folder', () => {
   it('keeps to its share without a warning, and the past stays readable', async () => {
     useSmallHeap();
-    const store = await openDocs(folder('share'), { stateHash: true });
+    const store = await openDocs(join(folder, 'share'), { stateHash: true });
     await store.transact((tx) => tx.docs.put(doc(7, 1)), { meta: { actor: 'ada' } });
     const first = store.batch(1);
     const hash = store.stateHash();
@@ -30,23 +32,23 @@ describe('the default window on a folder', () => {
   });
 
   it('is bounded while the store opens', async () => {
-    const before = await openDocs(folder('opening'), { keep: 'all' });
+    const before = await openDocs(join(folder, 'opening'), { keep: 'all' });
     await save(before, 20, 20);
     await before.close();
     useSmallHeap();
-    expect((await openDocs(folder('opening'))).stats().log.batches).toBe(10);
+    expect((await openDocs(join(folder, 'opening'))).stats().log.batches).toBe(10);
   });
 
   it('shares the budget with other stores, also idle ones', async () => {
     useSmallHeap();
-    const stores = await Promise.all(['idle', 'small', 'busy'].map((name) => openDocs(folder(name))));
+    const stores = await Promise.all(['idle', 'small', 'busy'].map((name) => openDocs(join(folder, name))));
     for (const [i, times] of [20, 2, 20].entries()) await save(stores[i]!, times);
     await expect.poll(() => stores.map((store) => store.stats().log.batches)).toEqual([4, 2, 4]);
   });
 
   it('keeps what a view holds, and refuses no write for it', async () => {
     useSmallHeap();
-    const store = await openDocs(folder('view'), { pinnedBytesMax: 1 });
+    const store = await openDocs(join(folder, 'view'), { pinnedBytesMax: 1 });
     await save(store, 1);
     using view = store.now();
     await save(store, 40);

@@ -1,13 +1,10 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-
 import * as t from 'io-ts';
 import { lastValueFrom } from 'rxjs';
 import { describe, expect, it, onTestFinished } from 'vitest';
 
 import { openStore, readAt, table, timeline, type MemoirError } from '../../../../src/entries/index.js';
 import { sharedLog } from '../../../../src/log/blocks/shared-log.js';
+import { testFolder } from '../../../support/folders/temporary-folders.js';
 import { BlockMedium } from '../../../support/logs/memory-block-store.js';
 import { count, groupBy, sum } from '../../../../src/entries/folds.js';
 import { fileLog } from '../../../../src/entries/log-file.js';
@@ -15,9 +12,7 @@ import type { LogPlan } from '../../../../src/log/byte-log.js';
 import { TestRandom } from '../../../support/random/test-random.js';
 
 function inFolder(): LogPlan {
-  const dir = mkdtempSync(join(tmpdir(), 'memoir-'));
-  onTestFinished(() => rmSync(dir, { recursive: true }));
-  return fileLog({ dir });
+  return fileLog({ dir: testFolder() });
 }
 
 function inDatabase(): LogPlan {

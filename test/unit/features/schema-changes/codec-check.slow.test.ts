@@ -1,10 +1,6 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-
 import * as t from 'io-ts';
 import { BigIntFromString, DateFromISOString, NonEmptyString, nonEmptyArray, optionFromNullable } from 'io-ts-types';
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
 
 import { avro } from '../../../../src/entries/avro.js';
@@ -21,13 +17,13 @@ import {
 import { fileLog } from '../../../../src/entries/log-file.js';
 import { eventually } from '../../../support/async/eventually.js';
 import { CUSTOM_CODECS, MARCH } from '../../../support/codecs/io-ts-types.js';
+import { testFolder } from '../../../support/folders/temporary-folders.js';
 
 const ISO = MARCH.toISOString();
 
 /** A log with one row and one event, both with this value in the field `v`. */
 async function logWith(codec: t.Mixed, v: unknown, bytes = json, more: object = {}) {
-  const dir = mkdtempSync(join(tmpdir(), 'memoir-codecs-'));
-  onTestFinished(() => rmSync(dir, { recursive: true, force: true }));
+  const dir = testFolder();
   const warnings: unknown[] = [];
   const optionsFor = (field: t.Mixed) => ({
     tables: { users: table(t.strict({ id: t.string, v: field }), { primaryKey: 'id' }) },

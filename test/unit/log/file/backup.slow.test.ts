@@ -2,7 +2,6 @@ import {
   copyFileSync,
   existsSync,
   mkdirSync,
-  mkdtempSync,
   readdirSync,
   rmSync,
   statSync,
@@ -10,17 +9,17 @@ import {
   unlinkSync,
   writeFileSync,
 } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
 import * as t from 'io-ts';
 import { openStore, table } from 'memoir';
 import { fileLog, type FileLogOptions } from 'memoir/log/file';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { beforeEach, describe, expect, it } from 'vitest';
 
 import type { Disk, FileIdentity } from '../../../../src/log/file/host/disk.js';
 import { systemDisk } from '../../../../src/log/file/host/node-host.js';
 import { windowsDisk } from '../../../../src/log/file/host/windows-disk.js';
+import { testFolder } from '../../../support/folders/temporary-folders.js';
 import { fastDisk } from '../../../support/logs/fast-disk.js';
 import { copyFolder } from '../../../support/logs/copy-folder.js';
 
@@ -28,9 +27,8 @@ const tables = { tasks: table(t.strict({ id: t.Int, text: t.string }), { primary
 
 let root: string;
 beforeEach(() => {
-  root = mkdtempSync(join(tmpdir(), 'memoir-backup-'));
+  root = testFolder();
 });
-afterEach(() => rmSync(root, { recursive: true, force: true }));
 
 const open = async (name: string, options: Partial<FileLogOptions> = {}, onError?: (error: unknown) => void) =>
   openStore({

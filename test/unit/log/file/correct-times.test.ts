@@ -1,14 +1,14 @@
-import { cpSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { cpSync, readdirSync, readFileSync, renameSync } from 'node:fs';
 import { join } from 'node:path';
 
 import * as t from 'io-ts';
 import { json, openStore, table } from 'memoir';
 import { avro } from 'memoir/avro';
 import { fileLog } from 'memoir/log/file';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { beforeEach, describe, expect, it } from 'vitest';
 
 import { systemDisk } from '../../../../src/log/file/host/node-host.js';
+import { testFolder } from '../../../support/folders/temporary-folders.js';
 import { bodiesAfter, schemaOf } from '../../../support/logs/byte-log-contract.js';
 
 const tables = { items: table(t.strict({ id: t.Int, text: t.string }), { primaryKey: 'id' }) };
@@ -16,9 +16,8 @@ const events = { Made: t.strict({ id: t.Int }) };
 
 let dir: string;
 beforeEach(() => {
-  dir = mkdtempSync(join(tmpdir(), 'memoir-times-'));
+  dir = testFolder();
 });
-afterEach(() => rmSync(dir, { recursive: true, force: true }));
 
 /** The batches with even offsets have an id that the caller gave. */
 async function write(log: ReturnType<typeof fileLog>) {
@@ -62,7 +61,7 @@ describe('a repair with the option latest', () => {
   it('takes effect completely if it is interrupted, or not at all', async () => {
     const log = fileLog({ dir, segmentBytes: 3000 });
     const before = await write(log);
-    const original = `${dir}-original`;
+    const original = testFolder();
     cpSync(dir, original, { recursive: true });
     await log.repair({ latest: new Date(40_000) });
     const names = readdirSync(dir).filter((name) => /^(log|snapshot|clean)/.test(name));
@@ -72,7 +71,7 @@ describe('a repair with the option latest', () => {
       [true, 3],
       [true, names.length],
     ] as const) {
-      const copy = `${dir}-interrupted`;
+      const copy = testFolder();
       cpSync(original, copy, { recursive: true });
       const folder = join(copy, `replace-${'a'.repeat(32)}${isCommitted ? '' : '.tmp'}`);
       cpSync(dir, folder, { recursive: true, filter: (path) => !/lock|aside/.test(path) });
@@ -82,9 +81,7 @@ describe('a repair with the option latest', () => {
       store.check();
       await store.close();
       expect(readdirSync(copy).filter((name) => name.startsWith('replace'))).toEqual([]);
-      rmSync(copy, { recursive: true });
     }
-    rmSync(original, { recursive: true });
   });
 
   it('keeps releases that know only format 1 from appending to files that are still to be replaced', async () => {

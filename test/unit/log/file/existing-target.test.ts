@@ -4,13 +4,13 @@ import { dirname, join, resolve } from 'node:path';
 import { fileLog, type Disk, type Host } from 'memoir/log/file';
 import { describe, expect, it } from 'vitest';
 
-import { scratch } from '../../../../cli/test/support/memoir.js';
 import { systemDisk } from '../../../../src/log/file/host/node-host.js';
+import { testFolder } from '../../../support/folders/temporary-folders.js';
 import { idsIn, openPeople } from '../../../support/logs/backups.js';
 
 /** A log with two rows, and an empty volume that only its owner may read. */
 async function prepare() {
-  const root = scratch();
+  const root = testFolder();
   const from = join(root, 'data');
   const to = join(root, 'target');
   await using program = await openPeople(fileLog({ dir: from }));

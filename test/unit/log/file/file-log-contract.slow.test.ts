@@ -1,9 +1,8 @@
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
 import { fileLog } from 'memoir/log/file';
 
+import { testFolder } from '../../../support/folders/temporary-folders.js';
 import { testByteLog } from '../../../support/logs/byte-log-contract.js';
 import { SimulatedDisk } from '../../../support/logs/simulated-disk.js';
 import { SimulatedHost } from '../../../support/logs/simulated-host.js';
@@ -11,12 +10,9 @@ import { SimulatedHost } from '../../../support/logs/simulated-host.js';
 for (const fsync of ['always', 'never', { everyMs: 1 }] as const) {
   testByteLog(`a file log with fsync ${JSON.stringify(fsync)}`, {
     secondWriter: 'lock',
-    create: async () => {
-      const dir = await mkdtemp(join(tmpdir(), 'memoir-log-'));
-      return {
-        open: () => fileLog({ dir: join(dir, 'a/b'), fsync, segmentBytes: 900 }).open(),
-        remove: () => rm(dir, { recursive: true }),
-      };
+    create: () => {
+      const dir = testFolder();
+      return Promise.resolve({ open: () => fileLog({ dir: join(dir, 'a/b'), fsync, segmentBytes: 900 }).open() });
     },
   });
 }

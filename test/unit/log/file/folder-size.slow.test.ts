@@ -1,18 +1,17 @@
-import { cpSync, mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { cpSync, readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 
 import * as t from 'io-ts';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { beforeEach, describe, expect, it } from 'vitest';
 
 import { openStore, table } from '../../../../src/entries/index.js';
 import { fileLog } from '../../../../src/entries/log-file.js';
 import { goldenTables } from '../../../golden/history.js';
+import { testFolder } from '../../../support/folders/temporary-folders.js';
 import { root } from '../../../support/repository/repository.js';
 
 let dir: string;
-beforeEach(() => void (dir = mkdtempSync(join(tmpdir(), 'memoir-'))));
-afterEach(() => rmSync(dir, { recursive: true }));
+beforeEach(() => void (dir = testFolder()));
 
 const log = () => fileLog({ dir, fsync: 'never' });
 const sizes = (kind: string): readonly number[] => {

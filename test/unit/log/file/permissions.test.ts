@@ -1,17 +1,19 @@
+import { join } from 'node:path';
+
 import { expect, it } from 'vitest';
 
 import { fileLog } from '../../../../src/entries/log-file.js';
 import { rejectionOf } from '../../../support/assertions/thrown-errors.js';
-import { temporaryFolder } from '../../../support/git/git-folders.js';
+import { suiteFolder } from '../../../support/folders/temporary-folders.js';
 import { fastDisk } from '../../../support/logs/fast-disk.js';
 
-const folder = temporaryFolder();
+const folder = suiteFolder();
 
 it.each([
   ['EACCES', true],
   ['EMFILE', false],
 ])('tells how to restore the owner of files that fail with %s: %s', async (code, hasAdvice) => {
-  const dir = folder(code);
+  const dir = join(folder, code);
   await (await fileLog({ dir, host: { disk: fastDisk } }).open()).close();
   const disk = { ...fastDisk, open: () => Promise.reject(Object.assign(new Error(code), { code })) };
   const error = await rejectionOf(fileLog({ dir, host: { disk } }).open());

@@ -1,20 +1,19 @@
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join, normalize } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 
 import { fileLog, type Disk } from 'memoir/log/file';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { beforeEach, describe, expect, it } from 'vitest';
 
 import type { ByteLog } from '../../../../src/log/byte-log.js';
 import { systemDisk } from '../../../../src/log/file/host/node-host.js';
+import { testFolder } from '../../../support/folders/temporary-folders.js';
 import { bodiesAfter, schemaOf } from '../../../support/logs/byte-log-contract.js';
 
 let dir: string;
 beforeEach(() => {
-  dir = mkdtempSync(join(tmpdir(), 'memoir-removed-'));
+  dir = testFolder();
 });
-afterEach(() => rmSync(dir, { recursive: true, force: true }));
 
 const append = (log: ByteLog) => log.append(bodiesAfter(log.head, 1), schemaOf('a'));
 const newest = (start: string) =>

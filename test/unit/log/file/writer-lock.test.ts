@@ -1,32 +1,23 @@
-import {
-  constants,
-  mkdirSync,
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  renameSync,
-  rmSync,
-  writeFileSync,
-} from 'node:fs';
+import { constants, mkdirSync, readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { copyFile } from 'node:fs/promises';
-import { hostname, tmpdir } from 'node:os';
+import { hostname } from 'node:os';
 import { join } from 'node:path';
 
 import { fileLog, type Disk, type Owner } from 'memoir/log/file';
-import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 
 import type { ByteLog } from '../../../../src/log/byte-log.js';
 import { systemDisk } from '../../../../src/log/file/host/node-host.js';
 import { platform } from '../../../../src/platform/platform.js';
 import { collect } from '../../../support/async/async-iterables.js';
+import { testFolder } from '../../../support/folders/temporary-folders.js';
 import { bodiesAfter, schemaOf } from '../../../support/logs/byte-log-contract.js';
 import { copyFolder } from '../../../support/logs/copy-folder.js';
 
 let dir: string;
 beforeEach(() => {
-  dir = mkdtempSync(join(tmpdir(), 'memoir-lock-'));
+  dir = testFolder();
 });
-afterEach(() => rmSync(dir, { recursive: true, force: true }));
 
 /** Waits a hundredth of the time. */
 const quickly = (ms: number, then: () => void) => {
@@ -256,13 +247,12 @@ describe('the lock of a log', () => {
   it('does not lock a copy of the folder', async () => {
     const log = await fileLog({ dir }).open();
     await log.append(bodiesAfter(0, 3), schemaOf('a'));
-    const copy = `${dir}-copy`;
+    const copy = join(testFolder(), 'copy');
     await copyFolder(dir, copy);
     const second = await fileLog({ dir: copy, host: { after: quickly } }).open();
     expect(second.head).toBe(3);
     await second.close();
     await log.close();
-    rmSync(copy, { recursive: true });
   });
 
   it('is lost if the folder is replaced: writes fail, and onFailure is called', async () => {

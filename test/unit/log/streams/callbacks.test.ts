@@ -1,13 +1,10 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-
 import * as t from 'io-ts';
 import { finalize } from 'rxjs';
 import { fileLog } from 'memoir/log/file';
 import { describe, expect, it } from 'vitest';
 
 import { createStore, openStore, table, type Store } from '../../../../src/entries/index.js';
+import { testFolder } from '../../../support/folders/temporary-folders.js';
 
 const tables = { items: table(t.strict({ id: t.string, n: t.number }), { primaryKey: 'id' }) };
 type Items = Pick<Store<typeof tables>, 'changes' | 'live' | 'follow' | 'consume' | 'waitFor' | 'head' | 'stats'>;
@@ -149,7 +146,7 @@ describe('a closed store', () => {
   });
 
   it('releases its folder, even if a finalizer throws', async () => {
-    const dir = mkdtempSync(join(tmpdir(), 'memoir-callbacks-'));
+    const dir = testFolder();
     const reported: unknown[] = [];
     const store = await openStore({ tables, log: fileLog({ dir }), onError: (error) => reported.push(error) });
     store
@@ -163,6 +160,5 @@ describe('a closed store', () => {
     await store.close();
     await (await openStore({ tables, log: fileLog({ dir }) })).close();
     expect(reported).toHaveLength(1);
-    rmSync(dir, { recursive: true });
   });
 });

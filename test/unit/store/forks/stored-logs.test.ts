@@ -1,7 +1,3 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-
 import * as t from 'io-ts';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 
@@ -10,13 +6,12 @@ import { fileLog } from '../../../../src/entries/log-file.js';
 import { sharedLog } from '../../../../src/entries/log-shared.js';
 import { LoadedState } from '../../../../src/features/snapshots/snapshot-loader.js';
 import { Engine } from '../../../../src/engine/tables/engine.js';
+import { testFolder } from '../../../support/folders/temporary-folders.js';
 import { BlockMedium } from '../../../support/logs/memory-block-store.js';
 import { accounts, bank, pay } from '../../../support/stores/forked-bank.js';
 
 function newFolder() {
-  const dir = mkdtempSync(join(tmpdir(), 'memoir-forks-'));
-  onTestFinished(() => rmSync(dir, { recursive: true, force: true }));
-  return fileLog({ dir });
+  return fileLog({ dir: testFolder() });
 }
 
 function newSharedLog() {

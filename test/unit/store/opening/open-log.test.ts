@@ -1,16 +1,14 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-
 import * as t from 'io-ts';
 import { openStore, table } from 'memoir';
 import { fileLog } from 'memoir/log/file';
 import { expect, it } from 'vitest';
 
+import { testFolder } from '../../../support/folders/temporary-folders.js';
+
 const tables = { tasks: table(t.strict({ id: t.string }), { primaryKey: 'id' }) };
 
 it('openStore with waitForLock waits until the log is closed elsewhere', async () => {
-  const dir = mkdtempSync(join(tmpdir(), 'memoir-deploy-'));
+  const dir = testFolder();
   const log = fileLog({ dir });
   const old = await openStore({ tables, log });
   await expect(openStore({ tables, log, waitForLock: 150 })).rejects.toMatchObject({ code: 'LogLocked' });
@@ -20,7 +18,6 @@ it('openStore with waitForLock waits until the log is closed elsewhere', async (
   const next = await opening;
   expect(next.now().tasks.has('last')).toBe(true);
   await next.close();
-  rmSync(dir, { recursive: true });
 });
 
 it('openStore rejects a negative waitForLock', async () => {

@@ -1,5 +1,3 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
 import { createStore, event, openStore, projection, readSnapshot, type Snapshot } from 'memoir';
@@ -7,6 +5,7 @@ import { avro } from 'memoir/avro';
 import { fileLog } from 'memoir/log/file';
 import { describe, expect, it, onTestFinished } from 'vitest';
 
+import { testFolder } from '../../../support/folders/temporary-folders.js';
 import { events, keyed, paymentStore, tables, totalsOf, users } from '../../../support/stores/payment-pipelines.js';
 
 const folded = projection({
@@ -24,17 +23,13 @@ const save = async (store: { snapshot(): Snapshot }) => ({
 
 /** A store in a new folder. Its clock stands still, so that times do not tell histories apart. */
 async function open(options: object = {}, backup?: { readonly dir: string; readonly at?: number | undefined }) {
-  const parent = mkdtempSync(join(tmpdir(), 'memoir-projected-'));
-  const dir = join(parent, 'data');
+  const dir = join(testFolder(), 'data');
   const log = fileLog({ dir });
   if (backup !== undefined) await log.restore(backup.dir, { at: backup.at });
   const errors: unknown[] = [];
   const onError = (error: unknown): void => void errors.push(error);
   const store = await openStore({ tables: { users }, events, log, clock: () => 1000, onError, ...options });
-  onTestFinished(async () => {
-    await store.close();
-    rmSync(parent, { recursive: true });
-  });
+  onTestFinished(() => store.close());
   const pay = (sum: number, labels = {}) => store.transact((tx) => tx.emit('Paid', { user: 'ada', sum }), labels);
   return { store, dir, pay, errors };
 }

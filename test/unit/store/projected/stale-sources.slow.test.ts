@@ -1,17 +1,19 @@
+import { join } from 'node:path';
+
 import { openStore } from 'memoir';
 import { count, groupBy } from 'memoir/folds';
 import { fileLog } from 'memoir/log/file';
 import { expect, it } from 'vitest';
 
-import { temporaryFolder } from '../../../support/git/git-folders.js';
+import { suiteFolder } from '../../../support/folders/temporary-folders.js';
 import { events, keyed, totalsOf, users } from '../../../support/stores/payment-pipelines.js';
 
-const folder = temporaryFolder();
+const folder = suiteFolder();
 
 it('refuses reads of a background projection until the stale projection that it reads is rebuilt', async () => {
   const totals = totalsOf(keyed);
   const bySum = groupBy({ name: 'bySum', of: totals.tables, by: 'sum', measures: { n: count() } });
-  const options = { tables: { users }, events, log: fileLog({ dir: folder('data') }) };
+  const options = { tables: { users }, events, log: fileLog({ dir: join(folder, 'data') }) };
   const pay = async (projections: readonly (typeof totals)[]) => {
     await using store = await openStore({ ...options, projections });
     return (await store.transact((tx) => tx.emit('Paid', { user: 'ada', sum: 1 }))).offset;

@@ -1,6 +1,5 @@
-import { cpSync, mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { basename, join } from 'node:path';
+import { cpSync } from 'node:fs';
+import { basename } from 'node:path';
 
 import * as t from 'io-ts';
 import { afterEach, describe, expect, it, onTestFinished } from 'vitest';
@@ -15,6 +14,7 @@ import { metrics } from '../../../../src/entries/metrics.js';
 import { fileLogs, openStores } from '../../../../src/entries/stores.js';
 import { localCluster } from '../../../../src/entries/testing.js';
 import type { LogPlan } from '../../../../src/log/byte-log.js';
+import { testFolder } from '../../../support/folders/temporary-folders.js';
 import { fastDisk } from '../../../support/logs/fast-disk.js';
 import { BlockMedium } from '../../../support/logs/memory-block-store.js';
 import { centsIn, holdBuild, orders, spent } from '../../../support/stores/online-rebuilds.js';
@@ -25,13 +25,7 @@ const errors: unknown[] = [];
 const base = { tables: { orders }, mode: 'production', onError: (error: unknown) => void errors.push(error) } as const;
 afterEach(() => expect(errors.splice(0)).toEqual([]));
 
-function newDir(): string {
-  const dir = mkdtempSync(join(tmpdir(), 'memoir-online-'));
-  onTestFinished(() => rmSync(dir, { recursive: true }));
-  return dir;
-}
-
-const folder = (dir = newDir()): LogPlan =>
+const folder = (dir = testFolder()): LogPlan =>
   fileLog({ dir, fsync: 'never', segmentBytes: 4000, host: { disk: fastDisk } });
 
 function shared(writers: 'one' | 'many'): LogPlan {
@@ -283,7 +277,7 @@ describe('an online rebuild', () => {
   });
 
   it.each([1, 2])('leaves files that version %i opens after a crash', async (version) => {
-    const [dir, copy] = [newDir(), newDir()];
+    const [dir, copy] = [testFolder(), testFolder()];
     await building(await filled(folder(dir)));
     cpSync(dir, copy, { recursive: true, filter: (path) => path === dir || basename(path).endsWith('.avro') });
     expect(await built(await open(folder(copy), [spent(version)], { rebuild: 'blocking' }))).toBe(101 * version);
@@ -322,7 +316,7 @@ describe('an online rebuild', () => {
   });
 
   it('keeps a tenant open until it ends', async () => {
-    const options = { ...base, logs: fileLogs({ dir: newDir(), fsync: 'never' }), idleMs: 0 };
+    const options = { ...base, logs: fileLogs({ dir: testFolder(), fsync: 'never' }), idleMs: 0 };
     const before = await openStores({ ...options, projections: [spent(1)] as Projection[] as [] });
     await before.use('acme', (store) => order(store, 100), { create: true });
     await before.close();

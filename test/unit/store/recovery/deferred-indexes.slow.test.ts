@@ -1,11 +1,9 @@
-import { mkdtempSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import * as t from 'io-ts';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { openStore, table } from '../../../../src/entries/index.js';
 import { fileLog } from '../../../../src/entries/log-file.js';
 import { OrderedTree } from '../../../../src/engine/indexes/tree/ordered-tree.js';
+import { testFolder } from '../../../support/folders/temporary-folders.js';
 
 const Task = t.strict({ id: t.string, status: t.string });
 const tables = { tasks: table(Task, { primaryKey: 'id', indexes: { byStatus: ['status'] } }) };
@@ -13,7 +11,7 @@ const ROWS = 5000;
 
 /** A folder with a snapshot of `ROWS` rows, all with the status `open`. */
 async function savedFolder(): Promise<string> {
-  const dir = mkdtempSync(join(tmpdir(), 'deferred-'));
+  const dir = testFolder();
   await using store = await openStore({ tables, log: fileLog({ dir, fsync: 'never' }) });
   await store.transact((tx) => {
     for (let i = 0; i < ROWS; i++) tx.tasks.insert({ id: `t${i}`, status: 'open' });
@@ -41,7 +39,7 @@ describe('the indexes of a store that was opened from a snapshot', () => {
     const Item = t.intersection([t.strict({ id: t.string, n: t.number }), t.partial({ label: t.string })]);
     const indexes = { byN: ['n'], byLabel: { on: ['label', 'n'], sparse: true } } as const;
     const all = { items: table(Item, { primaryKey: 'id', indexes }) };
-    const dir = mkdtempSync(join(tmpdir(), 'deferred-'));
+    const dir = testFolder();
     const store = await openStore({ tables: all, log: fileLog({ dir, fsync: 'never' }) });
     await store.transact((tx) => {
       for (let i = 0; i < 2 * ROWS; i++) {

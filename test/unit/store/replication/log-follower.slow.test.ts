@@ -1,5 +1,4 @@
-import { mkdtempSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 import * as t from 'io-ts';
@@ -11,6 +10,7 @@ import type { FollowingStore, LogPlan, MemoirError } from '../../../../src/entri
 import type { Disk } from '../../../../src/entries/log-file.js';
 import { systemDisk } from '../../../../src/log/file/host/node-host.js';
 import { eventually } from '../../../support/async/eventually.js';
+import { testFolder } from '../../../support/folders/temporary-folders.js';
 import { fastDisk } from '../../../support/logs/fast-disk.js';
 import { MemoryMedium } from '../../../support/logs/memory-byte-log.js';
 
@@ -22,10 +22,9 @@ let dir: string;
 /** Errors reported to `onError`. Tests that expect some remove them. */
 const errors: unknown[] = [];
 beforeEach(() => {
-  dir = mkdtempSync(join(tmpdir(), 'memoir-following-'));
+  dir = testFolder();
 });
 afterEach(() => {
-  rmSync(dir, { recursive: true, force: true });
   expect(errors.splice(0)).toEqual([]);
 });
 
@@ -295,7 +294,8 @@ describe('a read-only store', () => {
   });
 
   it('resets its streams when the folder is replaced by another log', async () => {
-    const other = await openStore({ tables, log: fileLog({ dir: `${dir}-other` }) });
+    const otherDir = testFolder();
+    const other = await openStore({ tables, log: fileLog({ dir: otherDir }) });
     await fill(other, 9);
     await other.close();
     const writer = await write();
@@ -303,12 +303,11 @@ describe('a read-only store', () => {
     await writer.close();
     const reader = await read();
     const [marked, plain] = [received(reader, { markers: true }), received(reader)];
-    renameSync(dir, `${dir}-old`);
-    renameSync(`${dir}-other`, dir);
+    renameSync(dir, join(testFolder(), 'old'));
+    renameSync(otherDir, dir);
     await eventually(() => expect([marked, plain]).toEqual([['caughtUp 3', 'reset 9'], ['LineageChanged']]));
     expect(reader.now().items.size).toBe(7);
     await reader.close();
-    rmSync(`${dir}-old`, { recursive: true });
   });
 
   it.each([

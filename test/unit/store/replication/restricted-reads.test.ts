@@ -4,8 +4,8 @@ import { count, groupBy } from 'memoir/folds';
 import { fileLog } from 'memoir/log/file';
 import { expect, it } from 'vitest';
 
-import { scratch } from '../../../../cli/test/support/memoir.js';
 import type { ReadRestrictions } from '../../../../src/store/replication/restricted-reads.js';
+import { testFolder } from '../../../support/folders/temporary-folders.js';
 
 const orders = table(t.strict({ id: t.number, customer: t.string }), { primaryKey: 'id' });
 const prices = table(t.strict({ id: t.number }), { primaryKey: 'id' });
@@ -14,7 +14,7 @@ const definitions = { tables: { orders, prices }, projections: [totals] };
 
 /** Three batches that change all tables, with a snapshot after the second. */
 async function openRestricted(restrictions: ReadRestrictions) {
-  const log = fileLog({ dir: scratch(), fsync: 'never' });
+  const log = fileLog({ dir: testFolder(), fsync: 'never' });
   await using writer = await openStore({ ...definitions, log });
   for (const id of [1, 2, 3]) {
     await writer.transact((tx) => [tx.orders.insert({ id, customer: 'ada' }), tx.prices.insert({ id })]);

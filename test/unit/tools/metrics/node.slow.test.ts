@@ -1,6 +1,3 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
 
 import * as t from 'io-ts';
@@ -11,6 +8,8 @@ import { fileLog } from 'memoir/log/file';
 import { metrics } from 'memoir/metrics';
 import { localCluster } from 'memoir/testing';
 import { expect, it, onTestFinished, vi } from 'vitest';
+
+import { testFolder } from '../../../support/folders/temporary-folders.js';
 
 const tables = { jobs: table(t.strict({ id: t.string }), { primaryKey: 'id' }) };
 const events = { Due: t.strict({ id: t.string }) };
@@ -25,8 +24,7 @@ const commands = {
 };
 
 async function start() {
-  const dir = mkdtempSync(join(tmpdir(), 'memoir-metrics-'));
-  onTestFinished(() => rmSync(dir, { recursive: true }));
+  const dir = testFolder();
   const emails = effects({ name: 'emails', events, on: { Due: () => Promise.reject(new Error('down')) } });
   const release = { tables, events, commands, effects: [emails], subscriptions: ['search'] };
   const cluster = localCluster();

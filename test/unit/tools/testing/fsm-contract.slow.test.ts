@@ -1,13 +1,11 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 import fc from 'fast-check';
-import { afterAll, describe, expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 
 import type { Entry } from '../../../../src/entries/fsm.js';
 import { fsmContract, type Check } from '../../../../src/entries/testing.js';
+import { suiteFolder } from '../../../support/folders/temporary-folders.js';
 import { bundleScript } from '../../../support/processes/bundle-script.js';
 import { create, createWithPid } from '../../../support/state-machines/contract-machine.js';
 import { payingMachine } from '../../../support/state-machines/paying-machine.js';
@@ -24,8 +22,7 @@ const otherProcess = {
   module: new URL('../../../support/state-machines/contract-machine.ts', import.meta.url),
   execArgv: ['--import', 'tsx'],
 };
-const dir = mkdtempSync(join(tmpdir(), 'memoir-machines-'));
-afterAll(() => rmSync(dir, { recursive: true }));
+const dir = suiteFolder();
 
 const contract = (factory: () => Machine) =>
   fsmContract({ create: factory, commands, runs: 12, entriesMax: 12, seed: 7 });

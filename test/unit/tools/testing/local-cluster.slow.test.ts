@@ -1,5 +1,3 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { mock } from 'node:test';
 
@@ -12,6 +10,7 @@ import { openNode } from '../../../../src/entries/fsm.js';
 import { listTimers, schedule, table } from '../../../../src/entries/index.js';
 import { fileLog } from '../../../../src/log/file/file-log.js';
 import { localCluster } from '../../../../src/tools/testing/local-cluster.js';
+import { testFolder } from '../../../support/folders/temporary-folders.js';
 
 const STEP_MS = 30_000;
 const tables = {
@@ -58,7 +57,7 @@ describe.each(CLOCKS)('localCluster under the fake timers of $name', (clock) => 
       });
 
     beforeEach(() => {
-      root = mkdtempSync(join(tmpdir(), 'memoir-fake-timers-'));
+      root = testFolder();
       cluster = localCluster();
       errors = [];
       clock.install();
@@ -66,7 +65,6 @@ describe.each(CLOCKS)('localCluster under the fake timers of $name', (clock) => 
 
     afterEach(() => {
       clock.uninstall();
-      rmSync(root, { recursive: true, force: true });
       expect(errors).toEqual([]);
     });
 

@@ -1,5 +1,3 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
 import { expect, it, onTestFinished } from 'vitest';
@@ -7,13 +5,14 @@ import { expect, it, onTestFinished } from 'vitest';
 import { queryOn } from '../../../../src/entries/query.js';
 import { fileLogs, openStores } from '../../../../src/entries/stores.js';
 import { collectWarnings } from '../../../support/assertions/warnings.js';
+import { testFolder } from '../../../support/folders/temporary-folders.js';
 import { member, serveTeams, teamClient, teamTables, type Send } from '../../../support/servers/served-teams.js';
 
 /** A client without `store`, whose user is in the team `ä` at first. */
 async function setUp(link = (send: Send): Send => send) {
-  const dir = mkdtempSync(join(tmpdir(), 'memoir-served-'));
+  const dir = testFolder();
   const stores = await openStores({ tables: teamTables, logs: fileLogs({ dir: join(dir, 'teams') }) });
-  onTestFinished(() => stores.close().then(() => rmSync(dir, { recursive: true })));
+  onTestFinished(() => stores.close());
   const { send } = serveTeams(stores);
   const session = { team: 'ä' };
   const { onError, warnings } = collectWarnings();

@@ -1,5 +1,4 @@
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 import * as t from 'io-ts';
@@ -13,6 +12,7 @@ import { sharedLog } from '../../../../src/log/blocks/shared-log.js';
 import { nodeHandler } from '../../../../src/entries/server-node.js';
 import { serve, sessionTables } from '../../../../src/entries/server.js';
 import { platform } from '../../../../src/platform/platform.js';
+import { testFolder } from '../../../support/folders/temporary-folders.js';
 import { listen } from '../../../support/network/listen.js';
 import { BlockMedium } from '../../../support/logs/memory-block-store.js';
 import {
@@ -31,12 +31,6 @@ import { allowWarnings } from '../../../support/assertions/warnings.js';
 
 allowWarnings('QuotaNearlyReached', 'QuotaReached');
 
-function folder() {
-  const dir = mkdtempSync(join(tmpdir(), 'memoir-served-'));
-  onTestFinished(() => rmSync(dir, { recursive: true }));
-  return dir;
-}
-
 const handlerOf = (store: object, options = {}) =>
   serve<typeof servedTables>(store as never, { commands: bankCommands, authenticate, ...options });
 const postTo = (store: object, options = {}) => poster(handlerOf(store, options));
@@ -52,7 +46,7 @@ describe('a store in files', () => {
     { codec: json, sync: false },
     { codec: avro, sync: true },
   ])('knows outcomes after it is opened again, with sync: $sync', async ({ codec, sync }) => {
-    const options = { tables: servedTables, log: fileLog({ dir: folder(), codec }), sync: sync as false };
+    const options = { tables: servedTables, log: fileLog({ dir: testFolder(), codec }), sync: sync as false };
     const requests = [queue(1, [open('a'), add(-1), add(2)]), { commands: [{ id: '1', ...add(3) }] }];
     for (let life = 0; life < 3; life++) {
       await using store = await openStore(options);
@@ -63,7 +57,7 @@ describe('a store in files', () => {
   });
 
   it('syncs once for the commands of a request, refused ones included', async () => {
-    await using store = await openStore({ tables: servedTables, log: fileLog({ dir: folder() }) });
+    await using store = await openStore({ tables: servedTables, log: fileLog({ dir: testFolder() }) });
     const post = postTo(store);
     await post(queue(1, [open('a')]));
     const syncs = () => store.stats().writes.syncs!.count;
@@ -80,7 +74,10 @@ describe('a store in files', () => {
       open: command(t.string, (tx, id) => void tx.accounts.insert({ id })),
       close: command(t.string, (tx, id) => tx.accounts.delete(id)),
     };
-    await using store = await openStore({ tables: { ...limits, ...sessionTables() }, log: fileLog({ dir: folder() }) });
+    await using store = await openStore({
+      tables: { ...limits, ...sessionTables() },
+      log: fileLog({ dir: testFolder() }),
+    });
     const post = postTo(store, { commands, onError: () => {} });
     const steps = [open('a'), open('b'), { name: 'close', input: 'a' }, open('c'), { name: 'close', input: 'c' }];
     for (const request of [queue(1, steps), { commands: steps.map((one, i) => ({ id: `${i}`, ...one })) }])
@@ -88,7 +85,7 @@ describe('a store in files', () => {
   });
 
   it('answers 503 and records nothing when it is closed, and 403 when it is read-only', async () => {
-    const log = fileLog({ dir: folder() });
+    const log = fileLog({ dir: testFolder() });
     const store = await openStore({ tables: servedTables, log });
     const post = postTo(store);
     await store.close();
@@ -182,7 +179,7 @@ describe('erasure', () => {
   const grace = { name: 'join', input: { id: 'user-grace', email: 'grace@example.org', born: 1906.25 } };
 
   it('removes results and the sessions of the erased user from state and files, and keeps other outcomes', async () => {
-    const dir = folder();
+    const dir = testFolder();
     const options = { tables: { people, ...sessionTables() }, log: fileLog({ dir, codec: json }) };
     const requests = [queue(1, [grace, grace]), { commands: [{ id: '1', ...grace }] }];
     {

@@ -1,19 +1,15 @@
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 import * as t from 'io-ts';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 
 import { createStore, readSnapshot, table } from '../../../../../src/entries/index.js';
 import { writeSnapshot } from '../../../../../src/entries/log-file.js';
+import { suiteFolder } from '../../../../support/folders/temporary-folders.js';
 
 const tables = { items: table(t.strict({ id: t.string }), { primaryKey: 'id' }) };
-let dir: string;
-beforeAll(() => {
-  dir = mkdtempSync(join(tmpdir(), 'memoir-snapshot-'));
-});
-afterAll(() => rmSync(dir, { recursive: true, force: true }));
+const dir = suiteFolder();
 
 describe('writeSnapshot', () => {
   it('replaces an existing file, and leaves no temporary file', async () => {

@@ -1,9 +1,8 @@
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 
 import * as t from 'io-ts';
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it } from 'vitest';
 
 import {
   createStore,
@@ -14,6 +13,7 @@ import {
   type Transaction,
 } from '../../../../../src/entries/index.js';
 import { fileLog } from '../../../../../src/entries/log-file.js';
+import { testFolder } from '../../../../support/folders/temporary-folders.js';
 import { fastDisk } from '../../../../support/logs/fast-disk.js';
 
 const tables = { people: table(t.strict({ id: t.string, email: t.string }), { primaryKey: 'id' }) };
@@ -62,8 +62,7 @@ it('an erasure reaches events of the state whose batches are gone, in the store 
 });
 
 it('an erasure leaves nothing of them in files that an older version of the events has written', async () => {
-  const dir = mkdtempSync(join(tmpdir(), 'memoir-streams-'));
-  onTestFinished(() => rmSync(dir, { recursive: true, force: true }));
+  const dir = testFolder();
   const log = () => fileLog({ dir, host: { disk: fastDisk } });
   const old = await openStore({ ...options, log: log() });
   await fill(old);

@@ -1,21 +1,17 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-
 import * as t from 'io-ts';
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it } from 'vitest';
 
 import { openStore, table, type CheckableStore } from '../../../../../src/entries/index.js';
 import { fileLog } from '../../../../../src/entries/log-file.js';
 import { resumingStore } from '../../../../../src/fsm/host/resuming/resuming-store.js';
 import { StoreSwitch, type Generation } from '../../../../../src/fsm/host/resuming/store-switch.js';
 import { eventually } from '../../../../support/async/eventually.js';
+import { testFolder } from '../../../../support/folders/temporary-folders.js';
 
 const tables = { tasks: table(t.strict({ id: t.number }), { primaryKey: 'id' }) };
 
 it('continues streams that were reading old batches from a folder when it was opened again', async () => {
-  const dir = mkdtempSync(join(tmpdir(), 'memoir-resuming-'));
-  onTestFinished(() => rmSync(dir, { recursive: true }));
+  const dir = testFolder();
   const errors: unknown[] = [];
   const open = async () => {
     const retiring = new AbortController();

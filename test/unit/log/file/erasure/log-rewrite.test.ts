@@ -1,7 +1,6 @@
 import {
   cpSync,
   mkdirSync,
-  mkdtempSync,
   readdirSync,
   readFileSync,
   renameSync,
@@ -10,25 +9,24 @@ import {
   statSync,
   writeFileSync,
 } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { beforeEach, describe, expect, it } from 'vitest';
 
 import { fileLog } from '../../../../../src/entries/log-file.js';
 import type { Disk } from '../../../../../src/log/file/host/disk.js';
 import { systemDisk } from '../../../../../src/log/file/host/node-host.js';
 import type { ByteLog, LogEntry, LogChange } from '../../../../../src/log/byte-log.js';
+import { testFolder } from '../../../../support/folders/temporary-folders.js';
 import { bodiesAfter, bodyOf, collect, schemaOf } from '../../../../support/logs/byte-log-contract.js';
 import { root } from '../../../../support/repository/repository.js';
 import { snapshotBytes } from '../../../../support/logs/snapshot-bytes.js';
 
 let dir: string;
 beforeEach(() => {
-  dir = mkdtempSync(join(tmpdir(), 'memoir-rewrite-'));
+  dir = testFolder();
 });
-afterEach(() => rmSync(dir, { recursive: true, force: true }));
 
 const plan = () => fileLog({ dir, segmentBytes: 2000 });
 const schema = schemaOf('a');
@@ -159,7 +157,7 @@ describe('rewriting a log', () => {
   it('is completed by the next process if it was interrupted after its commit', async () => {
     const log = await plan().open();
     await appendEach(log, 30);
-    const copy = mkdtempSync(join(tmpdir(), 'memoir-rewrite-'));
+    const copy = testFolder();
     await log.close();
     cpSync(dir, copy, { recursive: true });
     const again = await plan().open();
@@ -173,7 +171,6 @@ describe('rewriting a log', () => {
     writeFileSync(join(replacement, 'erased'), '');
     rmSync(dir, { recursive: true });
     cpSync(copy, dir, { recursive: true });
-    rmSync(copy, { recursive: true });
     expect(hasSecret(3)).toBe(true);
     const recovered = await fileLog({ dir, segmentBytes: 2000, isCopy: false }).open();
     expect(recovered.head).toBe(31);

@@ -1,7 +1,3 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-
 import * as t from 'io-ts';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 
@@ -10,6 +6,7 @@ import { createStore, openStore, table } from '../../../../../src/entries/index.
 import { fileLog } from '../../../../../src/entries/log-file.js';
 import { serve } from '../../../../../src/entries/server.js';
 import { platform } from '../../../../../src/platform/platform.js';
+import { testFolder } from '../../../../support/folders/temporary-folders.js';
 import { authenticate } from '../../../../support/servers/served-bank.js';
 import { callerOf, deskStore, seen, servedDesk, ticket } from '../../../../support/servers/served-desk.js';
 import { allowWarnings } from '../../../../support/assertions/warnings.js';
@@ -120,8 +117,7 @@ describe('a row that hides others under a negation', () => {
     ['table', undefined],
     ['field', { owner: 'erased' }],
   ])('goes on hiding their past if it is erased, and a release renames its %s', async (renamed, fields) => {
-    const dir = mkdtempSync(join(tmpdir(), 'memoir-past-'));
-    onTestFinished(() => rmSync(dir, { recursive: true }));
+    const dir = testFolder();
     const first = await openStore({ tables: { topics, notes }, log: fileLog({ dir }) });
     await first.transact((tx) => [
       tx.topics.insert({ id: 1, slug: 'secret', owner: 'bob' }),
@@ -149,8 +145,7 @@ describe('a row that hides others under a negation', () => {
   });
 
   it('goes on hiding their past if it is of a projection that was added after it was deleted', async () => {
-    const dir = mkdtempSync(join(tmpdir(), 'memoir-past-'));
-    onTestFinished(() => rmSync(dir, { recursive: true }));
+    const dir = testFolder();
     const first = await openStore({ tables: { topics, notes }, log: fileLog({ dir }) });
     await first.transact((tx) => [
       tx.topics.insert({ id: 1, slug: 'secret', owner: 'bob' }),

@@ -1,7 +1,3 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-
 import * as t from 'io-ts';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 
@@ -10,6 +6,7 @@ import { fileLog } from '../../../../../src/entries/log-file.js';
 import { nodeHandler } from '../../../../../src/entries/server-node.js';
 import { sharedLog } from '../../../../../src/log/blocks/shared-log.js';
 import { seededRandom } from '../../../../../src/txn/seeded-random.js';
+import { testFolder } from '../../../../support/folders/temporary-folders.js';
 import { BlockMedium } from '../../../../support/logs/memory-block-store.js';
 import { listen } from '../../../../support/network/listen.js';
 import { queue, results } from '../../../../support/servers/served-bank.js';
@@ -26,9 +23,7 @@ import {
 } from '../../../../support/servers/served-board.js';
 
 function folderLog() {
-  const dir = mkdtempSync(join(tmpdir(), 'memoir-undo-'));
-  onTestFinished(() => rmSync(dir, { recursive: true }));
-  return fileLog({ dir });
+  return fileLog({ dir: testFolder() });
 }
 
 function logOn(medium: BlockMedium, options = {}) {

@@ -1,8 +1,4 @@
 /** Reads of states that are not in the store's memory. */
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-
 import { expect, it, onTestFinished, vi } from 'vitest';
 
 import { openStore } from '../../../../../src/entries/index.js';
@@ -10,6 +6,7 @@ import { fileLog } from '../../../../../src/entries/log-file.js';
 import { sessionTables } from '../../../../../src/entries/server.js';
 import { BatchDecoder } from '../../../../../src/log/format/batch-coder.js';
 import { MemoryAccount } from '../../../../../src/web/server/resources/memory-account.js';
+import { testFolder } from '../../../../support/folders/temporary-folders.js';
 import { turn, useSteppingClock, watchJobs } from '../../../../support/servers/scheduling.js';
 import { deskStore, deskTables, seen, servedDesk, ticket } from '../../../../support/servers/served-desk.js';
 
@@ -19,8 +16,7 @@ const limitsOf = (memoryPerUser: number) => ({ limits: { memoryPerUser, msPerQue
 
 /** After a restart. Batch 1 has 1,000 tickets and a note; the tickets change in 200 batches, and then the note. */
 async function reopened() {
-  const dir = mkdtempSync(join(tmpdir(), 'memoir-past-'));
-  onTestFinished(() => rmSync(dir, { recursive: true, force: true }));
+  const dir = testFolder();
   const options = { tables: { ...deskTables, ...sessionTables() }, keep: { batches: 1 }, retain: 'all' } as const;
   const open = () => openStore({ ...options, log: fileLog({ dir }), mode: 'production' });
   const writer = await open();

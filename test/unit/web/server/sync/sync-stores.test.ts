@@ -1,15 +1,12 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-
 import * as t from 'io-ts';
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it } from 'vitest';
 
 import { commandOn } from '../../../../../src/entries/commands.js';
 import { createFsm } from '../../../../../src/entries/fsm.js';
 import { bytes, createStore, date, openStore, table } from '../../../../../src/entries/index.js';
 import { fileLog } from '../../../../../src/entries/log-file.js';
 import { serve, sessionTables } from '../../../../../src/entries/server.js';
+import { testFolder } from '../../../../support/folders/temporary-folders.js';
 import { authenticate } from '../../../../support/servers/served-bank.js';
 import { callerOf } from '../../../../support/servers/served-desk.js';
 
@@ -20,8 +17,7 @@ const FILES = [{ from: 'files' }];
 
 describe('the sync stream of', () => {
   it('a store in files resumes after a restart, but not across an erasure before it', async () => {
-    const dir = mkdtempSync(join(tmpdir(), 'memoir-sync-'));
-    onTestFinished(() => rmSync(dir, { recursive: true, force: true }));
+    const dir = testFolder();
     const open = () => openStore({ tables, log: fileLog({ dir }) });
     let store = await open();
     await store.transact((tx) => [1, 2, 3].map((id) => tx.files.insert(file(id))));

@@ -1,7 +1,3 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-
 import * as t from 'io-ts';
 import { expect, it, onTestFinished, vi } from 'vitest';
 
@@ -11,6 +7,7 @@ import { queryOn } from '../../../../../src/entries/query.js';
 import { fileLogs, openStores } from '../../../../../src/entries/stores.js';
 import { Tokens } from '../../../../../src/web/server/sync/tokens.js';
 import { HOSTING, type Hosting } from '../../../../../src/tenants/hosting.js';
+import { testFolder } from '../../../../support/folders/temporary-folders.js';
 import {
   member,
   serveTeams,
@@ -20,9 +17,9 @@ import {
 } from '../../../../support/servers/served-teams.js';
 
 async function setUp(options: TeamOptions = {}, tables: Tables = teamTables) {
-  const dir = mkdtempSync(join(tmpdir(), 'memoir-served-'));
+  const dir = testFolder();
   const stores = await openStores({ tables: tables as typeof teamTables, logs: fileLogs({ dir }), openMax: 1 });
-  onTestFinished(() => stores.close().then(() => rmSync(dir, { recursive: true })));
+  onTestFinished(() => stores.close());
   const served = serveTeams(stores, options);
   return { ...served, stores, a: member(served.send, 'a'), b: member(served.send, 'b') };
 }
