@@ -306,7 +306,7 @@ export default defineConfig({
         },
       },
       compiled('structures', {
-        include: ['test/structures/**/*.test.ts'],
+        include: ['test/{structures,crashes,simulations}/**/*.test.ts'],
         isolate: false,
         setupFiles: ['test/support/setup/check-stores.ts', 'test/support/setup/stop-waits.ts'],
         testTimeout: 240_000,
