@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 
 import { Findings } from '../src/stores/findings.js';
 
-it('takes messages that differ only in a count for one', () => {
+it('groups messages that differ only in a count', () => {
   const findings = new Findings();
   findings.add('a', ['2 rows of invites have expired', 'version 2 is missing']);
   findings.add('b', ['31 rows of invites have expired', 'version 3 is missing']);

@@ -67,7 +67,7 @@ describe('memoir import', () => {
     expect((await memoir(...args, '--create')).err).toContain('options: --zone <zone>\n');
   });
 
-  it('does what it is told with rows that exist', async () => {
+  it('refuses, skips or replaces existing rows, as --on-conflict says', async () => {
     const { data, file, args } = fileOf(['t1,mail,1,yes,,']);
     expect((await memoir(...args, '--create')).out).toBe('tasks: 1 new\n');
     expect((await memoir(...args)).out).toBe('tasks: 0 new, 1 already there\n');
@@ -141,7 +141,7 @@ describe('memoir import', () => {
     expect((await memoir(...args)).out).toBe('staff: 0 new, 1503 already there\n');
   });
 
-  it('refuses the rows that lead to a missing one, and no others', async () => {
+  it('refuses only the rows whose references lead to a missing row', async () => {
     const { args } = staffOf([
       [1, 2],
       [2, 9],
@@ -185,7 +185,7 @@ describe('memoir import', () => {
     await store.close();
   });
 
-  it('goes on where it was interrupted', async () => {
+  it('resumes an interrupted import', async () => {
     const { data, args } = fileOf(Array.from({ length: 2500 }, (_, i) => `t${i},mail,${i},yes,,`));
     const stop = new AbortController();
     const onProgress = (line: string): void => {

@@ -127,7 +127,7 @@ describe("the starter's configuration", () => {
     expect(() => nodeConfig(false, { ...env, NODE_ID: 'c' })).toThrow('one of a, b');
   });
 
-  it('keeps development away from deployments', () => {
+  it('refuses the development configuration in a deployment', () => {
     for (const env of [{ NODE_ENV: 'production' }, { APP_ENV: 'staging' }])
       expect(() => developmentConfig(env)).toThrow('only for development');
     expect(developmentConfig({ DATA_DIR: testFolder(), HOST: '0.0.0.0' })).toEqual(developmentConfig({}));

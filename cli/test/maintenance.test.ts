@@ -73,7 +73,7 @@ it('counts the intact batches of a damaged block, which a repair keeps', async (
   expect([out, err]).toEqual([expect.stringMatching(/5 intact batches +DAMAGED/), expect.stringContaining('up to 5')]);
 });
 
-it('takes an append that a crash interrupted for no damage', async () => {
+it('does not report an append that a crash interrupted as damage', async () => {
   const dir = await tasks();
   const store = await openTasks(dir);
   await store.transact((tx) => tx.emit('Shipped', { task: 't1' }));

@@ -47,7 +47,7 @@ it('shows a projection once it is built, and a table that came with it as empty 
   expect(await memoir('rows', dir, 'notes', '--at', '1', '--json')).toEqual(inDoubt);
 });
 
-it('leaves it out of the differences of all tables, and says so', async () => {
+it('leaves a new projection out of a diff of all tables, and says so', async () => {
   const ended = await memoir('diff', dir, '1', '--json');
   expect(valuesIn(ended).map((change) => change['table'])).toEqual(['orders', 'notes']);
   expect(ended.err).toContain('skipped the table totals, since batch 4 has built the projection totals');

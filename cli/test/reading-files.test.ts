@@ -120,7 +120,7 @@ describe('a number', () => {
   const read = async (content: string, ...options: string[]) => (await readRows(schema, content, ...options))[0];
 
   it.each(['9007199254740993', '1152921504606846976', '0.1234567890123456789', '1e999', '-1E-999'])(
-    'is refused if it would not stay %s',
+    'is refused if %s cannot be stored exactly',
     async (text) => {
       const cells = [`id\n${text}`, `id,n\n1,${text}`, `id,list\n1,[${text}]`];
       const objects = [`{"id":${text}}`, `[{"id":1,"n":${text}}]`, `{"id":1,"any":{"a\\"":[${text}]}}`];
@@ -132,7 +132,7 @@ describe('a number', () => {
   );
 
   it.each(['9007199254740992', '1152921504606847000', '0.10000000000000001', '1.50000000000000000000', '5e-324'])(
-    'is read if it stays %s',
+    'is read if %s can be stored exactly',
     async (text) => {
       for (const content of [`id,n\n1,${text}`, `{"id":1,"n":${text}}`])
         expect(await read(content)).toMatchObject({ row: { n: Number(text) } });
@@ -162,7 +162,7 @@ describe('a number', () => {
     expect(await read(content)).toMatchObject(n === undefined ? refused : { row: { n } });
   });
 
-  it('has no thousands that begin with 0', async () => {
+  it('does not read 0,125 as having a thousands separator', async () => {
     expect(await read('id;n\n1;0,125')).toMatchObject({ row: { n: 0.125 } });
     expect((await read('id;n\n1;0,125', '--decimal', 'point'))?.problem).toContain('not a number with a decimal point');
   });

@@ -19,7 +19,7 @@ async function olderFolder(name: t.Mixed = t.string, value: unknown = 'mail'): P
 }
 
 describe('memoir plan', () => {
-  it('prints what a release changes, and whether it can be taken back', async () => {
+  it('prints what a release changes, and whether it can be rolled back', async () => {
     const { code, out } = await memoir('plan', await olderFolder(), '--definitions', modulePath);
     expect(code).toBe(0);
     expect(out.split('\n').map((line) => line.slice(0, 42))).toEqual([
@@ -41,7 +41,7 @@ describe('memoir plan', () => {
     ]);
   });
 
-  it('exits with 7 if that has to be safe, and with 3 if the release cannot read the data', async () => {
+  it('exits with 7 if --require-safe fails, and with 3 if the release cannot read the data', async () => {
     const unsafe = await memoir('plan', await olderFolder(), '--definitions', modulePath, '--require-safe', '--json');
     expect([unsafe.code, valuesIn(unsafe)[0]!['goingBack']]).toEqual([7, 'unsafe']);
     const refused = await memoir('plan', await olderFolder(t.number, 1), '--definitions', modulePath);

@@ -70,7 +70,7 @@ describe('while the program runs', () => {
     expect((await memoir('undo', dir, '2')).err).toMatch(/events cannot be taken back: --keep-events/);
   });
 
-  it('commands that write say how to let them, if it takes none', async () => {
+  it('commands that write explain the control socket if the program has none', async () => {
     await using program = await running(['n1,mail,1,yes,,'], false);
     for (const args of [program.args, ['undo', program.dir, '3', '--definitions', modulePath]])
       expect(await memoir(...args)).toMatchObject({

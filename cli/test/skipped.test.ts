@@ -55,7 +55,7 @@ it('counts the stores whose first batches a plan could not try', async () => {
   expect(ended.err).toContain('skipped the batches');
 });
 
-it('says nothing of a whole log, but that a diff lacks what was erased', async () => {
+it('reports nothing skipped for a complete log, except erased data in a diff', async () => {
   const dir = join(testFolder(), 'data');
   await writeTasks(dir);
   const verified = await memoir('verify', dir, '--json');

@@ -185,7 +185,7 @@ it('takes over the commands of a tab that has made them after this one opened', 
   await expect.poll(() => [votes(), first.status.waiting]).toEqual([1, []]);
 });
 
-it.each(['first', 'second'] as const)('forgets at a logout in the %s of two tabs', async (leaving) => {
+it.each(['first', 'second'] as const)('deletes the stored data at a logout in the %s of two tabs', async (leaving) => {
   const { first, tabOf, storage } = await storedDesk();
   const second = tabOf().client;
   await second.run('vote', 't2');
@@ -248,7 +248,7 @@ it('shows the rows that memoir 0.3 has stored, and then fetches them again', asy
   await expect.poll(() => seen.all.map(({ value }) => value.length)).toEqual([0, 2, 3]);
 });
 
-it('forgets after it was closed', async () => {
+it('deletes the stored data on request, even after the client was closed', async () => {
   const { first, storage } = await storedDesk();
   await first.close();
   expect(await databasesOf(storage)).toHaveLength(1);

@@ -59,7 +59,7 @@ it('lets every tab write, loses no update, and has the history after all have cl
   expect([later.now().notes.get('n')?.edits, (await later.asOfAsync(5)).notes.get('n')?.edits]).toEqual([30, 4]);
 });
 
-it('stores no bytes beside those of a block', async () => {
+it('stores only the bytes of a view, not its whole buffer', async () => {
   const blocks = await IndexedDbBlockStore.open('views');
   await blocks.append(1, bytesOf('secret block').subarray(7));
   await blocks.put('name', bytesOf('secret value').subarray(7));

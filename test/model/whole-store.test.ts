@@ -50,7 +50,7 @@ it('a whole store does what the model does, in programs that cross all pairs of 
 });
 
 // An online build races with writes. Above, one program decides the next, so a race would change them all.
-it.skipIf(MEMOIR_PROGRAM !== undefined)('a store that builds its projections online does the same', async () => {
+it.skipIf(MEMOIR_PROGRAM !== undefined)('a store with online rebuilds agrees with the model', async () => {
   for (let seed = randomSeed; seed < randomSeed + Number(MEMOIR_PROGRAMS) / 2; seed++) {
     const failure = await runSeed(features, seed, undefined, [onlineRebuilds.name]);
     if (failure !== undefined) throw await shrunkReport(failure, seed);

@@ -137,7 +137,7 @@ it('shows past states in the studio, and follows the program', async () => {
   expect((await ended).code).toBe(0);
 });
 
-it('leaves the only writer alone, and writes through its control socket or after it has closed', async () => {
+it('does not displace the writer, and writes through its control socket or after it has closed', async () => {
   const { store, errors, put } = await start({ name: 'one' });
   expect((await on('one', 'undo', String(store.head), ...DEFINITIONS)).code).toBe(5);
   expect((await on('one', 'lock', '--take-over')).code).toBe(5);

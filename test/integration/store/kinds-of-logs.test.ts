@@ -85,7 +85,7 @@ describe.each(Object.entries(LOGS))('an old store in %s', (_, logOf) => {
     expect((await store.firstWhereAsync((db) => db.cards.get('rare')?.n === 60))?.offset).toBe(60);
   });
 
-  it('decides on an old stream, in a served command and in `transactAsync`', async () => {
+  it('runs a decider on an old stream, in a served command and in `transactAsync`', async () => {
     const store = await open();
     const pay = commandOn(tables, events).forUser()(z.number(), (tx, n) => decideOn(tx, 'rare', total, n).state);
     const handler = serve(store, { commands: { pay }, authenticate: () => ({ user: { id: 'ada' } }) });

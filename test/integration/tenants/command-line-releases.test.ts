@@ -151,7 +151,7 @@ describe('a command that writes to a sleeping store in a folder', () => {
   it.each([
     ['drop', { tables: { customers: rowsWith() }, drop: ['customers.street'] }],
     ['upgrade', upgrading],
-  ])('after going back, spares it the %s of the newer release', async (_, newer) => {
+  ])('after a rollback, does not apply the %s of the newer release', async (_, newer) => {
     const { data, deploy } = inFolders();
     const older = { ...first, events, effects: [mails()] };
     await deploy(older, ['a'], addAda);
@@ -261,7 +261,7 @@ describe.each(KINDS)('memoir plan for all stores in %s', (_, newSet) => {
     expect(onProgress).toHaveBeenCalledWith('planning: store 1 of 3');
   });
 
-  it('compares with the release that the team has gone back to', async () => {
+  it('compares with the release that was the target of a rollback', async () => {
     const { data, deploy } = newSet();
     const dropping = (shape: z.ZodRawShape) => ({ tables: { customers: rowsWith(shape) }, drop: ['customers.street'] });
     await deploy(first, ['a'], addAda);

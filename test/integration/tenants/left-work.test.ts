@@ -131,7 +131,7 @@ describe.each(kinds)('a script on stores in %s', (_kind, newLogs) => {
     await until(() => expect(sent).toEqual(['Paid a']));
   });
 
-  it('leaves them to a newer release, too, from which the team has gone back', async () => {
+  it('also leaves its events to a newer release that was rolled back', async () => {
     const { deploy, start } = deployer(newLogs());
     const { sent, release } = mailing();
     await deploy({ tables, events }, ['a']);
@@ -142,7 +142,7 @@ describe.each(kinds)('a script on stores in %s', (_kind, newLogs) => {
     await until(() => expect(sent).toEqual(['Paid a']));
   });
 
-  it('leaves timers to a release that the team has gone back to', async () => {
+  it('leaves timers to the release that was the target of a rollback', async () => {
     const { deploy, start } = deployer(newLogs());
     const { sent, release } = mailing();
     await deploy(release);

@@ -83,7 +83,7 @@ it('deletes all rows of a store that another process has open', async () => {
   await expect(a.ids('s')).rejects.toMatchObject({ reason: 'StoreNotFound' });
 });
 
-it('makes a process that was taken for dead a guest, without losing its writes', async () => {
+it('makes a process that was presumed dead a guest, without losing its writes', async () => {
   const { a, b, name } = await twoProcesses();
   using old = await a.teams.hold('s', { create: true });
   await until(async () => {

@@ -46,7 +46,7 @@ describe.each(kinds)('the list of releases in %s', (_kind, newLogs) => {
     expect(errors).not.toContainEqual(expect.objectContaining({ isWarning: true }));
   });
 
-  it('does not report a field that was in use again after going back', async () => {
+  it('does not report a field that was in use again after a rollback', async () => {
     const { deploy, errors } = deployer(newLogs());
     await deploy({ tables: withStreets }, BOTH, addAda);
     await deploy({ tables: { customers: rowsWith() } }, ['busy']);

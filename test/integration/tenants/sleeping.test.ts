@@ -69,7 +69,7 @@ describe.each(kinds)('a store in %s that sleeps through a release', (_kind, newL
     expect(await deploy(third, BOTH, rowsOf('customers'))).toEqual(twice([{ id: 'ada', words: ['Mill', 'Lane'] }]));
   });
 
-  it('loses what it has dropped, when a later release uses the name again', async () => {
+  it('loses a field that the missed release has dropped, when a later one reuses the name', async () => {
     const { deploy } = deployer(newLogs());
     await deploy({ tables: withStreets }, BOTH, addAda);
     await deploy({ tables: { customers: rowsWith() }, drop: ['customers.street'] }, ['busy']);
@@ -268,7 +268,7 @@ describe.each(kinds)('a store in %s that sleeps through a release', (_kind, newL
     expect([quiet, fresh, errors]).toEqual([[ada, { id: 'bob' }], [ada], []]);
   });
 
-  it('needs that upgrade if it was created after going back', async () => {
+  it('needs that upgrade if it was created after a rollback', async () => {
     const { deploy } = deployer(newLogs());
     const second = { ...splitRelease(), drop: 'all' };
     await deploy({ tables: withStreets });
@@ -333,7 +333,7 @@ describe.each(kinds)('a store in %s that sleeps through a release', (_kind, newL
     expect(await deploy(mended, BOTH, rowsOf('customers'))).toEqual(twice([{ id: 'ada', road: 'Mill Lane' }]));
   });
 
-  it('loses it all the same if the next release does not define it', async () => {
+  it('loses a field whose drop was rolled back if the next release does not define it', async () => {
     const { deploy } = deployer(newLogs());
     const tables = { customers: rowsWith() };
     await deploy({ tables: withStreets }, BOTH, addAda);
@@ -356,7 +356,7 @@ describe.each(kinds)('a store in %s that sleeps through a release', (_kind, newL
     expect(await other.use('moved', rowsOf('customers'))).toEqual([{ id: 'ada', road: 'Mill Lane' }]);
   });
 
-  it('loses the rest of what that release has dropped', async () => {
+  it('loses the dropped fields that the target of a rollback does not define', async () => {
     const { deploy } = deployer(newLogs());
     const second = { tables: { customers: rowsWith(), notes: rowsWith() } };
     await deploy({ tables: withStreets }, BOTH, addAda);

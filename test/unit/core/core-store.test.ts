@@ -15,7 +15,7 @@ const DECLARING = {
   limits: table(Task, { primaryKey: 'id', limits: { rows: 1 } }),
 };
 
-it('exports the very values of memoir, except for createStore', () => {
+it('exports the same objects as memoir, except for createStore', () => {
   const { createStore: _, ...shared } = core;
   for (const [name, value] of Object.entries(shared)) expect(value, name).toBe(Reflect.get(full, name));
 });

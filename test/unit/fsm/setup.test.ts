@@ -110,7 +110,7 @@ describe('streams as state in a state machine', () => {
     expect(agreed(nodes, 'pay', { id: 'a', cents: 0 })).toMatchObject({ value: 6 });
   });
 
-  it('are those with the prefixes in the log, whatever the options of a node name', async () => {
+  it('are selected by the prefixes in the log, not by the options of a node', async () => {
     const nodes = [payingMachine({ streamsAsState: ['a-'] }), payingMachine({ streamsAsState: ['b-'] })];
     setUp(nodes);
     for (const id of ['a-1', 'b-1']) agreed(nodes, 'pay', { id, cents: 1 });

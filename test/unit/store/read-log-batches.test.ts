@@ -78,7 +78,7 @@ describe('readLog', () => {
     await store.close();
   });
 
-  it('refuses a log without the first batch, and options that are none', async () => {
+  it('refuses a log without the first batch, and invalid options', async () => {
     const log = fileLog({ dir });
     const first = (from: unknown) => readLog({ tables, migrate, log, from: from as number }).next();
     await expect(first(9)).rejects.toMatchObject({ code: 'OffsetInFuture' });

@@ -88,7 +88,7 @@ describe('a store with one writer', () => {
 });
 
 describe('a store whose writer fails', () => {
-  it('has another one, also while others wait for each other', async () => {
+  it('elects another writer, even while the readers keep calling sync', async () => {
     const medium = new BlockMedium();
     // With stale ranges, `sync` appends a block.
     const faults = { random: () => 0.5, staleRanges: 0.1 };
@@ -120,7 +120,7 @@ describe('a store whose writer fails', () => {
     await Promise.all(others.map((store) => store.close()));
   });
 
-  it('has another one if it cannot read the log any more', async () => {
+  it('elects another writer if the current one cannot read the log any more', async () => {
     const medium = new BlockMedium();
     const blocks = medium.open();
     let isDamaged = false;

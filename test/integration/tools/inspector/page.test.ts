@@ -246,7 +246,7 @@ describe('the page', () => {
     expect((await page.getByRole('complementary').boundingBox())!.width).toBe(400);
   });
 
-  it('has room for long names, and counts the columns that have none', async () => {
+  it('fits long names, and counts the columns that it cannot show', async () => {
     const fields = Object.fromEntries(Array.from({ length: 60 }, (_, i) => [`field${i}`, t.string]));
     const store = createStore({ tables: { wide: table(t.strict({ id: t.string, ...fields }), { primaryKey: 'id' }) } });
     const row = Object.fromEntries(Object.keys(fields).map((name) => [name, name]));

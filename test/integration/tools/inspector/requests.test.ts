@@ -13,7 +13,7 @@ import { createInspectedStore, send, serveStore, tables } from '../../../support
 const WRITE = { 'x-memoir-inspector': '1' };
 
 describe('a served inspector', () => {
-  it('lets in who has the token, and remembers it in a cookie of this site only', async () => {
+  it('admits requests with the token, and stores it in a same-site cookie', async () => {
     const { url, port, cookie, ask } = await serveStore();
     expect((await send(port, '/')).status).toBe(401);
     expect((await send(port, '/?token=wrong')).status).toBe(401);

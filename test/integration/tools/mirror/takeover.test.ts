@@ -19,7 +19,7 @@ async function storeAndOlderCopy() {
 }
 
 describe('a mirror', () => {
-  it('comes back when the store that has displaced it has gone, and its own commits', async () => {
+  it('resumes when the store that displaced it has closed, and its own store commits', async () => {
     const site = newSite();
     const store = storeWith('ada');
     const copy = site.start(store, ALL);

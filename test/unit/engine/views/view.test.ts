@@ -189,7 +189,7 @@ describe('a closed view', () => {
     for (const read of reads) expect(() => read(other)).not.toThrow();
   });
 
-  it('is what remains of a view after its `using` block', () => {
+  it('results from leaving the `using` block of a view', () => {
     const { store } = open();
     let view: Db;
     {

@@ -250,7 +250,7 @@ describe('the history that a transaction keeps', () => {
     expect(store.floor).toBe(store.head - 1);
   });
 
-  it('is there for the body and the comparison, though the store keeps less', async () => {
+  it('stays available for the body and the conflict check, although the store keeps less', async () => {
     const store = open({ keep: { batches: 0 } });
     put(store, 'a', 5);
     let runs = 0;

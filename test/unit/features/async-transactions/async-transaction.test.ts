@@ -86,7 +86,7 @@ describe('the body of transactAsync', () => {
     store.check();
   });
 
-  it('reads the state at its begin, whatever others write meanwhile', async () => {
+  it('reads the state at its start, whatever others write meanwhile', async () => {
     const store = open();
     const seen: unknown[] = [];
     await store.transactAsync(async (tx) => {

@@ -257,7 +257,7 @@ it('says that a change has taken effect if it cannot be saved', async () => {
   rmSync(file, { recursive: true });
 });
 
-it('does not call a consumer held whose next batch is deleted', () => {
+it('reports a consumer as released once its next batch is deleted', () => {
   const position = { name, lineage: 'a', offset: 3, status: 'held', maxBytes: 1, maxAgeMs: 1 } as const;
   expect([4, 5].map((floor) => lagOf(position, { lineage: 'a', floor, head: 9 }).status)).toEqual(['held', 'released']);
 });

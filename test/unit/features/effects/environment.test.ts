@@ -30,7 +30,7 @@ async function logOf(environment: string | undefined, writers?: Writers): Promis
   return medium;
 }
 
-it.each(['staging', undefined])('lets effects wait under the name %s, and leaves them to their own', async (name) => {
+it.each(['staging', undefined])('leaves effects to their own environment, if opened as %s', async (name) => {
   const medium = await logOf('production');
   const other = await open(medium, name);
   await other.emit('later');
@@ -69,7 +69,7 @@ it.each([
   { name: 'staging', from: 'latest', wanted: ['new'] },
   { name: 'renamed', from: 'earliest', wanted: ['due', 'new'] },
   { name: undefined, from: 'earliest', wanted: ['due', 'new'] },
-] as const)('is a copy once the name $name is confirmed, also without effects', async ({ name, from, wanted }) => {
+] as const)('treats the log as a copy once the environment $name is confirmed', async ({ name, from, wanted }) => {
   const medium = await logOf('production');
   await using script = await openStore({ tables, events, environment: name, log: logOn(medium) });
   await script.confirmEnvironment();

@@ -43,7 +43,7 @@ const never: Handler = (_, { signal }) =>
   new Promise((_resolve, reject) => signal.addEventListener('abort', () => reject(new Error('aborted'))));
 
 describe('the outbox of a durable store', () => {
-  it('has what is due when the store is opened again', async () => {
+  it('keeps due deliveries when the store is reopened', async () => {
     const medium = new MemoryMedium();
     const keys: string[] = [];
     const first = await openWith(medium, (_, { key }) => {
@@ -105,7 +105,7 @@ describe('the outbox of a durable store', () => {
     await store.close();
   });
 
-  it('repeats what could not be recorded', async () => {
+  it('repeats deliveries whose outcome could not be recorded', async () => {
     const medium = new MemoryMedium();
     const calls: string[] = [];
     const store = await openWith(medium, (id) => void calls.push(id));

@@ -127,7 +127,7 @@ describe('an effect', () => {
     expect(active()).toBe(0);
   });
 
-  it('parks what fails for good, which stops its stream until `retry` or `skip`', async () => {
+  it('parks a delivery that keeps failing, which stops its stream until `retry` or `skip`', async () => {
     let isDown = true;
     const calls: string[] = [];
     const store = createWith(
@@ -185,7 +185,7 @@ describe('an effect', () => {
     expect(errors.splice(0)).toHaveLength(1);
   });
 
-  it('lets other work go on while much is due', async () => {
+  it('lets other work run while many deliveries are due', async () => {
     const calls: boolean[] = [];
     let hasHadTurn = false;
     const store = createWith(() => void calls.push(hasHadTurn));

@@ -34,7 +34,7 @@ describe.each([
     expect(versions.slice(0, 2)).toEqual([1, 2].map((n) => ({ id: 'u1', n, phone: 'none' })));
   });
 
-  it('takes unknown fields within an erased one, and copies in removed fields', async () => {
+  it('removes unknown fields within an erased one, and copies in removed fields', async () => {
     const { run, bytes } = releaseFolder(snapshots);
     const newer = users({ home: z.object({ city: text, street: text }), label: text });
     await run(
@@ -49,7 +49,7 @@ describe.each([
   it.each([
     ['removed', {}],
     ['dropped', { drop: ['users.name'] }],
-  ])('takes short texts from a field of the row that was %s, but not from other rows', async (_how, more) => {
+  ])('removes short texts from a field of the row that was %s, but not from other rows', async (_how, more) => {
     const { run, bytes } = releaseFolder(snapshots);
     const rows = put('users', { id: 'u1', first: 'Ada', name: 'Ada SELF' }, { id: 'u2', name: 'Ada OTHER' });
     await run(users({ first: text, name: text }), rows);

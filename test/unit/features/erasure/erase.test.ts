@@ -315,7 +315,7 @@ describe('a store from which values are erased', () => {
     store.check();
   });
 
-  it('erases what effects still have to do', async () => {
+  it('erases values from the pending deliveries of effects', async () => {
     const sent: unknown[] = [];
     let isDown = true;
     const mail = effects({

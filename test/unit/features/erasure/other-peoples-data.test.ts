@@ -45,7 +45,7 @@ describe("an erasure among other people's data", () => {
   it.each([
     [1, true],
     [4711, false],
-  ])('takes the key %d of a cascaded row for chance: %s', async (id, isComplete) => {
+  ])('treats a match with the key %d of a cascaded row as a coincidence: %s', async (id, isComplete) => {
     const store = open();
     store.transact((tx) => tx.leaves.insert({ id, person: 'ada' }));
     store.transact((tx) => tx.emit('Ordered', { count: id, price: 12 }), { meta: { actor: `emp-${id}` } });

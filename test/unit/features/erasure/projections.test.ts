@@ -183,7 +183,7 @@ describe('a projection that follows a store', () => {
   });
 });
 
-it('a projection loses what it has made of an erased text, and nothing else', async () => {
+it('a projection loses only the data that it has derived from an erased text', async () => {
   const customers = table(t.strict({ id: t.string, name: t.string }), { primaryKey: 'id' });
   const cards = table(t.strict({ id: t.string, title: t.string, changed: t.string }), { primaryKey: 'id' });
   const card = projection({

@@ -10,7 +10,7 @@ const carts = (onDelete: OnDelete) =>
   table(Item, { primaryKey: 'id', references: { session: { fields: ['of'], to: () => sessions, onDelete } } });
 
 describe('a table whose rows expire', () => {
-  it('cannot be referred to by rows that would keep its rows', () => {
+  it('cannot be the target of a reference with onDelete: restrict', () => {
     const create = () => createStore({ tables: { sessions, carts: carts('restrict') } });
     expect(errorOf(create)).toMatchObject({
       code: 'DefinitionInvalid',
@@ -20,7 +20,7 @@ describe('a table whose rows expire', () => {
     });
   });
 
-  it('cannot have them delete rows that others keep', () => {
+  it('cannot cascade to rows whose deletion another reference restricts', () => {
     const cascading = carts('cascade');
     const orders = table(Item, { primaryKey: 'id', references: { cart: { fields: ['of'], to: () => cascading } } });
     const message = errorOf(() => createStore({ tables: { sessions, carts: cascading, orders } })).message;
@@ -29,7 +29,7 @@ describe('a table whose rows expire', () => {
     expect(errorOf(() => store.addTable('orders', orders)).message).toBe(message);
   });
 
-  it('can be referred to by rows that are changed', () => {
+  it('can be the target of a reference with onDelete: setNull', () => {
     const changed = carts('setNull');
     const orders = table(Item, { primaryKey: 'id', references: { cart: { fields: ['of'], to: () => changed } } });
     expect(createStore({ tables: { sessions, carts: changed, orders } }).head).toBe(0);

@@ -112,7 +112,7 @@ describe('a transaction', () => {
     expect([...store.now().notes.scan()]).toEqual([{ id: 'ClockJumped' }, { id: 'n1' }]);
   });
 
-  it('has room for what the expired rows have taken of a limit', () => {
+  it('can use the quota that expired rows have freed', () => {
     const clock = { now: 0 };
     const seats = table(t.strict({ id: t.Int, until: t.number }), {
       primaryKey: 'id',
@@ -127,7 +127,7 @@ describe('a transaction', () => {
     expect(insert(3).changes).toHaveLength(2);
   });
 
-  it('is not limited by what it deletes', () => {
+  it('does not count the deletion of expired rows against its limits', () => {
     const clock = { now: 0 };
     const limits = { batchChangesMax: 1, batchBytesMax: 100 };
     const store = createStore({ tables: { locks, notes }, clock: () => clock.now, expiry: 'transactions', ...limits });
@@ -155,7 +155,7 @@ describe('a row', () => {
     expect(store.transact((tx) => [...tx.rows.scan()].map(({ id }) => id)).result).toEqual(['b', 'c']);
   });
 
-  it('remains if it is prolonged in time', () => {
+  it('remains if its expiry is extended in time', () => {
     const { store, clock } = open();
     clock.now = 9;
     store.transact((tx) => tx.locks.update('a', { until: 100 }));
@@ -163,7 +163,7 @@ describe('a row', () => {
     expect(store.transact((tx) => tx.locks.get('a')?.owner).result).toBe('ada');
   });
 
-  it('takes rows that refer to it along, as their references say', () => {
+  it('applies onDelete to the rows that refer to it when it expires', () => {
     const clock = { now: 0 };
     const Cart = t.strict({ id: t.string, lock: t.union([t.string, t.null]) });
     const references = (onDelete: 'cascade' | 'setNull') => ({
@@ -257,7 +257,7 @@ describe('undo', () => {
     expect(store.now().locks.size).toBe(2);
   });
 
-  it('repeats what the expiry of a row has caused', () => {
+  it('does not restore rows that an expiry has deleted by cascade', () => {
     const clock = { now: 0 };
     const carts = table(t.strict({ id: t.string, lock: t.string }), {
       primaryKey: 'id',

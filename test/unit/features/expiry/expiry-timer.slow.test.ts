@@ -48,7 +48,7 @@ describe('the timer', () => {
     expect(store.now().locks.size).toBe(0);
   });
 
-  it('does not read a clock all the time that stands still', async () => {
+  it('does not poll a stopped clock in a busy loop', async () => {
     let reads = 0;
     const store = createStore({ tables: { locks }, clock: () => (reads++, 0) });
     store.transact((tx) => tx.locks.insert({ name: 'a', until: 1 }));
@@ -143,7 +143,7 @@ describe('the timer', () => {
     expect(replica.store.now().locks.size).toBe(0);
   });
 
-  it('does not take the date of a batch for confirmed once the clock is corrected', async () => {
+  it('does not treat the future date of a batch as confirmed once the clock is corrected', async () => {
     const { store, insert } = open();
     insert('a', DAY);
     vi.setSystemTime(7 * DAY);

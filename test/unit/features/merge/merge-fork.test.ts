@@ -91,7 +91,7 @@ describe('the rows of a merge', () => {
   it.each([
     [60, 0],
     [200, 1],
-  ])('that expire at %i come back only if they still live', async (until, size) => {
+  ])('that expire at %i are restored only if they have not expired yet', async (until, size) => {
     const { store, fork, time } = await forked();
     fork.transact((tx) => tx.locks.update('l', { until }));
     time.now = 100;

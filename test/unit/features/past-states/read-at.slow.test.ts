@@ -38,7 +38,7 @@ describe.each(KINDS)('readAt on a store in a %s', (kind) => {
     expect([store.holders().filter(({ label }) => label === 'readAt()'), errors]).toEqual([[], []]);
   });
 
-  it('ignores the run of a query that catches what ends it', async () => {
+  it('gives the right result if a query catches the exception that interrupts it', async () => {
     const { store, model } = await openShop(kind, 300);
     const careful = (db: Db) =>
       [1, 2, 3, 4].map((id) => {

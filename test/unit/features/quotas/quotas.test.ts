@@ -16,7 +16,7 @@ const row = (id: string, text = '') => ({ id, text });
 const notes = table(Note, { primaryKey: 'id', limits: { rows: 3, bytes: 100 } });
 
 describe('the limits of a table', () => {
-  it('refuse a transaction before it is committed, with what there is and what was asked', () => {
+  it('refuse a transaction before it is committed, and report current and requested usage', () => {
     const store = createStore({ tables: { notes } });
     store.transact((tx) => {
       for (const id of ['a', 'b', 'c', 'd']) tx.notes.insert(row(id));
@@ -91,7 +91,7 @@ describe('the limits of a store', () => {
     expect(wider.stats().limits.map(({ actual }) => actual)).toEqual([2, 58, 1, 29, 0]);
   });
 
-  it('include what waits for the log, and are the same after it is opened again', async () => {
+  it('include pending batches, and are the same after reopening', async () => {
     const medium = new MemoryMedium();
     const open = () => openStore({ tables: { notes }, limits: { bytes: 100 }, log: medium.plan() });
     const store = await open();

@@ -148,7 +148,7 @@ describe('a codec that has changed', () => {
     expect(await open(DateFromISOString, MARCH, 2)).toEqual([]);
   });
 
-  it('limits going back if it has another name, also in a renamed field', async () => {
+  it('limits a rollback if it has another name, also in a renamed field', async () => {
     const { optionsFor } = await logWith(DateFromISOString, MARCH);
     expect(await planRelease(optionsFor(DateFromISOString))).toMatchObject({ changes: [], goingBack: 'safe' });
     const nullable = t.union([DateFromISOString, t.null]);

@@ -21,7 +21,7 @@ function storeWith(options: object = {}) {
   return store;
 }
 
-it('loads one state while writes go on, with the reset and the end mark alone', async () => {
+it('loads one consistent state during writes, and waits for acks around its markers', async () => {
   const store = storeWith();
   const one = subscribe(store, COPY, { isHolding: true });
   await one.gets('reset a,b');
@@ -67,7 +67,7 @@ it('loads the table of an erasure again, and emits none of its values', async ()
   expect(JSON.stringify(one.messages.slice(5))).not.toContain('ada@');
 });
 
-it('begins a load again if rows that it has yet to emit are erased, and goes on for others', async () => {
+it('restarts a load after an erasure in its tables, but not in other tables', async () => {
   const store = storeWith({ tables: { ...tables, c: rowsWith() } });
   await put('c', { id: 'z' })(store);
   const one = subscribe(store, COPY, { isHolding: true });
@@ -122,7 +122,7 @@ it('holds batches up to a limit, never fails a write, and then loads again or fa
   await expect.poll(() => late.messages.length).toBe(10);
 });
 
-it('without a name, gives each subscription the rows, and no event twice or never', async () => {
+it('without a name, gives each subscription the rows, and each event exactly once', async () => {
   const store = storeWith({ events });
   const messages = messagesOf(store, { initial: true, tables: ['a'], events: ['Paid'] });
   const first = new TestSubscriber(messages);
@@ -235,7 +235,7 @@ it('continues after a position in an empty store', async () => {
   await subscribe(store, { ...COPY, after: first.messages[1]!.position }).gets('1: insert x');
 });
 
-it('gives a subscriber that keeps the position its first one, and begins there until that is saved', async () => {
+it('sends a start position to a subscriber with `after`, and restarts there until it is saved', async () => {
   const store = storeWith({ events });
   const messages = messagesOf(store, { events: ['Paid'], after: () => undefined });
   const first = new TestSubscriber(messages);
@@ -294,7 +294,7 @@ it.each([false, true])(
   },
 );
 
-it('refuses a filter that takes the change for the row, in development', async () => {
+it('refuses a filter that mistakes the change for the row, in development', async () => {
   const one = subscribe(storeWith(), { ...COPY, where: (row: { text?: string }) => row.text !== undefined });
   expect(await one.ends()).toMatchObject({ message: expect.stringContaining('read `after.text`') as unknown });
 });

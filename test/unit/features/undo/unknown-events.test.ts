@@ -33,7 +33,7 @@ describe.each(cases)('an event of an unknown type in the stream $stream, in memo
     await expect(run(older, (store) => store.undo(2, options))).rejects.toMatchObject(refusal);
   });
 
-  it('does not once the type is dropped', async () => {
+  it('allows the undo once its type is dropped', async () => {
     const run = await folder();
     const rows = await run({ ...older, drop: ['Paid'] }, (store) => store.undo(2), rowsOf('accounts'));
     expect(rows.map(({ id }) => id)).toEqual(['a', 'c', 'd']);

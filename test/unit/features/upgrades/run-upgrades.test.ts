@@ -205,7 +205,7 @@ describe('an upgrade of a log', () => {
     expect(names).toEqual(IDS.map((id) => `NAME OF ${id.toUpperCase()}`));
   });
 
-  it('finds rows that have expired, which then go', async () => {
+  it('sees expired rows, which are deleted afterwards', async () => {
     const medium = new MemoryMedium();
     const session = { id: t.Int, until: t.number };
     const oldSessions = table(t.strict({ ...session, user: t.string }), { primaryKey: 'id' });

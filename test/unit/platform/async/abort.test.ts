@@ -2,7 +2,7 @@ import { expect, it, vi } from 'vitest';
 
 import { Cancellation, onAbort } from '../../../../src/platform/async/abort.js';
 
-it('calls those that still listen to a cancellation, once', () => {
+it('calls each remaining listener of a cancellation once', () => {
   const cancellation = new Cancellation();
   const [staying, leaving] = [vi.fn(), vi.fn()];
   onAbort(cancellation, staying);

@@ -185,7 +185,7 @@ describe('changesOf', () => {
     expect(resultsOf(tracker(10).live(changesOf(teams)))).toEqual([{ ...NONE, added }]);
   });
 
-  it('lists what was added, changed, moved and removed, and not the rows that make room', () => {
+  it('lists what was added, changed, moved and removed, and not the rows that only shift', () => {
     const store = tracker(10);
     const results = valuesOf(store.live(changesOf(ranks)));
     store.transact((tx) => {

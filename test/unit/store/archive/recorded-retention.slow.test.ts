@@ -179,7 +179,7 @@ it('retains the whole history of a saved fork that begins after the first batch'
   expect(await inFolder(folder).run(KEEP)).toEqual({ floor: 6, reasons: UNSTATED });
 });
 
-it('leaves a log that cannot record to its options', async () => {
+it('does not warn on a log that cannot record its retention', async () => {
   const medium = new MemoryMedium();
   const program = programOn(() => medium.plan());
   for (let run = 0; run < 2; run++) {

@@ -209,7 +209,7 @@ describe.each([
     expect([store.read(centsIn), store.head]).toEqual([16, 8]);
   });
 
-  it('gives way to store.rebuild', async () => {
+  it('is superseded by store.rebuild', async () => {
     const { store, release } = await building(await filled(newLog()));
     const accept = () => {
       release();
@@ -352,7 +352,7 @@ describe('an online rebuild', () => {
 });
 
 it.each(['one', 'many'] as const)(
-  'a failed blocking build shows until it passes, with writers: %s',
+  'a failed blocking build is reported until a retry succeeds, with writers: %s',
   async (writers) => {
     let isBroken = true;
     const store = await open(await filled(shared(writers)), [broken(() => isBroken)], { rebuild: 'blocking' });

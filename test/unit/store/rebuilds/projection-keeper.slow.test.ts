@@ -169,7 +169,7 @@ describe('processes that all write, with two versions of a projection', () => {
     await expect.poll(() => valueOf(older, 'doubled')).toBe(4);
   });
 
-  it('leave a mark that a snapshot keeps', async () => {
+  it('mark the projection as stale in a way that survives a snapshot', async () => {
     const [older, newer, log] = await overlap([total(1)], [total(100)], { takeoverMs: 60_000 });
     await newer.close();
     await order(older);
@@ -190,7 +190,7 @@ describe('processes that all write, with two versions of a projection', () => {
 });
 
 describe('processes that all write, of which one lacks a projection', () => {
-  it('rebuild it after each write of that one', async () => {
+  it('rebuild the projection after each write of the process that lacks it', async () => {
     const [older, newer] = await overlap([], [total(1)]);
     for (const expected of [2, 3]) {
       const { offset } = await order(older);
@@ -220,7 +220,7 @@ describe('processes that all write, with other dependencies of a projection', ()
     expect([valueOf(older), valueOf(newer)]).toEqual([3, 3]);
   });
 
-  it('leave it to the newer one once a rebuild has shown a difference', async () => {
+  it('serve it only in the newer process once a rebuild has shown a difference', async () => {
     const [older, newer] = await overlap([byShop(({ n }) => n > 0)], [byShop(({ n }) => n < 10)]);
     await order(older, 50);
     await expect.poll(() => valueOf(older)).toBe('ProjectionStale');

@@ -130,7 +130,7 @@ describe('a log that has lost its end', () => {
     await expect(first.store.saveSnapshot()).rejects.toEqual(REWOUND);
   });
 
-  it('is not read as if it were the same', async () => {
+  it('fails the reads of a follower that opened it before the loss', async () => {
     const { medium } = await afterLoss();
     const reader = await planOf(medium).follow();
     medium.lose(1);

@@ -111,7 +111,7 @@ describe('metrics', () => {
     expect(valueIn(store, 'memoir_effect_error_timestamp_seconds', { effect: 'mails' })).toBe(5);
   });
 
-  it('show what effects have to do, and since when', () => {
+  it('show the due deliveries of effects, and since when they are due', () => {
     const events = { Opened: t.strict({ id: t.string }) };
     const mails = effects({ name: 'mails', events, on: { Opened: () => new Promise(() => undefined) } });
     const store = createStore({ tables: { tasks }, events, effects: [mails], clock: () => 5000 });

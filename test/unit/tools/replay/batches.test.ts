@@ -59,7 +59,7 @@ describe('other batches', () => {
     expect(report).toMatchObject({ differences: [{ offset: 1 }], rows: [{ table: 'holds', kind: 'insert' }] });
   });
 
-  it('keep a row that they write after its time, as the store did', async () => {
+  it('keep a row that they write after its expiry, as the store did', async () => {
     const { store } = recordedShop();
     store.transact((tx) => tx.holds.insert({ id: 'a', until: tx.at }));
     const { report, onto } = await replayed(store);

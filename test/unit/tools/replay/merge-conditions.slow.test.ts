@@ -222,7 +222,7 @@ describe('commands after the replay', () => {
     ]);
   });
 
-  it('do not see the edits by hand, which are merged by field afterwards', async () => {
+  it('do not see direct edits of the fork, which are merged by field afterwards', async () => {
     const { store, send } = await withDeposits(10);
     const { onto } = await replayed(store, doubling);
     onto.transact((tx) => [

@@ -45,7 +45,7 @@ it('gets counts as results, without their rows', async () => {
   expect(client.peek(red)).toEqual({ value: [], isLoading: true });
 });
 
-it('shows a command at once, and never again, takes it back or doubles it when it is confirmed', async () => {
+it('applies a command optimistically, with no flicker or duplicate when it is confirmed', async () => {
   const { client, votes } = await synced();
   const results = [client.run('vote', 't1'), client.run('vote', 't1')];
   expect([votes(), client.status.waiting.map(({ input }) => input)]).toEqual([

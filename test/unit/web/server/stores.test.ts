@@ -154,7 +154,7 @@ describe('a shared store', () => {
 });
 
 describe('undo', () => {
-  it('takes back what commands have written, but not that they have run', async () => {
+  it('reverts the writes of commands, but keeps their outcomes for retries', async () => {
     const { store, post } = servedBank();
     const request = queue(1, [open('a'), add(2), add(-9), { name: 'echo', input: 1 }]);
     await post(request);

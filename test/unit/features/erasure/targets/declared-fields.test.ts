@@ -61,7 +61,7 @@ describe('fields that are declared as personal', () => {
     expect(store.batch(4).meta['age']).toBe(1);
   });
 
-  it('go with the field of the row that they come from, and a key that is a text with the row', async () => {
+  it('are erased with their source field, and a string key with its row', async () => {
     const { store, data } = create();
     await store.erase(patient, { fields: { weight: 1 } });
     expect(data(2)).toEqual({ ...weighed(1), kg: 0 });
@@ -75,7 +75,7 @@ describe('fields that are declared as personal', () => {
     expect(data(3)).toMatchObject({ name: 'erased', note: 'likes erased' });
   });
 
-  it('can belong to the row that a function names, also in what effects have to do', async () => {
+  it('can belong to the row that a function names, also in pending deliveries', async () => {
     const Paid = event(t.strict({ cents: t.Int }), {
       personal: {
         table: 'patients',

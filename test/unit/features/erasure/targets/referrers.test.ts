@@ -31,7 +31,7 @@ function create(...writes: readonly (readonly [table: Name | 'users', id: number
 }
 
 describe('rows that have referred to an erased one', () => {
-  it('go if they were deleted with it or before it, with those that refer to them', async () => {
+  it('are erased if they were deleted with it or before it, with those that refer to them', async () => {
     const { store } = create(
       ['orders', 1, 1],
       ['orders', 2, 1],
@@ -74,7 +74,7 @@ describe('rows that have referred to an erased one', () => {
     ]);
   });
 
-  it('go if they come and go while the erasure is prepared', async () => {
+  it('are erased if they are inserted and deleted while the erasure is prepared', async () => {
     const { store } = create();
     const erasing = store.erase(user);
     for (let turns = 0; turns < 4; turns++) await Promise.resolve();
@@ -84,7 +84,7 @@ describe('rows that have referred to an erased one', () => {
     expect(store.history('orders', 1)).toEqual([]);
   });
 
-  it('go in a chain of any length', async () => {
+  it('are erased along a chain of references of any length', async () => {
     const replies: ReturnType<typeof referring> = referring(() => replies, 'cascade');
     const store = createStore({ tables: { replies } });
     store.transact((tx) => {

@@ -70,7 +70,7 @@ describe('the texts that an erasure searches for', () => {
   });
 });
 
-it('what effects have to do is not lost if its key has an old text', async () => {
+it('a pending delivery is not lost if its key contains an erased text', async () => {
   const handled: unknown[] = [];
   let isDown = true;
   const provider = effects({
@@ -147,7 +147,7 @@ describe('a text that other rows have in common with the erased one', () => {
     });
   });
 
-  it('does not make data be about the row if it is a part of their keys, too', async () => {
+  it('does not link data to the erased row if the keys of other rows contain it too', async () => {
     const users = table(t.strict({ firm: t.string, no: t.Int, name: t.string }), { primaryKey: ['firm', 'no'] });
     const store = createStore({ tables: { users }, events: { Said } });
     store.transact((tx) => [1, 2].map((no) => tx.users.insert({ firm: 'acme', no, name: 'Bob' })));

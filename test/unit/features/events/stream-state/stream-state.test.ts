@@ -64,7 +64,7 @@ describe('a stream that is state', () => {
     expect(one.stateHash()).not.toBe(other.stateHash());
   });
 
-  it('is one whose name has a prefix of the option', () => {
+  it('is selected by a name prefix in streamsAsState', () => {
     const store = create({ streamsAsState: ['acc-', '__proto__'] });
     for (const name of ['acc-1', '__proto__', 'other', 'last']) pay(store, name, 1);
     expect(['acc-1', '__proto__', 'other'].map((name) => store.stream(name).floor)).toEqual([1, 1, 2]);
@@ -96,7 +96,7 @@ describe('a stream that is state', () => {
     expect(pay(store, 'a', 4)).toMatchObject({ result: 4 });
   });
 
-  it.each(['all', [1], ['\ud800'], {}])('cannot be asked for with %j', (streamsAsState) => {
+  it.each(['all', [1], ['\ud800'], {}])('refuses the option value %j', (streamsAsState) => {
     expect(errorOf(() => create({ streamsAsState }))).toMatchObject({
       code: 'DefinitionInvalid',
       path: 'streamsAsState',
@@ -125,7 +125,7 @@ describe('truncating and deleting', () => {
     store.check();
   });
 
-  it('makes a deleted stream absent, and goes on with its positions', () => {
+  it('makes a deleted stream absent, and continues its positions', () => {
     const store = filled();
     store.transact((tx) => {
       const stream = tx.stream('a');
@@ -142,7 +142,7 @@ describe('truncating and deleting', () => {
     expect(errorOf(expecting('absent')).code).toBe('Conflict');
   });
 
-  it('appends nothing if nothing goes, and has no effect in a dry run or a failed transaction', () => {
+  it('appends nothing if no event is removed, and has no effect in a dry run or a failed transaction', () => {
     const store = filled();
     expect(store.transact((tx) => [tx.stream('a').truncate(1), tx.stream('none').delete()]).appended).toBe(false);
     const { changes } = store.with((tx) => tx.stream('a').truncate(3));
@@ -256,7 +256,7 @@ describe('with a log', () => {
     expect((await rejectionOf(write())).code).toBe('SchemaIncompatible');
   });
 
-  it('is no reason to warn of the limit of a shared log, as other streams are', async () => {
+  it('causes no warning about the retention of a shared log, unlike other streams', async () => {
     const errors: unknown[] = [];
     const log = sharedLog(() => Promise.resolve(new BlockMedium().open()), { name: 'test' });
     await using store = await openStore({ ...on, streamsAsState: ['a'], log, onError: (error) => errors.push(error) });
@@ -266,7 +266,7 @@ describe('with a log', () => {
     expect(errors).toMatchObject([{ reason: 'StreamsNotRetained' }]);
   });
 
-  it('is no reason for that warning while a stream is erased with its name', async () => {
+  it('causes no retention warning while a stream is erased with its name', async () => {
     const errors: unknown[] = [];
     const log = sharedLog(() => Promise.resolve(new BlockMedium().openErasable()), { name: 'test' });
     await using store = await openStore({ ...on, log, onError: (error) => errors.push(error) });

@@ -130,7 +130,7 @@ describe.each([false, true])('restore (folders: %s)', (hasFolders) => {
     }
   });
 
-  it('is not said to be refused if the leader changes after it', async () => {
+  it('reports an unknown outcome if the leader changes after the restore', async () => {
     const { cluster, openThree } = testCluster({ hasFolders });
     const [n1, n2] = await openThree();
     await n1.run('add', job('a'));

@@ -173,7 +173,7 @@ it('erases from a projection that is yet to be rebuilt', async () => {
   await (await open('n1', release)).waitForRebuilds();
 });
 
-it('does not take an index or a term for personal data, and warns of an incomplete erasure', async () => {
+it('does not mistake an index or a term for personal data, and warns of an incomplete erasure', async () => {
   const { open, errors } = testCluster({ hasFolders: true });
   const tables = { jobs: table(z.object({ id: z.int() }), { primaryKey: 'id' }) };
   const node = await open('n1', {
@@ -271,7 +271,7 @@ it('does not fold older events into a projection that skipBackfill has added', a
   expect([rowsIn(node.store.now(), 'seen').length, filesWith('ada@', root)]).toEqual([1, []]);
 });
 
-it('is no unrecorded command in a replay', async () => {
+it('is not listed as an unrecorded command by a replay', async () => {
   const commands = { add: commandOn(v1.tables)(Job, (tx, one) => tx.jobs.put(one).name) };
   const release = { tables: { ...v1.tables, ...sessionTables() }, commands, record: true };
   const node = await testCluster({ hasFolders: true }).open('n1', release);

@@ -34,7 +34,7 @@ function reminding(send: (id: string) => void) {
 
 const parkedTimers = (node: TestNode) => node.read((db) => listTimers(db, { parked: true }).length);
 
-it('fires a timer that a rollback has parked once its release returns, and all members have the rules', async () => {
+it('fires a timer that a rollback has parked once its release returns, and all members support retries', async () => {
   const { deploy, nodes, skews, older } = deployingCluster(['n1', 'n2']);
   const sent: string[] = [];
   const release = reminding((id) => sent.push(id));

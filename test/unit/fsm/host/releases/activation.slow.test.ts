@@ -177,7 +177,7 @@ describe('the definitions of the active release', () => {
     await expect(open('n2', { ...v1, previous: v2 })).rejects.toThrow('release must be higher');
   });
 
-  it('must name each thing that they lose, also of events', async () => {
+  it('must name each lost field in `drop`, including fields of events', async () => {
     const { open } = testCluster();
     const rows = (field: string) =>
       table(Job.extend({ [field]: z.string().optional() }) as never as typeof Job, { primaryKey: 'id' });
@@ -232,7 +232,7 @@ it('opens a folder with a new projection, if the activation is the first batch w
   expect(third.store.now()).toHaveProperty('copies.size', 1);
 });
 
-it('does not say that a release was not activated while it may be', async () => {
+it('reports an unknown outcome if `activate` times out while its entry is pending', async () => {
   const { open, cluster } = testCluster();
   const first = await open('n1');
   await first.waitForRelease();

@@ -18,7 +18,7 @@ function setUp() {
   return { time, errors, runtime, state, catchUp };
 }
 
-it('a node has started when it is near the leader, or gets no nearer', () => {
+it('a node counts as started when its lag is small, or stops shrinking', () => {
   expect([60_000, 5000, 400].map(setUp().catchUp)).toEqual([false, false, true]);
   expect([60_000, 2000, 2000].map(setUp().catchUp)).toEqual([false, false, true]);
 });

@@ -48,7 +48,7 @@ describe('a delete', () => {
     expect(await pastOf(desk, 'bob', 'tickets', 1)).toEqual({ states: [2], changes: [2, 3] });
   });
 
-  it('of a row that blocks opens only the future, and an update also the past', async () => {
+  it('of a row that hides another reveals only later states, unlike an update', async () => {
     const desk = servedDesk({ access: { tickets: { read: { $hasNo: { notes: { shared: true } } } } } });
     desk.store.transact((tx) => [1, 2].map((id) => tx.notes.insert({ ...NOTE, id, ticket: id })));
     desk.store.transact((tx) => [tx.notes.delete(1), tx.notes.update(2, { shared: false })]);

@@ -233,7 +233,7 @@ describe('an EventSource', () => {
     expect((await as('ada').get('events')).status).toBe(503);
   });
 
-  it('gets the status of a refusal that waiting does not mend', async () => {
+  it('gets the HTTP status of a permanent refusal', async () => {
     const { as } = servedDesk();
     expect((await as('ada').get('changes?from=other:1', { accept })).status).toBe(410);
     expect(

@@ -49,7 +49,7 @@ describe('a command with an id', () => {
     expect((await post({ id: '1', name: 'echo', input: 3 }, { authorization: 'Bearer bob' })).body.value).toBe(3);
   });
 
-  it('is forgotten after the retention, and then refused if it tells its age', async () => {
+  it('is forgotten after the retention, and then refused if the request states its age', async () => {
     let now = DAY;
     const { store, post } = servedBank({}, { clock: () => now, expiry: 'transactions', clockJumpMax: Infinity });
     await post({ commands: [open('a'), add(5)].map((one, i) => ({ id: `${i}`, ...one })) });
@@ -181,7 +181,7 @@ describe('a command that fails', () => {
     expect(errors).toHaveLength(1);
   });
 
-  it('stays open if the store has no room for its outcome', async () => {
+  it('can be retried if the store has no room for its outcome', async () => {
     const { store, post, errors } = servedBank({}, { limits: { rows: 2 } });
     store.transact((tx) => ['x', 'y'].map((id) => tx.accounts.insert({ id, owner: 'bob', balance: 0 })));
     const request = queue(1, [{ name: 'echo', input: 1 }]);
@@ -195,7 +195,7 @@ describe('a command that fails', () => {
     expect(results(await post(request))).toEqual([1]);
   });
 
-  it('stays open if the log fails, which is reported once for each outage', async () => {
+  it('can be retried if the log fails, which is reported once for each outage', async () => {
     const { store, post, errors } = servedBank();
     const failure = new MemoirError('LogRefused', 'the disk is full');
     for (const sequence of [1, 2]) {

@@ -128,7 +128,7 @@ describe('a served state machine', () => {
     expect((await post(request)).body).toMatchObject({ status: 'accepted', repeated: true });
   });
 
-  it('tells the handlers of other entries what it told them before, and rejects those that need a user', () => {
+  it('passes only index, term and time to plain entries, and rejects those that need a user', () => {
     const info = commandOn(bankTables)(t.null, (_tx, _input, entry) => entry);
     const fsm = createFsm({ tables: servedTables, commands: { ...bankCommands, info } });
     const data = fsm.encode('info', null, { at: 3 });

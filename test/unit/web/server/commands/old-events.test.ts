@@ -143,7 +143,7 @@ describe('a served command on a shared log, whose events are not in memory,', ()
     expect(await send('c', ['both', ''])).toEqual(['----']);
   });
 
-  it('sees none of them if the store is restored during a load', async () => {
+  it('sees no old events if the store is restored during a load', async () => {
     const { store, send, duringLoad } = await withOldStreams();
     const empty = await (await open(new BlockMedium())).store.snapshot().toBytes();
     await store.streamAsync('a');

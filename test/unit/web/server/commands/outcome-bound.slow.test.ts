@@ -58,7 +58,7 @@ it.each([
 });
 
 describe('outcomeBytesPerUser', () => {
-  it('refuses new commands before they run, and answers repeated ones wherever they stand', async () => {
+  it('refuses new commands before they run, and answers repeated ones anywhere in a request', async () => {
     const { store, post } = servedBank({ commands, limits });
     const first = await post(withIds('a', 'b', 'c', 'd'));
     expect(fates(first)).toEqual(['new', 'new', 'new', 'refused']);
@@ -104,7 +104,7 @@ describe('outcomeBytesPerUser', () => {
     expect(fates(await post(queue(4, [fill, fill], 3)))).toEqual(['new', 'new']);
   });
 
-  it('lets a user far above it confirm outcomes, but not grow by that', async () => {
+  it('lets a user far above the limit confirm outcomes, but not keep growing', async () => {
     const { store, post: unlimited } = servedBank({ commands });
     const of = (client: string, request: object) => ({ ...request, client });
     await unlimited(withIds('a', 'b', 'c', 'd', 'e', 'f'));
@@ -178,7 +178,7 @@ describe('outcomeBytesPerStore', () => {
   const many = withIds(...Array.from({ length: 100 }, (_, i) => `${i}`));
   const ofStore = (bytes: number) => ({ outcomeBytesPerStore: bytes, outcomeBytesPerUser: Infinity });
 
-  it('refuses those who hold most, and keeps room for others', async () => {
+  it('refuses the users with the most stored outcomes, and keeps room for others', async () => {
     const { store, post } = servedBank({ commands, limits: ofStore(1e6) });
     for (const user of ['ada', 'bob', 'cy'])
       expect((await post(many, as(user))).body).toMatchObject({ limit: { name: 'outcomeBytesPerStore' } });
@@ -187,7 +187,7 @@ describe('outcomeBytesPerStore', () => {
     expect((await post(withIds('more'))).body).toMatchObject({ status: 429, retryAfter: 60 });
   });
 
-  it('lets those who hold little go on in a store that is above it, up to twice the limit', async () => {
+  it('accepts commands of users with few outcomes until the store is at twice the limit', async () => {
     const { store, post } = servedBank({ commands });
     await post(many);
     const full = postTo(store, { limits: ofStore(800_000) });

@@ -55,7 +55,7 @@ describe('with hideInResults', () => {
     expect([(await send()).value, stored()?.value, errors]).toEqual([value, value, []]);
   });
 
-  it('the same holds for the data of a rejection', async () => {
+  it('hidden fields are also removed from the data of a rejection', async () => {
     const { send, stored } = served(reject);
     expect([(await send()).data, stored()?.refusal?.data]).toEqual([{ by: seen(1) }, { by: seen(1) }]);
   });
@@ -88,7 +88,7 @@ describe('with hideInResults', () => {
     });
   });
 
-  it('an outcome that was stored without the option is repeated without them', async () => {
+  it('an outcome that was stored without the option is repeated without hidden fields', async () => {
     const store = deskStore();
     await served(first, { hideInResults: false }, store).send();
     expect(await served(first, undefined, store).send()).toEqual(
@@ -109,7 +109,7 @@ describe('with hideInResults', () => {
     expect(await replay(store, { commands, onto: await store.fork({ at: 1 }) })).toMatchObject({ verdict: 'same' });
   });
 
-  it('the answers of a state machine lack them', async () => {
+  it('the answers of a state machine lack hidden fields', async () => {
     const commands = commandsOf((tx) => tx.projects.insert({ id: 'a', budget: 1 }));
     const fsm = createFsm({ tables: { ...deskTables, ...sessionTables() }, commands });
     const propose = (data: Uint8Array) => fsm.apply({ index: fsm.appliedIndex + 1, term: 1, data });

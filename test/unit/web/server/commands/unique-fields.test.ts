@@ -63,14 +63,14 @@ it('names the fields of an index that was added later', async () => {
   expect((await dataOf(handler, {}))[0]).toEqual({ table: 'users', fields: ['team'] });
 });
 
-it('names them in the first answer of a state machine, whose stored outcome has only the code', async () => {
+it('names the fields in the first answer of a state machine, whose stored outcome has only the code', async () => {
   const fsm = createFsm({ tables, commands });
   const propose = (data: Uint8Array) => fsm.apply({ index: fsm.appliedIndex + 1, term: 1, data });
   const data = await dataOf(serve(fsm, { ...options, propose }), { id: 'u1' });
   expect(data).toEqual([{ table: 'users', fields: ['id'] }, undefined]);
 });
 
-it('names them whatever the message says, and stores nothing about the index', async () => {
+it('names the fields whatever the message says, and stores nothing about the index', async () => {
   const fsm = createFsm({ tables, commands });
   let stored = '';
   const propose = (data: Uint8Array) => {
@@ -84,19 +84,19 @@ it('names them whatever the message says, and stores nothing about the index', a
   expect(stored).not.toContain('byName');
 });
 
-it('names them in the first answer of a node', async () => {
+it('names the fields in the first answer of a node', async () => {
   const { handler } = servedNode(await upgradedNode({ tables: { users }, commands }), options);
   expect((await dataOf(handler, { id: 'u1' }))[0]).toEqual({ table: 'users', fields: ['id'] });
 });
 
-it('is no difference in a replay', async () => {
+it('causes no difference in a replay of a unique violation', async () => {
   const { store, send } = recordedShop({}, { access: { accounts: { read: true } } });
   await send('open', 'a');
   await send('open', 'a');
   expect((await replayed(store)).report.differences).toEqual([]);
 });
 
-it('gives them to a client', async () => {
+it('gives the fields of a unique violation to a client', async () => {
   const store = createStore({ tables });
   store.transact((tx) => tx.users.insert(first));
   const handler = serve(store, { ...options, authenticate: () => ({ user: { id: 'ada' } }) });

@@ -184,7 +184,7 @@ describe('a failure to forward', () => {
     expect([(await handler(postRequest(body, {}, USER_URL))).status, errors]).toEqual([status, []]);
   });
 
-  it('is neither a refusal before the writer, nor a client that goes away', async () => {
+  it('is not reported for a refusal by a proxy, or for a client that disconnects', async () => {
     const refused = await readerOf(await listen(answering(413)));
     expect((await refused.send()).status).toBe(413);
     const gone = new AbortController();

@@ -124,7 +124,7 @@ describe('memory', () => {
   const measures = Object.fromEntries(range(50).map((i) => [`m${i}`, { countDistinct: 'title' }]));
 
   it.each(Object.entries({ 'an answer': copies, groups: { ...TICKETS, groupBy: ['id'], measures, limit: 1 } }))(
-    'for %s is refused past the limit, and returns',
+    'for %s is refused past the limit, and is released',
     async (_, query) => {
       const whenIdle = watchJobs();
       const { as, store, bytes } = desk(1000, { memoryPerUser: 4 * MB });
@@ -136,7 +136,7 @@ describe('memory', () => {
     },
   );
 
-  it('for subscriptions is refused one by one, and returns', async () => {
+  it('for subscriptions is refused one by one, and is released', async () => {
     const whenIdle = watchJobs();
     const { as, store, bytes } = desk(3000, { memoryPerUser: 4 * MB });
     const large = range(6).map((i) => ({ ...TICKETS, where: { id: { gt: i } } }));

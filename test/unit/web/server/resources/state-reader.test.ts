@@ -65,7 +65,7 @@ it('reads only the batches of the tables of a query, and charges only for those'
   expect(errors).toEqual([]);
 });
 
-it('answers as it did then, under rules and with related rows, although each load ends a run', async () => {
+it('answers a past query with rules and related rows, although each load restarts it', async () => {
   useSteppingClock(() => 4);
   const whenIdle = watchJobs();
   const charge = vi.spyOn(MemoryAccount.prototype, 'charge');
