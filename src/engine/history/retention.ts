@@ -64,7 +64,7 @@ export class Retention {
   readonly #pinnedBytesMax: number;
   readonly #history: HistorySettings;
   readonly #pins: Pins;
-  /** The pins of asynchronous transactions. Each has its own limit, so they never cause a write to be refused. */
+  /** The pins of waiting transactions. Each has its own limit, so they do not count when a write is refused. */
   readonly #transactions: Pins;
   /** The offset of the state that the engine started with: 0, or that of a snapshot. */
   #start = 0;

@@ -34,7 +34,7 @@ export class OutboxWriter implements OutboxLog {
   }
 
   /**
-   * Commits any write to the outbox, which state machines cannot do. If `work` throws, nothing is written.
+   * Commits the outbox writes that state machines do not have. If `work` throws, nothing is written.
    *
    * @param effect recorded in the `meta` of the batch
    */

@@ -189,8 +189,7 @@ export class WriterElection {
         // New blocks do not prove that the writer is alive: any process can append a marker in `sync`.
         const sign = log.writer === '' ? '' : `${log.writer} ${await log.readHeartbeat()}`;
         silence.noteRound(platform.elapsed() - before);
-        // After a failure, this process waits for `takeoverMs` even if there is no writer, so that other processes come
-        // first.
+        // After a failure, wait for `takeoverMs` even if there is no writer, so that other processes come first.
         const isFree = silence.check('writer', sign) || (log.writer === '' && this.#failure === undefined);
         if (isFree && !this.#isPaused()) await this.#claim();
       } catch (error) {

@@ -248,7 +248,7 @@ export class TableAccess {
       const isNullSmallest = isDescending ? !hasNullsFirst : hasNullsFirst;
       if (!isNullSmallest) break;
       order.push({ path: expression.path, descending: isDescending });
-      // `memoir/query` puts missing values before null. In SQL they tie, so the next key is out of order.
+      // `memoir/query` puts missing values before null. In SQL they tie, but are not sorted by the next key here.
       if (this.#isOptional(expression.path[0]!)) break;
     }
     return order;
