@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 
-import type { BackupRound, startBackup, UploadOptions } from 'memoir/s3';
+import type { BackupOptions, BackupRound, startBackup } from 'memoir/s3';
 
 import type { UpdateOptions } from '../actions/update-backup.js';
 import { folderAt } from '../data/locate.js';
@@ -16,6 +16,7 @@ interface Options extends UpdateOptions {
   readonly retain?: number;
   readonly environment?: string;
   readonly newGeneration?: boolean;
+  readonly failFast?: boolean;
 }
 
 /** Without `--every`, a signal simply ends the process: the backup is valid at every moment. */
@@ -30,8 +31,12 @@ export async function backUpToS3(terminal: Terminal, from: string, to: string, o
   const upload = { dir, store, url, environment, newGeneration, keepHistory, retainMs };
   const print = (round: BackupRound): Promise<void> =>
     terminal.write(`${json === true ? JSON.stringify({ url, ...round }) : roundText(url, round)}\n`);
+  // The starter of 0.7 stops its server when this command exits, so an expired key must not end the command by default.
+  const { failFast = false } = options;
   if (schedule !== undefined)
-    return repeat(terminal, upload, { ...schedule, start: s3.startBackup, print }).catch(throwWithAdvice);
+    return repeat(terminal, { ...upload, failFast }, { ...schedule, start: s3.startBackup, print }).catch(
+      throwWithAdvice,
+    );
   const onTransfer = new ReadProgress(terminal, `uploading to ${url}`).bytes;
   const onError = ({ message }: Error): void => terminal.warn(`memoir: ${message}`);
   const round = await s3.updateBackup({ ...upload, onTransfer, onError }).catch(throwWithAdvice);
@@ -47,7 +52,7 @@ interface Repetition {
 }
 
 /** The last round begins after the signal, so it has all earlier writes. If it fails, so does the command. */
-async function repeat(terminal: Terminal, upload: UploadOptions, repetition: Repetition): Promise<void> {
+async function repeat(terminal: Terminal, upload: BackupOptions, repetition: Repetition): Promise<void> {
   const { seconds, signal, start, print } = repetition;
   const warnOfRetry = (problem: string): void => terminal.warn(`memoir: ${problem}. Trying again every ${seconds} s`);
   const failure = new AbortController();

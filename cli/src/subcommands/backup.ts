@@ -17,6 +17,7 @@ export function backupCommand(terminal: Terminal): Command {
     .option('--retain <age>', 'in S3: delete history that is older, such as 30d or 12h', parseDuration)
     .option('--environment <name>', 'in S3: the name of this deployment; later writers must give the same')
     .option('--new-generation', 'in S3: begin with a whole copy, even if the log does not continue the backup')
+    .option('--fail-fast', 'in S3, with --every: exit instead of retrying if the bucket, region or keys are wrong')
     .addOption(jsonOption())
     .addHelpText(
       'after',

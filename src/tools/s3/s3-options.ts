@@ -60,6 +60,8 @@ export interface UploadOptions extends BucketOptions, FolderOptions, BackupReten
 export interface BackupOptions extends UploadOptions, BackupScheduleOptions {
   /** Called after each round that succeeds; with undefined if the folder has no batches. Default: none. */
   readonly onRound?: ((round: BackupRound | undefined) => void | Promise<void>) | undefined;
+  /** Ends the backup if its bucket, region or keys are wrong. With false, it keeps retrying. Default: true. */
+  readonly failFast?: boolean | undefined;
 }
 
 export const BUCKET_OPTIONS = ['url', 'client', 'onTransfer'];
@@ -88,6 +90,7 @@ const RULES: Readonly<Record<string, Rule>> = {
   keepHistory: FLAG,
   newGeneration: FLAG,
   ifEmpty: FLAG,
+  failFast: FLAG,
   onTransfer: CALLBACK,
   onError: CALLBACK,
   onRound: CALLBACK,

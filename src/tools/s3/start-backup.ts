@@ -4,7 +4,7 @@ import { resolve } from 'node:path';
 import { nodeHost } from '../../log/file/host/node-host.js';
 import { BackupLoop, type BackupStatus } from '../../log/s3/backup-loop.js';
 import { BackupWriter, type BackupRound } from '../../log/s3/backup-writer.js';
-import { isTransient } from '../../log/s3/retries.js';
+import { isRefusal, isTransient } from '../../log/s3/retries.js';
 import { S3Store } from '../../log/s3/s3-store.js';
 import { ignoreRejection } from '../../platform/async/promises.js';
 import { MemoirError } from '../../platform/errors.js';
@@ -54,8 +54,8 @@ const OPTIONS = [...BUCKET_OPTIONS, ...RETENTION_OPTIONS, 'dir', 'store', 'envir
  * ```
  */
 export function startBackup(options: BackupOptions): RunningBackup {
-  checkS3Options('startBackup', options, [...OPTIONS, ...SCHEDULE_OPTIONS, 'onRound']);
-  const { onError = platform.onError, onRound, onEnd } = options;
+  checkS3Options('startBackup', options, [...OPTIONS, ...SCHEDULE_OPTIONS, 'onRound', 'failFast']);
+  const { onError = platform.onError, onRound, onEnd, failFast = true } = options;
   const { host, dir, url, writer, closeAfter } = openWriter(options);
   let hasExisted = existsSync(dir);
   let stopped: Promise<void> | undefined;
@@ -70,7 +70,7 @@ export function startBackup(options: BackupOptions): RunningBackup {
       if (hasExisted || stopped === undefined) return round;
       throw new MemoirError('OptionInvalid', `nothing was backed up to ${url}: ${dir} does not exist`, { path: 'dir' });
     },
-    isRetried: isTransient,
+    isRetried: (error) => isTransient(error) || (!failFast && isRefusal(error)),
     onError,
     onEnd(error) {
       ignoreRejection(stop());

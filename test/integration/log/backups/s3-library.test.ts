@@ -132,8 +132,22 @@ describe('a running backup', () => {
     [400, 'ExpiredToken'],
   ] as const)('ends after %i %s', async (status, code) => {
     s3.before = () => [status, code];
-    const ended = await memoir('backup', dir, url, '--every', '1');
+    const ended = await memoir('backup', dir, url, '--every', '1', '--fail-fast');
     expect(ended).toMatchObject({ code: 1, err: expect.stringContaining(code) });
+  });
+
+  it('ends with a wrong key, but the command keeps retrying without --fail-fast', async () => {
+    s3.before = () => [403, 'SignatureDoesNotMatch'];
+    const { backup } = start();
+    await expect(backup.flush()).rejects.toMatchObject({ reason: 'BucketUnusable' });
+    expect(backup.status().state).toBe('failed');
+
+    const stop = new AbortController();
+    let requests = 0;
+    s3.before = () => (++requests <= 5 ? [403, 'SignatureDoesNotMatch'] : void stop.abort());
+    const ended = await memoirIn({ signal: stop.signal }, 'backup', dir, url, '--every', '0.05');
+    expect(ended).toMatchObject({ code: 0, err: expect.stringMatching(/SignatureDoesNotMatch.*Trying again/) });
+    expect(await restoredIds()).toEqual([1]);
   });
 
   it('fails at its stop if its folder has never existed, but the command only warns', async () => {
@@ -147,7 +161,7 @@ describe('a running backup', () => {
 
   it('ends without a region', async () => {
     vi.stubEnv('AWS_REGION', undefined);
-    expect((await memoir('backup', dir, url, '--every', '1')).err).toContain('Region is missing');
+    expect((await memoir('backup', dir, url, '--every', '1', '--fail-fast')).err).toContain('Region is missing');
   });
 
   it('ends when its folder turns out to have many stores', async () => {
