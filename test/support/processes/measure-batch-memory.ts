@@ -24,7 +24,7 @@ import { fileLog } from '../../../src/entries/log-file.js';
 const SEGMENT = 1024;
 /** Batches before the first measurement. At the end of a segment, the same number of new ones is kept as objects. */
 const WARM_UP = 30 * SEGMENT;
-/** The log's buffers and the compiled code vary by about 700 kB between runs, which this many batches make negligible. */
+/** Enough that the log's buffers and the compiled code, which vary by about 700 kB between runs, hardly count. */
 const BATCHES = 240 * SEGMENT;
 /** Transactions pending at a time. */
 const GROUP = SEGMENT / 2;
