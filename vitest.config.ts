@@ -302,6 +302,7 @@ export default defineConfig({
           name: 'cluster',
           include: ['test/cluster/*.test.ts'],
           globalSetup: ['test/cluster/install.ts'],
+          hookTimeout: 120_000, // hooks stop servers
           testTimeout: 600_000, // only to end a test that hangs
         },
       },

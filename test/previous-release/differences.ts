@@ -40,7 +40,29 @@ const refoldedSource = (folder: string): Difference => ({
   reason: 'It expects the wrong total of a projection that was built from the logged rows of its source.',
 });
 
-const SINCE_0_7: readonly Difference[] = [refoldedSource('projections')];
+const PRIVATE_RECOVERY: Difference = {
+  name: 'test/cluster/upgrade.test.ts > recovers a folder of 0.5, and refuses the old majority, upgraded or not',
+  reason: 'It imports `recoverRaft`, which is not public. The stage `cluster` runs the same test.',
+};
+
+const SINCE_0_7: readonly Difference[] = [
+  refoldedSource('projections'),
+  PRIVATE_RECOVERY,
+  {
+    name:
+      'test/unit/docs/package.slow.test.ts > ' +
+      'the package has every file that its pages link to, and no untracked example',
+    reason: 'It packs the checkout, where raftd is a link to the new package. The stage `slow` runs the same test.',
+  },
+  ...[
+    'serves its folder while the bucket is unavailable, and reports that the backup is late',
+    'does not start on an empty folder while the bucket is unavailable',
+    'stops if the bucket refuses its backup',
+  ].map((title) => ({
+    name: `test/cluster/lost-machine.test.ts > ${title}`,
+    reason: "It expects the messages of that release's starter, but `memoir init` writes the current starter.",
+  })),
+];
 
 const SINCE_0_6: readonly Difference[] = [
   refoldedSource('features/derived-tables'),
@@ -52,10 +74,7 @@ const SINCE_0_6: readonly Difference[] = [
       'a pipeline is refused > where batches can be rolled back or repeated',
     reason: 'It expects `projections` to refuse a pipeline (ADR 080).',
   },
-  {
-    name: 'test/cluster/upgrade.test.ts > recovers a folder of 0.5, and refuses the old majority, upgraded or not',
-    reason: 'It imports `recoverRaft`, which is not public. The stage `cluster` runs the same test.',
-  },
+  PRIVATE_RECOVERY,
 ];
 
 const SINCE_0_5: readonly Difference[] = [
