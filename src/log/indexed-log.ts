@@ -80,7 +80,10 @@ export interface AsyncIndex {
 export interface FoundEntries {
   /** Ascending. */
   readonly offsets: readonly number[];
-  /** The first found entries between two offsets, by offset. Omits entries that were removed, changed or damaged. */
+  /**
+   * Reads the matching log entries with offsets in [from, to], keyed by offset. If there are many, it reads only the
+   * first ones. Omits entries that were removed, changed or damaged.
+   */
   read(from: number, to: number): Promise<ReadonlyMap<number, LogEntry>>;
 }
 

@@ -39,7 +39,10 @@ export interface ErasureFiles {
   /** Copies the log under another lineage, and opens the copy. @param onRead can throw to stop the work */
   openCopy(lineage: string, onRead: () => void): Promise<FolderCopy>;
   removeCopy(): Promise<void>;
-  /** Stages an erased history. Its `commit` only keeps it for `findPrepared`, also across restarts. */
+  /**
+   * Stages a copy of the history without the erased data. Committing the copy does not replace the log: it only saves
+   * the copy, so that `findPrepared` returns it, even after a restart.
+   */
   readonly prepare: NodeFolder['stageHistory'];
   findPrepared(lineage: string): Promise<Pick<StagedHistory, 'commit'> | undefined>;
   /** Whether there is a copy or a prepared history, complete or not. */

@@ -54,7 +54,10 @@ function compareRecent(): void {
   }
 }
 
-/** Takes too long for each Date of a scan, so it is done only for the copies that were handed out last. */
+/**
+ * Hooks the setters of the Dates in a value's copy, to detect mutation. Hooking every Date of a scan would be too slow,
+ * so this runs only for the copies most recently returned to callers.
+ */
 function watchDates(stored: unknown, outer: object | undefined): void {
   if (typeof stored !== 'object' || stored === null) return;
   const copy = copies.get(stored);

@@ -85,7 +85,7 @@ export class Expirer {
     const { transactions, committer } = this.#parts;
     for (let made = 0; ; made++) {
       const at = transactions.now();
-      // If the clock has jumped, `onError` is called, which may write to the store.
+      // `lastAt` can be later than `at`: `now()` reports a clock jump to `onError`, which may commit a transaction.
       if (made === batches || !this.#hasMore(left, at)) return Math.max(at, committer.lastAt);
       const { appended } = transactions.run(NO_BODY, NO_OPTIONS) as { readonly appended?: false };
       // The remaining expired rows cannot be deleted.

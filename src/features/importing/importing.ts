@@ -1,5 +1,6 @@
-// A batch that is dated today ends an import for good, since the time of a log never goes back. So a store that would
-// make such batches by itself refuses `at` before that can happen, and a store with `importing` makes none.
+// Log timestamps never decrease, so once a batch has the current time, no older history can be imported. A store that
+// writes batches automatically (for effects, expiry or timers) therefore rejects transactions that set their time with
+// `at`. The option `importing` turns those automatic writes off.
 
 import { usesTimers } from '../../log/system-catalog/timers.js';
 import type { EffectParts } from '../effects/effects-feature.js';

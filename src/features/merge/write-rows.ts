@@ -48,7 +48,7 @@ export function normalForm(
   given: Row,
 ): Row {
   try {
-    // As for rows that callers pass, of which the smallest object counts as 8 bytes.
+    // Use the same limit as for rows from callers: the maximum row size, at 8 bytes or more per object.
     const walk = new TraversalLimits('RowInvalid', 'RowTooLarge', limits.rowBytesMax / 8);
     // A Standard Schema gets a copy of what is in `base`. A codec would trust it.
     const isSchema = definition.validate !== definition.normalize;

@@ -35,7 +35,7 @@ export interface DurableWriterParts extends RecoveredStore {
   /** Appends the batches of transactions to `durableLog`. */
   readonly queue: LogQueue;
   readonly durableLog: ByteLog;
-  /** `durableLog`, as `queue` appends to it. Undefined if nothing can be erased from it. */
+  /** The wrapper through which `queue` appends to `durableLog`. Undefined if the log does not support erasure. */
   readonly appendedLog?: AppendedLog;
   readonly schedule: SnapshotSchedule;
   readonly plan: LogPlan;

@@ -75,7 +75,7 @@ async function placeIn(stores: object): Promise<string> {
   return 'here';
 }
 
-it('a process that cannot build a tenant still reads it, and leaves it to the previous release', async () => {
+it('a process whose projection build fails can read the tenant, and lets the previous release own it', async () => {
   const start = await oneTenant();
   await using previous = await start('previous');
   await using next = await start('next');

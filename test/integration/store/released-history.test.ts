@@ -54,7 +54,7 @@ describe('a folder of 9f0e254', () => {
   });
 });
 
-it('reads a folder through the indexes that it was written with, which a writer replaces', async () => {
+it('a read-only store uses the index files of an older memoir version, and a writer replaces them', async () => {
   const folder = copyOf('ledger-indexed');
   const written = folder.contents('index');
   const store = await folder.open({ readOnly: true });

@@ -38,7 +38,7 @@ export class DataScrubber {
   readonly all: TextReplacer;
   readonly timerKeys: TimerKeys;
   readonly outcomes: ErasedOutcomes;
-  /** Set until it is certain that all replaced data are valid. */
+  /** Validates data in which erased values were replaced. Cleared once all replacements are known to be valid. */
   check: ReplacementCheck | undefined;
   readonly #events: ReadonlyMap<string, EventDefinition>;
   readonly #findings: Findings;

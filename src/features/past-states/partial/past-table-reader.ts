@@ -15,7 +15,7 @@ import { sharedKeyError } from './shared-keys.js';
 /** Loads the parts of a past state that a reader asks for. Both methods throw if that has to wait. */
 export interface PastRows {
   row(table: TableState, key: Key): Row | undefined;
-  /** @param index one of the store's table that is about to be read */
+  /** Loads a table's past state. @param index the index of `table` that the caller is about to read */
   table(table: TableState, index?: TableIndex): PastTable;
 }
 

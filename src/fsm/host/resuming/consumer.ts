@@ -44,7 +44,11 @@ export class ResumingConsumer {
     if (this.closed) this.#consumer.close();
   }
 
-  /** @param interruption is reported if no store follows */
+  /**
+   * Resumes the consumer on the store that replaces the node's previous one.
+   *
+   * @param interruption the error to report if there is no new store, and the node has no failure of its own
+   */
   #continue(interruption: unknown): void {
     this.#stopWaiting = this.#stores.whenSettled((generation) => {
       if (generation.retired.aborted) return this.#end(this.#stores.failure ?? interruption);

@@ -175,7 +175,7 @@ export class Policy {
     return { table, field };
   }
 
-  /** As `select`, the hidden fields are checked, too. */
+  /** Builds the query of an access rule. Passes the hidden fields as `select`, so that their names are validated. */
   #query(table: string, where: unknown, hide: unknown): ReturnType<UntypedQueryBuilder> {
     try {
       return this.#all(table, { where, select: hide });

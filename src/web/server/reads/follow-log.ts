@@ -33,7 +33,7 @@ import type { StreamFormat } from './stream-formats.js';
 export interface BatchWriter {
   /** Writes the message of a batch, if the user may see something of it. */
   write(batch: AnyBatch, output: Output, present: View<Tables>): Steps<void>;
-  /** Is called before the batches of a group are written, and again if their job begins again. */
+  /** Called before a group of batches is written to the stream, and again on a retry, such as after an erasure. */
   beginGroup?(present: View<Tables>, meter: RunMeter): void;
   /** @param last the offset of the last batch that has been written */
   endGroup?(last: number): void;

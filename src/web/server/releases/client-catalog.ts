@@ -4,7 +4,7 @@ import { readerWith, type Policy, type StatedRelation } from '../access/policy.j
 import { definitionsDiffer, ProblemError } from '../http/problems.js';
 import type { TableTranslation } from './table-translation.js';
 
-/** Checks queries in the names of a client. It has only the relations that the server has, too. */
+/** Validates queries that use a client's table and field names. Allows only relations that the server also defines. */
 export interface ClientCatalog {
   readonly builder: UntypedQueryBuilder;
   /** A reference of the client that the server lacks, if there is one. */

@@ -269,7 +269,7 @@ describe.each(['PostgreSQL', 'SQLite'])('a mirror in %s', (kind) => {
       ['["\uFFFD"]', '["NaN"]', '["5"]', '["1970-01-01T00:00:00.000Z"]'],
     ],
   ])(
-    'takes odd %s, under long keys that differ in NUL',
+    'stores edge-case %s, under long primary keys that differ only in NUL versus U+FFFD',
     async (_, codec, values, inPostgres, inSqlite = inPostgres) => {
       const site = newSite();
       const store = createStore({ tables: { odd: table(t.strict({ id: t.string, v: codec }), { primaryKey: 'id' }) } });

@@ -91,7 +91,7 @@ it('a served history needs memory only for the versions that it returns', async 
 });
 
 describe('a large past state', () => {
-  it('shares the rows that have not changed, and keeps few states beside it', async () => {
+  it('shares unchanged row objects with the current state, and limits how many past states stay cached', async () => {
     useSmallHeap();
     const store = await openDocs(join(folder, 'shared'));
     await save(store, 60, 60);

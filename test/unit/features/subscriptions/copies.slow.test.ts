@@ -227,7 +227,7 @@ it('warns of a reset that is ignored, and of an erasure without `initial`', asyn
   careless.unsubscribe();
 });
 
-it('continues after a position in an empty store', async () => {
+it('a change stream resumes from a position that was saved while the store was empty', async () => {
   const store = createStore({ tables }) as unknown as Store;
   const first = subscribe(store, { ...COPY, after: undefined });
   await first.gets('reset a,b', 'loaded a,b');

@@ -74,7 +74,7 @@ it('undo accepts a row that goes with an expired one in the batch of the undo it
   expect(store.read((db) => [db.locks.size, db.carts.size])).toEqual([0, 0]);
 });
 
-it.each([1, 40])('undo accepts %i rows that went with an expired one whose key was taken at once', (count) => {
+it.each([1, 40])('undo skips %i rows deleted by cascade when their parent expired and its key was reused', (count) => {
   let now = 0;
   const store = createStore({ tables, clock: () => now, expiry: 'transactions' });
   store.transact((tx) => tx.locks.insert({ id: 'a', until: 10 }));

@@ -162,7 +162,7 @@ describe('a handover', () => {
 });
 
 describe('a successor', () => {
-  it('continues after a backup that has copied nothing, and knows the head before its first round', async () => {
+  it('takes over after a no-op S3 backup, and reports the backed-up offset before its own first upload', async () => {
     const old = await closed();
     await old.machine.writer(old.bucket, { environment: 'production' }).update();
     await using next = new Program(old.bucket);

@@ -37,7 +37,7 @@ describe('the erased values', () => {
     expect([replica.store.head, replica.store.batch(1).changes, warnings]).toEqual([3, [], reasons]);
   });
 
-  it('are not reported for a reader that ignores them, or for a replica that follows the store', async () => {
+  it('cause no warning if a subscriber never reads them, or if a replica gets them through follow()', async () => {
     const { store, warnings } = open();
     using replica = openReplica(definitions);
     store.changes().subscribe(({ meta }) => meta.actor);

@@ -39,7 +39,7 @@ describe.each([
     return store;
   }
 
-  it('blames exactly the impure batches, and is gone when their errors are reported', async () => {
+  it('parks only the batches whose fold calls Date.now, and restores Date before reporting errors', async () => {
     const seen: unknown[] = [];
     const store = await filled(() => seen.push(Date));
     const impure = paid((cents) => [50, 51, 150].includes(cents) && Date.now());

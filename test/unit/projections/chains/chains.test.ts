@@ -171,7 +171,7 @@ describe('a source whose rows the log does not reproduce', () => {
     expect(warnings).toContain('SourceDiffers prices');
   });
 
-  it('brings back no text that an erasure has removed from it by searching', async () => {
+  it('does not reintroduce text erased by search-and-replace when a dependent projection is rebuilt', async () => {
     const { warnings, onError } = await auction();
     const names = (canFold: () => boolean) =>
       projection({

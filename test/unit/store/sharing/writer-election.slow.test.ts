@@ -43,7 +43,7 @@ describe.each(['one', 'many'] as const)('a process that cannot build, with %s wr
     await expect(store.transact(joining(2))).rejects.toMatchObject({ code: 'LogRefused', message, cause });
   });
 
-  it('lets the previous release write, and take back a projection that it has swapped', async () => {
+  it('lets the previous release write, and revert a projection that the failed release had rebuilt', async () => {
     const log = await written(writers);
     const next = await open(log, [greetings(2), failing]);
     expect(next.texts()).toEqual(['hello 2']);

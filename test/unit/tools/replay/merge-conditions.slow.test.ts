@@ -95,7 +95,7 @@ describe('a command that succeeded and now fails', () => {
     expect(await refusals(store, (await replayed(store, { ...doubling, order })).onto)).toEqual(['outcome 3 order']);
   });
 
-  it('refuses the merge if a correction has changed its rows', async () => {
+  it('blocks the merge if the replay of an earlier, corrected command has changed the rows that it uses', async () => {
     const { store, send } = await withDeposits(10);
     await send('add', { id: 'a', amount: -8 });
     const add = command(Amount, (tx, { id, amount }, info) =>

@@ -53,7 +53,7 @@ describe('an earlier correction', () => {
     expect((await replayed(store)).report.warnings).toEqual([]);
   });
 
-  it('also counts if it was merged after the replay', async () => {
+  it('blocks the merge of a replayed fork even if the correction was merged after that replay ran', async () => {
     const { store } = await withDeposits(10);
     const [first, second] = [await replayed(store, doubling), await replayed(store, doubling)];
     await store.merge(first.onto);

@@ -154,7 +154,7 @@ it('fails a query that the server refuses, and keeps the others', async () => {
   expect(votes()).toEqual([0, 1]);
 });
 
-it('asks for a login or a reload, and keeps its commands', async () => {
+it('the client keeps its queued commands while its status asks for a login or a page reload', async () => {
   let user = 'nobody';
   const { clientOf } = servedDesk();
   const client = clientOf('ada', { headers: () => ({ 'x-user': user }) });

@@ -188,7 +188,7 @@ it('restores a moment of a backup after an upgrade, with the release of that mom
   }
 });
 
-it('refuses a moment of an earlier release whose snapshots are deleted', async () => {
+it('refuses a point-in-time restore into an earlier release whose snapshots were deleted', async () => {
   const { open, root } = testCluster({ hasFolders: true });
   const first = await open('n1');
   const early = await first.run('add', job('a'));

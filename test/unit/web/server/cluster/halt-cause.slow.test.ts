@@ -33,7 +33,7 @@ it('tells the callers of a node why it has halted', async () => {
   await expect(node.run('stamp', null)).rejects.toMatchObject(withCause('LogRefused'));
 });
 
-it('tells the callers of a handler in the same process', async () => {
+it('tells in-process callers of the server handler why the node has halted', async () => {
   const { handler } = await start();
   await expect(handler.run('stamp', null, { user })).rejects.toMatchObject(withCause('OutcomeUnknown'));
   await expect(handler.run('stamp', null, { user })).rejects.toMatchObject(withCause('LogRefused'));

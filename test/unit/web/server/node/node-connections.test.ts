@@ -228,7 +228,7 @@ describe('a handler that is wrapped in a function', () => {
   it.each([
     ['no parser', []],
     ['express.json', [express.json()]],
-  ])('gets the body behind %s, and leaves other paths to the next middleware', async (_, parsers) => {
+  ])('gets the request body with %s in front, and passes other paths to the next middleware', async (_, parsers) => {
     const { listener, seen } = wrapped();
     const app = express().use('/api', ...parsers, listener);
     app.post('/api/other', express.json(), (request, response) => void response.json(request.body));
