@@ -51,7 +51,7 @@ it.each([
 });
 
 it.each(['C:\\app\\@shop\\data', 'c:/app/@shop/data', 'C://app/data'])(
-  'takes %s for a path, and names it in full',
+  'treats %s as a path, and prints it in full',
   (path) => {
     expect(resemblesAddress(path)).toBe(false);
     expect(withoutPasswords(`${path} does not exist`, ['info', path])).toBe(`${path} does not exist`);

@@ -31,14 +31,14 @@ it('lists and moves the consumers of a folder', async () => {
   expect(message.offset).toBe(3);
 });
 
-it('removes a consumer, and says what it had left', async () => {
+it('removes a consumer, and reports the batches that it had not read', async () => {
   const { consumers } = await folder();
   expect((await consumers('remove', 'billing', '--dry-run')).out).toContain('it begins at its `from`');
   expect(valuesIn(await consumers('remove', 'billing', '--json'))).toMatchObject([{ skipped: { from: 1, to: 3 } }]);
   expect((await consumers()).out).toBe('there are no named consumers\n');
 });
 
-it('reloads a copy at its next start', async () => {
+it('`reload` makes a subscription receive all rows again at its next start', async () => {
   const { dir, consumers } = await folder();
   const markers = async () => {
     await using store = await openTasks(dir);

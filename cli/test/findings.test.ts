@@ -13,7 +13,7 @@ it('groups messages that differ only in a count', () => {
   ]);
 });
 
-it('counts the stores with further messages together, each once', () => {
+it('groups the messages beyond the limit into one finding, which counts each store once', () => {
   const findings = new Findings();
   for (let i = 0; i < 100; i++) findings.add(`s${i}`, [`the key a${i}`, `the key b${i}`]);
   expect(findings.all).toHaveLength(51);

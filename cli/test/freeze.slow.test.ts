@@ -59,7 +59,7 @@ it('shares the schema until one of its files changes, and follows the release th
   expect(() => freeze('--after', '9')).toThrow('no release 9');
 });
 
-it('shares a schema across several releases, and verifies the one that holds it', async () => {
+it('shares a schema across several releases, and detects edits in the release that contains it', async () => {
   const { write, freeze, load } = await frozenProject();
   for (const fix of [1, 2]) {
     write('definitions/commands.ts', `export const commands = ${fix};`);

@@ -46,7 +46,7 @@ describe('memoir import', () => {
     expect((await memoir('rows', data, 'perQueue', '--json')).out).toContain('"tasks":2');
   });
 
-  it('names all options in one attempt, also if the header and the folder need some', async () => {
+  it('lists all missing options in one error, including those for the header and a new folder', async () => {
     const { data, file } = fileOf([]);
     const rows = 't1; mail;1.234;yes;01/02/2026 10:00:00.0001;a;x\nt2;mail;1;no;;;x\n';
     writeFileSync(file, `id;queue;Rank;done;due;note;Remarks\n${rows}`);
@@ -62,7 +62,7 @@ describe('memoir import', () => {
     expect((await run(`${mapped} ${answers}`)).out).toBe('tasks: 2 new\n');
   });
 
-  it('names the options of refused lines that it does not print', async () => {
+  it('lists the options that refused lines need, even for lines that it does not print', async () => {
     const { args } = fileOf([...Array<string>(30).fill('t1,mail,x,yes,,'), 't2,mail,x,yes,2026-01-01,']);
     expect((await memoir(...args, '--create')).err).toContain('options: --zone <zone>\n');
   });

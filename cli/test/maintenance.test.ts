@@ -180,7 +180,7 @@ it('does not record the limit of `compact` as what the log retains', async () =>
   expect(headers.map((name) => readFileSync(join(dir, name), 'latin1')).join()).not.toContain('{"batches":1}');
 });
 
-it('carries what a log retains into an updated backup, and into a restored moment', async () => {
+it('preserves the retention policy in an updated backup, and in a point-in-time restore', async () => {
   const [dir, backup] = [join(testFolder(), 'data'), join(testFolder(), 'backup')];
   const restoredAt = async (at: string): Promise<string> => {
     const to = join(testFolder(), 'restored');

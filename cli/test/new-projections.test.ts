@@ -40,7 +40,7 @@ it.each([
   expect(await memoir(command, dir, ...args)).toEqual(refusal);
 });
 
-it('shows a projection once it is built, and a table that came with it as empty before, with a warning', async () => {
+it('shows a built projection, and warns when a table added with it is read at an earlier offset', async () => {
   expect(valuesIn(await memoir('rows', dir, 'counts', '--at', '3', '--json'))).toEqual([{ customer: 'ada', n: 2 }]);
   // The log does not say whether it is a second table of a projection.
   const inDoubt = { code: 0, out: '', err: expect.stringContaining('give --definitions') };

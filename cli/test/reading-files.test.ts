@@ -157,7 +157,7 @@ describe('a number', () => {
     ['id;n\n1;25.000\n2;0.5', 25],
     ['id;n\n1;25.000\n2;0.5\n3;0,5', undefined],
     ['id;n\n1;25.000\n1.000.000;7', undefined],
-  ])('has the decimal mark of its column, if that shows one: %j', async (content, n) => {
+  ])('is parsed with the decimal mark that other values in its column imply: %j', async (content, n) => {
     const refused = { problem: expect.stringContaining('say --decimal') as string };
     expect(await read(content)).toMatchObject(n === undefined ? refused : { row: { n } });
   });

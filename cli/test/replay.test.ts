@@ -71,7 +71,7 @@ it('reaches the state of a folder with its deliveries and generated ids', async 
   expect([verdict, onto.stateHash()]).toEqual(['same', store.stateHash(to)]);
 });
 
-it('passes an upgrade and a new projection in the range', async () => {
+it('replays a range that contains a data upgrade and a new projection', async () => {
   const { dir, store } = await runningShop();
   await store.close();
   const { commands: _commands, modulePath: _path, ...definitions } = next;
@@ -82,7 +82,7 @@ it('passes an upgrade and a new projection in the range', async () => {
   ]);
 });
 
-it('is untested if a handler needs a field of the user, and says where the log begins', async () => {
+it('exits with 9 if a handler needs an unrecorded user field, and reports compacted batches', async () => {
   const dir = testFolder();
   const { store, send } = recordedShop({}, { record: true });
   for (const name of ['open', 'rename', 'hold']) await send(name, 'a');

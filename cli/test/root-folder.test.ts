@@ -6,7 +6,7 @@ import { expect, it } from 'vitest';
 import { testFolder } from '../../test/support/folders/temporary-folders.js';
 import { isRoot, storeAt } from '../src/stores/root-folder.js';
 
-it('takes a folder for a root only if stores and lock are folders', () => {
+it('treats a folder as a tenant root only if `stores` and `lock` in it are folders', () => {
   const dir = testFolder();
   for (const name of ['stores', 'lock']) writeFileSync(join(dir, name), '');
   expect(isRoot(dir)).toBe(false);

@@ -93,7 +93,7 @@ it('every value survives an export and an import, in each format', async () => {
   await source.close();
 });
 
-it('marks text that a spreadsheet would run, and nothing else is lost by it', () => {
+it('escapes text that a spreadsheet would run as a formula, and the escaping is reversible', () => {
   for (const text of ['=1', '+1', '-1', '@x', "'=1", '\t=1']) expect(mark(text)).toBe(`'${text}`);
   expect(mark("it's")).toBe("it's");
   fc.assert(fc.property(texts, (text) => unmark(mark(text)) === text));

@@ -45,7 +45,7 @@ describe('while the program runs', () => {
     expect((await memoir(...args)).out).toBe('tasks: 0 new, 1500 already there\n');
   });
 
-  it('import refuses all rows or skips some, as without it', async () => {
+  it('import refuses all rows or skips invalid ones, as it does when the program is stopped', async () => {
     await using program = await running(['t1,mail,1,yes,,', 'n1,mail,1,yes,,', 'n2,mail,x,yes,,']);
     const { store, args } = program;
     const refused = await memoir(...args);
@@ -112,7 +112,7 @@ it.each([
   expect(await memoir('undo', dir, '3')).toEqual({ code, out: '', err: `memoir: refused${advice}\n` });
 });
 
-it('undo prints a key unchanged that looks like advice', async () => {
+it('undo does not rewrite a row key that looks like an API option in its error message', async () => {
   await using program = await running([]);
   const { dir, store } = program;
   const id = '`merge: true`';
@@ -214,7 +214,7 @@ describe('a control socket', () => {
     await expect(openControlSocket(reader as never, { dir })).rejects.toThrow('can be written');
   });
 
-  it('that cannot be reached by a long path is not taken for a missing one', async () => {
+  it('whose path is too long to connect to is not mistaken for a missing socket', async () => {
     const dir = join(testFolder(), 'd'.repeat(100));
     await writeTasks(dir);
     expect((await memoir('undo', dir, '3')).err).toContain('needs --definitions');

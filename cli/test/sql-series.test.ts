@@ -66,7 +66,7 @@ describe('memoir sql --every', () => {
     expect(last).toEqual({ at: `${new Date().getUTCFullYear()}-01-01T00:00:00.000Z`, offset: 3, n: 3 });
   });
 
-  it('prints each row as JSON, and renames columns that have the names of its own', async () => {
+  it('prints each row as JSON, and renames columns that clash with `at` or `offset`', async () => {
     const series = ['--every', '1d', '--from', '2025-02-28T13:00', '--to', '3', '--json'];
     expect(
       valuesIn(await memoir('sql', await folder(), 'select id as at from tickets order by id', ...series)),

@@ -72,7 +72,7 @@ describe('the work of SQL', () => {
     expect(await plain(text)).toEqual([[SIZE - 2], [SIZE - 3]]);
   });
 
-  it('is limited for all pairs of rows, for a pattern that goes back often, and in memory', async () => {
+  it('is limited for cross joins, backtracking LIKE patterns, and large sorts', async () => {
     await expect(plain('select count(*) from issues a, issues b', 10_000)).rejects.toThrow(
       /^line 1, column \d+: the statement takes more than 10,000 steps: join tables with =/,
     );

@@ -39,21 +39,21 @@ async function logOf(...releases: readonly { projections?: readonly Projection[]
 
 const refusal = (text: string) => ({ code: 1, out: '', err: expect.stringContaining(text) });
 
-it('refuses either end of a difference during a rollback, but not one across it', async () => {
+it('refuses a projection diff that starts or ends during a rollback, but not one that spans it', async () => {
   const dir = await logOf(WITH, {}, WITH);
   expect(await memoir('diff', dir, '1', '4', '--table', 'copies')).toEqual(refusal('at offset 5 or later'));
   expect(await memoir('diff', dir, '3', '--table', 'copies')).toEqual(refusal('at offset 5 or later'));
   expect(valuesIn(await memoir('diff', dir, '2', '5', '--table', 'copies', '--json'))).toHaveLength(2);
 });
 
-it('leaves the moments before the build and during a rollback out of a series', async () => {
+it('`sql --every` skips the times before a projection was built, and those during a rollback', async () => {
   const dir = await logOf({}, WITH, {}, WITH);
   const ended = await memoir('sql', dir, 'select count(*) as n from copies', '--every', '1d', '--to', '10', '--json');
   expect(valuesIn(ended).map((point) => point['n'])).toEqual([2, 3, 4, 6, 7, 8]);
   expect(ended.err.match(/skipped moments/g)).toHaveLength(2);
 });
 
-it('refuses the past of a rollback that lasts, and warns of the present', async () => {
+it('refuses past reads of a projection that a rollback left stale, and warns for current reads', async () => {
   const dir = await logOf(WITH, {});
   expect(await memoir('rows', dir, 'copies', '--at', '3')).toEqual(refusal('not up to date at offset 3'));
   const present = await memoir('rows', dir, 'copies', '--json');
@@ -62,14 +62,14 @@ it('refuses the past of a rollback that lasts, and warns of the present', async 
   expect(await memoir('rows', dir, 'copies', '--at', '2')).toMatchObject({ code: 0, err: '' });
 });
 
-it('refuses a table without rows at its build, and warns if another one has come with it', async () => {
+it("refuses reads before a projection's empty build, but only warns if another table was added too", async () => {
   const projections = [copyFrom(3)];
   expect(await memoir('rows', await logOf({}, { projections }), 'copies', '--at', '1')).toEqual(refusal('offset 3 or'));
   const ended = await memoir('rows', await logOf({}, { projections, more: { notes } }), 'copies', '--at', '1');
   expect(ended).toMatchObject({ code: 0, err: expect.stringContaining('may not be up to date') });
 });
 
-it('warns of the empty second table of a projection that is named after its first', async () => {
+it("warns when a projection's empty second table is read at an offset before the build", async () => {
   const tables = { totals: table(t.strict({ id: t.number }), { primaryKey: 'id' }), notes };
   const on = { changes: { orders: () => undefined } };
   const totals = projection({ name: 'totals', version: 1, sources: { orders }, tables, on });
@@ -77,7 +77,7 @@ it('warns of the empty second table of a projection that is named after its firs
   expect(ended).toMatchObject({ code: 0, err: expect.stringContaining('may not be up to date') });
 });
 
-it('refuses a difference from before the migration of its input', async () => {
+it('refuses a projection diff that starts before its source table was migrated', async () => {
   const dir = testFolder();
   const { tables, projections, migrate, modulePath } = migrated;
   for (const [id, more] of [{}, { migrate }].entries()) {

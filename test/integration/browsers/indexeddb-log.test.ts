@@ -56,7 +56,7 @@ it.each(['Chromium', 'Firefox'] as const)('stores a blind write of a `pagehide` 
   await expect.poll(() => tab.evaluate('window.page.isSigned()')).toBe(true);
 });
 
-it('repeats a blind write after Back that WebKit has dropped, and blocks no other page meanwhile', async () => {
+it('retries, after Back, a blind write that WebKit dropped, and blocks no other page meanwhile', async () => {
   const { url, tab } = await openNotes('WebKit');
   await tab.evaluate('window.page.signOnLeaving()');
   await tab.goTo(`${url}/next`);

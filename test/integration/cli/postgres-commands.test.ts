@@ -179,7 +179,7 @@ it('names the schema of the logs that are not in the given one', async () => {
   expect((await memoir('info', server.url, '--schema', 'wrong')).err).toContain('elsewhere (--schema public)');
 });
 
-it('writes beside many writers, but only with the definitions of their release', async () => {
+it('writes to a running multi-writer log, but only with the definitions of the running release', async () => {
   const { store, errors, put } = await start({ name: 'many', writers: 'many' });
   expect((await on('many', 'undo', String(store.head), ...MAILING)).err).toBe('');
   expect((await on('many', 'import', 'stock', stockFile(), ...MAILING)).err).toBe('');

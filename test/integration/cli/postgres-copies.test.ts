@@ -117,7 +117,7 @@ it('moves consumers and erasures along, and makes the effects of each copy wait'
   }
 });
 
-it('makes an effect wait that had no event, in the copy of a log without batches', async () => {
+it('pauses effects in the copy of an empty log, although they have never had an event', async () => {
   await (await open(inPostgres('quiet'))).store.close();
   const dir = newDir();
   await copy(databaseUrl, dir, 'quiet');

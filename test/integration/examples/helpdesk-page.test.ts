@@ -20,7 +20,7 @@ async function start() {
   return { url, mails };
 }
 
-it('lets an agent work offline, takes back what the other has done first, and shows the past', async () => {
+it("lets an agent work offline, reverts edits that conflict with another agent's, and shows history", async () => {
   const { url, mails } = await start();
   const [page] = await openPages(url);
   const [ada, bob] = [page!.getByRole('region', { name: 'Ada' }), page!.getByRole('region', { name: 'Bob' })];

@@ -89,7 +89,7 @@ it('the folder of a node opens with its erased history', async () => {
 });
 
 it.each([golden.rejectEntries, ''])(
-  'positions, a verdict and a recovery give the same state (%j)',
+  "golden 'positions', 'verdict' and 'recover' entries give the recorded state hash (rejectEntries: %j)",
   async (rejectEntries) => {
     const log = fileLog({ dir: join(testCluster().root, 'node') });
     const { node, listener, errors } = await follower({ log, rejectEntries }, shared);

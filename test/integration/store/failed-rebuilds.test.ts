@@ -27,7 +27,7 @@ it.each([
   ['postgres', 90],
   ['etcd', 16],
   ['jetstream', 11],
-] as const)('a plan finds a rebuild that is too large for %s, and its process resigns', async (engine, users) => {
+] as const)('planRelease finds a rebuild too large for %s, and its writer steps down', async (engine, users) => {
   const errors: unknown[] = [];
   const options = { tables, events, log: await logIn(engine), retain: 'all' } as const;
   const release = { ...options, projections: [letters('offers', 1, () => 'x'.repeat(100_000))] };

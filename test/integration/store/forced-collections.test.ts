@@ -9,7 +9,7 @@ import { bundleScript } from '../../support/processes/bundle-script.js';
 
 const folder = suiteFolder();
 
-it('leaves a gap after two forced collections that find the heap full', async () => {
+it('backs off after two forced garbage collections that leave the heap full', async () => {
   const url = pathToFileURL(await bundleScript('src/platform/runtime/heap.ts', join(folder, 'bundle')));
   // The heap stays full, and a full collection takes 100 ms of a simulated clock.
   const program = `import('${url.href}').then(({ heap }) => {

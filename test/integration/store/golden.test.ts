@@ -118,7 +118,7 @@ it.each([avro, json])(
 );
 
 it.each([avro, json])(
-  'a folder with erased values and rows as $name is read completely, and can lose more',
+  'a folder with erased values and rows as $name is read completely, and supports further erasures',
   async (codec) => {
     const dir = join(folder, `erased-${codec.name}`);
     cpSync(join(golden, 'erased-3', codec.name), dir, { recursive: true });

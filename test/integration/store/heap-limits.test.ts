@@ -25,7 +25,7 @@ function inWorker(resourceLimits: object): string {
   return `new worker_threads.Worker(${JSON.stringify(print)}, ${JSON.stringify(options)})`;
 }
 
-it('takes the last flag, also beside a large young generation', () => {
+it('takes the heap limit from the last --max-old-space-size, even with a large young generation', () => {
   expect(limitOf([], '--max_old_space_size="200"')).toBe(200);
   expect(limitOf(['--max-old-space-size=300', '--max-semi-space-size=100'], '--max-old-space-size=200')).toBe(300);
 });

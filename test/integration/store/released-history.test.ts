@@ -31,7 +31,7 @@ describe('a folder of 9f0e254', () => {
   it.each([
     ['it has streams', 'streams', {}],
     ['the program chooses to', 'rows', { retain: 'all' }],
-  ])('retains everything if %s, is marked for that release, and gets indexes', async (_, name, options) => {
+  ])('retains all batches if %s, gets a `memoir.keep` header, and is indexed', async (_, name, options) => {
     const folder = copyOf(`ledger-9f0e254/${name}`);
     expect(folder.contents('log').join()).not.toContain('memoir.keep');
     const store = await folder.open(options);
@@ -44,7 +44,7 @@ describe('a folder of 9f0e254', () => {
     expect(folder.errors).toEqual([]);
   });
 
-  it('is not marked otherwise', async () => {
+  it('gets no `memoir.keep` header without event streams or `retain`', async () => {
     const folder = copyOf('ledger-9f0e254/rows');
     await using store = await folder.open();
     await store.transact((tx) => tx.accounts.delete(1));

@@ -19,8 +19,8 @@ function copyOf(name: string) {
   return fileLog({ dir });
 }
 
-describe('data without a record of dependencies', () => {
-  it('adopt the present ones, with the same state hash, and notice the next change', async () => {
+describe('projections stored without a record of their dependencies', () => {
+  it('record the current dependencies without changing the state hash, and detect the next change', async () => {
     const log = copyOf('sums');
     const { stateHash } = await snapshotOf('sums');
     const store = await openStore({ ...program, projections: projections.sums, log });
@@ -56,7 +56,7 @@ describe('data without a record of dependencies', () => {
     }
   });
 
-  it('report such measures if they cannot be rebuilt', async () => {
+  it('are reported as stale if their measures counted nulls and they cannot be rebuilt', async () => {
     const onError = vi.fn<(error: unknown) => void>();
     const snapshot = await snapshotOf('nulls');
     const store = createStore({ ...program, projections: projections.nulls, snapshot, onError });

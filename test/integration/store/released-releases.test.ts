@@ -25,7 +25,7 @@ function copiedLog({ folder, codec, hasSnapshot }: (typeof cases)[number]) {
 }
 
 describe.each(cases)('$folder with rows as $codec.name, with its snapshot: $hasSnapshot', (stored) => {
-  it('has all rows and events, and lets its first release go on', async () => {
+  it('has all rows and events, and can still be opened by its first release', async () => {
     const log = copiedLog(stored);
     const store = await openRelease(second, log);
     expect(rowsOf('tasks')(store)).toEqual([
@@ -50,7 +50,7 @@ describe.each(cases)('$folder with rows as $codec.name, with its snapshot: $hasS
   });
 });
 
-it('gives an existing step a removed field in a spread, and not the default of its own release', async () => {
+it("an existing migration step that spreads a row sees removed fields, but not its release's defaults", async () => {
   const Task = t.strict({ id: t.string, level: t.Int, seen: t.string });
   const tasks = table(Task, { primaryKey: 'id', aliases: ['jobs'], fields: { level: { default: 100 } } });
   const step = (row: Row) => {

@@ -41,7 +41,7 @@ it.each([
   ['one', 'directly'],
   ['many', 'behind PgBouncer'],
 ] as const)(
-  'loses, moves and repeats nothing while processes and servers fail, with %s writing, %s',
+  'loses, moves and repeats nothing while processes and servers fail, with writers: %s, %s',
   { timeout: 240_000 + 2000 * seconds },
   async (writers, way) => {
     const bouncer = way === 'directly' ? undefined : await PgBouncer.start(primary);

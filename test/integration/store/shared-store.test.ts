@@ -42,7 +42,7 @@ describe.each(['etcd', 'jetstream'] as const)('processes that share a log in %s'
   };
 
   it.each(['one', 'many'] as const)(
-    'lose, move and repeat nothing while nodes and processes fail, with %s writing',
+    'lose, move and repeat nothing while nodes and processes fail, with writers: %s',
     { timeout: 60_000 + RECOVERY_MS + 2000 * seconds },
     async (writers) => {
       const chance = new TestRandom(seed);

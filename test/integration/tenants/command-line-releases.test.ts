@@ -76,7 +76,7 @@ async function afterRename(set: ReturnType<typeof inFolders>) {
 }
 
 describe.each(KINDS)('a sleeping store in %s', (_, newSet) => {
-  it('is read with the releases that it has missed, but as it is stored without definitions', async () => {
+  it('is read with its missed releases applied, or as stored if no definitions are given', async () => {
     const { data } = await afterRename(newSet());
     const run = (command: string, ...args: string[]) => memoir(command, ...data, ...args, '--store', 'quiet', '--json');
     expect(valuesIn(await run('rows', 'customers', ...definitions(third)))).toEqual([ADA]);
@@ -86,7 +86,7 @@ describe.each(KINDS)('a sleeping store in %s', (_, newSet) => {
     expect(valuesIn(await run('rows', 'customers'))).toEqual([{ id: 'ada', street: 'Mill Lane' }]);
   });
 
-  it('is replayed with them, also by a release with a new upgrade', async () => {
+  it('is replayed with its missed releases applied, even by a release with a new data upgrade', async () => {
     const { data, deploy } = newSet();
     const served = (release: { tables: object }, field: string) => {
       const tables = { ...release.tables, ...sessionTables() };
@@ -108,7 +108,7 @@ describe.each(KINDS)('a sleeping store in %s', (_, newSet) => {
     expect(valuesIn(ended)).toMatchObject([{ verdict: 'same' }]);
   });
 
-  it('is not shown in the definitions of an upgrade that it has not run', async () => {
+  it('cannot be read with definitions whose data upgrade it has not run', async () => {
     const { data, deploy } = newSet();
     await deploy(first, ['busy', 'quiet'], addAda);
     await deploy(upgrading, ['busy']);
@@ -198,7 +198,7 @@ describe.each(KINDS)('memoir stores in %s', (_, newSet) => {
     expect(valuesIn(await memoir('stores', ...data, '--json')).map(({ release }) => release)).toEqual([1, 2, 3]);
   });
 
-  it('counts parked work, and names what is left to a newer release', async () => {
+  it('counts parked timers and deliveries, and lists the work that waits for a newer release', async () => {
     const { data, deploy } = newSet();
     const older = { ...first, events: { Paid: events.Paid } };
     const newer = { ...first, events, effects: [mails(() => expect.unreachable())] };
@@ -241,7 +241,7 @@ describe.each(KINDS)('memoir stores in %s', (_, newSet) => {
 });
 
 describe.each(KINDS)('memoir plan for all stores in %s', (_, newSet) => {
-  it('tells the changes against the newest release, also if no store has it', async () => {
+  it('reports the changes from the newest release, even if no store has been opened with it', async () => {
     const { data, deploy } = newSet();
     await deploy(first, ['a', 'b'], addAda);
     await deploy(first, ['empty']);
@@ -272,7 +272,7 @@ describe.each(KINDS)('memoir plan for all stores in %s', (_, newSet) => {
     expect(valuesIn(await memoir('stores', ...data, '--json'))).toMatchObject([{ state: 'current' }]);
   });
 
-  it('has a new upgrade among the changes and in the verdicts', async () => {
+  it('lists a new data upgrade as a change, and fails --require-safe for it', async () => {
     const { data, deploy } = newSet();
     await deploy(first, ['a'], addAda);
     const tables = { ...first.tables, notes: rowsWith() };
@@ -303,7 +303,7 @@ describe.each(KINDS)('memoir plan for all stores in %s', (_, newSet) => {
   });
 });
 
-it('goes on after a store that cannot be read, and shows one from before the list', async () => {
+it('continues past an unreadable store, and shows a store that predates the release list', async () => {
   const { data } = await afterRename(inFolders());
   const dir = join(data[0]!, 'stores/busy');
   const file = join(
@@ -321,7 +321,7 @@ it('goes on after a store that cannot be read, and shows one from before the lis
   expect(valuesIn<{ problems: object[] }>(planned)[0]!.problems[0]).toMatchObject({ count: 1, stores: ['busy'] });
 });
 
-it('plans a lone log beside a set in PostgreSQL', async () => {
+it('plans a standalone log in a PostgreSQL database that also has tenant stores', async () => {
   await afterRename(inPostgres());
   const name = randomUUID();
   await using store = await openRelease(first, postgresLog({ connectionString: url(), name }));

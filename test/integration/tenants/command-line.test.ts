@@ -56,7 +56,7 @@ describe.each([
     }
   });
 
-  it('makes a store due by each command that writes', async () => {
+  it('schedules a wake-up of the store after each command that writes to it', async () => {
     const { open, data, head, run, rows } = await setUp();
     const backup = join(testFolder(), 'backup');
     expect(await run(NAME, 'backup', backup)).toMatchObject(DONE);
@@ -91,7 +91,7 @@ describe.each([
     expect(await program.use('new', (store) => store.now().invites.get('i1'))).toBeDefined();
   });
 
-  it('creates no store by a typo, and no log without --store', async () => {
+  it('creates no store for a mistyped name, and requires --store', async () => {
     const { data, run, rows } = await setUp();
     expect((await run('typo', 'import', ...rows, '--create')).err).toContain('has no store typo');
     expect((await run('', 'info')).code).toBe(2);

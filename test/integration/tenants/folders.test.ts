@@ -51,7 +51,7 @@ it('completes a deletion that a crash has interrupted', async () => {
   await until(() => expect(readdirSync(dir, { recursive: true }).join()).not.toContain('gone'));
 });
 
-it('waits once for a silent process, not again for each store that it had open', async () => {
+it("waits once for a dead process's lock to expire, not once for each store that it had open", async () => {
   const { dir, logs } = await rootWith();
   await (await openTeams(logs)).add('a', '1');
   // The locks of a copy get no heartbeats, like those of a container that was killed.

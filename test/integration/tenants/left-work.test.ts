@@ -28,7 +28,7 @@ function mailing() {
 }
 
 describe.each(kinds)('a closed store in %s wakes up when the newer release is back', (_kind, newLogs) => {
-  it('for the events that the older one has emitted, and only then', async () => {
+  it("only if the older release has emitted events for the newer release's effects", async () => {
     const { deploy, start } = deployer(newLogs());
     const { sent, release } = mailing();
     await deploy(
@@ -153,7 +153,7 @@ describe.each(kinds)('a script on stores in %s', (_kind, newLogs) => {
     await until(() => expect(sent).toEqual(['Due a']));
   });
 
-  it('is not the release with which the next one is compared', async () => {
+  it('does not count as the previous release when the next release is checked', async () => {
     const { deploy, errors } = deployer(newLogs());
     const withNotes = { tasks: rowsWith({ note: text }) };
     await deploy(
@@ -197,7 +197,7 @@ it('wakes a store that an old process closes during a rolling deploy', async () 
   await until(() => expect(sent).toEqual(['Paid a']));
 });
 
-it('leaves the events of a store that an old process creates to a release that has started since', async () => {
+it('a new release runs effects for a store that an old process creates during a rolling deploy', async () => {
   const { start } = deployer(kinds[1]![1]());
   const { sent, release } = mailing();
   const older = await start({ tables, events });
@@ -207,7 +207,7 @@ it('leaves the events of a store that an old process creates to a release that h
   await until(() => expect(sent).toEqual(['Paid new']));
 });
 
-it('fires the timers of an open store once the process that wakes stores has gone back, too', async () => {
+it('fires the timers of an open store once the process that wakes stores is rolled back, too', async () => {
   const { deploy, start } = deployer(kinds[1]![1]());
   const { sent, release } = mailing();
   await deploy(release);
@@ -219,7 +219,7 @@ it('fires the timers of an open store once the process that wakes stores has gon
 });
 
 describe.each(kinds)('a closed store in %s wakes up in its own environment', (_kind, newLogs) => {
-  it('for the deliveries that a process of another one has left', async () => {
+  it('for deliveries that a process in another environment left pending', async () => {
     const { deploy, start } = deployer(newLogs());
     const { sent, release } = mailing();
     const production = { ...release, environment: 'production' };
@@ -249,7 +249,7 @@ describe.each(kinds)('a closed store in %s with deliveries of an effect that is 
     await until(() => expect(sent).toEqual(['Paid a']));
   });
 
-  it('wakes up to report them when they are old, and later for the release that the team goes back to', async () => {
+  it('wakes up to report overdue deliveries, and again after a rollback restores the effect', async () => {
     const { deploy, start } = deployer(newLogs());
     const sent: string[] = [];
     const errors: unknown[] = [];

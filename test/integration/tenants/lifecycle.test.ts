@@ -77,7 +77,7 @@ describe.each([
     expect([delivered, errors, await teams.use('expiry', (store) => store.head)]).toEqual([['timer t'], [], 3]);
   });
 
-  it('closes no store in use for one that wakes up', async () => {
+  it('does not evict a recently used store to make room for one that a timer wakes', async () => {
     const { add, remind, open, delivered } = await openTeams(newLogs(), { openMax: 1 });
     await add('used', '1');
     await remind('sleeping', 't', 3000);
@@ -130,7 +130,7 @@ describe.each([
     expect([await ids('a'), old.signal.aborted, fresh.signal.aborted]).toEqual([['1'], true, false]);
   });
 
-  it('lets a running effect use stores while they close, and leaves later deliveries', async () => {
+  it('lets a running effect use stores during shutdown, and defers new deliveries to the next start', async () => {
     const logs = newLogs();
     let closed: Promise<void> | undefined;
     const first = await openTeams(logs, {}, async (): Promise<void> => {
@@ -148,7 +148,7 @@ describe.each([
     expect([first.delivered, await ids('a')]).toEqual([['a e'], ['sent']]);
   });
 
-  it('wakes only some stores beyond its limit while their effects are slow', async () => {
+  it('limits how many stores it wakes beyond `openMax` while their effects are slow', async () => {
     const logs = newLogs();
     const first = await openTeams(logs, { openMax: 2 });
     await Promise.all(Array.from({ length: 40 }, (_, i) => first.remind(`s${i}`, 't', 100_000)));

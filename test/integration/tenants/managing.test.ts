@@ -145,7 +145,7 @@ describe.each([
     expect(await ids('a')).toEqual(['1']);
   });
 
-  it('visits all stores of a full process one at a time, and closes none that is in use', async () => {
+  it('forEach opens one extra store at a time at `openMax`, and evicts none that is in use', async () => {
     const { teams, add, open, delivered } = await openTeams(newLogs(), { openMax: 2 }, () => sleep(50));
     for (const name of 'abcdef') await teams.create(name);
     for (const name of 'xy') await add(name, '1');
@@ -198,7 +198,7 @@ describe.each([
     ]);
   });
 
-  it('reports an effect that fails in stores which are soon evicted, and not for each store', async () => {
+  it('reports a failing effect once for all stores, even if each store is soon evicted', async () => {
     let now = Date.now();
     const { teams, emit, errors } = await openTeams(newLogs(), { openMax: 1, clock: () => now }, () => {
       now += 400_000;

@@ -36,7 +36,7 @@ it('gives each store one owner when two processes ask at once', async () => {
   }
 });
 
-it('leaves new stores to a process with room, and all when it has closed', async () => {
+it('a full process routes new stores to another process, and a closed one routes all stores there', async () => {
   const { a } = await twoProcesses({ openMax: 1 });
   await a.add('first', '1');
   await until(async () => expect(await placeOf(a.teams, randomUUID())).toBe('b'));
@@ -44,7 +44,7 @@ it('leaves new stores to a process with room, and all when it has closed', async
   expect(await placeOf(a.teams, 'first')).toBe('b');
 });
 
-it('lets a guest read and write, and runs effects in the owner until that leaves', async () => {
+it('lets a non-owner read and write a store, and runs effects in the owner until the owner closes', async () => {
   const { a, b } = await twoProcesses();
   await a.add('s', '1');
   using guest = (await b.teams.hold('s')) as unknown as Hold;
@@ -83,7 +83,7 @@ it('deletes all rows of a store that another process has open', async () => {
   await expect(a.ids('s')).rejects.toMatchObject({ reason: 'StoreNotFound' });
 });
 
-it('makes a process that was presumed dead a guest, without losing its writes', async () => {
+it('takes ownership from a process that was presumed dead, without losing its writes', async () => {
   const { a, b, name } = await twoProcesses();
   using old = await a.teams.hold('s', { create: true });
   await until(async () => {

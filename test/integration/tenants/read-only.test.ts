@@ -60,7 +60,7 @@ describe.each(kinds)('stores in %s with readOnly', (_kind, newLogs) => {
     await expect(reader.use('b', () => {})).rejects.toMatchObject({ reason: 'StoreNotFound' });
   });
 
-  it('ask their callers to leave a store that the program has deleted', async () => {
+  it('abort the signal of a held store when the program deletes that store', async () => {
     const { start } = deployer(newLogs());
     const teams = await start(program);
     await teams.use('a', add('1'), { create: true });

@@ -72,7 +72,7 @@ describe.each(kinds)('a new release in %s', (_kind, newLogs) => {
     await expect(deploy(withIntNote)).rejects.toMatchObject(REFUSED);
   });
 
-  it.each([[[]], [['b']]])('starts if the release that it cannot read has only opened %j', async (names) => {
+  it.each([[[]], [['b']]])('starts if an incompatible release only opened, and never wrote, %j', async (names) => {
     const { deploy } = await withAda(newLogs());
     await deploy(withNote, names);
     await expect(deploy(withIntNote, ['a', 'b'])).resolves.toHaveLength(2);
@@ -89,7 +89,7 @@ describe.each(kinds)('a new release in %s', (_kind, newLogs) => {
     await deploy(first);
   });
 
-  it('starts as a patch of a rollback', async () => {
+  it('starts if it builds on the release that a rollback returned to', async () => {
     const { deploy } = await withAda(newLogs());
     await deploy(migrated, ['a'], addBob);
     await expect(deploy(withNote)).rejects.toMatchObject({ ...REFUSED, reason: 'ReleaseTooOld' });
@@ -97,7 +97,7 @@ describe.each(kinds)('a new release in %s', (_kind, newLogs) => {
     await deploy(withNote, ['b']);
   });
 
-  it('is judged by the stores after a bad release that is listed, and that still starts', async () => {
+  it('is checked against the stored data if the last recorded release is itself incompatible', async () => {
     const { deploy, deployUnchecked } = await withAda(newLogs());
     await deployUnchecked(bad);
     await deploy(bad);

@@ -32,7 +32,7 @@ describe.each(kinds)('the list of releases in %s', (_kind, newLogs) => {
     }
   });
 
-  it('leaves out a release that stores have only refused, with its defaults and upgrades', async () => {
+  it('omits a release that failed to open any store, including its defaults and upgrades', async () => {
     const { deploy, errors } = deployer(newLogs());
     const withLevel = (level: string) => ({
       customers: rowsWith({ street: text, level: text }, { fields: { level: { default: level } } }),

@@ -27,8 +27,8 @@ function splitRelease(others: object = {}) {
   return { tables, upgrades: [upgradeOf('split', withStreets, tables, moveStreets)] };
 }
 
-describe.each(kinds)('a store in %s that sleeps through a release', (_kind, newLogs) => {
-  it('gets its aliases and defaults, which the next release has left out', async () => {
+describe.each(kinds)('a store in %s that stays closed throughout a release', (_kind, newLogs) => {
+  it("gets the missed release's aliases and defaults, even if the next release omits them", async () => {
     const { deploy, errors } = deployer(newLogs());
     const since = new Date(5);
     await deploy({ tables: withStreets }, BOTH, addAda);
@@ -42,7 +42,7 @@ describe.each(kinds)('a store in %s that sleeps through a release', (_kind, newL
     expect(errors).toEqual([]);
   });
 
-  it('opens with the patches of a release that the team has gone back to', async () => {
+  it('opens with later releases that build on the target of a rollback', async () => {
     const { deploy } = deployer(newLogs());
     const release = (fields: z.ZodRawShape) => ({ tables: { customers: rowsWith({ street: z.string(), ...fields }) } });
     await deploy(release({}), BOTH);
@@ -60,7 +60,7 @@ describe.each(kinds)('a store in %s that sleeps through a release', (_kind, newL
     await expect(changed).rejects.toThrow('row.label: is required');
   });
 
-  it('shows a later step the names of that release', async () => {
+  it("passes the missed release's field names to a later migration step", async () => {
     const { deploy } = deployer(newLogs());
     await deploy({ tables: withStreets }, BOTH, addAda);
     await deploy({ tables: { customers: rowsWith({ road: text }, { fields: { road: { aliases: ['street'] } } }) } });
@@ -95,7 +95,7 @@ describe.each(kinds)('a store in %s that sleeps through a release', (_kind, newL
     expect(await deploy(mended, BOTH, rowsOf('customers'))).toEqual(twice([{ id: 'ada', road: 'Mill Lane' }]));
   });
 
-  it('does not take a removal in it and an addition in the next one for a rename', async () => {
+  it('does not infer a rename if the missed release removes a field and the next one adds one', async () => {
     const { deploy, errors } = deployer(newLogs());
     await deploy({ tables: withStreets }, BOTH, addAda);
     await deploy({ tables: { customers: rowsWith() } }, ['busy']);
@@ -103,7 +103,7 @@ describe.each(kinds)('a store in %s that sleeps through a release', (_kind, newL
     expect([await deploy(third, BOTH, rowsOf('customers')), errors]).toEqual([twice([{ id: 'ada' }]), []]);
   });
 
-  it('reports the rows that it writes after a later upgrade', async () => {
+  it("reports rows that the missed release writes after a later release's data upgrade has run", async () => {
     const { deploy, errors } = deployer(newLogs());
     await deploy({ tables: withStreets }, ['quiet'], addAda);
     const second = { tables: { ...withStreets, notes: rowsWith() } };
@@ -119,7 +119,7 @@ describe.each(kinds)('a store in %s that sleeps through a release', (_kind, newL
     expect(errors).toMatchObject([{ reason: 'RowsNotUpgraded', table: 'customers' }]);
   });
 
-  it('runs its upgrade on the data from before its drop', async () => {
+  it("runs the missed release's data upgrade before applying that release's `drop`", async () => {
     const { deploy } = deployer(newLogs());
     await deploy({ tables: withStreets }, BOTH, addAda);
     await deploy({ ...splitRelease(), drop: 'all' }, ['busy']);
@@ -128,7 +128,7 @@ describe.each(kinds)('a store in %s that sleeps through a release', (_kind, newL
     expect(await deploy(third, BOTH, both)).toEqual(twice([[{ id: 'ada' }], [{ id: 'ada', street: 'Mill Lane' }]]));
   });
 
-  it('goes on with that upgrade after a failure between its portions', async () => {
+  it('resumes a missed data upgrade after a failure between its portions', async () => {
     const { deploy } = deployer(newLogs());
     const addTwo = write((tx) => ['ada', 'bob'].map((id) => tx['customers']!.insert({ id, street: id })));
     await deploy({ tables: withStreets }, ['quiet'], addTwo);
@@ -147,7 +147,7 @@ describe.each(kinds)('a store in %s that sleeps through a release', (_kind, newL
     expect(addresses).toEqual(['ada', 'bob'].map((id) => ({ id, street: id })));
   });
 
-  it('shows the upgrade of the next release what its upgrade has written', async () => {
+  it("lets the next release's data upgrade read what the missed upgrade wrote", async () => {
     const { deploy } = deployer(newLogs());
     await deploy({ tables: withStreets }, BOTH, addAda);
     const second = splitRelease();
@@ -163,13 +163,13 @@ describe.each(kinds)('a store in %s that sleeps through a release', (_kind, newL
     );
   });
 
-  describe('with an upgrade whose rows the next one reads', () => {
+  describe('with a data upgrade whose output the next upgrade reads', () => {
     const move = (to: object, field = 'street') =>
       upgradeOf('move', withStreets, to, (_, tx) => void tx['customers']!.update('ada', { [field]: 'High Street' }));
     const second = { tables: withStreets, upgrades: [move(withStreets)] };
     const moved = [{ id: 'ada', street: 'High Street' }];
 
-    it('shows them under their old names, also if it was created after going back', async () => {
+    it('passes the rows under their old field names, even in a store created after a rollback', async () => {
       const { deploy } = deployer(newLogs());
       const { tables } = splitRelease({
         customers: rowsWith({ road: text }, { fields: { road: { aliases: ['street'] } } }),
@@ -182,7 +182,7 @@ describe.each(kinds)('a store in %s that sleeps through a release', (_kind, newL
       expect(await deploy(third, [...BOTH, 'new'], rowsOf('addresses'))).toEqual([moved, moved, moved]);
     });
 
-    it('is refused if a step has changed them since, until an earlier release has opened it', async () => {
+    it('is refused if a later step migrates those rows, until the missed release has opened it', async () => {
       const { deploy } = deployer(newLogs());
       const { tables } = splitRelease(withStreets);
       const migrate = { customers: { 2: (row: unknown) => row } };
@@ -194,7 +194,7 @@ describe.each(kinds)('a store in %s that sleeps through a release', (_kind, newL
       expect(await deploy(third, ['quiet'], rowsOf('addresses'))).toEqual([moved]);
     });
 
-    it('does not show the next one its own writes after a failure between its portions', async () => {
+    it("hides the second upgrade's own writes from it when it resumes after a failure", async () => {
       const { deploy } = deployer(newLogs());
       const addTwo = write((tx) => ['ada', 'bob'].map((id) => tx['customers']!.insert({ id })));
       await deploy({ tables: withStreets }, ['quiet'], addTwo);
@@ -212,7 +212,7 @@ describe.each(kinds)('a store in %s that sleeps through a release', (_kind, newL
     });
   });
 
-  it('leaves events to its effect, also while it waits for its upgrade', async () => {
+  it("keeps events for the missed release's effect, even while its data upgrade is pending", async () => {
     const { deploy } = deployer(newLogs());
     const first = { tables: withStreets, events: { Paid: z.object({}) } };
     const sent: unknown[] = [];
@@ -233,7 +233,7 @@ describe.each(kinds)('a store in %s that sleeps through a release', (_kind, newL
     expect(new Set(sent)).toEqual(new Set(BOTH));
   });
 
-  it('is refused by name, and stays as it is, if the upgrade is gone', async () => {
+  it('is refused and left unchanged if the missed data upgrade was removed from the code', async () => {
     const { deploy } = deployer(newLogs());
     await deploy({ tables: withStreets }, BOTH, addAda);
     const second = splitRelease();
@@ -252,7 +252,7 @@ describe.each(kinds)('a store in %s that sleeps through a release', (_kind, newL
     expect(await deploy(second, [...BOTH, 'new'], rowsOf('addresses'))).toEqual([moved, moved, []]);
   });
 
-  it('works in an older release without that upgrade, and runs it when it is back', async () => {
+  it('opens in an older release without the missed upgrade, and runs the upgrade on redeploy', async () => {
     const { deploy, errors } = deployer(newLogs());
     await deploy({ tables: withStreets }, ['other']);
     const second = { ...splitRelease(), drop: 'all' };
@@ -268,7 +268,7 @@ describe.each(kinds)('a store in %s that sleeps through a release', (_kind, newL
     expect([quiet, fresh, errors]).toEqual([[ada, { id: 'bob' }], [ada], []]);
   });
 
-  it('needs that upgrade if it was created after a rollback', async () => {
+  it('still needs the missed data upgrade if the store was created after a rollback', async () => {
     const { deploy } = deployer(newLogs());
     const second = { ...splitRelease(), drop: 'all' };
     await deploy({ tables: withStreets });
@@ -277,7 +277,7 @@ describe.each(kinds)('a store in %s that sleeps through a release', (_kind, newL
     await expect(deploy({ tables: second.tables }, ['new'])).rejects.toMatchObject({ reason: 'UpgradeMissed' });
   });
 
-  it('warns if an upgrade is gone that was the only change, and refuses the release after that', async () => {
+  it("warns if the release's only change, an upgrade, was removed, and refuses the next release", async () => {
     const { deploy, errors } = deployer(newLogs());
     const first = { tables: withStreets };
     await deploy(first, BOTH, addAda);
@@ -293,7 +293,7 @@ describe.each(kinds)('a store in %s that sleeps through a release', (_kind, newL
     await expect(deploy(next, ['quiet'])).rejects.toMatchObject({ reason: 'UpgradeMissed' });
   });
 
-  it('keeps what a newer release has dropped, if the older one is back first', async () => {
+  it('keeps a table that the missed release dropped, if it is next opened after a rollback', async () => {
     const { deploy } = deployer(newLogs());
     const first = { tables: { ...withStreets, notes: rowsWith() } };
     await deploy(first, BOTH, addAda);
@@ -303,7 +303,7 @@ describe.each(kinds)('a store in %s that sleeps through a release', (_kind, newL
     expect(await deploy({ tables: { ...first.tables, tags: rowsWith() } }, BOTH, rowsOf('customers'))).toEqual(kept);
   });
 
-  it('keeps what the next release defines, if the team has gone back from the drop meanwhile', async () => {
+  it('keeps a field whose drop was rolled back if the next release still defines it', async () => {
     const { deploy } = deployer(newLogs());
     await deploy({ tables: withStreets }, BOTH, addAda);
     await deploy({ tables: { customers: rowsWith() }, drop: ['customers.street'] }, ['busy']);
@@ -313,7 +313,7 @@ describe.each(kinds)('a store in %s that sleeps through a release', (_kind, newL
     expect(rows).toEqual([[{ id: 'ada' }], [{ id: 'ada', street: 'Mill Lane' }]]);
   });
 
-  it('keeps what that release drops if only another store has accepted it', async () => {
+  it('keeps a field dropped by a release that succeeded only in another store', async () => {
     const { deploy } = deployer(newLogs());
     const without = { customers: rowsWith() };
     const check = upgradeOf('check', withStreets, without, (old) =>
@@ -344,7 +344,7 @@ describe.each(kinds)('a store in %s that sleeps through a release', (_kind, newL
     expect(await deploy(last, ['quiet'], rowsOf('customers'))).toEqual([[{ id: 'ada' }]]);
   });
 
-  it('takes that release along when it is exported', async () => {
+  it("has the missed release's renames after an export and import", async () => {
     const { deploy, start } = deployer(newLogs());
     const last = { tables: { customers: rowsWith({ road: text }) } };
     const dir = join(testFolder(), 'copy');
@@ -367,7 +367,7 @@ describe.each(kinds)('a store in %s that sleeps through a release', (_kind, newL
     expect(await deploy(last, BOTH, rowsOf('customers'))).toEqual(twice([{ id: 'ada' }]));
   });
 
-  it('cannot go back behind its merge of two names, whatever else it drops', async () => {
+  it('cannot be rolled back if the missed release merged two tables, even with an unrelated `drop`', async () => {
     const { deploy } = deployer(newLogs());
     const first = { tables: { ...withStreets, clients: withStreets.customers } };
     await deploy(first, BOTH, addAda);
@@ -376,7 +376,7 @@ describe.each(kinds)('a store in %s that sleeps through a release', (_kind, newL
     for (const name of BOTH) await expect(deploy(first, [name])).rejects.toMatchObject({ reason: 'ReleaseTooOld' });
   });
 
-  it('can go back to a release from before it was created', async () => {
+  it('can be rolled back to a release from before the store was created', async () => {
     const { deploy } = deployer(newLogs());
     const first = { tables: withStreets, drop: 'all' };
     const second = { tables: { ...withStreets, invoices: rowsWith() } };

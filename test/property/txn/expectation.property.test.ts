@@ -176,7 +176,7 @@ describe('a transaction that expects the result of a query to be unchanged', () 
   it('commits only if the result is the same, and fails only if a row in the range has changed', () =>
     checkQueries(checked, runs(500)));
 
-  it('may commit on the basis of old rows without this condition', () => {
+  it('can commit based on stale reads if the expectation is omitted', () => {
     expect(() => checkQueries(unchecked, 500)).toThrow('Property failed');
   });
 });

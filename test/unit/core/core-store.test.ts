@@ -30,7 +30,7 @@ it.each(Object.entries(DECLARING))('refuses a table that declares %s, and says w
   );
 });
 
-it.each(Object.entries(DECLARING))('leaves %s to another store if it is told to', (_, tasks) => {
+it.each(Object.entries(DECLARING))("does not enforce %s with constraints: 'external'", (_, tasks) => {
   const store = createStore({ tables: { queues, tasks }, constraints: 'external' });
   for (const id of ['t1', 't2']) store.transact((tx) => tx.tasks.insert({ id, queue: 'unknown', until: 1 }));
   expect(store.now().tasks.size).toBe(2);
@@ -55,7 +55,7 @@ it('runs a Standard Schema, and finds a repeated id', () => {
   expect(store.now().users.get('u1')).toEqual({ id: 'u1', role: 'user' });
 });
 
-it('drops the states that keep or compact let go, and stays readable when it is closed', async () => {
+it('frees the past states outside `keep` or before `compact`, and stays readable after close', async () => {
   const store = createStore({ tables: { queues }, keep: { batches: 3 } });
   for (const name of 'abcde') store.transact((tx) => tx.queues.insert({ name }));
   expect(store.read(() => store.floor)).toBe(3);

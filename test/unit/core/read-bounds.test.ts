@@ -58,7 +58,7 @@ describe('a Date as a bound', () => {
     expect(store.history('rows', 'a', range).map(({ offset }) => offset)).toEqual(offsets);
   });
 
-  it('steps backwards from the later one', () => {
+  it('makes `steps` go backwards if `from` is later than `to`', () => {
     const offsets = (from: Date | number, to: Date) =>
       Array.from(inMemory().steps({ from, to }), ({ batch }) => batch.offset);
     expect([offsets(day(7), day(4)), offsets(day(7), day(5)), offsets(3, day(1))]).toEqual([[4, 3, 2], [4], [3, 2, 1]]);
@@ -74,7 +74,7 @@ describe('a Date as a bound', () => {
   });
 
   it.each([inMemory, async () => (await onSharedLog()).store])(
-    'begins streams and reads in slices: %#',
+    'works as the start of change streams and async history reads: %#',
     async (open) => {
       const store: CheckableStore<typeof tables> = await open();
       const from = day(4);

@@ -18,7 +18,7 @@ type Use = (store: ReadableStore<typeof tables>) => unknown;
 
 const HALT = { code: 'EntryInvalid', reason: 'NodeLocal' };
 
-describe('a command that reads a stream which is not state', () => {
+describe('a command that reads an event stream outside `streamsAsState`', () => {
   it.each([
     ['pay', 'lets the error pass'],
     ['statement', 'catches the error'],
@@ -80,7 +80,7 @@ describe('a command that uses fsm.store', () => {
     ['asOf', (store) => store.asOf(1).accounts.get('a')?.cents, 1],
     ['batch', (store) => store.batch(1).offset, 1],
     ['floor', (store) => store.floor, 1],
-  ])('gets the answer of the whole history from %s, or halts', (_, use, value) => {
+  ])('gets the same result from %s as with the full history, or halts the node', (_, use, value) => {
     expect(propose([machine(use)], 'look', {})).toMatchObject([{ value }]);
     const small = machine(use, { keep: { batches: 2 } });
     expect(errorOf(() => propose([small], 'look', {}))).toMatchObject(HALT);
@@ -101,7 +101,7 @@ describe('a command that uses fsm.store', () => {
   });
 });
 
-describe('what else is local to a node', () => {
+describe('other node-local state', () => {
   const Doc = t.strict({ id: t.string, tags: t.record(t.string, t.number), extra: t.UnknownRecord });
   const docs = { docs: table(Doc, { primaryKey: 'id', indexes: { byTag: { keys: 'tags' } } }) };
   const command = commandOn(docs);
@@ -123,7 +123,7 @@ describe('what else is local to a node', () => {
     ['the order of names in maps', 'text'],
     ['the lineage in page tokens', 'page'],
     ['indexes that a restore has not built yet', 'explain'],
-  ])('changes no answer: %s', async (_, name) => {
+  ])('does not affect the result of a command: %s', async (_, name) => {
     const [leader, follower] = [create(), create({ keep: { batches: 1 }, idWindow: 50, mode: 'production' })];
     for (const tag of ['m', 'z', 'a']) for (const id of ['x', 'y']) propose([leader, follower], 'tag', { id, tag });
     const [first, ...others] = propose([leader, follower, await restoredFrom(leader, create())], name, {});
@@ -131,7 +131,7 @@ describe('what else is local to a node', () => {
     expect(others).toEqual([first, first]);
   });
 
-  it('sorts maps at any depth, and encodes a row for that only if one is out of order', () => {
+  it('map keys are sorted at any depth, and a row is re-encoded only if some are out of order', () => {
     const update = command(t.strict({}), (tx) => {
       tx.docs.insert({ id: 'x', tags: { b: 1, a: 1 }, extra: {} });
       const encoded = vi.spyOn(ByteWriter.prototype, 'since');

@@ -69,7 +69,7 @@ describe('apply', () => {
     ]);
   });
 
-  it('halts if the newest entry comes back with another term, because it is another entry', () => {
+  it('halts if the last applied index arrives again with a different term', () => {
     const fsm = taskMachine();
     const first = entryOf(fsm, 5, 'create', 'a');
     fsm.apply(first);

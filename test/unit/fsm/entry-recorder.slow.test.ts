@@ -144,7 +144,7 @@ describe('a release with record', () => {
 });
 
 describe('a replay of a node', () => {
-  it('runs the recorded commands as they ran, and merges the batches of the node itself', async () => {
+  it('reproduces the recorded commands, and carries over the batches of expiry and effects', async () => {
     const deliver = vi.fn<() => void>();
     const email = effects({ name: 'email', events, on: { Due: deliver } });
     const node = await testCluster({ hasFolders: true }).open('n1', {

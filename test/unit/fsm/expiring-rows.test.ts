@@ -82,7 +82,7 @@ describe('a state machine', () => {
     expect(a.store.batch(5).changes).toEqual(b.store.batch(5).changes);
   });
 
-  it('runs commands twice with the same result', () => {
+  it('gives the same results when `checkPurity` runs each command twice', () => {
     expect(applyAll(machine(undefined, { checkPurity: { every: 1 } }))).toEqual(applyAll(machine()));
   });
 

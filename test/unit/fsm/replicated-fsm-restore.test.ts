@@ -262,7 +262,7 @@ describe('a machine that was restored from another log', () => {
     expect(() => fsm.apply(entry(fsm, 5001, 8))).toThrow('has halted');
   });
 
-  it('goes on with later indexes and lower terms, and knows their repetitions', async () => {
+  it('accepts later indexes with lower terms, and detects when those entries are repeated', async () => {
     const fsm = await restored();
     const statuses = [5001, 5002, 5001, 5002].map((index) => fsm.apply(entry(fsm, index, 2)).status);
     expect(statuses).toEqual(['accepted', 'accepted', 'repeated', 'repeated']);

@@ -30,7 +30,7 @@ function agreed(nodes: Parameters<typeof propose>[0], name: string, input: unkno
   return first!;
 }
 
-describe('streams as state in a state machine', () => {
+describe('event streams in `streamsAsState`', () => {
   it('give the same answers on a restored node and on one with a small keep', async () => {
     const nodes = [payingMachine(ON), payingMachine({ ...ON, keep: { batches: 1 } })];
     expect([setUp(nodes), setUp(nodes)]).toEqual([1, 0]);
@@ -65,7 +65,7 @@ describe('streams as state in a state machine', () => {
     });
   });
 
-  it('have older events on no node until entries have carried them, and then on all', async () => {
+  it('expose events from before the option only after setup entries have replicated them', async () => {
     const leader = payingMachine(ON);
     for (const cents of [1, 2]) propose([leader], 'pay', { id: 'a', cents });
     const nodes = [leader, await restoredFrom(leader, payingMachine(ON))];
@@ -83,7 +83,7 @@ describe('streams as state in a state machine', () => {
     expect(agreed(nodes, 'statement', { id: 'a' })).toMatchObject({ value: expect.stringContaining('"offset":1') });
   });
 
-  it('carry a long stream in several entries, which can be repeated or come too early', async () => {
+  it('replicate a long stream in several entries, which may be repeated or arrive out of order', async () => {
     const leader = payingMachine({ ...ON, mode: 'production' });
     const id = 'a'.repeat(900);
     for (let i = 0; i < 300; i++) propose([leader], 'pay', { id, cents: 1 });
@@ -181,7 +181,7 @@ describe('the limits in the log', () => {
     });
   });
 
-  it('give way to the options again after a restore to a state without them', async () => {
+  it("are replaced by the node's own options after restoring a snapshot without limits", async () => {
     const [node, other] = [create({ rowBytesMax: 100 }), create()];
     const empty = await snapshotOf(node);
     setUp([other, node]);

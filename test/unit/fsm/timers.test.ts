@@ -29,7 +29,7 @@ function cluster(repeats: Record<string, NextTime> = {}) {
 }
 
 describe('the timers of a state machine', () => {
-  it('fire by entries, once, however often those are proposed', () => {
+  it('fire through log entries, and only once even if an entry is proposed twice', () => {
     const { leader, follower, propose, set } = cluster({ soon: (after) => after.getTime() + 7 });
     set('b', 20, 'soon');
     set('a', 10);
@@ -40,7 +40,7 @@ describe('the timers of a state machine', () => {
     expect(follower.store.batch(3).meta).toMatchObject({ by: 'ada', index: 3, timer: { key: 'a', at: 10 } });
   });
 
-  it.each(['a', 'earlier'])('skip an entry if the timer %s is set before it', (key) => {
+  it.each(['a', 'earlier'])('skip a stale firing entry if the timer "%s" was scheduled before it is applied', (key) => {
     const { leader, propose, set } = cluster();
     set('a', 10);
     const entries = leader.timerEntries({ at: 30 });

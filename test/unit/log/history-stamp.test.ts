@@ -39,14 +39,14 @@ describe.each([
     expect(answers(stamp)).toEqual(['isValid']);
   });
 
-  it('tells of an erasure after it, and not of one before', async () => {
+  it('detects an erasure made after the stamp was taken, but not an earlier one', async () => {
     using store = storeWith(1, 2);
     const stamp = await stampOf(store);
     await store.erase({ table: 'people', key: 1 });
     expect([answers(stamp), answers(await stampOf(store))]).toEqual([['wasErased'], ['isValid']]);
   });
 
-  it('tells of a restore that goes back', async () => {
+  it('detects a restore to an earlier offset', async () => {
     using store = storeWith(1, 2);
     const stamp = await stampOf(store);
     await store.restore(await storeWith(1).snapshot().toBytes());
@@ -54,7 +54,7 @@ describe.each([
   });
 });
 
-it('has not diverged after a restore that only skips ahead', async () => {
+it('a stamp reports a restore, but no divergence, if the restore only skips ahead', async () => {
   using store = storeWith(1);
   const stamp = await stampOfLog(store);
   await store.restore(await storeWith(1, 2).snapshot().toBytes(), { lineage: 'same' });

@@ -280,7 +280,7 @@ describe('retention', () => {
     expect([received, sizes, store.floor]).toEqual([[1, 2, 3, 4], [0, 1, 2], 5]);
   });
 
-  it('removes no batch of a subscriber before the others have received it', () => {
+  it('removes no batch that a subscriber wrote before the other subscribers have received it', () => {
     const { store, put } = open({ batches: 0 });
     const received: unknown[] = [];
     store.changes().subscribe(({ offset }) => {

@@ -94,7 +94,7 @@ describe('projections', () => {
     expect(projectionsIn({ tasks: 1, 'memoir.projection.a.b': -3 })).toEqual(['a.b']);
   });
 
-  it('store their dependencies, and marks in place of the digest', () => {
+  it('store digests of their dependencies, or negative codes that say why they are outdated', () => {
     const record = new DependencyEntries('p', { options: 10, migrations: 1, definitions: 20, conversions: 2 });
     const same = expectStored(record.entries, {
       'memoir.dependency.options.p': 10,
@@ -136,7 +136,7 @@ describe('projections', () => {
     expect(incompleteRanges(stored)).toEqual(ranges);
   });
 
-  it('are removed from a state without the other kinds', () => {
+  it('lose their catalog entries once they are undefined, while all other entries stay', () => {
     const kept = {
       tasks: 1,
       'memoir.projection.a.b': 3,
@@ -241,7 +241,7 @@ describe('a log', () => {
     });
   });
 
-  it('repeats the offset of the first missed event, and stores 0 when none is left', () => {
+  it('keeps the offset of the first event that an effect missed, and stores 0 when none is left', () => {
     const name = 'memoir.missed.["mail","placed"]';
     const key = missedKey('mail', 'placed');
     const miss = (tx: CatalogWriter) => recordMissedEvent(tx, key);
@@ -268,7 +268,7 @@ describe('a log', () => {
     expectStored(written(replay, state({ 'memoir.replayed': 6 })), {});
   });
 
-  it('counts timers like ids', () => {
+  it('treats the timer sequence as a counter, like id sequences', () => {
     expect(['memoir.timers', 'tasks', 'memoir.erasure'].map(isCounter)).toEqual([true, true, false]);
   });
 });

@@ -93,7 +93,7 @@ describe('a fold that was changed without its version', () => {
     expect(await run(revenue(gross), undefined, { log: log() })).toMatchObject(CHANGED);
   });
 
-  it('is found behind many batches for other folds, up to a limit', async () => {
+  it('is detected even if many unrelated batches follow its last input, up to a limit', async () => {
     await run(revenue(), async (store) => {
       await store.transact((tx) => tx.emit('Refunded', { net: 5 }));
       await insert(255)(store);
@@ -282,7 +282,7 @@ describe('the check for changed folds', () => {
     expect(await run(revenue(keyLength, { source }), undefined, { tables: { orders: source, notes } })).toEqual([]);
   });
 
-  it('leaves out batches from before a field of a derived table with a default', async () => {
+  it("skips batches written before a field with a default was added to the projection's table", async () => {
     const seen = (row: z.ZodObject, fields: object) =>
       projection({
         name: 'seen',

@@ -45,7 +45,7 @@ describe.each(['rows', 'log'] as const)('check() of a projection from %s', (from
     expect(errorOf(() => store.check())).toMatchObject(differs);
   });
 
-  it('compares a follower at its own offset', async () => {
+  it('checks a lagging background projection at its own offset', async () => {
     const { outside, sums } = setUp(from);
     using store = createStore({ tables: { orders } });
     store.transact((tx) => tx.orders.insert({ id: 1, price: 5 }));
@@ -59,7 +59,7 @@ describe.each(['rows', 'log'] as const)('check() of a projection from %s', (from
 });
 
 describe('check() without the first batches', () => {
-  it('folds the rows, and allows for rounding', () => {
+  it('recomputes the projection from the current rows, and tolerates rounding errors', () => {
     const { outside, sums } = setUp('rows');
     const store = createStore({ tables: { orders }, projections: [sums], keep: { batches: 1 } });
     for (const [i, price] of [0.1, 0.2, 0.3].entries()) store.transact((tx) => tx.orders.insert({ id: -i, price }));
@@ -118,7 +118,7 @@ describe('what check() cannot verify', () => {
     expect(told).toMatchObject([{ reason: 'CheckSkipped', projection: 'sums' }]);
   });
 
-  it('is a follower with a parked batch', async () => {
+  it('is a background projection with a parked batch', async () => {
     const { outside, sums } = setUp('log');
     using store = createStore({ tables: { orders }, onError: () => undefined });
     const follower = await store.project(sums, { retry: { times: 0 } });

@@ -64,7 +64,7 @@ describe('a body that reads a projection', () => {
     expect(await warnings()).toMatchObject([{ table: 'counts' }, { table: 'paid' }]);
   });
 
-  it('is not warned if it takes the table before it writes', async () => {
+  it("is not warned if it gets the projection's table from `tx` before it writes", async () => {
     const { store, warnings } = setUp();
     store.transact((tx) => {
       const before = tx.counts;

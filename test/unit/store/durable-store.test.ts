@@ -135,7 +135,7 @@ describe('the promises of transactions', () => {
     expect(settled).toEqual(['one', 'thrown RangeError: mine', 'empty', 'repeated', 'conflict Conflict', 'two']);
   });
 
-  it('settle after the one that notified the subscriber that made them', async () => {
+  it('settle, if a subscriber started them, after the transaction that notified that subscriber', async () => {
     const { store } = await opened();
     const { settled, record } = recordOutcomes();
     const empty = () => store.transact(() => 0);
@@ -311,7 +311,7 @@ describe('pending batches', () => {
 });
 
 describe('closing', () => {
-  it('waits for pending batches, delivers them to streams and waits, and ends these', async () => {
+  it('waits for pending batches, delivers them to streams and waiting callers, then ends both', async () => {
     const { medium, store } = await opened();
     const received: unknown[] = [];
     store.changes().subscribe({ next: ({ offset }) => received.push(offset), complete: () => received.push('end') });

@@ -35,7 +35,7 @@ describe('stores with equal definitions', () => {
     await Promise.all(releases.map(writeAndRead));
   });
 
-  it('read the same stored schema by their own histories', async () => {
+  it('each decode the same stored schema according to their own history of renames', async () => {
     const [renamed, replaced] = [releaseFolder(), releaseFolder()];
     const now = itemsWith({ title: text });
     for (const folder of [renamed, replaced])

@@ -15,7 +15,7 @@ const tables = {
 const order = { id: 'a', lines: [] };
 const newLog = () => new SimulatedHost().plan(new SimulatedDisk());
 
-it('says to await the transaction of a batch only if that is pending', async () => {
+it('advises awaiting the transaction only if the requested offset belongs to a pending batch', async () => {
   await using store = await openStore({ tables, log: newLog(), stateHash: true });
   const written = store.transact((tx) => tx.orders.insert(order));
   for (const read of [() => store.asOf(1), () => store.diff(0, 1), () => store.stateHash(1)])

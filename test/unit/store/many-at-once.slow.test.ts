@@ -39,7 +39,7 @@ describe('the cost of many asynchronous transactions at once', () => {
       return atOnce(count, (id) => store.transactAsync((tx) => tx.notes.put({ id, group: 0 })));
     }));
 
-  it('is linear beside one batch of as many rows', () =>
+  it('is linear if a batch with equally many rows commits while they run', () =>
     expectLinear(ReadRanges.prototype, 'findReaders', async (count) => {
       const store = createStore(options);
       const read = atOnce(count, (id) => store.transactAsync((tx) => tx.notes.get(-1 - id)));
@@ -58,7 +58,7 @@ describe('the cost of many asynchronous transactions at once', () => {
     expect([...store.now().notes.scan()].reduce((sum, { group }) => sum + group, 0)).toBe(600);
   });
 
-  it('adds one listener to a signal that they share, and ends all of them by it', async () => {
+  it('they add one listener to a shared AbortSignal, which aborts all of them', async () => {
     const [store, signal] = [createStore(options), new Cancellation()];
     let calls: Promise<unknown>[] = [];
     const start = () => (calls = ids(50).map(() => store.transactAsync(() => new Promise(() => {}), { signal })));
@@ -79,7 +79,7 @@ describe('the cost of many transactions that wait for the log', () => {
       );
     }));
 
-  it('has no list of the pending batches for each stream that is read', async () => {
+  it('does not include listing all pending batches for each read of an event stream', async () => {
     await using store = await openDurable();
     const read = (id: number) =>
       store.transact((tx) => {
@@ -152,7 +152,7 @@ describe('the cost of one large transaction', () => {
     });
   });
 
-  it('is linear if it undoes rows that went with expired ones', () =>
+  it('is linear if it undoes inserts of rows that were deleted by cascade when their parents expired', () =>
     expectLinear(TableState.prototype, 'toPrimaryKey', (count) => {
       const locks = table(t.strict({ id: t.Int, until: t.number }), { primaryKey: 'id', expires: 'until' });
       const carts = table(t.strict({ id: t.Int }), {

@@ -180,7 +180,7 @@ describe('a store on a shared log', () => {
     two.check();
   });
 
-  it('appends one block for many calls of sync, if the database cannot tell which one is the last', async () => {
+  it('shares appends between concurrent sync() calls if the database may report a stale last block', async () => {
     const medium = new BlockMedium();
     const faults = { random: () => 1, staleRanges: 0.5 };
     const log = sharedLog(() => Promise.resolve(medium.open(faults)), { name: 'test', writers: 'many' });

@@ -50,7 +50,7 @@ async function start(medium: BlockMedium, writers: 'one' | 'many', faults: Block
 
 type Started = Awaited<ReturnType<typeof start>>;
 
-describe.each(['one', 'many'] as const)('several stores on one log, with %s writing', (writers) => {
+describe.each(['one', 'many'] as const)('several stores on one log, with writers: %s', (writers) => {
   it.each([1, 2])('lose, move and repeat no transaction (seed %i)', async (seed) => {
     const chance = new TestRandom(seed);
     const random = () => chance.next();

@@ -68,7 +68,7 @@ describe('the hooks of transactions', () => {
   const body = ['beforeBody', 'afterWrite', 'afterWrite', 'afterDelete'];
   const completion = ['checkChanges', 'derive', 'storeEvents 1', 'storeEvents 2'];
 
-  it('run in a fixed order, and those of one point in the order in which they were added', () => {
+  it('run in a fixed order, and hooks of the same kind in the order in which they were added', () => {
     const { transactions, calls } = recording();
     transactions.run(write, { expect: { other: 1 } });
     const start = ['beforeTransaction', 'checkExpectation'];

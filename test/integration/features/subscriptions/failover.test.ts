@@ -101,7 +101,7 @@ it('continues while standbys are promoted, and skips no batch that reuses a lost
   await subscribe(next.store, { ...BROKER, name: 'slow' }).gets('3: Paid', '4: Paid');
 });
 
-it('skips no batch of the new primary if that lacks the name, unless the name was removed', async () => {
+it("skips no batch if a failover loses the subscription's record, unless it was removed on purpose", async () => {
   const { store, pay } = await open(await createDatabase());
   const options = { ...PAID, name: 'broker' };
   await pay('a');
@@ -125,7 +125,7 @@ it('skips no batch of the new primary if that lacks the name, unless the name wa
   await broker.gets('5: Paid');
 });
 
-it('continues after two moves with one warning, but refuses a follower', async () => {
+it('a subscription survives two database moves with one warning, but a named follow() fails', async () => {
   const { database, position } = await copied();
   const between = await open(database, MOVED);
   await between.pay('c');
@@ -150,7 +150,7 @@ it('continues after two moves with one warning, but refuses a follower', async (
   expect(again.warnings()).toEqual([]);
 });
 
-it('holds the batches of a position from before a move', async () => {
+it('retains the unread batches of a subscription after the log moves to another database', async () => {
   const original = await createDatabase();
   const before = await open(original);
   await before.pay('a');
@@ -164,7 +164,7 @@ it('holds the batches of a position from before a move', async () => {
   await subscribe((await reopen()).store, BROKER).gets('2: Paid', '3: Paid', '4: Paid', '5: Paid');
 });
 
-it('waits in a copy until its position is moved there, and skips nothing', async () => {
+it('pauses a subscription in a database copy until an operator seeks it, and skips nothing', async () => {
   const { database, position } = await copied();
   const { store, pay, warnings } = await open(database);
   const broker = subscribe(store, BROKER);
@@ -178,7 +178,7 @@ it('waits in a copy until its position is moved there, and skips nothing', async
   await broker.gets('2: Paid', '3: Paid');
 });
 
-it('waits in an undetected copy whose environment was changed', async () => {
+it('pauses a subscription in an undetected database copy whose environment was changed', async () => {
   const { database } = await copied({ environment: 'production' });
   const { store, warnings } = await open(database, MOVED, { environment: 'staging' });
   await store.confirmEnvironment();

@@ -27,6 +27,6 @@ it('builds the pinned modules for a target', () => {
   expect(stdout).toMatch(/windows arm64 off build -mod=readonly .* -o \/raftd.exe/);
 });
 
-it('does not replace its own raftd by that of a target', () => {
+it("refuses to overwrite the host's raftd with one cross-compiled by --target", () => {
   expect(build('1.26.0', '--target', 'windows/arm64')).toMatchObject({ status: 2, stdout: '' });
 });

@@ -22,7 +22,7 @@ beforeAll(buildRaftd, 300_000);
 const untilProblem = ({ raft }: TestNode, problem: RegExp) =>
   until(async () => expect((await raft.health!()).clusterProblem).toMatch(problem));
 
-it('explains a removal that the node has missed, and a lost majority', async () => {
+it('health() reports that a node was removed while it was down, and that quorum is lost', async () => {
   const nodes = await raftNodes();
   const [leader, follower, removed] = await nodes.three();
   expect(await leader.raft.health!()).toEqual({});

@@ -61,7 +61,7 @@ describe('the id of a cluster', () => {
 });
 
 describe('recoverRaft', () => {
-  it('keeps the snapshot and all entries, and lets nodes with the old map join once the old ones stop', async () => {
+  it('keeps snapshot and entries, and admits wiped nodes once the outdated members have stopped', async () => {
     const nodes = await raftNodes();
     const [old, ...lost] = await nodes.three();
     const [id, first, second] = [old, ...lost].map(({ raft }) => raft.id) as [Id, Id, Id];

@@ -155,7 +155,7 @@ describe('compact', () => {
     for (const { listener } of all) await until(() => expect(listener.texts).toEqual(numbers(21)));
   });
 
-  it.each([false, true])('keeps a follower going whose answers were lost, with a restart: %s', async (restarts) => {
+  it.each([false, true])('does not stall a follower whose responses were lost (restart: %s)', async (restarts) => {
     const nodes = await raftNodes();
     const all = await nodes.three();
     const proxy = await mutingProxy(nodes.addresses.d);
@@ -257,7 +257,7 @@ describe('restore', () => {
     await until(() => expect(listener.texts).toEqual(['kept', 'later']));
   });
 
-  it('that the listener rejects stops its entries but not raftd, and rejects the next start', async () => {
+  it('that the listener rejects stops applying entries, leaves raftd up, and fails the next start', async () => {
     const nodes = await raftNodes();
     const error = new Error('a later release');
     const listener = new TextListener('a');
@@ -276,7 +276,7 @@ describe('restore', () => {
   });
 });
 
-it('asks a node that refuses snapshots at growing intervals, and goes on', async () => {
+it('retries failing snapshots with backoff, and keeps applying entries', async () => {
   const node = await (await raftNodes()).alone({ snapshotEvery: 1, electionMs: 20 });
   const snapshot = vi.spyOn(node.listener, 'snapshot').mockRejectedValue(new Error('halted'));
   await propose(node, 'one');

@@ -34,7 +34,7 @@ async function expectToFollow(node: TestNode, { raft }: TestNode): Promise<void>
 }
 
 it.each(['apply', 'snapshot', 'restore'] as const)(
-  'a node votes, hands over and asks the leader during %s',
+  'a node can vote, transfer leadership and query the leader while its %s callback is pending',
   async (method) => {
     const [leader, busy, other] = await (await raftNodes()).three(options);
     const index = await propose(leader, 'first');

@@ -65,7 +65,7 @@ it.each([
   expect(await minutesIn(restored)).toBe(60);
 });
 
-it('completes the releases of a set that began with an older backup', async () => {
+it('adds the missing release records when a newer tenant backup is restored beside an older one', async () => {
   await FakeS3.start();
   const dir = testFolder();
   const restored = testFolder();

@@ -110,13 +110,13 @@ it.each([
   ['a default', withDefault, 2],
   ['a drop', dropped, 2],
   ['a step', inCents, 3],
-])('gives the newest program the rows that its store shows before %s', async (_, next, at) => {
+])("laterReleases: 'keep' lets the newest release read the rows from before %s", async (_, next, at) => {
   await deploy(next);
   await restore('kept', { at, laterReleases: 'keep' });
   expect(await rowsIn('kept', next)).toEqual(await rowsIn('data', next, at));
 });
 
-it('gives the program of that moment its rows from before a rename', async () => {
+it("laterReleases: 'forget' lets the old release read its rows from before a rename", async () => {
   await deploy(renamed);
   await restore('past', { at: 2, laterReleases: 'forget' });
   expect(await rowsIn('past', first)).toEqual([{ id: 1, price: 5 }, { id: 2, price: 6 }, { id: 3 }]);
@@ -152,7 +152,7 @@ async function replaceCounting(next: readonly ReturnType<typeof counting>[]): Pr
 it.each([
   ['a new version', [counting(5)]],
   ['its removal', []],
-])('gives the program of that moment its projection from before %s', async (_, next) => {
+])("laterReleases: 'forget' restores the old release's projection from before %s", async (_, next) => {
   await replaceCounting(next);
   await restore('past', { at: 2, laterReleases: 'forget' });
   const open = (version: number) => openStore({ ...shop, projections: [counting(version)], log: logIn('past') });
@@ -165,7 +165,7 @@ it.each([
   }
 });
 
-it('refuses to forget a rebuild that has changed the form of its tables', async () => {
+it("refuses laterReleases: 'forget' if a later rebuild changed a projection's schema", async () => {
   await replaceCounting([counting(2, t.union([t.number, t.string]))]);
   await expect(restore('past', { at: 2, laterReleases: 'forget' })).rejects.toThrow('the projection count');
 });
@@ -191,7 +191,7 @@ it('forks a moment before a table was removed', async () => {
   ]);
 });
 
-it('erases what a projection had before the first snapshot of a log', async () => {
+it("erases values that a projection derived from batches before the log's initial snapshot", async () => {
   {
     await using store = await openStore({ ...shop, log: logIn('data') });
     for (const customer of ['Lovelace', 'Byron']) await store.transact((tx) => tx.orders.put({ id: 1, customer }));

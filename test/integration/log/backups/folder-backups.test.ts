@@ -79,7 +79,7 @@ describe('an update', () => {
     expect(await idsIn(logIn(restored))).toEqual([2, 3, 4]);
   });
 
-  it('says in the command line what an erasure costs, or refuses that', async () => {
+  it('reports the batches that an erasure removes from the backup, or refuses with --keep-history', async () => {
     await addTo(data, 3);
     await update();
     await erase();
@@ -266,7 +266,7 @@ describe('a restore', () => {
     await expect(store.effects.idle()).rejects.toMatchObject(changed);
   });
 
-  it('can forget a release that followed the moment', async () => {
+  it('can discard a release that was deployed after the restored point in time', async () => {
     await addTo(data, 2);
     await update();
     const next = await openStore({ tables: { teams: people }, drop: ['people'], log: logIn(data) });

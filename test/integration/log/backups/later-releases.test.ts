@@ -46,7 +46,7 @@ it.each([
   ['a rename and a step', [renamed, inCents], { id: 1, cost: 500 }],
   ['an alias that is left out', [renamed, release('cost')], { id: 1, cost: 5 }],
   ['a dropped name that is used again', [dropped, release('price', {}, t.string)], { id: 1 }],
-])('asks which program is to open a moment before %s', async (_, later, row) => {
+])('requires `laterReleases` for a restore to a point before %s', async (_, later, row) => {
   await deploy(later);
   await expect(restore('kept', { at: 1 })).rejects.toThrow(/"keep".*"forget"/);
   await restore('kept', { at: 1, laterReleases: 'keep' });
@@ -58,7 +58,7 @@ it.each([
   for (const at of [0, 3]) expect(await restore(`at-${at}`, { at })).toMatchObject({ head: at });
 });
 
-it('keeps the releases after the snapshot that a history begins with', async () => {
+it('can keep later releases when restoring to the snapshot at the start of a compacted log', async () => {
   await deploy([renamed, inCents]);
   const data = join(root, 'data');
   rmSync(
@@ -105,7 +105,7 @@ it('does not merge an upgrade that a fork of the past has run again', async () =
   expect((await store.merge(fork)).changes).toMatchObject([{ key: 5 }]);
 });
 
-it('refuses an unknown choice, and one without a moment', async () => {
+it('refuses an unknown value of `laterReleases`, and the option without `at`', async () => {
   await expect(restore('past', { at: 1, laterReleases: 'all' as never })).rejects.toThrow('must be');
   await expect(restore('past', { laterReleases: 'forget' })).rejects.toThrow('needs the option at');
   expect((await memoir('restore', root, join(root, 'past'), '--later-releases', 'forget')).err).toContain('needs --at');

@@ -55,7 +55,7 @@ async function backUp(isShortened = false): Promise<void> {
   await logIn('data').backup(path('backup'));
 }
 
-it.each([false, true])('notices every subset that lacks data; shortened: %s', async (isShortened) => {
+it.each([false, true])('detects every partial copy that lacks a needed file (compacted: %s)', async (isShortened) => {
   await backUp(isShortened);
   mkdirSync(path('empty'));
   const needed = namesIn('backup').filter((name) => (isShortened ? /avro$/ : /^log-/).test(name));
@@ -72,7 +72,7 @@ it.each([false, true])('notices every subset that lacks data; shortened: %s', as
   }
 });
 
-it('never takes a mixture of files from before and after an erasure for a backup', async () => {
+it('never accepts a mixture of files from before and after an erasure as a backup', async () => {
   await backUp();
   cpSync(path('backup'), path('earlier'), { recursive: true });
   await using program = await openPeople(logIn('data'));
@@ -122,7 +122,7 @@ it('advises to copy a partial backup again', async () => {
   expect((await memoir('verify', path('backup'))).err).toContain('copy it again, or use another backup');
 });
 
-it('leaves nothing if the source of an update is the folder above the data', async () => {
+it('creates no backup if the source is mistakenly the parent of the data folder', async () => {
   await backUp();
   rmSync(path('backup'), { recursive: true });
   const outside = testFolder();
@@ -153,7 +153,7 @@ it.each([
   expect(await logIn('past').restore(path('other'), { at: head })).toMatchObject({ head });
 });
 
-it('does not take damage in the newest file of a running program for its end', async () => {
+it("does not mistake damage in a running program's newest file for the end of the log", async () => {
   await using program = await openPeople(fileLog({ dir: path('data') }));
   await program.add(5);
   damage(path('data', 'log-0000000000000001.avro'));

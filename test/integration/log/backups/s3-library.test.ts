@@ -71,7 +71,7 @@ it.each([{ url: 'backups' }, { dir: undefined }, { everyMs: -1 }, { retainMs: '1
   },
 );
 
-it('hands a claim over on one disk, also to a store with sync', async () => {
+it('hands the S3 claim to the next store on the same folder, even one with `sync: true`', async () => {
   const old = await openPeople(claimedLog({ dir, url }));
   const opening = openStore({ tables: { people }, log: claimedLog({ dir, url }), waitForLock: 60_000, sync: true });
   await old.add(1);

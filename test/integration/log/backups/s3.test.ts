@@ -80,7 +80,7 @@ async function injectFaults(faultOf: (incoming: IncomingMessage) => Fault): Prom
   vi.stubEnv('AWS_ENDPOINT_URL', `http://127.0.0.1:${(proxy.address() as AddressInfo).port}`);
 }
 
-it('backs up, verifies, and restores moments and generations', async () => {
+it('backs up, verifies, and restores by point in time and by generation', async () => {
   const url = server.url('a life/ü');
   const first = await add(newDir(), 3);
   expect(await succeed('backup', first, `${url}/`, '--retain', '30d')).toMatchObject({ generation: 1, copied: 3 });
@@ -123,7 +123,7 @@ it('tells a prefix without a backup from one that it cannot read', async () => {
   expect((await memoir('backup', dir, newDir(), '--retain', '1d')).code).toBe(2);
 });
 
-it.each(['0.05', '3600'])('waits for the folder and ends with a last round, with --every %s', async (seconds) => {
+it.each(['0.05', '3600'])('--every %s waits for the folder, and uploads once more when stopped', async (seconds) => {
   const dir = newDir();
   const url = server.url(`every-${seconds}`);
   let requests = 0;

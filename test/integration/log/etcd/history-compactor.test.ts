@@ -61,7 +61,7 @@ describe('by default, memoir', () => {
     }
   });
 
-  it('leaves the history to other programs, and says once what to set', async () => {
+  it('does not compact an etcd that other programs use, and recommends auto-compaction once', async () => {
     for (const key of ['/registry/pods', 'log:config', 'shop:value:1', 'zookeeper']) {
       await ask('kv/put', { key: btoa(key) });
       const { store, warnings } = open();
@@ -98,7 +98,7 @@ describe('with revisionsKeptMs, memoir', () => {
     await expect.poll(() => ask('kv/range', markers)).not.toHaveProperty('kvs');
   });
 
-  it('leaves what is not due at closing to the next process', async () => {
+  it('leaves revisions that are too recent at close for the next process to compact', async () => {
     const first = open({ revisionsKeptMs: 60_000 }).store;
     const old = await leaveGarbage(first);
     await first.close();

@@ -69,7 +69,7 @@ it('no write blocks with blockingWrites: false', async () => {
   expect(counts.blocked).toBe(0);
 });
 
-it('writers that join a single one from other events share its writes', async () => {
+it('writers that start in later event-loop tasks share group commits with a blocking writer', async () => {
   const { store, counts, commit } = await open();
   await commit(200);
   counts.writes = 0;

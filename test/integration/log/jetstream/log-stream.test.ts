@@ -75,7 +75,7 @@ it('names all settings that are wrong', async () => {
   await expect(open()).rejects.toMatchObject({ reasons });
 });
 
-it('warns of settings that lose nothing, and follows without republish', async () => {
+it('only warns of stream settings that cannot lose data, and can follow without `republish`', async () => {
   await create('blocks', { republish: undefined });
   await create('values', { max_msgs_per_subject: -1 });
   const { store, warnings } = await open({ replicas: 3 });

@@ -105,7 +105,7 @@ it('leaves no LISTEN on the sessions of PgBouncer', async () => {
   for (let i = 0; i < 6; i++) expect(await sql(bouncer.url, 'select pg_listening_channels()')).toEqual([]);
 });
 
-it('reads more blocks than a page has, and removes more than a statement does', async () => {
+it('reads blocks across several pages, and deletes blocks across several statements', async () => {
   const store = await connect('long');
   await sql(
     server.url,

@@ -59,13 +59,13 @@ it('pauses effects in a restored dump for all processes, also if one without eff
   expect((await open(url)).isWaiting).toBe(false);
 });
 
-it('continues in a restored dump with `isCopy: false`, and without it afterwards', async () => {
+it('runs effects in a restored dump with `isCopy: false`, which is needed only on the first open', async () => {
   const url = await restoreDump('moved');
   expect(await (await open(url, { isCopy: false })).delivered()).toEqual(['due']);
   expect((await open(url)).isWaiting).toBe(false);
 });
 
-it('pauses effects in a database from a template, but not after a move to one, or a rename', async () => {
+it('pauses effects in a database cloned from a template, but not with `isCopy: false` or on rename', async () => {
   for (const name of ['cloned', 'heir']) await sql(server.url, `create database ${name} template live`);
   const address = { connectionString: urlOf('cloned'), schema: 'public', name: 'log' };
   expect(await new LogMaintenance(address).hasNewTimeline()).toBe(true);

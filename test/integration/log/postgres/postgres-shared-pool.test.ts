@@ -72,7 +72,7 @@ async function session(): Promise<pg.Client> {
 }
 
 describe('idle stores', () => {
-  it('share a listener and two statements a second, and leave nothing behind', async () => {
+  it('share one LISTEN connection and two statements a second, and clean up on close', async () => {
     const pool = createPool();
     const all = await many('idle', 30, (name) => open(pool, name));
     await Promise.all(all.map(({ add }) => add('a')));
@@ -93,7 +93,7 @@ describe('idle stores', () => {
     expect(count()).toBe(atEnd);
   });
 
-  it.each([false, true])('follow another process, and notice a lost end (behind PgBouncer: %s)', async (isPooled) => {
+  it.each([false, true])('follow another process, and detect lost blocks (behind PgBouncer: %s)', async (isPooled) => {
     const bouncer = isPooled ? await PgBouncer.start(server) : undefined;
     onTestFinished(() => bouncer?.stop());
     const [own, other] = [createPool(bouncer?.url), createPool(bouncer?.url)];
@@ -207,7 +207,7 @@ describe('appends that wait', () => {
     expect(await outcomes).toMatchObject([{ reason: { code: 'OutcomeUnknown' } }, { status: 'fulfilled' }]);
   });
 
-  it('have one winner each if two processes send them in opposite orders', async () => {
+  it('do not deadlock if two processes send them in opposite orders, and one wins per log', async () => {
     const [one, other] = [await connect(createPool(), 'race', 30), await connect(createPool(), 'race', 30)];
     for (let index = 2; index < 20; index++) {
       const append = (store: PostgresBlockStore, i: number) => store.append(index, bytesOf(`${i}`));

@@ -29,7 +29,7 @@ async function databaseRefusing(code: string, signature: string, returns: string
 }
 
 describe('the timeline of a log', () => {
-  it('has the cluster, eight digits of its timeline, and the table', async () => {
+  it("consists of PostgreSQL's system identifier, its eight-digit timeline id, and the table's OID", async () => {
     const store = await PostgresBlockStore.open({ connectionString: server.url, name: 'log' });
     const timeline = await store.timeline();
     await store.close();

@@ -34,7 +34,7 @@ describe('the rows of a table', () => {
     expect((await get('moment', { at: 1 })).sizes).toContainEqual(['memoir.timers', 2]);
   });
 
-  it('are those of a past moment, with what has changed since another', async () => {
+  it('can be read at a past offset, with the changes since another offset marked', async () => {
     const { get } = await serveStore();
     const { rows } = await get('rows', { table: 'tasks', at: 2, since: 1, limit: 4 });
     expect(rows.map(({ changed }) => changed)).toEqual([undefined, ['done'], undefined, undefined]);
@@ -143,21 +143,21 @@ describe('the log', () => {
     expect(deleted!.fields[0]).toEqual({ name: 'id', before: 't0002' });
   });
 
-  it('has the first moment at which a row fulfils a condition', async () => {
+  it('can be searched for the first offset at which a row matches a condition', async () => {
     const { find } = await serveStore();
     expect(await find({ table: 'tasks', where: 'done = true' })).toEqual({ found: 2 });
     expect(await find({ table: 'tasks', where: 'done = never or id = x' }).catch(String)).toContain('compared');
     expect(await find({ table: 'tasks', where: 'id = x' })).toEqual({});
   });
 
-  it('has the last batch until a time', async () => {
+  it('can be searched for the last batch at or before a time', async () => {
     const { get, store } = await serveStore();
     expect((await get('moment', { time: store.batch(2).at + 5 })).offset).toBe(2);
     expect((await get('moment', { time: 0 })).offset).toBe(0);
   });
 });
 
-it("the program's queries show any moment", async () => {
+it("the program's named queries can run at any offset", async () => {
   const queries = {
     open: (db: { tasks: { scan(): Iterable<{ done: boolean }> } }) => [...db.tasks.scan()].filter(({ done }) => done),
     size: (db: { tasks: { size: number } }) => db.tasks.size,

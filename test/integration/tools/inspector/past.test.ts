@@ -52,7 +52,7 @@ async function serveSharedLog() {
 }
 
 describe('batches that a shared log has only in its database', () => {
-  it('have their states, of which only the open table is counted', async () => {
+  it('can be viewed as past states, with a row count only for the selected table', async () => {
     const { get } = await serveSharedLog();
     const moment = await get('moment', { time: 4.5 * HOUR, table: 'tickets' });
     expect(moment).toMatchObject({ floor: 1, offset: 4, batch: { changes: 3 }, sizes: [['tickets', 4]] });
@@ -88,7 +88,7 @@ describe('a series', () => {
     values: [['rows', Math.ceil((i + 1) / 2)]],
   }));
 
-  it.each([ofTable, ofStatement])('covers all batches, in as many answers as it needs: %o', async (asked) => {
+  it.each([ofTable, ofStatement])('covers all batches, across several responses if needed: %o', async (asked) => {
     const { draw } = await serveSharedLog();
     let looks = 0;
     const isOver = vi.spyOn(WorkLimit.prototype, 'isOver', 'get').mockImplementation(() => ++looks % 2 === 0);

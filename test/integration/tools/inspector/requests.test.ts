@@ -133,7 +133,7 @@ describe('a mounted inspector', () => {
     expect((await send(port, `/admin/${name}/activity`)).headers['content-type']).toBe('application/json');
   });
 
-  it('leaves a request that the program has answered', async () => {
+  it('ignores a request that the program has already answered', async () => {
     const handler = inspector(createInspectedStore());
     const port = await listen((request, response) => {
       response.writeHead(503).end('busy');

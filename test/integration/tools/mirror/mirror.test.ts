@@ -40,7 +40,7 @@ describe.each(['PostgreSQL', 'SQLite'])('a mirror in %s', (kind) => {
   const isPostgres = kind === 'PostgreSQL';
   const newSite = () => mirrorSite(isPostgres ? { url: server.url } : { dir: processes.dir });
 
-  it('follows by itself, past a unique index, until the store closes', async () => {
+  it('syncs automatically until the store closes, even if rows swap values of a unique SQL index', async () => {
     const site = newSite();
     const store = storeWith('ada', 'bob', 'cy');
     const copy = site.start(store, ALL);
@@ -74,7 +74,7 @@ describe.each(['PostgreSQL', 'SQLite'])('a mirror in %s', (kind) => {
     expect(await site.sql('select _offset, "by" from "Paid"')).toEqual(['2|bob@example.org', '3|erased']);
   });
 
-  it('catches up from below the floor', async () => {
+  it('catches up even if the batches after its position were compacted', async () => {
     const site = newSite();
     const store = storeWith('ada');
     await site.once(store, ALL);
@@ -86,7 +86,7 @@ describe.each(['PostgreSQL', 'SQLite'])('a mirror in %s', (kind) => {
     expect(site.errors).toEqual([]);
   });
 
-  it('follows a restore, and gives way to a store with another log', async () => {
+  it('follows a restore, and fails with Conflict once a store with another log takes over', async () => {
     const site = newSite();
     const store = storeWith('ada', 'bob');
     const copy = site.start(store, ALL);
@@ -112,7 +112,7 @@ describe.each(['PostgreSQL', 'SQLite'])('a mirror in %s', (kind) => {
     }
   });
 
-  it('goes back with a replica that is restored under the same lineage', async () => {
+  it('is rewound when its replica restores an older snapshot of the same lineage', async () => {
     const site = newSite();
     using replica = openReplica(bank);
     const copy = site.start(replica.store, ALL);
@@ -170,7 +170,7 @@ describe.each(['PostgreSQL', 'SQLite'])('a mirror in %s', (kind) => {
     expect(await site.sql('select _offset from "Paid"')).toEqual([]);
   });
 
-  it('stands by for another release, and takes over when that has stopped', async () => {
+  it('waits while another release runs the mirror, and takes over when that release stops', async () => {
     const site = newSite();
     const store = storeWith('ada');
     const old = site.start(store, { ...ALL, timeoutMs: isPostgres ? 2000 : 10 });
@@ -340,7 +340,7 @@ describe('a mirror', () => {
     await expectEqual(site, store);
   });
 
-  it('holds nothing while PostgreSQL hangs or is down, and then catches up by itself', async () => {
+  it('pins no history while PostgreSQL hangs or is down, and then catches up automatically', async () => {
     const site = mirrorSite({ url: server.url });
     const store = storeWith('ada');
     const copy = site.start(store, { ...ALL, timeoutMs: 500 });

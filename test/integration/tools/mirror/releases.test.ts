@@ -72,7 +72,7 @@ describe.each(['PostgreSQL', 'SQLite'])('a mirror in %s, across releases', (kind
     ['running', 'a folder'],
     ['stopped', 'a folder'],
     ['stopped', 'a shared log'],
-  ])('deletes its events after a restore into itself, while %s, of %s', async (state, log) => {
+  ])('deletes its events when the store restores its own snapshot (mirror %s, log in %s)', async (state, log) => {
     const { site, options } = await mirrored(log === 'a shared log');
     const restored = await openStore({ ...first, ...options() });
     const copy = state === 'running' ? site.start(restored, chosen) : undefined;
@@ -85,7 +85,7 @@ describe.each(['PostgreSQL', 'SQLite'])('a mirror in %s, across releases', (kind
     expect(await site.sql(EMAILS)).toEqual(['row']);
   });
 
-  it('finds its tables without its state, and leaves a copy alone', async () => {
+  it("finds its tables without its `memoir_mirrors` row, and ignores a user's copy of a table", async () => {
     const { site, options } = await mirrored();
     await site.sql(`create table saved (${isPostgres ? 'like users including all' : 'id, email, _key'})`);
     await site.sql('insert into saved (id, email, _key) select id, email, _key from users');

@@ -67,7 +67,7 @@ describe('a mirror', () => {
     expect(await site.sql('select id from users')).toEqual(['ada']);
   });
 
-  it('gets another prefix only from its own log', async () => {
+  it('lets only a store with the mirrored log change its table prefix', async () => {
     const site = newSite();
     const { store, restored } = await storeAndOlderCopy();
     await site.once(store, { ...ALL, prefix: 'a_' });
@@ -78,7 +78,7 @@ describe('a mirror', () => {
     await expectEqual(site, store);
   });
 
-  it('gets its first environment only from its own log', async () => {
+  it('lets only a store with the mirrored log set its environment for the first time', async () => {
     const site = newSite();
     const store = storeWith('ada');
     await site.once(store, ALL);
@@ -89,7 +89,7 @@ describe('a mirror', () => {
     await expect(site.once(store, ALL)).rejects.toThrow('belong to the environment "production"');
   });
 
-  it('is not taken over for other tables, unless its row is deleted', async () => {
+  it('cannot be reused for entirely different tables until its `memoir_mirrors` row is deleted', async () => {
     const site = newSite();
     const store = storeWith('ada');
     await site.once(store, { tables: ['users'] });
@@ -100,7 +100,7 @@ describe('a mirror', () => {
     expect(await site.sql('select _offset from "Paid"')).toEqual(['1']);
   });
 
-  it('waits in another environment than that of its log, or of its tables', async () => {
+  it("refuses to sync if the store's environment differs from that of the log or the SQL tables", async () => {
     const [site, own] = [newSite(), newSite()];
     const store = createStore({ ...bank, environment: 'production' });
     store.transact(pay('ada'));

@@ -68,7 +68,7 @@ it.each(['send', 'overHttp'] as const)('forwards commands, long answers and stre
   expect([front.stores.stats().opened, front.errors, owner.errors]).toEqual([0, [], []]);
 });
 
-it('runs a command of the program as a guest, since the owner could not authenticate it', async () => {
+it("does not forward handler.run(), since the store's owner could not authenticate the call", async () => {
   const { front, owner } = await setUp();
   await front.handler.run('add', '1', { user: { id: 'ada', team: 'a' } });
   await expect.poll(member(owner.send, 'a').notes, SOON).toEqual(['1']);
@@ -174,7 +174,7 @@ it('takes over requests and streams from an owner that hangs', async () => {
   claim.mockRestore();
 });
 
-it('forwards at most twice, and moves the stream of a guest to the owner', async () => {
+it('forwards at most twice, and asks the client to resume a stream that a non-owner serves', async () => {
   const { front } = await setUp();
   const stream = await member(front.send, 'a', { 'memoir-hops': '2' }).changes();
   expect(front.stores.stats().open).toBe(1);

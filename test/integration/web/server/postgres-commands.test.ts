@@ -35,7 +35,7 @@ async function startServer(writers: 'one' | 'many') {
   };
 }
 
-it.each(['one', 'many'] as const)('commands decide on whole streams, with %s writing', async (writers) => {
+it.each(['one', 'many'] as const)('commands see complete event streams, with writers: %s', async (writers) => {
   const first = await startServer(writers);
   const second = writers === 'many' ? await startServer(writers) : first;
   const streams = Array.from({ length: 8 }, (_, i) => `account-${i}`);

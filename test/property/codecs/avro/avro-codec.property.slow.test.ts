@@ -40,7 +40,7 @@ describe('rows encoded as Avro', () => {
 
   it('have the same bytes if they are written together with their canonical encoding', () => checkBothEncodings(avro));
 
-  it('have the same bytes then for strings of any length', () => checkBothEncodingsOfTexts(avro));
+  it('are unaffected by also writing canonical bytes, for any string length', () => checkBothEncodingsOfTexts(avro));
 
   it('have the bytes that avsc makes', () => {
     const check = (shape: Shape, row: unknown) => {

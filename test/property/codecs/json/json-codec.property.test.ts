@@ -29,7 +29,7 @@ describe('rows encoded as JSON', () => {
 
   it('have the same bytes if they are written together with their canonical encoding', () => checkBothEncodings(json));
 
-  it('have the same bytes then for strings of any length', () => checkBothEncodingsOfTexts(json));
+  it('are unaffected by also writing canonical bytes, for any string length', () => checkBothEncodingsOfTexts(json));
 
   it('can be parsed with JSON.parse', () => {
     fc.assert(

@@ -55,7 +55,7 @@ interface Store extends Pick<DurableStore<never>, 'head' | 'batch' | 'close' | '
 const contentOf = (store: Store) =>
   Array.from({ length: store.head }, (_, i) => [store.batch(i + 1), [...store.asOf(i + 1).rows.scan()]]);
 
-it('an erasure from data of older definitions leaves no old value, and a log that has what the store has', async () => {
+it('erasing data of older schemas leaves no erased value in files, and the same state on reopening', async () => {
   const actions = fc.array(action, { minLength: 3, maxLength: 10 });
   const scenario = fc.tuple(fc.constantFrom(avro, json), fc.tuple(actions, actions, actions));
   await fc.assert(

@@ -31,7 +31,7 @@ const conditions: readonly ((db: Db) => unknown)[] = [
 ];
 
 describe('the states of a history', () => {
-  it('are the same in steps of both directions, in searches and in a list of them', async () => {
+  it('are the same when stepped through in either direction, searched, or listed', async () => {
     const history = fc.tuple(fc.integer({ min: 0, max: 12 }), fc.integer({ min: 1, max: 9 }));
     const writes = fc.array(fc.array(write, { minLength: 1, maxLength: 3 }), { minLength: 1, maxLength: 40 });
     await fc.assert(

@@ -26,7 +26,7 @@ function partOf(row: Readonly<Record<string, number>> | undefined, { kind, field
 it.each([
   ['its side', () => 'ours' as const],
   ['a row', ourRow],
-])('the undo of a range keeps what a conflict has kept by %s', (_, resolve) => {
+])('undoing a range keeps the current values if a conflict is resolved to "ours" by %s', (_, resolve) => {
   const property = fc.property(histories, (history) => {
     fc.pre(history.some(([actor]) => actor === 'ada'));
     const store = createStore({ tables });

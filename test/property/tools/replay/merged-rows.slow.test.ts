@@ -65,7 +65,7 @@ async function processes(isShared: boolean) {
   return [await openStore({ tables, log: log() }), await openStore({ tables, log: log() })];
 }
 
-it('a replay lists the fields that a command leaves unchanged in the store, and sets back in the fork', async () => {
+it('a replay lists the fields where a command that was originally a no-op overwrites a correction', async () => {
   let seen = 0;
   const property = fc.asyncProperty(life, calls(30), async ({ handlers, fix }, sent) => {
     // Two commands set the same value, and only the first one is fixed.

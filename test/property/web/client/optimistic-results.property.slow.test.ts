@@ -101,7 +101,7 @@ const situation = fc.record({
   ),
 });
 
-it('a result that is not loading is the true one with the commands that ran locally, or the start of it', async () => {
+it('a loaded optimistic result equals the true result after the local commands, or a prefix of it', async () => {
   const seen = { changed: 0, short: 0, loading: 0 };
   await fc.assert(
     fc.asyncProperty(situation, async ({ ranks, rows, marked, synced, calls }) => {

@@ -176,7 +176,7 @@ describe('access to the past', () => {
     await fc.assert(property, { numRuns: runs(100) });
   });
 
-  it('shows no more of the past after deletes, or after their keys are used again', async () => {
+  it('reveals no hidden past rows when rows are deleted, or when their keys are reused', async () => {
     const property = fc.asyncProperty(seeds, async (seed) => {
       using past = new PastScene(seed);
       for (let i = 0; i < 20; i++) past.write();

@@ -126,7 +126,7 @@ class CheckedClient {
   }
 }
 
-it('shows whole states of the visible rows, wherever the work pauses and whatever is written meanwhile', async () => {
+it('clients see consistent states of their visible rows, however sync work and writes interleave', async () => {
   const whenIdle = watchJobs();
   let stepMs = (): number => 0;
   useSteppingClock(() => stepMs());

@@ -178,7 +178,7 @@ describe('a snapshot from elsewhere', () => {
     return snapshotOf(fsm);
   };
 
-  it('is restored in place, and its index is known in the gap after it', async () => {
+  it('is restored in place, and indexes between it and the next entry map to its offset', async () => {
     const { disk, open, filled } = folder();
     const options = { projections: [totals()] };
     const first = await filled(2, options);
@@ -295,7 +295,7 @@ describe('tools', () => {
     await Promise.all([reader.close(), close()]);
   });
 
-  it('back it up while it runs, and restore it as an ordinary store, which no node takes', async () => {
+  it("back up a running node's folder, and restore it as a plain store that no node can open", async () => {
     const { log, planOf, filled } = folder();
     const { fsm, deleteHistory, close } = await filled(4);
     await log.updateBackup('backup');

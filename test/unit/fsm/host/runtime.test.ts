@@ -40,7 +40,7 @@ it('keeps a shared timer until its last call has ended', () => {
   expect(timers.size).toBe(1);
 });
 
-it('shares no deadline with a later call, another timeout or a signal', () => {
+it('calls share no timer if they start at different times, differ in timeout, or have a signal', () => {
   const { timers, time, deadlines } = setUp();
   deadlines.start({});
   time.now++;

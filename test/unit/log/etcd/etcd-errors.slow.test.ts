@@ -76,7 +76,7 @@ describe('the user is told', () => {
     await following;
   });
 
-  it('why a follower gets nothing', async () => {
+  it('why following the log returns no blocks', async () => {
     const url = await node([RANGE, [{ code: 14, message: 'etcdserver: no leader' }]]);
     const { store, warnings } = open([url], { timeoutMs: 1_000 });
     const following = blocksOf(store.follow(1, new AbortController().signal));

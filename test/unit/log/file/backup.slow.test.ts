@@ -238,7 +238,7 @@ describe('a copy of a folder', () => {
     await Promise.all([store.close(), copy.close()]);
   });
 
-  it('goes on from the newest state that it has if it lacks files, and says so', async () => {
+  it('opens at its newest recoverable state if files are missing, and reports an incomplete copy', async () => {
     for (const [missing, head] of [
       [/^log-0+[45]\./, 24],
       [/^log-0+(9|1\d|2[0-3])\./, 16],
@@ -262,7 +262,7 @@ describe('a copy of a folder', () => {
   });
 
   it.each(['before', 'after'])(
-    'opens though the store was opened or closed meanwhile: mark copied %s',
+    'opens if the original was opened or closed during the copy (clean-shutdown marker copied %s the log)',
     async (when) => {
       let store = await open('data');
       await insert(store, 1, 5);

@@ -58,7 +58,7 @@ describe('a repair with the option latest', () => {
     expect(original).toMatchObject({ isWhole: true, head: 30, lineage: before.lineage });
   });
 
-  it('takes effect completely if it is interrupted, or not at all', async () => {
+  it('is atomic if it is interrupted', async () => {
     const log = fileLog({ dir, segmentBytes: 3000 });
     const before = await write(log);
     const original = testFolder();

@@ -43,7 +43,7 @@ describe('a log whose files are changed by others while it is open', () => {
     await expect(fileLog({ dir }).open()).rejects.toMatchObject({ code: 'Damaged' });
   });
 
-  it('soon acknowledges nothing that goes into a replaced file, and opens with the new one', async () => {
+  it('soon rejects appends if its segment file was replaced, and reopens with the replacement', async () => {
     const { log } = await opened();
     const backup = readFileSync(newest('log-'));
     await append(log);

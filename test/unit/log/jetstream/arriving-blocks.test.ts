@@ -44,7 +44,7 @@ describe('blocks that arrive at a follower', () => {
     expect(taken).toBe(64);
   });
 
-  it('end a wait, as does the signal; silence means that some may be missing', async () => {
+  it('end a wait, as does an abort; a timeout marks the follower as possibly behind', async () => {
     const blocks = arriving(1);
     const waiting = blocks.wait(60_000, never);
     blocks.add(1, block(1));

@@ -88,7 +88,7 @@ describe('a prefix with a backup', () => {
     expect(await readBackup(bucket)).toEqual(before);
   });
 
-  it('gets a whole copy once, if it has lost an object', async () => {
+  it('is uploaded again in full, once, if one of its objects is missing', async () => {
     const { machine, bucket } = await prepare();
     bucket.objects.delete((await readBackup(bucket))!.state.chain.ranges[0]!.keys[0]!);
     const warnings: string[] = [];
@@ -116,7 +116,7 @@ describe('a prefix with a backup', () => {
     await expectRefused(copy, bucket, 'another environment', { environment: 'production' });
   });
 
-  it.each([false, true])("demands the log's environment if the backup has none (snapshot: %s)", async (hasSnapshot) => {
+  it.each([false, true])("requires the log's environment if it records none (snapshot: %s)", async (hasSnapshot) => {
     const { machine, bucket } = await prepare();
     await using store = await openStore({ tables: { people }, log: machine.log(), environment: 'production' });
     if (hasSnapshot) await store.saveSnapshot();
@@ -147,7 +147,7 @@ describe('a prefix with a backup', () => {
       expect(await machine.writer(bucket, { newGeneration: true }).update()).toMatchObject({ isReplaced: false });
   });
 
-  it('keeps its history after a gap, and names what an erasure deletes', async () => {
+  it('keeps older generations after a gap in the log, and lists the batches an erasure deletes', async () => {
     const { machine, bucket } = await prepare();
     await add(machine, 3, { hasSnapshot: true });
     await removeBefore(machine, 5);
@@ -189,7 +189,7 @@ describe('at each request', () => {
     }
   });
 
-  it('collection spares the objects that another writer is about to name', async () => {
+  it('garbage collection keeps the objects that another writer is about to commit', async () => {
     const { machine, bucket } = await prepare();
     const next = `data/3-${'0'.repeat(32)}.gz`;
     for (const key of [next, next.replace('3', '2'), 'data/foreign']) bucket.objects.set(key, gzipSync(''));
@@ -266,7 +266,7 @@ it('leaves no data or all of it when a restore is killed, and the folder continu
   }
 });
 
-it('makes two requests for new batches, none without, and one a minute to show that it is alive', async () => {
+it('makes two requests to upload new batches, and only one heartbeat a minute when idle', async () => {
   const { machine, bucket } = await prepare();
   let time = 0;
   const writer = machine.writer(bucket, { now: () => time });
@@ -278,7 +278,7 @@ it('makes two requests for new batches, none without, and one a minute to show t
   expect([await requests(), (await readBackup(bucket))!.state.checkedAt]).toEqual([['putIf'], time]);
 });
 
-it('delays no round by many requests when it merges', async () => {
+it('limits the requests per backup round while it merges objects', async () => {
   const { machine, bucket } = await prepare();
   const writer = machine.writer(bucket, { mergeAt: 20 });
   await writer.update();

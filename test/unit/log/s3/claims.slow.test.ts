@@ -86,7 +86,7 @@ describe('a new program', () => {
     expect(bucket.objects).toEqual(before);
   });
 
-  it('is refused with a copy of the folder that has the claim', async () => {
+  it("is refused if its folder is a copy of the claim holder's folder", async () => {
     await using old = await running();
     const copy = new Program(old.bucket, new Machine(old.machine.disk.copy()), { isCopy: true });
     await expect(copy.open()).rejects.toThrow('does not continue');
@@ -142,7 +142,7 @@ describe('a handover', () => {
     }
   });
 
-  it('does not follow a commit of version 0.7, which copies the mark of a clean end', async () => {
+  it('is not assumed after a commit by version 0.7, which carries over the clean-shutdown marker', async () => {
     const { bucket } = await closed();
     const head = JSON.parse(String(gunzipSync(bucket.objects.get('head.json.gz')!))) as { sequence: number };
     bucket.objects.set('head.json.gz', gzipSync(JSON.stringify({ ...head, sequence: head.sequence + 1 })));
@@ -150,7 +150,7 @@ describe('a handover', () => {
     expect(next.isPaused).toBe(true);
   });
 
-  it('gives an earlier folder another lineage if its successor has died', async () => {
+  it("back to the first holder's outdated folder starts a new lineage if the successor was killed", async () => {
     const old = await closed();
     const next = await new Program(old.bucket).open();
     await next.add(2);
@@ -205,7 +205,7 @@ describe('a successor', () => {
   });
 });
 
-describe('the holder', () => {
+describe('the holder of the claim', () => {
   it('refuses store.restore, and continues', async () => {
     await using program = await running();
     await expect(program.store.restore(await program.store.snapshot().toBytes())).rejects.toThrow('--new-generation');
@@ -223,7 +223,7 @@ describe('the holder', () => {
     expect([bucket.requests, program.log.status().head]).toEqual([['put', 'putIf', 'putIf'], program.store.head]);
   });
 
-  it('keeps out a writer without a claim, until its own has lapsed', async () => {
+  it("locks out a backup writer without a claim until the holder's claim expires", async () => {
     await using program = await running();
     const other = await Machine.restored(program.bucket);
     const update = (pause: () => Promise<void>) => {

@@ -58,7 +58,7 @@ describe('an erasure', () => {
     [{ tables: ['users'] }, []],
     [{ tables: ['notes'] }, []],
     [{ events: ['Seen'] }, []],
-  ])('while a stream with %o runs reports %o', async (options, reasons) => {
+  ])('during a stream with the options %o causes the warnings %o', async (options, reasons) => {
     const { store, warnings } = open();
     store.changes(options).subscribe();
     await store.erase(ADA);
@@ -70,7 +70,7 @@ describe('an erasure', () => {
     [{ from: 3, tables: ['users'] }, ['ErasureMissed']],
     [{ from: 3, markers: true }, []],
     [{ from: 1 }, []],
-  ])('before a stream with %o begins reports %o', async (options: object, reasons) => {
+  ])('before a stream with the options %o starts causes the warnings %o', async (options: object, reasons) => {
     const { store, warnings } = open();
     await store.erase(ADA);
     store.changes(options).subscribe();

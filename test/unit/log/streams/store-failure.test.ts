@@ -36,7 +36,7 @@ it.each([{}, { initial: false }, { name: 'broker' }, { after: null }])(
   },
 );
 
-it('fails an owner with waiting messages, and a subscriber that waits for the name', async () => {
+it('fails both the owner of a named subscription with unacknowledged messages, and its standby', async () => {
   const { store, log, damage } = await opened();
   const other = await openStore({ tables, log, onError() {} });
   onTestFinished(() => other.close());

@@ -176,7 +176,7 @@ describe('a projection whose dependencies have changed', () => {
     expect([store.head, store.asOf(1).result.get('x')?.n]).toEqual([2, 5]);
   });
 
-  it('folds old rows with the first default of a field, whatever a later release says', async () => {
+  it("folds old rows with a field's original default, even if a later release changes it", async () => {
     const log = await writtenLog({ ...base, projections: [] });
     for (const fee of [1, 3]) {
       await using store = await openStore({ ...withDefault(fee), log });
@@ -226,7 +226,7 @@ describe('a projection whose dependencies have changed', () => {
     expect(rowsOf(next)).toMatchObject([{ n: 3 }]);
   });
 
-  it('does not continue from the checkpoint of a follower', async () => {
+  it('does not resume from its old snapshot if it runs in the background', async () => {
     const source = filled({ ...base, projections: [] });
     const first = await source.project(totals());
     const snapshot = await imageOf(first);
@@ -356,7 +356,7 @@ describe('an index that a projection reads', () => {
     expect(errorOf(() => indirect({ indexes: { orders: ['nope'] } }))).toMatchObject({ path: 'indexes.orders' });
   });
 
-  it('stays in a follower when the store drops it', async () => {
+  it('stays available to a background projection when the store drops it', async () => {
     using store = filled({ ...base, projections: [] });
     store.dropIndex('orders', 'ranked');
     expect((await store.project(top())).now().result.get(1)?.row.id).toBe('a');

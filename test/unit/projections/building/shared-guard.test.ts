@@ -49,7 +49,7 @@ describe.each([
     expect(seen.map((one) => one === Date)).toEqual([true, true, true]);
   });
 
-  it('reaches neither subscribers nor other tasks', async () => {
+  it('affects neither subscribers nor other async tasks', async () => {
     const store = await filled();
     const seen = new Set<unknown>();
     const built = await store.project(paid(() => Promise.resolve().then(() => seen.add(Date))));

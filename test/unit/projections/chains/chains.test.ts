@@ -103,7 +103,7 @@ describe('a projection that reads another', () => {
     expect([store.head, store.now().bids.get('lamp')?.n]).toEqual([4, 34]);
   });
 
-  it('keeps its rows with a warning if it fails, while the other readers are rebuilt', async () => {
+  it('keeps its rows with a warning if its rebuild fails, while other dependents are rebuilt', async () => {
     const { open, warnings } = await auction([...chain(), picky(40)]);
     const store = await open([...chain(prices(2)), picky(40)]);
     expect(store.batch(5).changes.map(({ table }) => table)).toEqual(['prices', 'bids', 'audit']);

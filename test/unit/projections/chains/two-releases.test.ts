@@ -44,7 +44,7 @@ function holdNextBuild() {
   return { reached: reached.promise, release: released.resolve };
 }
 
-it('a rebuild includes a reader that the previous release has rebuilt meanwhile', async () => {
+it('a rebuild includes a dependent projection that the previous release rebuilt meanwhile', async () => {
   const { open, old } = await deployment();
   const build = holdNextBuild();
   const next = await open(2, { rebuild: 'online' });
@@ -57,7 +57,7 @@ it('a rebuild includes a reader that the previous release has rebuilt meanwhile'
   expect(next.now().bids.get('lamp')?.n).toBe(22);
 });
 
-it('a reader that the previous release rebuilds too late is stale until its source is rebuilt', async () => {
+it('a dependent projection that the old release rebuilds late is stale until its source is rebuilt', async () => {
   const { open, old } = await deployment();
   const build = holdNextBuild();
   const rebuilding = old.rebuild(bids());

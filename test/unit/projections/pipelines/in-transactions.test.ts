@@ -38,7 +38,7 @@ describe.each(['development', 'production'] as const)('a pipeline in `projection
     return { ...paymentStore({ mode, projections: [definition] }), definition, subscriptions };
   }
 
-  it.each(Object.entries({ keyed, seeded }))('writes into the batch, and has a past: %s', (_, pipe) => {
+  it.each(Object.entries({ keyed, seeded }))('writes in the same batch, and supports asOf: %s', (_, pipe) => {
     const { store, pay, errors, subscriptions } = setUp(pipe);
     pay('ada', 1, 2);
     pay('ada', 4);

@@ -22,7 +22,7 @@ it.each<[string, Pipe]>([
   expect(setInterval).toBe(original);
 });
 
-it.each([1, 9])('scanBy applies a synchronous source once per event if a branch takes %i', async (count) => {
+it.each([1, 9])('scanBy applies a synchronous source once per event if a branch uses take(%i)', async (count) => {
   const { store, pay } = paymentStore();
   pay('ada', 0, 0);
   const pipe: Pipe = ({ events, saved }) => {

@@ -246,7 +246,7 @@ describe('a pipeline subscribes again', () => {
     expect(totals.check({ report: true })).toEqual({});
   });
 
-  it('for the earlier batches that a projection of it needs', async () => {
+  it('to recompute the batches before its snapshot for a dependent projection', async () => {
     const { store, pay } = paymentStore();
     pay('ada', 1);
     pay('ada', 2);
@@ -351,7 +351,7 @@ describe('a pipeline stops', () => {
 });
 
 describe('a pipeline is refused', () => {
-  it('in the background, where batches would be repeated', async () => {
+  it('with `retry`, or as a replacement for folds in `replay`', async () => {
     const totals = totalsOf(keyed);
     const folds = projection({ name: 'totals', events, tables, on: { Paid: () => undefined } });
     const store = createStore({ tables: { users }, events });

@@ -119,7 +119,7 @@ describe.each([
   ['a folder', () => written(new Folder())],
   ['a shared log', () => written(new Shared())],
 ])('the index of %s', (_, create) => {
-  it('has the batches of tables in any range, unless most batches change them', async () => {
+  it('finds the batches that changed given tables in any offset range, unless most batches did', async () => {
     const parts = await partsOf(await (await create()).store({ readOnly: true }));
     for (const range of [ALL, { from: 20, to: 100 }, { from: 21, to: 99 }, { from: 190, to: HEAD }])
       expect(await read(parts, await ofTables(parts, ['rare'], range))).toEqual(multiples(20, range));
@@ -129,7 +129,7 @@ describe.each([
     expect(await offsetsOf(parts, ['rare', 'busy'])).toBeUndefined();
   });
 
-  it('has the first changes of a row after any offset', async () => {
+  it('finds the first changes of a row after any offset', async () => {
     const parts = await partsOf(await (await create()).store());
     for (let from = 1; from < HEAD - 10; from++) {
       const limit = from % 7 === 0 ? 70 : 1;
@@ -138,7 +138,7 @@ describe.each([
     }
   });
 
-  it('knows tables that were renamed and merged', async () => {
+  it('finds the batches of tables that were later renamed and merged', async () => {
     const merged = { busy: plain, both: table(row, { primaryKey: 'id', aliases: ['rare', 'rarer'] }) };
     const store = await (await create()).store({ tables: merged });
     await (store as unknown as DurableStore<typeof merged>).transact((tx) => tx.both.put({ id: 1, n: 1 }));
@@ -146,7 +146,7 @@ describe.each([
     expect(offsets).toEqual([240, 250, 260, 280, 300, store.head]);
   });
 
-  it('has the batches of tables after damage, and after an erasure', async () => {
+  it('still finds batches by table after index damage, and after an erasure', async () => {
     const log = await create();
     log.damage();
     const store = await log.store();
@@ -157,7 +157,7 @@ describe.each([
     expect(log.errors).toEqual([]);
   });
 
-  it('serves only rows if it lacks the keys of tables, until a writer adds them', async () => {
+  it('supports only lookups by row if it predates lookups by table, until a writer updates it', async () => {
     const log = await create();
     log.outdate();
     const reader = await partsOf(await log.store({ readOnly: true }));
@@ -167,7 +167,7 @@ describe.each([
     expect(log.errors).toEqual([]);
   });
 
-  it('serves a fork, whose own batches all count', async () => {
+  it("works for a fork, and treats each of the fork's own batches as a possible match", async () => {
     using fork = await (await (await create()).store()).fork({ at: 198 });
     await fill(fork as never, 202);
     const { parts } = internalsOf(fork)[FORK_LINK]!;
@@ -178,8 +178,8 @@ describe.each([
   });
 });
 
-describe('a folder', () => {
-  it('is not opened for each batch that was found, nor searched after the limit', async () => {
+describe('the index of a folder', () => {
+  it('does not reopen a file for each matching batch, and stops searching at the limit', async () => {
     const folder = await written(new Folder());
     const parts = await partsOf(await folder.store({ readOnly: true }));
     const { calls } = folder.disk;
@@ -192,7 +192,7 @@ describe('a folder', () => {
     expect(calls.filter((call) => call.startsWith('open')).length).toBeLessThan(folder.files('log').length);
   });
 
-  it('gets the same indexes again if they are outdated', async () => {
+  it('is rebuilt with the same content if it is outdated', async () => {
     const folder = await written(new Folder());
     const { indexes } = folder;
     expect(indexes.length).toBeGreaterThan(1);
@@ -202,7 +202,7 @@ describe('a folder', () => {
   });
 });
 
-it('stores the keys of tables in a shared log where memoir 0.4 neither removes nor merges them', async () => {
+it("stores a shared log's index by table under a prefix that memoir 0.4 neither deletes nor merges", async () => {
   const log = await written(new Shared());
   const [folder] = log.namesWith('./runs/')[0]!.split('runs/') as [string];
   expect(log.namesWith(`${folder}tables-1/runs/`)).not.toEqual([]);

@@ -54,7 +54,7 @@ describe('a stream that begins in the window of a store that was opened again', 
   });
 });
 
-describe('calls without a start', () => {
+describe('history reads without `from`', () => {
   it('reach back to the first batch, whatever `keep` is', async () => {
     const folder = await new LedgerFolder().write(300);
     const store = await folder.open(SMALL);
@@ -67,7 +67,7 @@ describe('calls without a start', () => {
     expect(store.history('accounts', 3)).toHaveLength(30);
   });
 
-  it('include the stacks of undo', async () => {
+  it('undoStacks covers only the window, unless `from` is given', async () => {
     const folder = new LedgerFolder();
     const before = await folder.open();
     for (const id of [100, 101]) {
@@ -211,7 +211,7 @@ describe('a log that processes share', () => {
     return store;
   };
 
-  it('is read below the window by the forms with promises, which the others name', async () => {
+  it('needs async methods to read batches before the window; the sync ones throw AsyncReadNeeded', async () => {
     const store = await filled();
     expect([store.floor, store.retainedFrom]).toEqual([191, 1]);
     const needsAsync = expect.objectContaining({ code: 'OffsetCompacted', reason: 'AsyncReadNeeded' });
@@ -229,7 +229,7 @@ describe('a log that processes share', () => {
     expect(totals.now().totals.get(0)?.cents).toBe(sumUpTo(200));
   });
 
-  it('gives `transactAsync` whole streams, and `undo` old batches', async () => {
+  it('lets `transactAsync` read whole event streams, and `undo` revert batches before the window', async () => {
     const store = await filled();
     const decide = (tx: Pick<Transaction<typeof tables, typeof events>, 'emit' | 'stream'>) =>
       decideOn(tx, 'account-3', payments, undefined).state;
@@ -242,7 +242,7 @@ describe('a log that processes share', () => {
     expect(store.now().accounts.has(77)).toBe(false);
   });
 
-  it('tells a store with event streams once of its limit, unless the program has chosen one', async () => {
+  it('warns once that default retention will truncate event streams, unless `retain` is set', async () => {
     const errors: unknown[] = [];
     await fill(await open({}, errors), 5, false);
     await fill(await open({ retain: { batches: 100 } }, errors), 5);

@@ -13,7 +13,7 @@ const bytesOf = (folder: LedgerFolder, paths: readonly string[]) =>
 const offsetsOf = (paths: readonly string[]) => paths.map((path) => Number(/\d+/.exec(path)![0]));
 
 describe('a new folder', () => {
-  it('retains everything, and says so in every segment', async () => {
+  it('retains all batches, and records that policy in every segment', async () => {
     const folder = await new LedgerFolder().write(400, { keep: { batches: 10 }, retain: 'all' });
     const store = await folder.open();
     expect([store.floor, store.retainedFrom, store.batch(1).offset]).toEqual([1, 1, 1]);

@@ -72,7 +72,7 @@ describe.each([
     expect(await program.run({ ...KEEP, retain: 'all' })).toEqual({ floor: 1, reasons: [] });
   });
 
-  it('bounds the memory by such a `keep`, and reads the rest from the log', async () => {
+  it('applies a later `keep` only to memory, and reads older batches from the log', async () => {
     const program = create();
     await program.run();
     const store = await program.open(KEEP);
@@ -90,20 +90,20 @@ describe.each([
     expect(await program.run({ keep: { batches: 50 } })).toEqual({ floor: 71, reasons: [] });
   });
 
-  it('goes on deleting if it began with `keep`, also after a process with neither option', async () => {
+  it('still deletes batches if created with `keep`, even after a run without `keep` or `retain`', async () => {
     const program = create();
     expect(await program.run({ keep: { batches: 40 } })).toEqual({ floor: 1, reasons: [] });
     expect(await program.run()).toEqual({ floor: 1, reasons: [] });
     expect(await program.run(KEEP)).toEqual({ floor: above(60), reasons: [] });
   });
 
-  it('keeps its first batch if it has no record', async () => {
+  it('keeps its first batch despite `keep` if no retention policy is recorded', async () => {
     const program = create();
     await program.runOlder({ keep: { batches: 40 } });
     expect(await program.run(KEEP)).toEqual({ floor: 1, reasons: UNSTATED });
   });
 
-  it('goes on deleting if it has no record, and has deleted before', async () => {
+  it('still deletes batches if no retention policy is recorded, but batches were deleted before', async () => {
     const program = create();
     await program.runOlder(KEEP);
     expect(await program.run(KEEP)).toEqual({ floor: above(30), reasons: [] });
@@ -141,7 +141,7 @@ describe.each([
 });
 
 describe('processes on a shared log', () => {
-  it('stop deleting by `keep` when another one sets `retain`', async () => {
+  it('stop deleting batches beyond `keep` when another process sets `retain`', async () => {
     const program = inDatabase();
     const worker = await program.open(KEEP);
     expect(await program.run({ retain: 'all' })).toEqual({ floor: 1, reasons: [] });
@@ -152,7 +152,7 @@ describe('processes on a shared log', () => {
     expect(program.warnings.map(({ reason }) => reason)).toEqual(UNSTATED);
   });
 
-  it('follow the record where the database has a default limit', async () => {
+  it('prefer the recorded retention policy to the default limit for the database', async () => {
     const program = inDatabase(new BlockMedium(), {});
     await program.run({ retain: 'all' });
     const withNeither = (await program.open()) as unknown as ReaderInternals;
@@ -160,7 +160,7 @@ describe('processes on a shared log', () => {
     expect(await program.run(KEEP)).toEqual({ floor: 1, reasons: UNSTATED });
   });
 
-  it('append no block to record it', async () => {
+  it('append no block just to record the retention policy', async () => {
     const medium = new BlockMedium();
     const program = inDatabase(medium);
     await program.runOlder();

@@ -138,7 +138,7 @@ describe('streams that begin before the batches in memory', () => {
   });
 });
 
-it('a restore of the present state takes no buffered batch from a consumer', async () => {
+it('a consumer loses no buffered batch when a snapshot of the current state is restored', async () => {
   const store = await open();
   const seen: number[] = [];
   const handle = async ({ offset }: { offset: number }) => {

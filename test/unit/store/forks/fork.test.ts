@@ -30,7 +30,7 @@ it('goes on from a Date, under its own lineage, and can be forked itself', async
   expect(cents).toEqual([1, 3, 1]);
 });
 
-it('knows the sequences whose earlier batches are gone, and outlasts the history of its parent', async () => {
+it('a fork continues id sequences from compacted batches, and survives compaction of its parent', async () => {
   const store = threePayments();
   store.compact(3);
   const fork = await store.fork({ at: 2 });
@@ -105,7 +105,7 @@ it.each<[string, (store: Parent) => unknown]>([
   }
 });
 
-it('refuses what it cannot do, and holds nothing afterwards', async () => {
+it('rejects invalid fork options and erasure in a fork, and pins no history afterwards', async () => {
   const store = threePayments();
   await expect(store.fork({ at: 4 })).rejects.toMatchObject({ code: 'OffsetInFuture' });
   await expect(store.fork({ at: new Date(NaN) })).rejects.toMatchObject({ code: 'OffsetInvalid' });

@@ -67,7 +67,7 @@ describe('after a restart', () => {
   it.each([
     ['the present', 4, 0],
     ['a snapshot if the old value of a sequence is unknown', 3, 1],
-  ])('takes the rows from %s, with one copy', async (_, at, loads) => {
+  ])('a fork loads its rows from %s, and copies them only once', async (_, at, loads) => {
     const { store, hashes, snapshots, rows } = await reopened();
     using fork = await store.fork({ at });
     expect([fork.stateHash(), snapshots.mock.calls.length]).toEqual([hashes[at], loads]);
@@ -117,7 +117,7 @@ it("builds a projection from its own batches, and not from the parent's later on
   expect(projections.map(({ read }) => fork.read(read as never))).toEqual([1, 1]);
 });
 
-it('saves what is retained', async () => {
+it('saving a fork includes the history that its parent still retains', async () => {
   const store = createStore({ ...bank, keep: { batches: 1 } });
   for (const cents of [1, 2, 3]) store.transact(pay('ada', cents));
   const log = newFolder();

@@ -58,7 +58,7 @@ const Paid = z.object({ sum: z.int() });
 const withLevel = (level: number) => users({ level: z.int().optional() }, { fields: { level: { default: level } } });
 const withTable = (name: string, fields: z.ZodRawShape) => ({ tables: { ...first.tables, [name]: rowsWith(fields) } });
 
-it('names a first default that a later type does not allow', async () => {
+it("refuses a release in which a field's new type does not allow its original default", async () => {
   const { run } = releaseFolder();
   await run(users({}), ada);
   await run(withLevel(1), rowsOf('users'));

@@ -47,7 +47,7 @@ const count = valueProjection({
   on: { changes: { users: (n) => n + 1 } },
 });
 
-it('finds nothing for the same release, and says what it has tried', async () => {
+it('reports no changes for the same release, and counts the rows, batches and events it checked', async () => {
   const tried = { rows: 2, batches: 2, events: 1 };
   expect(await planOf({})).toEqual({
     problems: [],
@@ -119,7 +119,7 @@ it('warns of rows that the release would delete as expired', async () => {
   expect(warnings).toEqual([expect.stringContaining('2 rows of orders have expired')]);
 });
 
-it('says that a release builds a projection, which limits only an overlap', async () => {
+it('reports a new projection as safe to roll back, but limited while both releases run', async () => {
   const changes = [{ description: 'builds the projection count' }];
   expect(await planOf({ projections: [count] })).toMatchObject({ changes, goingBack: 'safe', overlapping: 'limited' });
 });
@@ -159,7 +159,7 @@ it.each<[string[], Release]>([
   expect([problems, limited.map(({ description }) => description)]).toEqual([[], descriptions]);
 });
 
-it('names an effect that a release lacks, also after going back', async () => {
+it('names an effect that a release lacks, even after a rollback', async () => {
   const { run, log } = releaseFolder();
   const second = { ...first, effects: [effects({ name: 'books', events: first.events, on: { Paid() {} } })] };
   const changesOf = async (release: Release) => (await planRelease({ ...first, ...release, log })).changes;

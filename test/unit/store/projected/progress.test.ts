@@ -111,7 +111,7 @@ describe.each(['pipeline', 'fold'] as const)('a background %s', (kind) => {
     expect(await Promise.all(openEnded(report))).toEqual([1, undefined, 2]);
   });
 
-  it('does not answer from a history that a restore has discarded', async () => {
+  it('rejects reads of offsets that a restore has discarded', async () => {
     const { store, pay, report, inner } = await started(kind);
     const backup = await store.snapshot().toBytes();
     pay('ada', 3);

@@ -52,7 +52,7 @@ describe.each([
   it.each([
     [undefined, 31],
     [3, 23],
-  ])('fits a folder that was restored at %s', async (at, sum) => {
+  ])('can be resumed on a folder that was restored at offset %s', async (at, sum) => {
     const { dir, saved } = await original();
     const { store, pay } = await open({ keep: { batches: 1 }, retain: 'all' }, { dir, at });
     await pay(16);
@@ -60,7 +60,7 @@ describe.each([
     expect([report.floor, report.now().totals.get('ada')?.sum]).toEqual([4, sum]);
   });
 
-  it('fits a restored folder if it is at offset 0', async () => {
+  it('can be resumed on a restored folder if it was taken at offset 0', async () => {
     const first = await open();
     const saved = await save(await first.store.project(totals));
     await first.pay(1);
@@ -77,7 +77,7 @@ describe.each([
     }
   });
 
-  it('is replaced by a rebuild if only the id of a caller matches', async () => {
+  it('is discarded for a rebuild if the log diverged but reuses a caller-supplied transaction id', async () => {
     const { dir, saved } = await original({ id: 'third' });
     const { store, pay } = await open({}, { dir, at: 1 });
     await pay(100);
@@ -110,7 +110,7 @@ describe.each([
     expect((await next.project(totals, { ...converted, migrate })).now().totals.get('ada')?.sum).toBe(30);
   });
 
-  it('is asked for by a warning if the log will delete its first batches', async () => {
+  it("is recommended in a warning if retention will delete the log's first batches", async () => {
     const whole = await open();
     await whole.pay(1);
     const saved = await save(await whole.store.project(totals, { catchUp: true }));

@@ -104,7 +104,7 @@ describe.each([
   it.each([
     ['changed', [spent(1)]],
     ['new', []],
-  ])('refuses the states that a %s projection has missed, also after a restart', async (__, before) => {
+  ])('refuses to read a %s projection at offsets before the swap, even after a restart', async (__, before) => {
     const log = await filled(newLog(), before);
     const { store, release } = await building(log);
     await store.saveSnapshot();
@@ -143,7 +143,7 @@ describe.each([
     expect(runs).toEqual([STALE, 200 * cents]);
   });
 
-  it('holds back the projections that read it', async () => {
+  it('keeps dependent projections stale until the swap', async () => {
     const of = { spent: spent(1).tables['spent']! };
     const reader = groupBy({ name: 'reader', of, by: 'buyer', measures: { cents: sum('cents') } });
     const { store, release } = await building(await filled(newLog(), [spent(1), reader]), {}, [reader]);
@@ -153,7 +153,7 @@ describe.each([
     expect(await built(store, 'reader')).toBe(202);
   });
 
-  it('guards a projection whose callback has changed without its version', async () => {
+  it('refuses stale reads of a projection whose callback changed without a new version', async () => {
     const options = { name: 'spent', of: { orders }, by: 'buyer', measures: { cents: sum('cents') } } as const;
     const log = await filled(newLog(), [groupBy({ ...options, where: ({ id }) => id > 0 })]);
     const store = await open(log, [groupBy({ ...options, where: ({ id }) => id > 50 })]);
@@ -305,7 +305,7 @@ describe('an online rebuild', () => {
     expect(await waiting).toBe(202);
   });
 
-  it('finishes although another writer repairs the previous version meanwhile', async () => {
+  it("finishes even if another writer rebuilds the projection's previous version meanwhile", async () => {
     const log = await filled(shared('many'));
     const previous = await open(log, [spent(1)]);
     const { store, release } = await building(log);

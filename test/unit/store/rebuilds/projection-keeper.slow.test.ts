@@ -199,7 +199,7 @@ describe('processes that all write, of which one lacks a projection', () => {
     }
   });
 
-  it('do not rebuild in turn if each lacks a projection of the other', async () => {
+  it("do not trigger each other's rebuilds forever if each lacks a projection of the other", async () => {
     const [older, newer, log] = await overlap([total(1)], [total(100, 'renamed')]);
     await order(older);
     await order(newer);
@@ -232,7 +232,7 @@ describe('processes that all write, with other dependencies of a projection', ()
     await expect.poll(() => valueOf(older)).toBe(53);
   });
 
-  it('do not mix the rows of other options', async () => {
+  it('do not mix projection rows that were computed with different groupBy options', async () => {
     const byId = groupBy({ name: 'total', of: { orders }, by: 'shop', measures: { value: sum('n'), n: sum('n') } });
     const [older, newer] = await overlap([byShop(() => true)], [byId]);
     await order(older);

@@ -6,7 +6,7 @@ const HEAD = 5000;
 const NO_SNAPSHOTS = { snapshotEvery: { batches: 10 * HEAD }, segmentBytes: 2 ** 17 };
 
 describe('a folder with many batches after its snapshot', () => {
-  it('loads only the newest with their history, and reads the others as if it had', async () => {
+  it('keeps only the newest batches in memory on opening, and still answers reads of older ones', async () => {
     const folder = await new LedgerFolder().write(100);
     const writer = await folder.open({}, NO_SNAPSHOTS);
     await fill(writer, HEAD);

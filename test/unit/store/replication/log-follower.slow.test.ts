@@ -228,7 +228,7 @@ describe('a read-only store', () => {
     await reader.close();
   });
 
-  it('opens with the whole history if the files did not fit together at first', async () => {
+  it('retries opening until it has the whole history if a directory listing misses a segment', async () => {
     const writer = await write({ segmentBytes: 500 });
     await fill(writer, 20);
     await writer.close();

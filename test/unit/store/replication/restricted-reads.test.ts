@@ -36,7 +36,7 @@ it('loads the input of a projection with it', async () => {
   expect(() => store.now().prices).toThrow('only the tables that it has loaded');
 });
 
-it('lets the plan refuse a table at an offset', async () => {
+it('lets `checkTable` refuse reads of a table at certain offsets', async () => {
   const checkTable = (name: string, offset: number): void => {
     if (name === 'totals' && offset < 2) throw new Error('not built');
   };

@@ -31,7 +31,7 @@ describe('a process that appends in turn with another one', () => {
   beforeEach(() => void vi.useFakeTimers());
   afterEach(() => void vi.useRealTimers());
 
-  it('appends several times, and says when its turn is over', async () => {
+  it('appends several blocks per turn, and marks the last one as the end of its turn', async () => {
     const turns = turnsAfterConflict();
     turns.record(block('b', true));
     const began = performance.now();
@@ -49,7 +49,7 @@ describe('a process that appends in turn with another one', () => {
     expect(await isNext(turns)).toBe(true);
   });
 
-  it('looks for requests only if the log was written lately', async () => {
+  it("checks for other processes' turn requests only if the log was written recently", async () => {
     const readTurnRequest = vi.fn<() => Promise<undefined>>().mockResolvedValue(undefined);
     const askForTurn = () => Promise.resolve();
     const turns = new AppendTurns({ process: 'a', report: () => undefined, askForTurn, readTurnRequest });
@@ -78,7 +78,7 @@ describe('a process that appends in turn with another one', () => {
     expect(await isNext(turns)).toBe(true);
   });
 
-  it('stops waiting when turns are left unfinished', async () => {
+  it('stops waiting for its turn if processes do not mark the ends of their turns', async () => {
     const turns = turnsAfterConflict();
     for (const process of ['b', 'a', 'b']) turns.record(block(process));
     expect(await isNext(turns)).toBe(true);
@@ -96,7 +96,7 @@ describe('a process that appends in turn with another one', () => {
     turns.record(block('b', true));
   });
 
-  it('neither waits longer nor goes on waiting because of its own waits', async () => {
+  it('does not let delays caused by waiting for turns prolong its later waits', async () => {
     const turns = turnsAfterConflict();
     for (const process of ['b', 'c']) turns.record(block(process, true));
     // In this order, each process has waited in vain for another one.
@@ -127,7 +127,7 @@ describe('a process that appends in turn with another one', () => {
     await waiting;
   });
 
-  it('runs no transactions during its last append, because the other one would be first', async () => {
+  it('runs no transactions during the last append of its turn, since the other process appends next', async () => {
     const turns = turnsAfterConflict();
     turns.record(block('b', true));
     while (!turns.recordStart()) {

@@ -70,7 +70,7 @@ describe.each([true, false])('a store that lags behind a shared log, with readOn
     expect(await first).toMatchObject({ offset: 4 });
   });
 
-  it('fails without its database, but only for a date that it has not passed', async () => {
+  it('fails a read by date during an outage only if it has not caught up to that date', async () => {
     const { store, network } = await lagging(readOnly);
     network.request = unreachable;
     await expect(readAt(store, LATE, centsOf)).rejects.toMatchObject({ code: 'LogRefused' });

@@ -40,8 +40,8 @@ async function afterLoss(options = {}) {
   return { medium, first, position };
 }
 
-describe('a log that has lost its end', () => {
-  it.each(['one', 'many'])('refuses the next transaction and gets a new lineage, with %s writing', async (writers) => {
+describe('a shared log that has lost its newest blocks', () => {
+  it.each(['one', 'many'])('refuses the next transaction and gets a new lineage, with writers: %s', async (writers) => {
     const { first, position } = await afterLoss({ writers });
     await expect(first.add('next')).rejects.toMatchObject(REFUSED);
     expect([first.ids(), first.errors]).toEqual([['kept'], [REWOUND]]);
@@ -50,7 +50,7 @@ describe('a log that has lost its end', () => {
     await expect(first.store.waitFor(position)).rejects.toMatchObject({ code: 'LineageChanged' });
   });
 
-  it('is noticed by an append when it has grown back to the same index', async () => {
+  it('is detected on append, even if it has grown back to its former length', async () => {
     const { medium, first, position } = await afterLoss();
     const second = await open(medium);
     await second.add('other');
@@ -64,7 +64,7 @@ describe('a log that has lost its end', () => {
     }
   });
 
-  it('is noticed by a process that follows when it has grown further', async () => {
+  it('is detected by a following process if it has grown beyond its former length', async () => {
     const { medium, first } = await afterLoss();
     const second = await open(medium);
     await second.add('other');
@@ -73,7 +73,7 @@ describe('a log that has lost its end', () => {
     expect(first.errors).toEqual([REWOUND]);
   });
 
-  it('is noticed by `sync`, and renewed once by several processes', async () => {
+  it('is detected by `sync`, and gets only one new lineage from several processes', async () => {
     const medium = new BlockMedium();
     const all = [await open(medium), await open(medium), await open(medium)];
     await all[0]!.add('lost');
@@ -112,7 +112,7 @@ describe('a log that has lost its end', () => {
     expect((await open(medium)).ids()).toEqual(['next']);
   });
 
-  it('does not load a snapshot of the lost end', async () => {
+  it('does not load a snapshot that includes lost blocks', async () => {
     const medium = new BlockMedium();
     const first = await open(medium);
     await first.add('lost');
@@ -125,7 +125,7 @@ describe('a log that has lost its end', () => {
     expect([third.ids(), third.errors]).toEqual([['other'], [expect.objectContaining({ code: 'Damaged' })]]);
   });
 
-  it('saves no snapshot of the lost end', async () => {
+  it('saves no snapshot that includes lost blocks', async () => {
     const { first } = await afterLoss();
     await expect(first.store.saveSnapshot()).rejects.toEqual(REWOUND);
   });
@@ -139,7 +139,7 @@ describe('a log that has lost its end', () => {
     await expect(reader.look()).rejects.toEqual(REWOUND);
   });
 
-  it('is damaged if it has a block that was appended after a lost one', async () => {
+  it('is reported as damaged if a block names a lost block as its predecessor', async () => {
     const medium = new BlockMedium();
     const first = await open(medium);
     for (const id of ['a', 'b']) await first.add(id);
@@ -149,7 +149,7 @@ describe('a log that has lost its end', () => {
   });
 });
 
-it('renews the lineage on another timeline, also if no process has survived', async () => {
+it('starts a new lineage when the database timeline changes, even if no process was running', async () => {
   const medium = new BlockMedium();
   const on = (timeline: string) => open(medium, {}, { timeline: () => Promise.resolve(timeline) });
   const first = await on('1');
@@ -162,7 +162,7 @@ it('renews the lineage on another timeline, also if no process has survived', as
   expect(third.store.lineage).toBe(second.store.lineage);
 });
 
-it('continues blocks of older releases, which have no predecessor or copy that of the block before', async () => {
+it('accepts blocks of older versions, whose `previous` is missing or copied from the block before', async () => {
   const medium = new BlockMedium();
   const first = await open(medium);
   for (const id of ['a', 'b', 'c']) await first.add(id);

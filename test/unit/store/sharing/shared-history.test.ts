@@ -95,7 +95,7 @@ describe('after an erasure that a process has yet to learn of', () => {
     },
   );
 
-  it('an undo does not bring back the values of its batch', async () => {
+  it('an undo is refused, so that it cannot bring back erased values', async () => {
     const undoing = readWhileBehind({}, (store) => store.undo(2, { compensate: () => undefined }));
     await expect(undoing).rejects.toMatchObject({ code: 'Conflict', message: expect.stringContaining('erased') });
   });

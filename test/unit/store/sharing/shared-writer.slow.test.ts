@@ -79,7 +79,7 @@ describe('after an append with an unexpected error', () => {
     expect(await outcomeOf(store.close())).toBe('resolved');
   });
 
-  it('close gives up the effects that the process runs', async () => {
+  it('close still resolves in a process that runs effects', async () => {
     const blocks = new BlockMedium().open();
     const store = await open(blocks, [mailsTo(() => undefined)]);
     await store.transact((tx) => tx.emit('Opened', { id: 'a' }));
@@ -123,7 +123,7 @@ it('follows a restore after which the old blocks could not be removed', async ()
   await Promise.all([store.close(), other.close()]);
 });
 
-describe('if the block of a conflict does not arrive', () => {
+describe('if the block that won an append conflict cannot be read', () => {
   async function openBehind() {
     const medium = new BlockMedium();
     const other = await open(medium.open());
@@ -146,7 +146,7 @@ describe('if the block of a conflict does not arrive', () => {
     await store.close();
   });
 
-  it('close ends with the transactions', async () => {
+  it('close resolves once the pending transactions have timed out', async () => {
     const { store } = await openBehind();
     const outcomes = [insert(store, 'b'), store.close()].map((promise) => outcomeOf(promise, 2 * TIMEOUT_MS));
     expect(await Promise.all(outcomes)).toEqual(['LogRefused', 'resolved']);

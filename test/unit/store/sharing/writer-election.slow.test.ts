@@ -34,7 +34,7 @@ async function written(writers: 'one' | 'many' = 'one', medium = new BlockMedium
   return log;
 }
 
-describe.each(['one', 'many'] as const)('a process that cannot build, with %s writing', (writers) => {
+describe.each(['one', 'many'] as const)('a process that cannot build, with writers: %s', (writers) => {
   it('names the projection and the batch', async () => {
     const { store, errors } = await open(await written(writers), [greetings(1), failing]);
     const cause = { code: 'ProjectionFailed', projection: 'offers', offset: 1 };
@@ -61,7 +61,7 @@ describe.each(['one', 'many'] as const)('a process that cannot build, with %s wr
     await expect.poll(previous.texts).toEqual(['hello 1', 'hello 1']);
   });
 
-  it('does not record its release, which the previous one could not follow', async () => {
+  it('does not record its release in the log, so the previous release stays compatible', async () => {
     const log = await written(writers);
     const users = table(z.object({ id: z.int() }), { primaryKey: 'id' });
     const options = { tables: { users }, drop: ['users.email'] };

@@ -29,7 +29,7 @@ const write = async (store: Store, kib: number) => {
 const snapshots = async () => (await disk.list('log')).filter((name) => name.startsWith('snapshot-'));
 
 describe('closing a store', () => {
-  it('saves a snapshot if the log has grown by 256 KiB, perhaps under several stores', async () => {
+  it('saves a snapshot if the log has grown by 256 KiB, counted across restarts', async () => {
     const counts: number[] = [];
     for (let life = 0; life < 6; life++) {
       const store = await open();

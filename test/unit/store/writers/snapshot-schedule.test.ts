@@ -23,7 +23,7 @@ it('waits for a number of appends, unless they are large', () => {
   expect(appendsUntilDue(new SnapshotSchedule(undefined, limits), 2)).toBe(2 ** 17);
 });
 
-it('counts what an append takes beside its batches', () => {
+it('counts the overhead of each append towards the growth of the log', () => {
   expect(appendsUntilDue(new SnapshotSchedule(undefined, { ...limits, appendBytes: 500 }), 12)).toBe(2 ** 9);
 });
 

@@ -23,7 +23,7 @@ describe.each(['development', 'production'] as const)('a new version of a row in
     expect(items()).toBe(first);
   });
 
-  it('keeps a new order of names', () => {
+  it('preserves a changed order of object keys', () => {
     const { store, items } = cart();
     store.transact((tx) => tx.carts.put({ id: 1, views: 1, items: many({ b: 2, a: 1 }) }));
     expect(Object.keys(items()[0]!)).toEqual(['b', 'a']);

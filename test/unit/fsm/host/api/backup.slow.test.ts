@@ -97,7 +97,7 @@ it('does not say that the history is deleted before it knows the members', async
   await expect(n3.deleteHistory(index, { timeoutMs: 1500 })).rejects.toThrow('not yet deleted');
 });
 
-it('knows the index of the oldest state after a deletion and a restart, also before a gap', async () => {
+it('maps the oldest state to its Raft index after deleteHistory and a restart, despite an index gap', async () => {
   const { open, cluster } = testCluster({ hasFolders: true });
   const node = await open('n1');
   const { index, offset } = await node.run('add', job('a'));
@@ -164,7 +164,7 @@ describe.each([false, true])('restore (folders: %s)', (hasFolders) => {
   });
 });
 
-it('restores a moment of a backup after an upgrade, with the release of that moment', async () => {
+it('restores to a point in time before or after an upgrade, with the release that was active then', async () => {
   const { open, root } = testCluster({ hasFolders: true });
   const first = await open('n1');
   const before = await first.run('add', job('a'));

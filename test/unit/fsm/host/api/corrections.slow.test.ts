@@ -62,7 +62,7 @@ describe('undo and merge in a cluster', () => {
     expect(errors).toEqual([]);
   });
 
-  it('propose nothing if a row conflicts, a fold fails, a limit is passed or an expectation is wrong', async () => {
+  it('propose nothing if a row conflicts, a fold fails, a limit is exceeded or `expect` fails', async () => {
     const projections = [totals(1, (cents) => expect(cents).not.toBe(13))];
     const { leader } = await ledgerCluster({ projections, limits: { rows: 1 } });
     const first = await leader().run('set', ada(1));
@@ -87,7 +87,7 @@ describe('undo and merge in a cluster', () => {
     expect(await follower().undo(offset, { dryRun: true })).toMatchObject({ changes: [{ kind: 'delete' }] });
   });
 
-  it('are refused while a member runs version 0.7, or has not told the leader', async () => {
+  it('are refused while a member runs version 0.7, or has not reported its version to the leader', async () => {
     const { cluster, leader, restart, stop } = await ledgerCluster();
     const { offset } = await leader().run('set', ada(1));
     const older: ConsensusPlan = {

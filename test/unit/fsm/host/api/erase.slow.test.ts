@@ -238,7 +238,7 @@ it.each([
   await expect.poll(copies, PATIENT).toEqual([]);
 });
 
-it('claims no success without a member, which then finishes from its own files', async () => {
+it('reports OutcomeUnknown if a member stops midway; that member finishes the erasure on restart', async () => {
   const { n1, n2, n3, open, root, errors, expectErased } = await started();
   const aborting = new AbortController();
   atSwitch(n1, (restore) => n3.close().then(restore));

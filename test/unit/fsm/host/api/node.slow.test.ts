@@ -23,7 +23,7 @@ function altered(plan: ConsensusPlan, change: (real: Consensus, listener: Consen
 }
 
 describe('commands', () => {
-  it('run on any node, with answers that no encoding has touched', async () => {
+  it('run on any node, and return results and rejections without serializing them', async () => {
     const { openThree, errors } = testCluster();
     const [n1, n2, n3] = await openThree();
     expect((await n2.run('count', null)).value).toBe(1n);
@@ -62,7 +62,7 @@ describe('commands', () => {
     expect((await n2.run('count', null)).value).toBe(3n);
   });
 
-  it('say whether they may have run when the time is up', async () => {
+  it('report on timeout whether they may have run', async () => {
     const { cluster, open } = testCluster();
     let hangs = false;
     const plan = altered(cluster.member('n1'), (real) => ({
@@ -89,7 +89,7 @@ describe('commands', () => {
     expect((await node.run('count', null)).value).toBe(1n);
   });
 
-  it('read only those streams that are state, from their first use on', async () => {
+  it('can read only event streams in `streamsAsState`, which survive deleteHistory', async () => {
     const events = { Paid: z.object({ cents: z.number() }) };
     const pay = commandOn(v1.tables, events)(z.string(), (tx, stream) => {
       const before = [...tx.stream(stream).read()].length;
@@ -186,14 +186,14 @@ describe('the leader', () => {
     await expect(n2.run('add', { id: 'b', name: 'web' })).rejects.toMatchObject({ code: 'BatchTooLarge' });
   });
 
-  it('stamps the commands of a node with a wrong clock', async () => {
+  it('timestamps commands with its own clock, even if the calling node has a wrong clock', async () => {
     const { openThree, skews } = testCluster();
     skews.set('n2', 1e10);
     const [, n2] = await openThree();
     expect((await n2.run('time', null)).value).toBeLessThanOrEqual(Date.now());
   });
 
-  it.each([1e10, -1e10])('steps down before it stamps an entry, if its clock jumps by %d ms', async (skew) => {
+  it.each([1e10, -1e10])('steps down before it timestamps an entry if its clock jumps by %d ms', async (skew) => {
     const { openThree, skews, cluster, errors } = testCluster();
     const [n1, n2] = await openThree();
     await n2.run('count', null);
@@ -246,7 +246,7 @@ it.each(['was removed', 'gets no entries', 'has no leader'])(
   },
 );
 
-it('commands that wait for the start, and reads, cost few barriers', async () => {
+it('concurrent reads, and commands that wait for startup, share a few read barriers', async () => {
   const { cluster, open } = testCluster();
   let barriers = 0;
   const plan = altered(cluster.member('n1'), (real) => ({ readBarrier: () => (barriers++, real.readBarrier()) }));
@@ -297,7 +297,7 @@ describe('a node that differs', () => {
 });
 
 describe('a cluster of bare machines', () => {
-  it.each([undefined, 'jobs'])('moves to nodes with its answers and hashes (lineage %s)', async (lineage) => {
+  it.each([undefined, 'jobs'])('migrates to openNode with the same state hash (lineage %s)', async (lineage) => {
     const { cluster, open, errors } = testCluster({ hasFolders: true });
     const options = { ...v1, ...(lineage && { lineage }) };
     using bare = createFsm(options);

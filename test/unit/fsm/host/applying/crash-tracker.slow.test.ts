@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { CRASH_NOTE, type PlanWithNote } from '../../../../../src/fsm/host/consensus.js';
 import { testCluster, v1 } from '../../../../support/state-machines/nodes.js';
 
-it('names an entry only after two kills in it, and writes no note while the node runs', async () => {
+it('blames an entry only after two crashes while applying it, and writes no crash note after startup', async () => {
   const { cluster, open, errors } = testCluster();
   const leader = await open('n1');
   const { index } = await leader.run('count', null);

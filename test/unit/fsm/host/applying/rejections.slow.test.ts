@@ -23,7 +23,7 @@ async function settingOf(...nodes: readonly TestNode[]): Promise<string> {
 }
 
 describe.each([false, true])('an entry that halts the nodes (folders: %s)', (hasFolders) => {
-  it('is rejected once all members have the setting, which they then no longer need', async () => {
+  it('is rejected once all members set MEMOIR_REJECT_ENTRIES, and stays rejected without it', async () => {
     const { open, openThree, errors } = testCluster({ hasFolders });
     const halted = await openThree(program());
     await expect(halted[1].run('walk', null, { id: 'w' })).rejects.toMatchObject({ code: 'OutcomeUnknown' });
@@ -65,7 +65,7 @@ async function haltedAlone() {
   return { ...made, rejecting };
 }
 
-it('sends the history to a member that the verdict waits for', async () => {
+it('sends the history to a new member whose agreement is needed to reject an entry', async () => {
   const { open, cluster, rejecting, errors } = await haltedAlone();
   cluster.member('n2');
   await open('n1', rejecting);

@@ -59,7 +59,7 @@ it('is stale if its consensus library stops answering, even as the leader', asyn
   expect(errors).toMatchObject([{ reason: 'NodeStale' }]);
 });
 
-it('is stale and gives way while a write to its own folder hangs', async () => {
+it('a leader reports itself stale and steps down while a write to its folder hangs', async () => {
   const { cluster, open } = testCluster({ hasFolders: true });
   const node = await open('n1', v1, {
     start: async (listener) =>

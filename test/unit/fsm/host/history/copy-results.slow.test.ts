@@ -41,7 +41,7 @@ function refusing(plan: ConsensusPlan, text: string, message = 'later') {
 }
 
 describe.each([false, true])('a new node (the log begins with a snapshot: %s)', (hasOldSnapshot) => {
-  it('copies the results and the history, and keeps them when it restarts', async () => {
+  it('copies state and history instead of rerunning old commands, and keeps both on restart', async () => {
     const { open, n1, first, errors } = await withJobs({ hasOldSnapshot });
     const compact = vi.spyOn(n1.consensus, 'compact');
     const node = await open('new', changed);
@@ -69,7 +69,7 @@ it.each([
   ['n2', '"snapshot"'],
   ['n2', '"from"'],
   ['new', 'find-head'],
-])('copies the results if %s is elected before the request with %s', async (leader, text) => {
+])('a new node still copies the state if %s is elected before its %s request', async (leader, text) => {
   const { open, cluster, errors } = await withJobs();
   const plan = refusing(cluster.member('new'), text);
   const node = await open('new', changed, plan);

@@ -186,7 +186,7 @@ describe('a node that gets a snapshot in place of entries', () => {
     expect([await sizeAt(n3, first.offset), errors]).toEqual([1, []]);
   });
 
-  it('waits for no history before a backup, also if the restore has outlasted its call', async () => {
+  it('does not wait for history older than a restored backup, even if the restore commits late', async () => {
     const { open, cluster } = testCluster({ hasFolders: true });
     let commit!: () => Promise<void>;
     const start: ConsensusPlan['start'] = async (listener) => {

@@ -165,7 +165,7 @@ describe('a single store', () => {
     expect(n1.store.retainedFrom).toBe(6);
   });
 
-  it('keeps a position invalid that is from after the restored moment', async () => {
+  it('still rejects a subscription position that is later than the restored point in time', async () => {
     const { open, root } = testCluster({ hasFolders: true });
     await writeStore(join(root, 'folder'), []);
     const moment = fileLog({ dir: join(root, 'moment') });
@@ -197,7 +197,7 @@ describe('a single store', () => {
     expect(await idsOf(node)).toEqual(['a']);
   });
 
-  it('is accepted after a step has removed a field, and a release its effects', async () => {
+  it('is accepted after a migration step removed a field, and a release removed the effects', async () => {
     const { open, root } = testCluster();
     const log = fileLog({ dir: join(root, 'single') });
     const { effects: emails } = definitions(() => undefined);

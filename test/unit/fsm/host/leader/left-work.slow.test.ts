@@ -34,7 +34,7 @@ function reminding(send: (id: string) => void) {
 
 const parkedTimers = (node: TestNode) => node.read((db) => listTimers(db, { parked: true }).length);
 
-it('fires a timer that a rollback has parked once its release returns, and all members support retries', async () => {
+it('fires a timer parked by a rollback once its release is redeployed and all members can retry it', async () => {
   const { deploy, nodes, skews, older } = deployingCluster(['n1', 'n2']);
   const sent: string[] = [];
   const release = reminding((id) => sent.push(id));
@@ -55,7 +55,7 @@ it('fires a timer that a rollback has parked once its release returns, and all m
   expect((await hashesOf(...nodes)).size).toBe(1);
 });
 
-it('delivers what a rollback has parked once its release returns, but not what a handler has failed on', async () => {
+it('retries deliveries parked by a rollback on redeploy, but not those parked by a failing handler', async () => {
   const { deploy } = deployingCluster();
   const failing = await deploy(reminding((id) => expect.unreachable(id)));
   await failing.run('remind', 'bounces');

@@ -39,7 +39,7 @@ async function stuckCluster(changes?: object) {
 }
 
 describe("a release with rebuild: 'online'", () => {
-  it('adds a projection of old events, changes it with its reader, and rolls back', async () => {
+  it('builds a new projection from old events, rebuilds it with its dependent, and rolls back', async () => {
     const { deploy, follower, restart, built, errors } = await paidCluster({ projections: [] });
     await deploy({ rebuild, projections: [totals(), peaks()] });
     await follower().waitForRebuilds();
@@ -68,7 +68,7 @@ describe("a release with rebuild: 'online'", () => {
     expect(await built('totals')).toEqual([ada(70)]);
   });
 
-  it('rebuilds the reader of a changed projection of rows', async () => {
+  it('rebuilds a projection that depends on a changed row-based projection', async () => {
     const { deploy, leader, built } = await paidCluster({ projections: [copies(), peaks('copies')] });
     for (const cents of [9, 1]) await leader().run('set', ada(cents));
     await deploy({ rebuild, projections: [copies(2), peaks('copies')] });
@@ -96,7 +96,7 @@ describe("a release with rebuild: 'online'", () => {
     expect(await built('peaks')).toEqual([ada(342)]);
   });
 
-  it('accepts a command after the swap that has read the stale table before it', async () => {
+  it('accepts, after the swap, the retry of a command that failed on the stale table', async () => {
     const { follower, built, cure } = await stuckCluster({ tables: { ...ledger.tables, ...sessionTables() } });
     const handler = serve(follower(), {
       commands: ledger.commands,
@@ -168,7 +168,7 @@ describe("a release with rebuild: 'online'", () => {
     expect(errors[0]).toMatchObject({ reason: 'BackfillSkipped', projection: 'totals' });
   });
 
-  it('is not activated if the kept rows of a reader would miss batches', async () => {
+  it('is not activated if a dependent projection kept by `skipBackfill` would miss batches', async () => {
     const { deploy } = await paidCluster();
     await deploy({ skipBackfill: ['peaks'], projections: [totals(), peaks()] });
     const error = await rejectionOf(deploy({ rebuild, projections: [totals(2), peaks()] }));

@@ -104,7 +104,7 @@ describe.each([false, true])('a release (folders: %s)', (hasFolders) => {
     expect(other.status().release).toBe(1);
   });
 
-  it('is not held up by a row that was corrected last, and ends the waits of `watch`', async () => {
+  it('activates right after an unconvertible row is deleted, and resolves pending `watch` calls', async () => {
     const step = (job: { name: string }) => (job.name === 'bad' ? expect.unreachable() : { ...job, urgent: true });
     const next = { ...upgrading, migrate: { jobs: { 2: step } }, activation: 'manual' };
     const { cluster, restart } = await halfUpgraded(next, 'bad');
@@ -294,7 +294,7 @@ it('waits with a release that lacks an effect until its deliveries are made', as
   expect(errors).toEqual([]);
 });
 
-it('needs only the active release as the previous one, also if a node closes right after the activation', async () => {
+it('needs only the active release in `previous`, even if a node closes right after an activation', async () => {
   const { open } = testCluster();
   for (const release of [1, 2, 3, 4]) {
     const node = await open('n1', {
@@ -331,7 +331,7 @@ it('warns of a fold that a release has changed without its version', async () =>
   expect(errors.map(({ reason }) => reason)).toEqual(['FoldChanged']);
 });
 
-it('keeps the nodes with and without a folder alike if the source of a projection uses a name again', async () => {
+it("nodes with and without a folder agree if a projection's source table reuses a field name", async () => {
   const { open, root, errors } = testCluster();
   const releaseWith = (release: number, shape: object, fields = {}) => {
     const tables = { jobs: table(Job.extend(shape as never) as never as typeof Job, { primaryKey: 'id', fields }) };
@@ -355,7 +355,7 @@ it('keeps the nodes with and without a folder alike if the source of a projectio
   }
 });
 
-it('opens while the entries that it gets first replace its machine', async () => {
+it('a node opens even if an activation replaces its state machine during startup', async () => {
   const { open, cluster, root, skews } = testCluster();
   // n2 starts before the first activation by its clock, so it is a founder, and applies the log without asking.
   skews.set('n1', 60_000);

@@ -16,7 +16,7 @@ const state = z.enum(['new', 'done']);
 const narrow = jobsWith({ state });
 const wide = jobsWith({ state: z.enum(['new', 'done', 'paused']) });
 
-it('rolls back an unused enum value, and reads that past under a later release', async () => {
+it('rolls back a release that added an unused enum value, and can still read its history later', async () => {
   const { deploy, nodes, errors, log } = deployingCluster(['n1', 'n2']);
   await deploy(narrow);
   const { offset } = await (await deploy(wide)).run('put', { id: 'a', state: 'new' });

@@ -33,7 +33,7 @@ it('does not activate a release while members have different checksums for it', 
   await node.waitForRelease();
 });
 
-it('records no checksum while a member has older rules, and does not compare that of an earlier release', async () => {
+it('records no checksum while a member runs an older memoir, and ignores that of an earlier release', async () => {
   const { deploy, older, nodes, open, log } = deployingCluster(['n1', 'n2']);
   await deploy(hotfix);
   older.add('n1').add('n2');

@@ -31,7 +31,7 @@ async function withJob(hasFolders: boolean) {
 
 describe('a release that changes only commands', () => {
   it.each([false, true])(
-    'keeps the store, and gives the snapshot of a conversion (folders: %s)',
+    'reuses the store, and has the same snapshot as a node that converts its state (folders: %s)',
     async (hasFolders) => {
       const { open, first, errors } = await withJob(hasFolders);
       const nodes = [await open('n1', deployed), await open('n2', { ...deployed, tables: copied })] as const;

@@ -171,7 +171,7 @@ describe.each(Object.entries(LIVES))('if %s', (_, steps) => {
     expect(errors.filter(({ reason }) => reason !== 'HistoryIncomplete')).toEqual([]);
   });
 
-  it('a restored moment has the state of its release, and is upgraded again', async () => {
+  it('a point-in-time restore has the state of the release active then, and is upgraded again', async () => {
     const { offsets, root, dir, open } = await liveThrough(steps);
     const moment = fileLog({ dir: join(root, 'moment') });
     await moment.restore(dir, { at: offsets.at(-2)! });
@@ -188,7 +188,7 @@ describe.each(Object.entries(LIVES))('if %s', (_, steps) => {
 
 const [dropping] = Object.values(LIVES) as [readonly Step[]];
 
-it('refuses a moment that has kept later releases', async () => {
+it("a node refuses a point-in-time restore made with laterReleases: 'keep'", async () => {
   const steps = dropping.slice(0, 2);
   const { offsets, root, dir, nodes } = await liveThrough(steps);
   const moment = fileLog({ dir: join(root, 'moment') });
@@ -217,7 +217,7 @@ it('converts again with the same history if the converted snapshot is missing', 
   expect(await statesOf(node!.store, dropping[2]!, offsets)).toEqual([[{ id: 0 }]]);
 });
 
-it('records nothing of a release that is rejected, and then taken back', async () => {
+it('records no schema change for a release that is rejected and then withdrawn', async () => {
   const { open, errors } = testCluster({ hasFolders: true });
   const migrate = { items: { 2: () => expect.unreachable() } };
   const steps = [plain('v'), { fields: {}, row: {}, options: { drop: ['items.v'], migrate } }];

@@ -69,7 +69,7 @@ it('converts and loads the state once on each node, with the result of a restart
   expect([(await hashesOf(await reopen(), nodes[1], nodes[2])).size, errors]).toEqual([1, []]);
 });
 
-it('does not use a trial after another leader has changed the state', async () => {
+it('discards a trial conversion after another leader has changed the state', async () => {
   const { nodes, cluster, entry } = await deployed();
   const [n1, n2] = nodes;
   const stop = new AbortController();
@@ -87,7 +87,7 @@ it('does not use a trial after another leader has changed the state', async () =
   expect((await hashesOf(...nodes)).size).toBe(1);
 });
 
-it('does not use a trial after a restore to the same offset', async () => {
+it('discards a trial conversion after a restore to the same offset', async () => {
   const { nodes, cluster, entry } = await deployed();
   const [n1, n2] = nodes;
   const other = await testCluster().open('other');
@@ -107,7 +107,7 @@ it('does not use a trial after a restore to the same offset', async () => {
   expect([await idsOf(n1), (await hashesOf(...nodes)).size]).toEqual([['x', 'y'], 1]);
 });
 
-it('shows handlers the names of a converted map in the order that they have after a restart', async () => {
+it('handlers see the keys of a converted map in the same order as after a restart', async () => {
   const { open } = testCluster({ hasFolders: true });
   const releaseWith = (release: number, tags: z.ZodType<Record<string, number>>) => {
     const tables = { jobs: table(z.object({ id: z.string(), tags }), { primaryKey: 'id' }) };

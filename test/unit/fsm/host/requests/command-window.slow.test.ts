@@ -26,7 +26,7 @@ it('sends the rest of a burst later and in order, and refuses a command that tim
   expect(values).toEqual(values.map((_, i) => i + 1));
 });
 
-it('sends no further commands in place of those that time out on their way', async () => {
+it('still counts a sent command towards the in-flight limit after its caller stops waiting', async () => {
   const { count, burst, request } = await setUp();
   const controller = new AbortController();
   request.mockReturnValue(new Promise(() => undefined));
@@ -37,7 +37,7 @@ it('sends no further commands in place of those that time out on their way', asy
   await expect(count({ timeoutMs: 1 })).rejects.toMatchObject({ code: 'LogRefused' });
 });
 
-it('takes further commands while those of lost requests still wait', async () => {
+it('frees the in-flight slots of commands whose requests failed, although their callers still wait', async () => {
   const { count, burst, request } = await setUp();
   const controller = new AbortController();
   request.mockRejectedValue(new Error('the connection has closed'));

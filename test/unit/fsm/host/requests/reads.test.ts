@@ -37,7 +37,7 @@ it('sends one request for the reads that wait together', async () => {
   expect(answers).toHaveLength(1);
 });
 
-it('answers no read by a request that was sent before it, and does not wait for a lost one', async () => {
+it('a read neither reuses a leader request sent before it began, nor waits for an earlier lost one', async () => {
   const { answers, read, untilAsked } = await setUp();
   const early = read();
   await untilAsked(1);

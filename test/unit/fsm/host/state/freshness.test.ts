@@ -23,7 +23,7 @@ it('a node counts as started when its lag is small, or stops shrinking', () => {
   expect([60_000, 2000, 2000].map(setUp().catchUp)).toEqual([false, false, true]);
 });
 
-it('replacing the state makes a node neither older nor up to date', async () => {
+it("replacing a node's state neither increases nor resets its staleness", async () => {
   const { time, state, catchUp } = setUp();
   catchUp(0);
   time.now += 20_000;

@@ -61,7 +61,7 @@ describe.each(Object.entries(FORMS))('%s of the store of a node', (form, subscri
   const failure = (node: Node, seen: readonly unknown[]): unknown =>
     form === 'consume' ? (node.errors.at(-1) as { code?: string } | undefined)?.code : seen.at(-1);
 
-  it('continues through activations, behind batches that its filter has skipped', async () => {
+  it('continues across activations, after the batches that its filter skipped', async () => {
     const node = fakeNode();
     const seen = subscribe(node, { from: 1, tables: ['notes'] });
     node.run('note', 'a');
@@ -85,7 +85,7 @@ describe.each(Object.entries(FORMS))('%s of the store of a node', (form, subscri
     await becomes(seen, ['caughtUp 0', 1, 2]);
   });
 
-  it('gets everything when an empty node learns its lineage', async () => {
+  it("gets all batches if it began before the empty node adopted the cluster's lineage", async () => {
     const node = fakeNode();
     const { next } = node.store.snapshotThenFollow(() => 0);
     const early = subscribe(node, {});
@@ -100,7 +100,7 @@ describe.each(Object.entries(FORMS))('%s of the store of a node', (form, subscri
     );
   });
 
-  it('waits if it begins between two machines', async () => {
+  it('waits if it starts while the state machine is being replaced', async () => {
     const node = fakeNode();
     node.run('task', 'a');
     const next = await node.converted();
@@ -137,7 +137,7 @@ describe('a stream of the store of a node, with markers', () => {
 });
 
 describe('the store of a node', () => {
-  it('reads the present machine', async () => {
+  it('reads from the current state machine after an activation', async () => {
     const node = fakeNode();
     const durations: number[] = [];
     internalsOf(node.store)[HISTOGRAMS]!().durations!.listeners.add((seconds) => durations.push(seconds));
@@ -187,7 +187,7 @@ describe('the store of a node', () => {
     await becomes(record(from(follower).pipe(take(4))), [1, 2, 3, 4, 'complete']);
   });
 
-  it('loads only the tables of a copy that have changed, after all messages are acknowledged', async () => {
+  it('reloads only the tables that an activation changed, once the subscriber has acknowledged all', async () => {
     const node = fakeNode();
     node.run('task', 'a');
     const messages: {
@@ -223,7 +223,7 @@ describe('the store of a node', () => {
     expect(after).toHaveBeenCalledOnce();
   });
 
-  it('waits for an offset across machines, but not across lineages', async () => {
+  it('keeps `waitFor` pending across activations, but rejects it if the lineage changes', async () => {
     const node = fakeNode();
     const [second, tenth] = [node.store.waitFor(2), node.store.waitFor(10)];
     node.install(node.machine({ lineage: 'cluster' }));
@@ -236,7 +236,7 @@ describe('the store of a node', () => {
     await failed;
   });
 
-  it('ends waits between two machines on request', async () => {
+  it('lets callers cancel waits while the state machine is being replaced', async () => {
     const node = fakeNode();
     const follower = node.store.follow();
     const step = follower.next();

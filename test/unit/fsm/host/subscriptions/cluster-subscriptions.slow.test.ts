@@ -42,7 +42,7 @@ async function subscribed(options: object = {}) {
 }
 
 describe('a subscription of the cluster', () => {
-  it('is delivered by the leader alone, and the next leader continues behind it', async () => {
+  it('is delivered only by the leader, and the next leader resumes where the last one stopped', async () => {
     const { nodes, target, errors } = await subscribed();
     await add(nodes[0], 'b');
     await soon(() => target.got).toContain('n1:b');
@@ -63,7 +63,7 @@ describe('a subscription of the cluster', () => {
     await soon(() => target.got).toEqual(['n1:a', 'n3:b']);
   });
 
-  it('appends nothing while the cluster is idle, also with two names', async () => {
+  it('appends nothing while the cluster is idle, even with a second subscription', async () => {
     const { nodes, target } = await subscribed();
     for (const node of nodes) target.subscribe(node, { name: 'search', initial: true });
     await add(nodes[0], 'b');
@@ -86,7 +86,7 @@ describe('a subscription of the cluster', () => {
     await soon(async () => -store.head + (await sleep(300).then(() => store.head))).toBe(0);
   });
 
-  it('does not reload a copy after a handover, but after a late acknowledgement', async () => {
+  it("resends all rows after a former leader's late `ack`, but not after a mere leader change", async () => {
     const { nodes, target, cluster } = await subscribed({ initial: true });
     const loads = () => target.got.filter((one) => one === 'loaded').length;
     target.isDown = true;
@@ -201,7 +201,7 @@ describe('a subscription of the cluster', () => {
     expect(target.got).not.toContain('n1:unwanted');
   });
 
-  it('ages while it is stuck in an idle cluster', async () => {
+  it('reports a growing `ageMs` while it is stuck, even in an idle cluster', async () => {
     const { nodes, target } = await subscribed();
     const { store } = nodes[1];
     target.isDown = true;
@@ -224,7 +224,7 @@ describe('a subscription of the cluster', () => {
 });
 
 describe('deleteHistory with waitForSubscribers', () => {
-  it('deletes nothing until all names on all members have their batches', async () => {
+  it('deletes nothing until all named subscriptions on all members have acknowledged the batches', async () => {
     const nodes = await testCluster({ hasFolders: true }).openThree({ ...v1, subscriptions: ['broker'] });
     const target = new Target();
     await nodes[2].waitForRelease();

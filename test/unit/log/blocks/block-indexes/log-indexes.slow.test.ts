@@ -130,7 +130,7 @@ it.each([0, 1])('serves the other callers of a stream when caller %i aborts', as
   expect(outcomes).toEqual(['WaitAborted', 4, 4]);
 });
 
-it('does not read the batch of an import again for each of its streams', async () => {
+it('reads a batch with events of many streams once, not once per stream', async () => {
   const medium = new CountingMedium();
   const writer = await medium.store();
   const all = Array.from({ length: 100 }, (_, n) => n);
@@ -160,7 +160,7 @@ it('reads a stream whose events have several keys, and then only its new events'
   expect([await streamOf(store, 'long'), medium.errors]).toEqual([[...all, -1, -1], []]);
 });
 
-it('keeps the events of a stream in memory, whatever else their batches have, but not beyond a size', async () => {
+it("caches a stream's events up to a size limit, which ignores the other data in their batches", async () => {
   const medium = new CountingMedium();
   const store = await medium.store();
   const text = 'x'.repeat(450_000);

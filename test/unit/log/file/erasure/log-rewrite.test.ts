@@ -118,7 +118,7 @@ describe('rewriting a log', () => {
     expect(await plan().verify()).toMatchObject({ isWhole: true, isClean: true, head: 30 });
   });
 
-  it('removes what was set aside, obsolete files and damaged snapshots', async () => {
+  it('removes set-aside files, obsolete files and damaged snapshots', async () => {
     const log = await plan().open();
     await appendEach(log, 60);
     const save = (offset: number) =>
@@ -223,7 +223,7 @@ describe('a follower of a log', () => {
     await log.close();
   });
 
-  it('opens once the files that are being replaced fit together', async () => {
+  it('waits to open until a file replacement in progress has finished', async () => {
     const log = await plan().open();
     await appendEach(log, 30);
     await log.close();

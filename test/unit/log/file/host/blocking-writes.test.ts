@@ -47,7 +47,7 @@ async function turnsDuring(work: () => Promise<unknown>, eachTurn = () => {}) {
 }
 
 describe('a write', () => {
-  it('blocks after some 15 quick ones in a row', async () => {
+  it('switches to blocking I/O after about 15 fast writes in a row', async () => {
     const blocked = await writer().write(100);
     expect(blocked.slice(0, 10)).not.toContain(true);
     expect(blocked.slice(16)).not.toContain(false);
@@ -65,7 +65,7 @@ describe('a write', () => {
   it.each([
     ['the disk has stalled', { ms: 1000 }],
     ['one that must not block', { mayBlock: false }],
-  ])('uses the pool for a while after %s', async (_, conditions) => {
+  ])('uses the thread pool for a while after %s', async (_, conditions) => {
     const { write } = writer();
     await write(100);
     await write(1, conditions);
@@ -95,25 +95,25 @@ describe('a write', () => {
     expect(await write(20)).not.toContain(false);
   });
 
-  it('leaves the pool although transactions are slower there', async () => {
+  it('switches to blocking I/O even if transactions are slower while it uses the thread pool', async () => {
     expect((await writer().write(100, { ms: 0.6, gap: 0.35 })).slice(20)).not.toContain(false);
   });
 
-  it('goes on blocking through a little I/O, but not through more', async () => {
+  it('keeps blocking during occasional other I/O, but not during sustained I/O', async () => {
     const { write } = writer();
     await write(100);
     expect([...(await write(5, { events: 1 })), ...(await write(50))]).not.toContain(false);
     expect((await write(100, { events: 1 })).slice(20)).not.toContain(true);
   });
 
-  it('goes on blocking after a single pause, but not if each write follows one', async () => {
+  it('keeps blocking after one idle period, but not if every write follows an idle period', async () => {
     const { write } = writer();
     await write(100);
     expect([...(await write(1, { gap: 3_600_000 })), ...(await write(20))]).not.toContain(false);
     expect((await write(50, { gap: 20 })).slice(10)).not.toContain(true);
   });
 
-  it('does not block because another file is fast', async () => {
+  it('to a slow file does not block just because writes to another file are fast', async () => {
     const [fast, slow] = [writer(), writer()];
     for (let i = 0; i < 10; i++) {
       expect(await fast.write(100)).toContain(true);
@@ -137,19 +137,19 @@ describe('the event loop', () => {
     [0.125, 12],
     [0.25, 24],
     [0.875, 48],
-  ])('turns every millisecond if it is idle and writes take %f ms', async (ms, turns) => {
+  ])('gets to run every millisecond if it is idle and writes take %f ms', async (ms, turns) => {
     const { write } = writer();
     await write(100, { ms, gap: 0 });
     expect(await turnsDuring(() => write(96, { ms, gap: 0 }))).toBe(turns);
   });
 
-  it('turns although the clock stands still', async () => {
+  it('gets to run even if the clock is frozen', async () => {
     const { write } = writer();
     await write(100);
     expect(await turnsDuring(() => write(160, { ms: 0, gap: 0 }))).toBe(10);
   });
 
-  it('turns after each write if it has other work', async () => {
+  it('gets to run after each write if it has other work', async () => {
     const { clock, write } = writer();
     await write(100);
     const turnsWithWork = (count: number) =>
@@ -161,7 +161,7 @@ describe('the event loop', () => {
     expect(await turnsWithWork(100)).toBe(100);
   });
 
-  it('waits no longer for its next turn than it has been idle', async () => {
+  it('is blocked for no longer than it has been idle', async () => {
     const { clock, write } = writer();
     const quick = { ms: 0.125, gap: 0 };
     await write(100, quick);

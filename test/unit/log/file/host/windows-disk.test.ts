@@ -73,7 +73,7 @@ describe('a rename over an open file', () => {
     },
   );
 
-  it('puts the old file back if the new one is gone, as after a takeover', async () => {
+  it('puts the target file back if the source disappears midway, as after a lock takeover', async () => {
     const { raw, disk } = await prepare();
     const rename = raw.rename.bind(raw);
     raw.rename = async (from, to) => {
@@ -102,7 +102,7 @@ describe('a file that is removed while it is open', () => {
     expect([text(await readIfExists(disk, TARGET)), waits]).toEqual(['new', []]);
   });
 
-  it('does not come back from a rename that failed at its end', async () => {
+  it('is not brought back from a leftover `.replaced` file', async () => {
     const { raw, disk, reader } = await prepare();
     raw.plant(`${TARGET}.replaced`, new Uint8Array(1));
     await disk.remove(TARGET);
@@ -122,7 +122,7 @@ describe('a file that another program blocks', () => {
     expect(waits.length).toBeGreaterThan(3);
   });
 
-  it('fails the call before the lock of a synchronous writer runs out', async () => {
+  it("makes a synchronous call fail before its retries outlast the writer's lock", async () => {
     const { raw, disk, waits } = await prepare();
     raw.faults = (_, name) => (name === 'rename' ? 'EBUSY' : undefined);
     expect(() => disk.blocking!.remove(TARGET)).toThrow('EBUSY');

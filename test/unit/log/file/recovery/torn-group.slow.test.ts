@@ -26,7 +26,7 @@ function zeroed(bytes: Uint8Array, sector: number, count = 1): Uint8Array {
   return bytes.slice().fill(0, sector * SECTOR, (sector + count) * SECTOR);
 }
 
-describe('a group of which a power cut has kept some sectors', () => {
+describe('a group commit of which only some sectors survived a power cut', () => {
   it('is cut off after its first complete entries, whichever sectors they are', async () => {
     const made = await afterGroup(6, 45, 6);
     const heads = new Set<unknown>();
@@ -55,7 +55,7 @@ describe('a group of which a power cut has kept some sectors', () => {
       expect(await headWith(made, without(made, lost)), `lost ${lost.toString(2)}`).toBeGreaterThanOrEqual(made.head);
   });
 
-  it('is no damage for a reader', async () => {
+  it('is not reported as damage by a reader', async () => {
     const made = await afterGroup(6, 45, 6);
     made.disk.replaceFile(PATH, zeroed(made.after, made.first + 1));
     made.host.kill();
@@ -86,8 +86,8 @@ describe('a group of which a power cut has kept some sectors', () => {
   });
 });
 
-describe('a group that is being written', () => {
-  it('is no damage for a reader, whenever it and the next one are completed', async () => {
+describe('a group commit that is being written', () => {
+  it('is not reported as damage by a reader, whenever it and the next append complete', async () => {
     const made = await afterGroup(6, 20, 60);
     await append(made.log, 1, 20);
     const [whole, { head }] = [made.disk.bytesOf(PATH), made.log];
@@ -105,7 +105,7 @@ describe('a group that is being written', () => {
   });
 });
 
-describe('it is damage', () => {
+describe('recovery reports damage, not a torn write,', () => {
   it('if a bit of the last group has changed before its last entry', async () => {
     const made = await afterGroup(6, 45, 6);
     for (let at = made.start + 3; at < made.start + 1400; at += 29) {
@@ -114,7 +114,7 @@ describe('it is damage', () => {
     }
   });
 
-  it.each([1, 7, 45])('if zeros begin before the last append of %i entries, and spare its last one', async (size) => {
+  it.each([1, 7, 45])('if zeroed sectors start before the last append (%i entries) and end within it', async (size) => {
     let cases = 0;
     for (let singles = 30; singles < 45; singles++) {
       const made = await afterGroup(singles, size, 3);

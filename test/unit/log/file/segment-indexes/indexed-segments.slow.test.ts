@@ -172,7 +172,7 @@ describe('an erasure', () => {
     );
   });
 
-  it('by a release that knows no indexes is noticed when the folder is opened', async () => {
+  it('by a version without index support leaves stale index keys, which the next open removes', async () => {
     const folder = await withRareRow();
     const before = contents(folder) as [string, Uint8Array][];
     const store = await folder.open();

@@ -155,7 +155,7 @@ describe('after a power cut, free space', () => {
     }
   });
 
-  it('is damage if it holds entries after the next one', async () => {
+  it('counts as damage if it contains an entry that follows a lost append', async () => {
     const made = await opened(20);
     const before = made.disk.bytesOf(PATH);
     await append(made.log, 1);
