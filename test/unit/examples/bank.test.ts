@@ -66,7 +66,7 @@ describe('a bank', () => {
     bank.check();
   });
 
-  it('decides on an account of its first day after many transactions and a restart', async () => {
+  it('accepts a withdrawal from its oldest account after many transactions and a restart', async () => {
     const lines: string[] = [];
     await runYears(3000, (line) => lines.push(line));
     expect(lines.slice(-3)).toEqual([

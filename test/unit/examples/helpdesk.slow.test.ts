@@ -57,7 +57,7 @@ describe('the helpdesk', () => {
     expect(asked).toEqual(['Help', 'Fire']);
   });
 
-  it('takes over the texts of tickets from the first release', async () => {
+  it('upgrades the ticket texts of the first release to messages', async () => {
     const { customers, agents } = tables;
     const first = await openStore({ tables: { customers, agents, tickets: firstTickets }, log: fileLog({ dir }) });
     const ticket = { id: 1, customer: 1, agent: null, subject: 'Help', status: 'open', text: 'It burns' } as const;

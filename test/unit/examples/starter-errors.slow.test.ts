@@ -54,7 +54,7 @@ it.each(['single', 'cluster'])('the %s starter logs one refusal a minute while i
   expect(refusals()).toHaveLength(2);
 });
 
-it('the single starter releases its claim if it cannot serve', async () => {
+it('the single starter releases its claim on the backup bucket if the server fails to start', async () => {
   const { log, bucket } = new ClaimingProgram(new MemoryBucket());
   await expect(single.openApp({ ...developmentConfig({}), secret: 'short' }, log)).rejects.toThrow('secret');
   expect((await readHead(bucket))!.claim!.end).toBeDefined();

@@ -15,7 +15,7 @@ describe('a warning', () => {
     expect(reported).toMatchObject([{ ...fields, message: 'skipped' }]);
   });
 
-  it('about a transaction arrives before that returns, when onError can write', () => {
+  it('about a transaction is reported before transact returns, at a point where onError can write', () => {
     const tables = { tasks: table(z.object({ id: z.int(), level: z.int().default(1) }), { primaryKey: 'id' }) };
     const onError = (): void => void store.transact((tx) => tx.tasks.insert({ id: 2 }));
     const store = createStore({ tables, onError });
@@ -38,7 +38,7 @@ describe('a warning', () => {
   });
 });
 
-it('reports a subscription that is stuck at another offset after the shortest pause', () => {
+it('resets the backoff between warnings when a subscription is stuck at a new offset', () => {
   const elapsed = vi.spyOn(platform, 'elapsed');
   onTestFinished(() => elapsed.mockRestore());
   const isNew = warningFilter();

@@ -21,7 +21,7 @@ describe('the order of values', () => {
         expect(Math.sign(compareValues(a, structuredClone(b)))).toBe(Math.sign(i - j));
   });
 
-  it('gives the first rows of many', () => {
+  it('lets firstRows select the top rows of a long list', () => {
     const rows = Array.from({ length: 1000 }, (_, i) => ({ v: (i * 7) % 1000 }));
     expect(runStepsNow(firstRows(UNMETERED, rows, compileOrder([{ path, descending: true }]), 2))).toEqual([
       { v: 999 },
@@ -47,7 +47,7 @@ describe('a condition', () => {
     expect(matching({ kind: 'contains', path, value: 'B', ignoreCase: true })).toEqual(['Ab', 'ab']);
   });
 
-  it('takes inherited properties for missing', () => {
+  it('treats inherited properties as missing', () => {
     expect(compileCondition({ kind: 'in', path: ['constructor'], values: [undefined] })({})).toBe(true);
   });
 });

@@ -62,7 +62,7 @@ describe('measures from indexes', () => {
     );
   });
 
-  it('keep to the type of a bound, and skip the rows that a sparse index lacks', () => {
+  it('count only values of the same type as the bound, and skip rows that a sparse index lacks', () => {
     const Row = t.intersection([t.type({ id: t.Int }), t.partial({ x: t.union([t.number, t.string, t.null]) })]);
     const tables = { rows: table(t.exact(Row), { primaryKey: 'id', indexes: { byX: { on: ['x'], sparse: true } } }) };
     const mixed = createStore({ tables });
@@ -98,7 +98,7 @@ describe('measures from indexes', () => {
     expect(seen).toEqual([6, 7]);
   });
 
-  it('start a live query, and replace a maximum that leaves', () => {
+  it('give a live query its first result, and the next maximum when the current one is deleted', () => {
     const own = tracker(100);
     const rowsRead = watchRows();
     const seen: unknown[] = [];
@@ -112,7 +112,7 @@ describe('measures from indexes', () => {
     expect(rowsRead()).toBe(3);
   });
 
-  it('count the rows of a source, or read them if there is no index', () => {
+  it('count the rows with a given key without reading them, unless there is no index', () => {
     const countOf = (field: string, value: string) =>
       runStepsNow(compileCount({ table: 'issues', where: ALWAYS, key: [field] })(new Run(past), [value]));
     const rowsRead = watchRows();

@@ -111,7 +111,7 @@ describe('an order by related rows', () => {
     ]);
   });
 
-  it('conflicts with a change of a count', () => {
+  it('makes `expect` conflict when a count of related rows changes', () => {
     const store = tracker(4);
     store.transact((tx) => tx.comments.delete(7));
     const attempt = () => store.transact(() => {}, { expect: { query: top, since: 1 } });

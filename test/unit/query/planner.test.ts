@@ -28,7 +28,7 @@ function rowsRead(run: (view: typeof db) => unknown): number {
 }
 
 describe('the planner', () => {
-  it('recognises an index in lower case in a view of version 0.3, whose definitions do not say so', () => {
+  it('recognises a lower-case index in a view from memoir 0.3, whose definitions lack the `lower` flag', () => {
     const statistics = Reflect.get(db.users, 'statistics') as { indexes: readonly { plan: object }[] };
     const indexes = statistics.indexes.map(({ plan }) => ({ plan: { ...plan, lower: undefined } }));
     const view = { users: { scan: () => [], statistics: { ...statistics, indexes } } };

@@ -147,7 +147,7 @@ describe('a query', () => {
     expect(Object.entries(counted(tracker(0).now()) as object)).toEqual([['__proto__', 100]]);
   });
 
-  it('says that it has parameters if it gets a view before their values', () => {
+  it('throws an error that lists its parameters if it is run before they are bound', () => {
     const template = query('issues', { where: { id: param('id') }, limit: param('count') });
     expect(() => template(tracker(0).now() as never)).toThrow('first call it with a plain object of count, id');
   });

@@ -25,7 +25,7 @@ const message = avsc.Type.forSchema(schema).toBuffer({ ...part, unwrap: Buffer.o
 describe.each([true, false])('fromAvsc with wrapUnions: %s', (wrapUnions) => {
   const decoded: unknown = avsc.Type.forSchema(schema, { wrapUnions }).fromBuffer(message);
 
-  it('makes a row of a record that a table would refuse', () => {
+  it('converts a record decoded by avsc, which a table would refuse, into a valid row', () => {
     const Part = t.type({ id: t.string, value: t.unknown });
     using store = createStore({ tables: { parts: table(Part, { primaryKey: 'id' }) } });
     const row = { id: 'a', value: decoded };

@@ -149,7 +149,7 @@ const codecs: readonly [string, ByteCodec][] = [
 ];
 
 describe('forged counts and lengths', () => {
-  it('would show in the measured memory usage', () => {
+  it('would be detected by the memory measurement of these tests if they caused large allocations', () => {
     const before = memoryUsage();
     const page = new Uint8Array(2 * BUFFERS_MAX);
     expect(memoryUsage().buffers - before.buffers + page[0]!).toBe(page.length);

@@ -214,7 +214,7 @@ describe('createStore() rejects', () => {
     expect(error.message).toMatch(ADVICE);
   });
 
-  it('no option that is undefined', () => {
+  it('invalid options, but accepts options that are set to undefined', () => {
     expect(
       create({ tables: { tasks }, keep: undefined, mode: undefined, clock: undefined, idWindow: undefined }),
     ).toBeDefined();

@@ -19,7 +19,7 @@ const renamed = users({ title: text }, { fields: { title: { aliases: ['name'] } 
 const retitle = { users: { 2: ({ id, title, name }: Row) => ({ id, title: title ?? `Re: ${String(name)}` }) } };
 
 describe('a migration step', () => {
-  it('does not get a name that its own release has added', async () => {
+  it('does not get a field under the new name if the same release renames it', async () => {
     const { run } = releaseFolder();
     await run(users({ name: text }), put('users', { id: 'a', name: 'x' }));
     expect(await run({ ...renamed, migrate: retitle }, rowsOf('users'))).toEqual([{ id: 'a', title: 'Re: x' }]);
@@ -34,7 +34,7 @@ describe('a migration step', () => {
   });
 });
 
-it('needs no new format for a rename that the files already have', () => {
+it('needs no format upgrade for a rename that is already in the stored schemas', () => {
   const [before, after] = [users({ name: text }), renamed].map(({ tables }) =>
     currentSchema({ definitions: new Map([['users', definitionOf('users', tables.users)]]) }),
   );

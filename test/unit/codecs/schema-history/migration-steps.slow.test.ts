@@ -71,7 +71,7 @@ describe.each([
     expect((await run(second({ note: text }), rowsOf('users')))[1]).toEqual({ id: 'b', cents: 200, note: 'n' });
   });
 
-  it('can still read former names and removed fields, which outlive it', async () => {
+  it('can read former names and removed fields, and the removed values are preserved afterwards', async () => {
     const { run } = releaseFolder(snapshots);
     await run(users({ tel: text, note: text }), put('users', { id: 'a', tel: '1', note: 'n' }));
     await run(users({ phone: text }, { fields: { phone: { aliases: ['tel'] } } }));

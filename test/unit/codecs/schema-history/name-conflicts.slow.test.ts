@@ -13,10 +13,10 @@ const users = (fields: z.ZodRawShape, renames: Record<string, string> = {}) => {
 };
 const refusal = (words: string) => ({ code: 'SchemaIncompatible', message: expect.stringContaining(words) as unknown });
 
-describe('a name that is given up and taken over', () => {
+describe('a name that is freed and then reused', () => {
   const [first, row] = [users({ x: text, y: text }), { id: 'a', x: 'X', y: 'Y' }];
 
-  it.each([false, true])('has its meaning in each release; snapshots: %s', async (snapshots) => {
+  it.each([false, true])('refers to the right field in each release; snapshots: %s', async (snapshots) => {
     const { run } = releaseFolder(snapshots);
     await run(first, put('users', row));
     await run(users({ y: text, z: text }, { y: 'x', z: 'y' }), put('users', { id: 'b', y: '1', z: '2' }));
@@ -52,14 +52,14 @@ describe('a name that is given up and taken over', () => {
     expect(await run({ tables }, rowsOf('z'))).toEqual([{ id: 'of y' }]);
   });
 
-  it('is not swapped for tables on a log that has begun with these aliases', async () => {
+  it('does not swap two tables that have been aliases of each other since the log was created', async () => {
     const { run } = releaseFolder();
     const tables = { x: rowsWith({}, { aliases: ['y'] }), y: rowsWith({}, { aliases: ['x'] }) };
     await run({ tables }, put('x', { id: 'of x' }));
     expect(await run({ tables: { ...tables, z: rowsWith() } }, rowsOf('x'))).toEqual([{ id: 'of x' }]);
   });
 
-  it('is no conflict on a log that has begun with these aliases', async () => {
+  it('causes no conflict if two fields have been aliases of each other since the log was created', async () => {
     const { run } = releaseFolder();
     const swap = { x: 'y', y: 'x' };
     await run(users({ x: text, y: text }, swap), put('users', row));
@@ -134,7 +134,7 @@ it('prefers the renamed field to the stale values of a removed one with its new 
   expect(await run(users({ title: text }, { title: 'name' }), rowsOf('users'))).toEqual([{ id: 'a', title: 'new' }]);
 });
 
-it('goes back after a field has got the name that it has in another branch of a union', async () => {
+it('allows a rollback after a field is renamed to a name that another branch of its union uses', async () => {
   const { run } = releaseFolder();
   const pay = (name: string) =>
     z.union([

@@ -61,12 +61,12 @@ describe.each([
       await expect(itemsAfter([item('oat', 1), item('jam', 1)])).rejects.toMatchObject(refusal);
     });
 
-    it('is refused if an item moves whose first field others have, too', async () => {
+    it('is refused if it moves an item whose first field has the same value as in other items', async () => {
       const moved = itemsAfter([item('tea', 2), item('tea', 3)], [item('tea', 1, 'A'), item('tea', 2)]);
       await expect(moved).rejects.toMatchObject({ code: 'SchemaIncompatible' });
     });
 
-    it('tells items that look equal by their places, and is refused if it removes only one of them', async () => {
+    it('matches items that look equal by position, and is refused if it removes only one of them', async () => {
       const both = [item('tea', 1, 'A'), item('tea', 1, 'B')];
       const edited = await itemsAfter([item('tea', 2), item('tea', 1)], both);
       expect(edited).toEqual([item('tea', 2, 'A'), item('tea', 1, 'B')]);
@@ -144,7 +144,7 @@ describe.each([
     it.each([
       [[], 1],
       [['Moved'], 0],
-    ])('is accepted if it was deployed after that type: with drop %j, it warns %i times', async (drop, warnings) => {
+    ])('is accepted if a later deploy removed the type: with drop %j, it warns %i times', async (drop, warnings) => {
       const { run } = releaseFolder(snapshots);
       const onError = vi.fn();
       await run(newer, ...write);
@@ -233,7 +233,7 @@ describe('a snapshot', () => {
     expect(rowsOf('users')(older as unknown as Store)).toEqual([{ id: 'a', title: 'x' }]);
   });
 
-  it('is restored with later renames and drops, but its own release gets dropped fields back', async () => {
+  it('is restored with later renames and drops, but the release that wrote it regains dropped fields', async () => {
     const { run } = releaseFolder();
     const first = users({ tel: text, note: text });
     const backup = await run<Uint8Array>(first, put('users', { id: 'a', tel: '1', note: 'n' }), bytesOf);

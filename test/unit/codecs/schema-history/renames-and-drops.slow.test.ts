@@ -150,7 +150,7 @@ describe.each([
       users({ level, ...more }, value === undefined ? {} : { fields: { level: { default: value } } });
     const levels = (store: Store) => rowsOf('users')(store).map((row) => row['level']);
 
-    it('stays the first one, whether later releases change it or leave it out', async () => {
+    it('keeps its first value for old rows, even if later releases change or omit it', async () => {
       const { run } = releaseFolder(snapshots);
       await run(users({}), put('users', { id: 'a' }));
       await run(withLevel(z.int(), 1));
@@ -189,7 +189,7 @@ describe.each([
   });
 
   describe('a drop', () => {
-    it('leaves the name empty for any type, in the past and in projections, too', async () => {
+    it('lets a table of any type reuse the name, without old rows in its history or in projections', async () => {
       const { run } = releaseFolder(snapshots);
       const [other, notes] = [rowsWith(), rowsWith({ level: z.int().optional() })];
       await run({ tables: { other, notes: rowsWith({ level: text }) } }, put('notes', { id: 'a', level: 'high' }));
@@ -228,7 +228,7 @@ describe.each([
       expect(await run(users({ tel: text }), rowsOf('users'))).toEqual([{ id: 'a', tel: '1' }]);
     });
 
-    it.each([false, true])('ends an event type, with streams as state: %s', async (streamsAsState) => {
+    it.each([false, true])('frees the name of an event type, with streams as state: %s', async (streamsAsState) => {
       const { run } = releaseFolder(snapshots);
       const Kept = z.object({});
       await run({ streamsAsState, events: { Kept, Paid: z.object({ sum: z.string() }) } }, emit('Paid', { sum: 'x' }));
@@ -267,7 +267,7 @@ describe.each([
 });
 
 describe('the format', () => {
-  it('stays while definitions do not change, or only grow', async () => {
+  it('keeps its version if definitions are unchanged, or only gain fields', async () => {
     const { run, formats, bytes } = releaseFolder(true);
     for (const id of ['a', 'b']) await run(users({}), put('users', { id }));
     expect(bytes()).not.toContain('memoir.history');

@@ -48,7 +48,7 @@ describe('a migration step', () => {
     expect(await migrated(renamed, step)).toEqual({ id: 'p', cost: 300 });
   });
 
-  it('gets a name that came between two steps', async () => {
+  it('gets the new name of a field that was renamed after the previous step', async () => {
     const double = ({ id, price }: Row) => ({ id, price: Number(price) * 2 });
     expect(await migrated(renamed, double, ({ id, cost }) => ({ id, cost: cents(cost) }))).toMatchObject({ cost: 600 });
   });
@@ -67,7 +67,7 @@ describe('a migration step', () => {
   });
 });
 
-it('shows an upgrade the new names', async () => {
+it('an upgrade reads renamed tables and fields under their new names', async () => {
   const { run } = releaseFolder();
   await run(plans({ price: amount }), put('plans', { id: 'p', price: 3 }));
   const offers = rowsWith({ cost: amount }, { aliases: ['plans'], fields: { cost: { aliases: ['price'] } } });

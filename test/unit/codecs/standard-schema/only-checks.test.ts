@@ -52,7 +52,7 @@ describe('a schema that only checks', () => {
     expect(onlyChecks(z.object({ list: z.array(field.nullable()).optional() }))).toBe(false);
   });
 
-  it('is from Zod', () => {
+  it('is recognized only if it is a Zod schema', () => {
     expect(onlyChecks(v.object({ id: v.string() }))).toBe(false);
   });
 });

@@ -155,7 +155,7 @@ describe('transactAsync', () => {
   });
   const tags = table(Tag, { primaryKey: 'id', references: { user: { fields: ['user'], to: () => users } } });
 
-  it('finds the rows of keys that the schema has changed, and keeps what a default has drawn', async () => {
+  it('finds rows by keys that the schema has transformed, and commits the generated default it returned', async () => {
     const store = createStore({ tables: { users, tags } });
     store.transact((tx) => [tx.users.insert(ada), tx.tags.insert({ id: 'a' })]);
     const { result } = await store.transactAsync(async (tx) => {
@@ -183,7 +183,7 @@ describe('an erasure', () => {
     return store;
   }
 
-  it('writes what the schema makes of the new values, in all versions', async () => {
+  it("writes the schema's output for the replacement values, in all versions of the row", async () => {
     const store = filled();
     await store.erase({ table: 'users', key: 'u1' }, { fields: { name: ' nobody ', email: 'erased@example.org' } });
     for (const offset of [1, 2, 3])
@@ -226,7 +226,7 @@ describe('a projection', () => {
     });
   });
 
-  it('is made by each ready-made fold, and stays when the library changes', async () => {
+  it('works with each built-in fold, and is not rebuilt when the schema library changes', async () => {
     const medium = new MemoryMedium();
     const teams = table(z.object({ role: z.enum(['user', 'admin']), label: z.string() }), { primaryKey: 'role' });
     const events = { Tipped: event(z.object({ cents: z.int().default(50) }), {}) };

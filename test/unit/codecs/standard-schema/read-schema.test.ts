@@ -94,7 +94,7 @@ describe('the shape of a schema', () => {
     expect(coder.decode(coder.encode({ b: null }))).toEqual({ a: null, b: null });
   });
 
-  it('is bytes for those of Zod with a condition or a description', () => {
+  it('is bytes for a Zod Uint8Array with a refinement or a description', () => {
     const Bytes = z.instanceof(Uint8Array);
     expectShape('bytes', Bytes.refine(({ length }) => length > 0).describe('a key'), Uint8Array.of(1));
     expectShape('bytes', mini.instanceof(Uint8Array).check(mini.minLength(1)), Uint8Array.of(1));
@@ -147,7 +147,7 @@ describe('the shape of a schema', () => {
     expectShape('{outer: {a: plain, n: int}}', schema, { outer: { a: value, n: 1 } });
   });
 
-  it('keeps a field optional that is reached again through itself', () => {
+  it('keeps a recursive optional field optional at every level', () => {
     const Children: z.ZodType = z.array(z.lazy(() => z.object({ children: Children }))).optional();
     expectShape('{children?: list<{children?: list<ref>}>}', z.object({ children: Children }), { children: [{}] });
   });

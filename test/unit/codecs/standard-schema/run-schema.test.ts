@@ -53,7 +53,7 @@ describe.each(Object.entries(userSchemas))('a schema of %s', (_, schema: Standar
   });
 });
 
-describe('a schema that does not leave its output as it is', () => {
+describe('a schema that is not idempotent', () => {
   it.each([
     ['changes it', z.string().transform((text) => `${text}!`)],
     ['refuses it', z.string().transform((text) => text.length)],
@@ -99,7 +99,7 @@ describe('a field that the output lacks', () => {
     expect(errorOf(() => put({ id: 'u1', a: [{ n: 1, not: 'x' }] })).path).toBe('a.0.not');
   });
 
-  it('is found within plain data', () => {
+  it('is refused as UnknownField even if it is nested in a loose object', () => {
     const { put } = withField(z.looseObject({ inner: z.object({}) }));
     expect(errorOf(() => put({ id: 'u1', a: { inner: { x: 1 } } }))).toMatchObject({
       code: 'UnknownField',
@@ -108,7 +108,7 @@ describe('a field that the output lacks', () => {
   });
 });
 
-describe('a schema that gives no answer', () => {
+describe('a schema that is asynchronous or throws', () => {
   it.each([
     ['Zod', z.object({ id: z.string().refine(() => Promise.resolve(true)) })],
     ['Zod, with a transform', z.object({ id: z.string().transform((id) => Promise.resolve(id)) })],

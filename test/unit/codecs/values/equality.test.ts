@@ -10,7 +10,7 @@ it('finds fields equal only if they have the same value', () => {
       expect(equalPlain({ x: 1, field: a }, { field: b, x: 1 }), `${i} and ${k}`).toBe(i === k);
 });
 
-it.each(VALUES.map((value) => [value]))('tells a field with %s from one with another name, or none', (value) => {
+it.each(VALUES.map((value) => [value]))('distinguishes a field with %s from a renamed or missing one', (value) => {
   const others = [{ other: value }, { other: undefined }, {}];
   for (const other of others)
     expect([equalPlain({ field: value }, other), equalPlain(other, { field: value })]).toEqual([false, false]);

@@ -37,7 +37,7 @@ describe('hidden data', () => {
     expect(pathOf([new Date(0), new Uint8Array(1), withGetter(new Map(), 'a'), null])).toBeUndefined();
   });
 
-  it('is searched only once in shared objects, and to an end in cycles', () => {
+  it('is searched only once in shared objects, and the search terminates on cycles', () => {
     let shared: unknown[] = [];
     for (let depth = 0; depth < 100; depth++) shared = [shared, shared];
     const cycle: Record<string, unknown> = { shared };

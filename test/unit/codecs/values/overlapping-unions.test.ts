@@ -76,7 +76,7 @@ describe.each(cases)('a union whose members overlap: %s', (_, schema, values) =>
   });
 });
 
-it('refuses a value that no member takes whole, with the error of the first one', () => {
+it('refuses a value if no union member accepts all its fields, with the error of the first member', () => {
   const items = table(ioRow(t.union([ioEn, ioAll])), { primaryKey: 'id' });
   const store = createStore({ tables: { items } });
   const error = errorOf(() => store.transact((tx) => tx.items.insert({ id: 'a', value: { en: 'tea', grams: 5 } })));

@@ -53,7 +53,7 @@ describe.each(['development', 'production'] as const)('console.log in %s', (mode
     expect(filter).not.toHaveBeenCalled();
   });
 
-  it.each(['transact', 'transactAsync'] as const)('shows the own writes in %s, and its end', async (method) => {
+  it.each(['transact', 'transactAsync'] as const)('shows uncommitted writes in %s, until it ends', async (method) => {
     const store = open();
     const offset = method === 'transact' ? 2 : 1;
     let kept: unknown[] = [];
@@ -80,7 +80,7 @@ describe.each(['development', 'production'] as const)('console.log in %s', (mode
     for (const one of all) expect(shown(one)).toMatch(/, unreadable: 'ViewClosed' }$/);
   });
 
-  it('is no read of a live query', () => {
+  it('does not add dependencies to a live query', () => {
     const store = open();
     const texts: string[] = [];
     const query = store.live((db) => void texts.push(shown([store, db, db.tasks, db.tasks.scan(), db.days.scan()])));
@@ -89,7 +89,7 @@ describe.each(['development', 'production'] as const)('console.log in %s', (mode
     expect(texts).toEqual([expect.not.stringContaining('unreadable')]);
   });
 
-  it('is no read of an asynchronous transaction', async () => {
+  it('does not add to the read set of an asynchronous transaction', async () => {
     const store = open();
     let runs = 0;
     await store.transactAsync(async (tx) => {

@@ -24,7 +24,7 @@ describe('parseRequest', () => {
     'P --diff A..B',
     '--diff A B P',
     '--diff A..B P',
-  ])('tells the two points from the path in %j', (line) => {
+  ])('distinguishes the two revisions from the path in %j', (line) => {
     const path = line.includes('P') ? 'P' : undefined;
     expect(parseRequest(line.split(' '))).toEqual({ kind: 'diff', path, from: 'A', to: 'B' });
   });

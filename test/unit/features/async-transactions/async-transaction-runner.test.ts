@@ -119,7 +119,7 @@ describe('transactAsync with expect', () => {
     expect([runs, store.head]).toEqual([1, 1]);
   });
 
-  it('allows the batches of its own nextId, and no others', async () => {
+  it('does not conflict with the batches that its own nextId appends, but does with any other', async () => {
     const store = open();
     const number = (expected: AsyncTransactOptions['expect'], disturb: boolean) =>
       store.transactAsync(
@@ -136,7 +136,7 @@ describe('transactAsync with expect', () => {
 });
 
 describe('tx.nextId in transactAsync', () => {
-  it('takes numbers at once, and never returns them again', async () => {
+  it('reserves each number immediately, and never reuses it, even if the transaction fails', async () => {
     const store = open();
     const taken: number[] = [];
     const take = async (tx: { nextId(name: string): number }) => {
@@ -166,7 +166,7 @@ describe('tx.nextId in transactAsync', () => {
   });
 });
 
-describe('a transaction that waits', () => {
+describe('a running asynchronous transaction', () => {
   it('rejects with what its body throws, and writes nothing', async () => {
     const store = open();
     const fail = async (tx: { items: { put(row: unknown): unknown } }) => {
@@ -238,7 +238,7 @@ describe('the history that a transaction keeps', () => {
     for (let n = 0; n < batches; n++) put(store, 'a', n);
   };
 
-  it('ends the transaction when it exceeds its limit, and never a write', async () => {
+  it('fails that transaction when it exceeds pinnedBytesMax, and does not fail other writes', async () => {
     const store = open({ keep: { batches: 2 }, pinnedBytesMax: 1000 });
     put(store, 'a');
     const done = store.transactAsync(forever, { label: 'slow' });
@@ -322,7 +322,7 @@ describe('transactAsync on a durable store', () => {
     await Promise.all([expect(done).rejects.toMatchObject({ code: 'StoreClosed' }), next.close()]);
   });
 
-  it('does not give out a number again after it is opened again', async () => {
+  it('does not reuse a number from nextId after the store is reopened', async () => {
     const medium = new MemoryMedium();
     const store = await openDurable(medium);
     const fail = store.transactAsync((tx) => {

@@ -151,7 +151,7 @@ describe('the body of transactAsync', () => {
     expect(Array.from(store.now().users.scan('byAge'), ({ age }) => age)).toEqual([110, 115, 120, 130]);
   });
 
-  it('undoes what a refused statement has written in its callback', async () => {
+  it('rolls back the writes made in the callback of an update that is then refused', async () => {
     const store = open();
     const { changes, result } = await store.transactAsync(async (tx) => {
       await Promise.resolve();
@@ -274,7 +274,7 @@ describe('the body of transactAsync', () => {
     expect(store.now().counts.get('all')?.n).toBe(1);
   });
 
-  it('draws random numbers, other ones at each run', async () => {
+  it('gets different numbers from tx.random at each run', async () => {
     const store = open();
     const draw = async () => (await store.transactAsync((tx) => [tx.random(), tx.random()])).result;
     const drawn = [...(await draw()), ...(await draw())];
@@ -282,7 +282,7 @@ describe('the body of transactAsync', () => {
     for (const one of drawn) expect(one >= 0 && one < 1).toBe(true);
   });
 
-  it('has no time, since that of the batch is the time of the commit', async () => {
+  it('cannot read tx.at, because the batch gets its timestamp at the commit', async () => {
     let now = 1000;
     const store = open({ clock: () => now });
     const batch = await store.transactAsync(async (tx) => {

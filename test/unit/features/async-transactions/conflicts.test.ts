@@ -138,7 +138,7 @@ describe('a transaction that conflicts each time', () => {
   });
 });
 
-describe('writers that wait', () => {
+describe('concurrent asynchronous transactions', () => {
   it('do not lose updates, and do not make others wait', async () => {
     const store = open();
     const add = () =>

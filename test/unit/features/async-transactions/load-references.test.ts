@@ -107,7 +107,7 @@ describe('references in transactAsync', () => {
   });
 });
 
-it('runs a body again whose `put` keeps a reference to a row that was deleted meanwhile', async () => {
+it('reruns a body whose `put` leaves a reference unchanged, if the parent row was deleted meanwhile', async () => {
   const owners = table(t.strict({ id: t.string }), { primaryKey: 'id' });
   const baskets = table(t.strict({ id: t.string, user: t.string, items: t.Int }), {
     primaryKey: 'id',

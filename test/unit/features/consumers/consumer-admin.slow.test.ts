@@ -71,7 +71,7 @@ describe.each<[string, (options?: object) => Promise<Store>]>([
     expect(await listConsumers(store)).toMatchObject([{ lag: 0, ageMs: 0 }]);
   });
 
-  it('moves a stuck subscriber, whose earlier messages no longer move the position', async () => {
+  it('seeks a stuck subscriber forward, and ignores its acks of messages from before the seek', async () => {
     const store = await open(QUIET);
     await put(store);
     const subscriber = new TestSubscriber(messagesOf(store, BROKER).pipe(retry()), { isHolding: true });
@@ -85,7 +85,7 @@ describe.each<[string, (options?: object) => Promise<Store>]>([
     subscriber.resume();
   });
 
-  it('moves an idle subscriber back, and fails it when its name is removed', async () => {
+  it('seeks an idle subscriber back, and ends it with an error when its consumer is removed', async () => {
     const store = await open();
     await put(store);
     const subscriber = subscribe(store, BROKER);
@@ -97,7 +97,7 @@ describe.each<[string, (options?: object) => Promise<Store>]>([
     expect(await listConsumers(store)).toEqual([]);
   });
 
-  it('loads a copy again on request, and after a seek', async () => {
+  it('sends all current rows to a subscription again after a reload or a seek', async () => {
     const store = await open();
     await put(store);
     const subscriber = subscribe(store, COPY);
@@ -110,7 +110,7 @@ describe.each<[string, (options?: object) => Promise<Store>]>([
     await subscribe(store, COPY).gets('reset counters', 'rows x,z', 'loaded counters');
   });
 
-  it('revives a name whose history was replaced', async () => {
+  it('lets a seek repair a consumer whose position a restore has invalidated', async () => {
     const [store, other] = [await open(QUIET), await open()];
     await put(store);
     const subscriber = subscribe(store, BROKER);
@@ -142,7 +142,7 @@ describe.each<[string, (options?: object) => Promise<Store>]>([
   });
 });
 
-it('moves a follower on a folder once its loop has ended', async () => {
+it('refuses to seek the consumer of a running follow() loop on a folder, and allows it afterwards', async () => {
   const store = await onFolder();
   await put(store);
   const loop = store.follow({ ...MAILER, name });
@@ -152,7 +152,7 @@ it('moves a follower on a folder once its loop has ended', async () => {
   expect(await offsetsOf(store.follow({ ...MAILER, name }), 1)).toEqual([3]);
 });
 
-it('lets no other process begin before the owner has learned of a seek', async () => {
+it('lets no other process take over a consumer until its owner has noticed the seek', async () => {
   const open = processes();
   const [a, b] = [await open(), await open()];
   await put(a.store);
@@ -198,7 +198,7 @@ it('sums the lag of many stores', async () => {
   expect(text).not.toContain('memoir_consumer_offset{');
 });
 
-describe('a new name is stored before the next batch', () => {
+describe('a new named consumer is stored before the next batch', () => {
   it('in a folder', async () => {
     const plan = fileLog({ dir: testFolder() });
     const log = await plan.open();
@@ -241,7 +241,7 @@ describe('a new name is stored before the next batch', () => {
   });
 });
 
-it('says that a change has taken effect if it cannot be saved', async () => {
+it('applies a seek that cannot be saved, and rejects with a message that a restart may undo it', async () => {
   const dir = testFolder();
   const store = await onFolder(QUIET, fileLog({ dir }));
   await put(store);

@@ -100,7 +100,7 @@ it('a consumer name must be unused, and needs hold and a durable store', async (
   await store.close();
 });
 
-it('a named consumer gets no finished batch again after the store was closed under it', async () => {
+it('a named consumer repeats no finished batch after the store was closed during its loop', async () => {
   let store = await open();
   await insert(store, 1, 50);
   const mailed: number[] = [];
@@ -121,7 +121,7 @@ it('a named consumer never makes writes fail, even on a `sync` store and with a 
   expect(store.consumers()).toMatchObject([{ offset: 0, status: 'released' }]);
 });
 
-it('a released consumer is held again when it has caught up, and opening does not load its batches', async () => {
+it('a released consumer holds history again once it catches up; opening does not load its backlog', async () => {
   let store = await open({ pinnedBytesMax: 5000 });
   await read(store, 0, { from: 0 });
   await insert(store, 1, 100);
@@ -177,7 +177,7 @@ it('a new name and later progress are saved while the store stays open', async (
   await expect.poll(positionsAfterCrash, { interval: 300 }).toMatchObject([{ offset: 2 }]);
 });
 
-it('a closed store leaves the positions to the next one', async () => {
+it('a closed store does not overwrite the consumer positions of the store opened after it', async () => {
   const first = await open();
   await read(first, 0);
   await first.close();

@@ -32,7 +32,7 @@ async function copiedFolder(): Promise<string> {
   return join(root, 'copy');
 }
 
-it('an effect waits in a copied folder although it had no event before', async () => {
+it('an effect is paused in a copied folder, even if it had no event before the copy', async () => {
   const { store, sent } = await open(await copiedFolder(), 'mails');
   await store.transact((tx) => tx.emit('Opened', { id: 'a' }));
   await expect(store.effects.idle()).rejects.toThrow('store.effects.resume');
@@ -42,7 +42,7 @@ it('an effect waits in a copied folder although it had no event before', async (
   expect(sent).toEqual(['mails a']);
 });
 
-it('new effects wait in a copy until all others are resumed', async () => {
+it('an effect that is added to a copied folder starts paused, unless all others have been resumed', async () => {
   const dir = await copiedFolder();
   const first = await open(dir, 'search', 'mails');
   await first.store.effects.resume('search', { from: 'latest' });
@@ -54,7 +54,7 @@ it('new effects wait in a copy until all others are resumed', async () => {
   expect((await open(dir, 'mails', 'letters')).states()).toEqual(['running', 'running']);
 });
 
-it('projections are up to date if resuming is the first batch of a log', async () => {
+it('projections are not stale if effects.resume writes the first batch of the log', async () => {
   const seen = projection({
     name: 'seen',
     version: 1,
@@ -69,7 +69,7 @@ it('projections are up to date if resuming is the first batch of a log', async (
   await expect(store.restore(await store.snapshot().toBytes())).resolves.toBeUndefined();
 });
 
-it('an effect without events waits in a store that has the snapshot of another one', async () => {
+it('an effect without events is paused in a store that was restored from the snapshot of another', async () => {
   const { options } = withEffects(['mails']);
   const [live, restored] = [createStore(options), createStore(options)];
   const bytes = await live.snapshot().toBytes();

@@ -19,7 +19,7 @@ const openIn = (dir: string, handler: Handler) =>
     effects: [mailsTo(handler, { retry: { firstMs: 1e6, maxMs: 1e6 } })],
   });
 
-it('an effect waits in a copy of the folder, and goes on in the original', async () => {
+it('an effect is paused in a copy of the folder, and keeps running in the original', async () => {
   const root = testFolder();
   const [dir, copied] = [join(root, 'original'), join(root, 'copy')];
   const down = await openIn(dir, () => {

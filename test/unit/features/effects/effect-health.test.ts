@@ -31,7 +31,7 @@ describe('an effect that fails', () => {
     expect(store.stats().effects[0]?.lastError).toEqual({ at: expect.any(Number), message: 'wrong key' });
   });
 
-  it('is not reported for failures that pass, or below its `warnAfter`', async () => {
+  it('is not reported for transient failures, or before `warnAfter` is reached', async () => {
     const pass = fakeMinutes();
     const passing = mailing((_, { attempt }) => attempt < 3 && refuse());
     const patient = mailing(refuse, { warnAfter: { attempts: Infinity, ms: Infinity } });
@@ -67,7 +67,7 @@ describe('an effect that fails', () => {
     expect(errors).toHaveLength(count);
   });
 
-  it.each(['before', 'during'])('keeps no erased value of an attempt %s the erasure', async (when) => {
+  it.each(['before', 'during'])('has no erased value in lastError if it failed %s the erasure', async (when) => {
     const [id, failing] = ['ada@example.org', gate()];
     const fail: Handler = () => failing.passed.then(() => Promise.reject(new Error(`no ${id}`)));
     const { store, open } = mailing(fail, { retry: { firstMs: 1e6 } });

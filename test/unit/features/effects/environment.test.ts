@@ -30,7 +30,7 @@ async function logOf(environment: string | undefined, writers?: Writers): Promis
   return medium;
 }
 
-it.each(['staging', undefined])('leaves effects to their own environment, if opened as %s', async (name) => {
+it.each(['staging', undefined])('runs no effects of a production log if opened as %s', async (name) => {
   const medium = await logOf('production');
   const other = await open(medium, name);
   await other.emit('later');
@@ -44,7 +44,7 @@ it.each(['staging', undefined])('leaves effects to their own environment, if ope
   expect([await own.delivered(), own.errors, other.sent]).toEqual([['due', 'later'], [], []]);
 });
 
-it.each(['one', 'many'] as const)('names an existing log with %s writers when it opens', async (writers) => {
+it.each(['one', 'many'] as const)('records the environment in an existing log with %s writers', async (writers) => {
   const medium = await logOf(undefined, writers);
   const withoutEffects = { tables, events, onError: () => undefined };
   await (await openStore({ ...withoutEffects, environment: 'production', log: logOn(medium, writers) })).close();
@@ -55,7 +55,7 @@ it.each(['one', 'many'] as const)('names an existing log with %s writers when it
   expect([await own.delivered(), own.errors]).toEqual([['due'], []]);
 });
 
-it('hands the effects of a running process without a name to the first one that has a name', async () => {
+it('moves effects from a running process without an `environment` to the first process with one', async () => {
   const medium = await logOf(undefined);
   const old = await open(medium, undefined);
   await old.delivered();
@@ -69,7 +69,7 @@ it.each([
   { name: 'staging', from: 'latest', wanted: ['new'] },
   { name: 'renamed', from: 'earliest', wanted: ['due', 'new'] },
   { name: undefined, from: 'earliest', wanted: ['due', 'new'] },
-] as const)('treats the log as a copy once the environment $name is confirmed', async ({ name, from, wanted }) => {
+] as const)('pauses effects as in a copy once the environment $name is confirmed', async ({ name, from, wanted }) => {
   const medium = await logOf('production');
   await using script = await openStore({ tables, events, environment: name, log: logOn(medium) });
   await script.confirmEnvironment();
@@ -85,7 +85,7 @@ it.each([
   expect([await again.delivered(), again.errors]).toEqual([['again'], []]);
 });
 
-it('keeps the name in snapshots and outside the state hash, and adds no batch to a new store', async () => {
+it('stores the environment in snapshots but not in the state hash, and adds no batch to a new store', async () => {
   const options = { tables, events, stateHash: true, clock: () => 1, onError: () => undefined };
   const [named, plain] = [createStore({ ...options, environment: 'production' }), createStore(options)];
   named.transact(() => undefined);

@@ -37,7 +37,7 @@ describe.each([
     expect(await warnings()).toMatchObject([missing]);
   });
 
-  it('are reported beside other writers only when none of them runs it', async () => {
+  it('are reported on a multi-writer log only when no writer runs the effect', async () => {
     const pass = fakeMinutes();
     // A writer may have to wait for its turn, also while it opens or closes.
     vi.setTimerTickMode('interval');

@@ -83,8 +83,8 @@ async function leaveDue(log: object, emitted: readonly (readonly [Type, string])
 describe.each([
   ['a folder', newFolder],
   ['a shared log', () => newSharedLog('many')],
-])('after going back on %s', (_, newLog) => {
-  it.each(['Closed', 'Merged'] as const)('what only the newer release handles stays due in order: %s', async (type) => {
+])('after a rollback to an older release on %s', (_, newLog) => {
+  it.each(['Closed', 'Merged'] as const)('events that need the newer release stay due, in order: %s', async (type) => {
     const log = await upgraded(newLog(), older);
     await leaveDue(log, [
       [type, 'a1'],
@@ -99,7 +99,7 @@ describe.each([
     expect(calls).toEqual(['older b1', 'newer a1', 'newer a2']);
   });
 
-  it('a later release without the handler parks what is due for it', async () => {
+  it('a later release that removes a handler parks the due deliveries of that handler', async () => {
     const log = newLog();
     await leaveDue(log, [['Closed', 'a1']]);
     await run(log, release('later', ['Opened', 'Merged'], events));
@@ -147,7 +147,7 @@ describe.each([
     expect(calls).toEqual(['later a1']);
   });
 
-  it('a missed event is not taken for one of the type that had its name before', async () => {
+  it('a missed event is not confused with a renamed event type whose old name it reuses', async () => {
     const renamed = release('renamed', [], { Solved: event(Ticket, { aliases: ['Closed'] }) });
     const types = { Solved: Ticket, Closed: Ticket };
     const [reused, later] = [release('reused', ['Solved'], types), release('later', ['Solved', 'Closed'], types)];
@@ -161,7 +161,7 @@ describe.each([
     expect(calls).toEqual(['reused a1', 'later b1']);
   });
 
-  it('a release in between delivers its own types, and leaves the others', async () => {
+  it('an intermediate release delivers the missed events that it handles, and leaves the rest due', async () => {
     const log = await upgraded(newLog(), plain, older);
     await run(log, newer);
     await run(log, plain, (store) => Promise.all([emit(store, 'Closed', 'a1'), emit(store, 'Opened', 'b1')]));

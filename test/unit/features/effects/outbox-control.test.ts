@@ -93,7 +93,7 @@ describe('the outbox of a durable store', () => {
     await expect(closed).resolves.toBeUndefined();
   });
 
-  it('is handled once the program has the store that it opens', async () => {
+  it('starts delivering only after openStore has resolved, so that handlers can use the store', async () => {
     const medium = new MemoryMedium();
     const first = await openWith(medium, down);
     await openTicket(first, 'a1');
@@ -155,7 +155,7 @@ describe('an effect after a restore', () => {
     return { copy, snapshot, lineage: store.lineage };
   };
 
-  it('waits until it is told where to go on', async () => {
+  it('is paused until effects.resume sets where it continues', async () => {
     const calls: string[] = [];
     const { copy } = await restored((id) => void calls.push(id));
     copy.transact((tx) => tx.emit('Opened', { id: 'd1' }));
@@ -195,7 +195,7 @@ describe('an effect after a restore', () => {
     expect(calls).toEqual(['a1', 'b1', 'c1']);
   });
 
-  it('goes on if the log is known to be the same', async () => {
+  it('keeps running if the store is given the original lineage', async () => {
     const calls: string[] = [];
     const { snapshot, lineage } = await restored(never);
     const same = createStore({ tables, events, effects: [mailsTo((id) => void calls.push(id))], snapshot, lineage });
@@ -240,7 +240,7 @@ describe('a store that only reads', () => {
     store.close();
   });
 
-  it('needs the effects if it is a replica', () => {
+  it('refuses a batch with deliveries if it is a replica that lacks the `effects` option', () => {
     const store = createStore({ tables, events, effects: [mailsTo(never)] });
     store.transact((tx) => tx.emit('Opened', { id: 'a1' }));
     const replica = openReplica({ tables, events });

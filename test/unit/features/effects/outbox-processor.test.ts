@@ -155,7 +155,7 @@ describe('an effect', () => {
     await expect(store.effects.retry(parked[0]!.key)).rejects.toMatchObject({ code: 'OptionInvalid' });
   });
 
-  it('does not repeat what `retry.when` refuses', async () => {
+  it('does not retry an error for which `retry.when` returns false', async () => {
     const when = (error: unknown) => (error as Error).message !== 'no such address';
     const attempts: number[] = [];
     const handler: Handler = (_, { attempt }) => {
@@ -233,7 +233,7 @@ describe('an effect', () => {
     expect(closed).toEqual(['t1']);
   });
 
-  it('leaves batches and undo as they are for the tables of users', async () => {
+  it("does not affect undo, which reverts only the application's tables", async () => {
     const store = createWith(() => undefined);
     store.transact((tx) => {
       tx.tickets.insert({ id: 't1' });

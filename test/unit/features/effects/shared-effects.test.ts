@@ -64,7 +64,7 @@ describe.each(['one', 'many'] as const)('effects on a log with %s writers', (wri
     expect(calls).toEqual(['second a3']);
   });
 
-  it('go on after the log has lost its end, and run again if their record was lost', async () => {
+  it('continue after the log has lost its tail, and repeat deliveries whose completion was lost', async () => {
     const medium = new BlockMedium();
     const calls: string[] = [];
     const store = await openOn(medium.open(), (id) => void calls.push(id), { writers });

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 
 import { CommittedHeads, PendingHeads } from '../../../../src/features/encoding/stream-heads.js';
 
-it('changes neither the map that it began with nor one that was captured', () => {
+it('does not mutate the map passed to reset, or a map returned by capture', () => {
   const heads = new CommittedHeads();
   const loaded = new Map([['a', 1]]);
   heads.reset(loaded);

@@ -16,7 +16,7 @@ describe.each([
   ['without snapshots', false],
   ['with a snapshot of each release', true],
 ])('an erasure, %s', (_, snapshots) => {
-  it('finds a field under its old name, and where an older release has only kept it', async () => {
+  it('finds a field under its old name, and in rows written by a release that does not define it', async () => {
     const { run, bytes } = releaseFolder(snapshots);
     await run(users({ n: z.int() }), put('users', { id: 'u0', n: 0 }));
     await run(
@@ -34,7 +34,7 @@ describe.each([
     expect(versions.slice(0, 2)).toEqual([1, 2].map((n) => ({ id: 'u1', n, phone: 'none' })));
   });
 
-  it('removes unknown fields within an erased one, and copies in removed fields', async () => {
+  it('removes unknown fields nested in an erased field, and copies of its text in removed fields', async () => {
     const { run, bytes } = releaseFolder(snapshots);
     const newer = users({ home: z.object({ city: text, street: text }), label: text });
     await run(
@@ -58,7 +58,7 @@ describe.each([
     expect(bytes()).toContain('Ada OTHER');
   });
 
-  it('changes the present row even if only its unknown values change', async () => {
+  it('rewrites the current row even if only fields that this release does not define change', async () => {
     const { run, bytes } = releaseFolder(snapshots);
     const newer = users({ name: text, label: text });
     await run(newer, put('users', { id: 'u1', name: 'SECRET', label: 'of SECRET' }));
@@ -92,7 +92,7 @@ describe.each([
     ]);
   });
 
-  it('of a field that is a copy by an alias, or its source, is refused unless both get the same value', async () => {
+  it('is refused unless a field and the copy that an alias makes of it get the same replacement', async () => {
     const { run, bytes } = releaseFolder(snapshots);
     await run(users({ mail: text }), put('users', { id: 'u1', mail: 'SECRET' }));
     const newer = users({ mail: text, login: text }, { fields: { login: { aliases: ['mail'] } } });
@@ -103,7 +103,7 @@ describe.each([
     expect(await run(newer, rowsOf('users'))).toEqual([{ id: 'u1', mail: 'gone', login: 'gone' }]);
   });
 
-  it('is refused if a declared field is a copy by an alias, until its source is declared, too', async () => {
+  it('is refused if a personal field is an alias copy of a field that is not declared personal', async () => {
     const { run, bytes } = releaseFolder(snapshots);
     const Sent = z.object({ who: z.string(), mail: z.string() });
     await run(
@@ -132,7 +132,7 @@ describe.each([
     );
   });
 
-  it('reaches unknown fields of events in the state', async () => {
+  it('erases unknown fields of events that are stored with streamsAsState', async () => {
     const { run, bytes } = releaseFolder(snapshots);
     const withType = (Sent: z.ZodType) => ({ ...users({ name: text }), streamsAsState: true, events: { Sent } });
     await run(
@@ -152,7 +152,7 @@ describe.each([
       events: { Other: z.object({}), ...events },
     });
 
-    it('is refused if a step would fail on what it writes, or if its release lacks the step', async () => {
+    it('is refused if a migration step would fail on the replacement, or the release lacks the step', async () => {
       const { run, bytes } = releaseFolder(snapshots);
       const url = 'https://example.org/ada';
       await run(
@@ -169,7 +169,7 @@ describe.each([
       expect(await run(withTypes({ Linked }), dataIn('s'))).toEqual([{ host: 'example.org' }]);
     });
 
-    it('is refused if a step would compose an erased text again, until its parts go, too', async () => {
+    it('is refused if a migration step would rebuild an erased text from parts that are not erased', async () => {
       const { run } = releaseFolder(snapshots);
       const greet = emit('Greeted', { first: 'Ada', last: 'Lovelace' });
       await run(

@@ -281,7 +281,7 @@ describe('a log that several processes share', () => {
 });
 
 describe('a log of which little is in memory', () => {
-  it('has its projections folded again from the files, and remembers the incomplete states', async () => {
+  it('refolds projections from the files, and refuses their incomplete past states after a restart', async () => {
     const openShort = () => openStore({ ...definitions, keep: { batches: 3 }, log: logOf({ segmentBytes: 2 ** 20 }) });
     const store = await openShort();
     await fill(store);

@@ -160,7 +160,7 @@ describe('erasing a whole row', () => {
     store.check();
   });
 
-  it('sets references to it to null in the whole history, where its deletion does so', async () => {
+  it("nulls references to it in the whole history if they have onDelete: 'setNull'", async () => {
     const orders = table(t.strict({ id: t.string, customer: t.union([t.string, t.null]) }), {
       primaryKey: 'id',
       references: { customer: { fields: ['customer'], to: () => customers, onDelete: 'setNull' } },
@@ -250,7 +250,7 @@ describe('a store from which values are erased', () => {
     await following;
   });
 
-  it('erases the copies of a projection that follows it, also if that is behind', async () => {
+  it('erases the values from a projection that follows the store, even if the projection lags', async () => {
     const store = createShop();
     const follower = await store.project(copies, { batches: 1 });
     for (let i = 0; i < 5; i++)
@@ -276,7 +276,7 @@ describe('a store from which values are erased', () => {
     follower.close();
   });
 
-  it('cannot bring a replica up to date that had a row and missed its erasure', async () => {
+  it('needs a snapshot to update a replica that has the erased row and missed the erasure', async () => {
     const store = createShop();
     const replica = openReplica({ tables, events, projections: [copies], lineage: store.lineage });
     for (const offset of [1, 2]) replica.apply(store.batch(offset));

@@ -100,7 +100,7 @@ describe('the receipt of an erasure', () => {
     expect((await store.erase(ADA)).isComplete).toBe(true);
   });
 
-  it('is incomplete if an event keeps a shared text of the row, but not if `meta` does', async () => {
+  it('is incomplete if a text that the row shares with another remains in an event, but not in `meta`', async () => {
     const { store } = open();
     const namesake = { id: 702, name: 'Ada Example', born: 1906 };
     store.transact((tx) => tx.customers.insert(namesake), { meta: { actor: namesake.name } });
@@ -109,7 +109,7 @@ describe('the receipt of an erasure', () => {
     expect((await store.erase(ADA, CHECKED)).isComplete).toBe(false);
   });
 
-  it('searches the rows that are older than the oldest batch, and names that batch', async () => {
+  it('covers rows older than the oldest retained batch, and gives that batch as historyFrom', async () => {
     const { store } = open();
     store.transact((tx) => tx.notes.insert({ id: 'invoice', text: STREET }));
     store.transact((tx) => tx.notes.delete('catalog'));
@@ -119,7 +119,7 @@ describe('the receipt of an erasure', () => {
     expect([remaining, historyFrom]).toEqual([[{ table: 'notes', key: 'invoice' }], 5]);
   });
 
-  it('lists an undeclared event about the row that keeps a number, unless only texts are erased', async () => {
+  it("lists an undeclared event that has the row's key and a number, unless only texts are erased", async () => {
     const { store } = open();
     store.transact((tx) => tx.emit('Registered', { customer: 701, born: 1815 }));
     const listed = { isComplete: false, undeclared: [{ kind: 'event', name: 'Registered', offset: 3 }] };
@@ -138,7 +138,7 @@ describe('the receipt of an erasure', () => {
     expect(await store.erase(ADA, { texts: ['church'] })).toMatchObject(nothing);
   });
 
-  it('is complete for a person who has declared values, and no row', async () => {
+  it('is complete if the key has no row, and appears only in events with declared personal fields', async () => {
     const { store } = open();
     store.transact((tx) => tx.emit('Shipped', { ...SHIPMENT, customer: 702 }));
     expect((await store.erase({ ...ADA, key: 702 })).isComplete).toBe(true);
@@ -158,7 +158,7 @@ describe('the receipt of an erasure', () => {
     [{ personalMeta: [{ table: 'notes', key: 'actor', fields: {} }] }, [{ kind: 'meta', name: 'ip', offset: 3 }]],
     [{ personalMeta: [{ table: 'customers', key: 'customer', fields: { ip: undefined } }] }, []],
     [{ personalMeta: [] }, []],
-  ])('lists the values beside the key in `meta`, with the options %j, as %j', async (options, expected) => {
+  ])('checks a `meta` that has the erased key: with the options %j, it lists %j', async (options, expected) => {
     const { store } = open(options);
     const meta = { actor: '701', customer: 701, command: 'note', ip: '192.0.2.77' };
     store.transact((tx) => tx.notes.insert({ id: 'note', text: '' }), { meta });

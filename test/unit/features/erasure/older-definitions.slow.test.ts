@@ -101,7 +101,7 @@ describe.each(codecs)('erasing from rows as $name that are from an older definit
     expect(isInFiles('secret')).toBe(false);
   });
 
-  it('finds rows by a key that has become a text', async () => {
+  it('finds rows by a key whose type has changed from an enum to a string', async () => {
     const key = { primaryKey: ['kind', 'id'] } as const;
     const kind = t.keyof({ x: null, y: null });
     const older = table(t.strict({ kind, id: t.Int, a: t.string }), key);

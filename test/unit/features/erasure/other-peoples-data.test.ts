@@ -45,7 +45,7 @@ describe("an erasure among other people's data", () => {
   it.each([
     [1, true],
     [4711, false],
-  ])('treats a match with the key %d of a cascaded row as a coincidence: %s', async (id, isComplete) => {
+  ])('finds the key %d of a cascaded row in unrelated data, and has isComplete: %s', async (id, isComplete) => {
     const store = open();
     store.transact((tx) => tx.leaves.insert({ id, person: 'ada' }));
     store.transact((tx) => tx.emit('Ordered', { count: id, price: 12 }), { meta: { actor: `emp-${id}` } });
@@ -55,7 +55,7 @@ describe("an erasure among other people's data", () => {
   it.each([
     ['bob', 'ada', true],
     ['ada', 'bob', false],
-  ])('judges an equal value that is declared for %s, and names %s, as complete: %s', async (person, by, isComplete) => {
+  ])('finds the erased value in an event about %s by %s, and has isComplete: %s', async (person, by, isComplete) => {
     const store = open();
     store.transact((tx) => tx.emit('Raised', { person, by, pay: SALARY }));
     expect((await store.erase(ADA, PAY)).isComplete).toBe(isComplete);
@@ -74,14 +74,14 @@ describe("an erasure among other people's data", () => {
     ['ada:march', 'gross', false],
     ['march', 'ada', false],
     ['adam:march', 'adam', true],
-  ])('judges the slip %s with the value under %s as complete: %s', async (id, name, isComplete) => {
+  ])('finds the erased value in the payslip %s under %s, and has isComplete: %s', async (id, name, isComplete) => {
     const store = open();
     store.transact((tx) => tx.slips.insert({ id, pay: { [name]: SALARY } }));
     expect((await store.erase(ADA, PAY)).isComplete).toBe(isComplete);
     expect((await store.erase(ADA, { ...PAY, keep: ['slips'] })).isComplete).toBe(true);
   });
 
-  it('lists an outcome that goes for a shared text', async () => {
+  it('lists as unsure a command outcome that it erases for a text that another row also has', async () => {
     const store = open();
     const commands = { locate: commandOn(tables)(t.strict({}), (tx) => tx.people.get('bob')?.city) };
     const post = poster(serve(store, { commands, authenticate: () => ({ user: { id: 'bob' } }) }));

@@ -47,7 +47,7 @@ describe('the projections of a store', () => {
     expect(store.batch(3).changes).toEqual([]);
   });
 
-  it('throw in the past states that lack rows, and in no others', async () => {
+  it('throw on reads of exactly those past states from which an erasure has removed rows', async () => {
     const store = fill(create());
     const open = store.asOf(3);
     await store.erase(p1);
@@ -60,7 +60,7 @@ describe('the projections of a store', () => {
     expect(open.cities.get('York')?.n).toBe(1);
   });
 
-  it('lose values that are no texts', async () => {
+  it('lose erased values that are not strings', async () => {
     const accounts = table(t.strict({ id: t.string, salary: t.number }), { primaryKey: 'id' });
     const highest = valueProjection({
       name: 'highest',
@@ -77,21 +77,21 @@ describe('the projections of a store', () => {
     expect(JSON.stringify([2, 3, 4].map((offset) => store.batch(offset).changes))).not.toContain('98765');
   });
 
-  it('are searched only if they need batches that are gone, and the receipt says so', async () => {
+  it('fall back to search-and-replace only if refolding needs deleted batches, as the receipt reports', async () => {
     const store = fill(create(1));
     expect(await store.erase(p1)).toMatchObject({ refolded: ['cities', 'kinds'], searched: ['visits'] });
     expect([...store.now().cities.scan()]).toEqual([{ city: 'New York', n: 2 }]);
     expect([...store.now().visits.scan()]).toEqual([{ city: 'New York', n: 1 }]);
   });
 
-  it('show the rows that are left in their past if they were searched, since no rebuild could mend it', async () => {
+  it('keep their past states readable after search-and-replace, since they cannot be rebuilt', async () => {
     const store = fill(create(1));
     await store.erase(p1);
     expect([...store.asOf(4).visits.scan()]).toEqual([{ city: 'New York', n: 1 }]);
     await expect(store.rebuild(visits)).rejects.toMatchObject({ code: 'OffsetCompacted' });
   });
 
-  it('are searched if their folds fail without the erased values', async () => {
+  it('fall back to search-and-replace if their folds fail without the erased values', async () => {
     const firsts = projection({
       name: 'firsts',
       events,
@@ -157,7 +157,7 @@ describe('a projection that follows a store', () => {
     ]);
   });
 
-  it('is searched if the batches that it needs are gone, and the receipt says so', async () => {
+  it('falls back to search-and-replace if refolding needs deleted batches, as the receipt reports', async () => {
     const store = createStore({ tables, events, keep: { batches: 1 } });
     using follower = await store.project(visits, { hold: true });
     fill(store as never);

@@ -41,7 +41,7 @@ function open() {
 }
 
 describe('the result of an erasure', () => {
-  it('lacks the declared values whose key is the text of the number', async () => {
+  it('lacks declared personal values that refer to a numeric key as a string', async () => {
     const { store, report } = open();
     await report();
     expect((await store.erase(ADA)).isComplete).toBe(true);
@@ -73,7 +73,7 @@ describe('the result of an erasure', () => {
     expect((await store.erase(ADA, BIRTH)).isComplete).toBe(false);
   });
 
-  it.each([{}, { fields: { email: GONE } }])('excuses only the linked rows of a kept table: %j', async (options) => {
+  it.each([{}, { fields: { email: GONE } }])('lets `keep` exempt only rows linked to the key: %j', async (options) => {
     const { store } = open();
     store.transact((tx) => tx.posts.insert({ id: 'own', by: 7, text: 'from ada@example.org' }));
     store.transact((tx) => tx.posts.insert({ id: 'other', by: null, text: 'ask ada@example.org' }));
@@ -81,7 +81,7 @@ describe('the result of an erasure', () => {
     expect(receipt).toMatchObject({ isComplete: false, remaining: [{ key: 'other' }], kept: [{ key: 'own' }] });
   });
 
-  it('may have a declared replacement that the row has had', async () => {
+  it('is complete even if a declared replacement equals an earlier value of the row', async () => {
     const { store } = open();
     store.transact((tx) => tx.emit('Mailed', { person: 7, email: 'ada@example.org' }));
     await store.erase(ADA, { fields: { email: GONE } });

@@ -40,7 +40,7 @@ describe.each([
   ['a row that refers to it', {}, (db: Db) => db.orders.get('o1') && email],
   ['an index key', { fields: { email: 'gone' } }, (db: Db) => db.users.first('byEmail', { prefix: [email] })?.email],
 ])('the erasure of %s', (_, options, read) => {
-  it('lets a transaction that has read it run again', async () => {
+  it('reruns an asynchronous transaction that has read the erased data', async () => {
     const store = fill(createStore(definitions));
     const { opened, open } = gate();
     const running = store.transactAsync(
@@ -97,7 +97,7 @@ describe('work that is under way during an erasure', () => {
     expect(logOf(store)).not.toContain(email);
   });
 
-  it('has undo stacks without the erased actor', async () => {
+  it('does not leave the erased actor in undo stacks that it reads', async () => {
     const store = fill(createStore(definitions));
     const stacks = undoStacks(store);
     expect(stacks.undoable(email)).toEqual([1]);

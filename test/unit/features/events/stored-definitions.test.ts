@@ -35,7 +35,7 @@ describe('storedDefinitions', () => {
     expect(errorOf(() => storedDefinitions(forged)).code).toBe('Damaged');
   });
 
-  it('are refused by a store that would write to a log, which has indexes and projections that they lack', async () => {
+  it('cannot open a log for writing, because they lack its indexes and projections', async () => {
     const definitions = storedDefinitions(describeSchema({ tables: older }));
     await expect(openStore({ ...definitions, log: new MemoryMedium().plan() })).rejects.toMatchObject({
       code: 'DefinitionInvalid',

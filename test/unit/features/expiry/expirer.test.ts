@@ -58,7 +58,7 @@ describe('a transaction', () => {
     expect(changes).toMatchObject([{ kind: 'update', before: { owner: 'ada' }, after: { owner: 'eve' } }]);
   });
 
-  it('that throws leaves the expired rows to the next one', () => {
+  it('that throws deletes no expired rows, and the next transaction deletes them', () => {
     const { store, clock } = open();
     clock.now = 10;
     const fail = () =>
@@ -310,7 +310,7 @@ describe('undo of a batch whose rows were deleted with an expired one', () => {
     store.check();
   });
 
-  it('brings a row back that referred to another one before', () => {
+  it('restores a row if it referred to another, unexpired parent before that batch', () => {
     const { store, clock, idsNow } = openCarts();
     store.transact((tx) => tx.carts.update('c1', { lock: 'b' }));
     const { offset } = store.transact((tx) => tx.carts.update('c1', { lock: 'a' }));
@@ -348,7 +348,7 @@ describe('many rows that expire at once', () => {
     expect([...sizes, changes.length]).toEqual([1024, 1024, 953]);
   });
 
-  it('are deleted in its batch if only transactions may change the store', () => {
+  it('are all deleted in the batch of the next transaction if background expiry is off', () => {
     const { store, clock } = open();
     insertMany(store, 3000);
     clock.now = 5;

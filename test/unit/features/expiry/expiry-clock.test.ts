@@ -28,13 +28,13 @@ function open({ clock = 0, steady = 0 } = {}) {
 }
 
 describe('rows expire', () => {
-  it('by the clock, also if the steady one stands still for a short time, again and again', () => {
+  it('by the wall clock, even if the monotonic clock repeatedly stops for a short time', () => {
     const { after, errors } = open();
     for (let n = 1; n <= 10; n++) expect(after(2, 1.5)).toBe(2 * n);
     expect(errors).toEqual([]);
   });
 
-  it('by the steady clock after a long jump, which is reported once, until it is confirmed', () => {
+  it('by the monotonic clock until a long jump of the wall clock, which is reported once, is confirmed', () => {
     const { after, errors, expiry, now } = open({ clock: 5, steady: 5 });
     expect([after(1), after(10, 1), after(1), after(1)]).toEqual([6, 7, 8, 9]);
     expect(errors).toMatchObject([{ code: 'OptionInvalid', reason: 'ClockJumped', path: 'clock' }]);
@@ -45,7 +45,7 @@ describe('rows expire', () => {
     expect(errors).toHaveLength(2);
   });
 
-  it('by the clock again once it has been corrected', () => {
+  it('by the wall clock again once its jump has been corrected', () => {
     const { after, errors } = open();
     expect([after(1), after(10, 1), after(-9, 0), after(1)]).toEqual([1, 2, 2, 3]);
     expect(errors).toHaveLength(1);
@@ -63,7 +63,7 @@ describe('rows expire', () => {
     expect(errors).toEqual([]);
   });
 
-  it('by the clock if there was nothing to expire for a while', () => {
+  it('by the wall clock if it jumped while there was nothing to expire', () => {
     const { after, errors, expiry, now } = open();
     now.clock += 10;
     expiry.follow();

@@ -84,7 +84,7 @@ describe('the timer', () => {
     expect(vi.getTimerCount()).toBe(0);
   });
 
-  it('deletes many rows in portions, between which others have a turn', async () => {
+  it('deletes many rows in several batches, and yields to other work between them', async () => {
     const { store } = open();
     store.transact((tx) => {
       for (let i = 0; i < 2500; i++) tx.locks.insert({ name: `x${i}`, until: 10 });

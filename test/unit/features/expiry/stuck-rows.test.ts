@@ -65,7 +65,7 @@ describe('an expired row that cannot be deleted', () => {
     await expect(read).rejects.toMatchObject(stuck);
   });
 
-  it('runs an asynchronous body again that has caught the error, if the row goes meanwhile', async () => {
+  it('reruns an asynchronous body that caught the read error, if the row is deleted meanwhile', async () => {
     const { store } = open();
     const read = store.transactAsync(async (tx) => {
       const found = await Promise.resolve()
@@ -78,7 +78,7 @@ describe('an expired row that cannot be deleted', () => {
     expect((await read).result).toBe(false);
   });
 
-  it('lets other rows be read and written, and goes once it can', () => {
+  it('does not block reads and writes of other rows, and is deleted as soon as that is possible', () => {
     const { store } = open();
     store.transact((tx) => {
       expect([...tx.sessions.scan('byUser', { gte: ['b'] })]).toEqual([tx.sessions.get('s2')]);

@@ -65,14 +65,14 @@ describe('the option at', () => {
     expect(await later).toMatchObject({ offset: 1 });
   });
 
-  it('says which kind of batch is in the way', async () => {
+  it('is refused with an error that names the kind of batch that has a later timestamp', async () => {
     const store = createStore({ tables, events, timers: 'manual' });
     store.transact((tx) => schedule(tx, 'Joined', { who: 'ada' }, { at: day(2) }), { at: day(1) });
     await store.fireTimers();
     expect(() => store.transact(() => {}, { at: day(3) })).toThrow(refusal('TimeOutOfOrder', 'meta.timer'));
   });
 
-  it('is refused by a store that would write batches of today', () => {
+  it('is refused by a store that writes batches automatically, for effects, expiry or timers', () => {
     const mails = effects({ name: 'mails', events, on: { Joined() {} } });
     const expiring = { ...tables, sessions };
     const cases = {
@@ -90,7 +90,7 @@ describe('the option at', () => {
 });
 
 describe('a store with importing', () => {
-  it('takes an import in two runs with all features, and has no effects for it afterwards', async () => {
+  it('imports across a restart with all features on, and never runs effects for the imported events', async () => {
     const medium = new BlockMedium();
     const sent: string[] = [];
     const open = (version: number, importing: boolean) =>
@@ -142,7 +142,7 @@ describe('a store with importing', () => {
     expect(Array.from(store.steps(), ({ batch }) => batch.at)).toEqual([1, 1, 2, 2, 2].map(day));
   });
 
-  it('refuses a transaction without at, which its fork takes', async () => {
+  it('refuses a transaction without `at`, but its fork accepts one', async () => {
     const store = createStore({ tables, importing: true });
     expect(() => store.transact(() => {})).toThrow('needs `at`');
     await expect(store.transactAsync(() => {})).rejects.toThrow('needs `at`');

@@ -33,7 +33,7 @@ describe('transactions that pile up', () => {
   });
 });
 
-it('a commit waits for a snapshot that holds too much, but only while the heap is nearly full', async () => {
+it('a commit waits for a snapshot that pins too much history, but only while the heap is nearly full', async () => {
   const heap = useSmallHeap();
   const store = await openDocs(join(folder, 'stall'));
   const resumed = new Subject<void>();
@@ -59,7 +59,7 @@ it('a commit waits for a snapshot that holds too much, but only while the heap i
   expect(ends).toEqual(['snapshot', 'write']);
 });
 
-it('a subscription gets fewer messages ahead while the heap is nearly full', async () => {
+it('a subscription gets fewer unacknowledged messages while the heap is nearly full', async () => {
   const heap = useSmallHeap();
   const store = await openDocs(join(folder, 'subscription'));
   await save(store, 80);

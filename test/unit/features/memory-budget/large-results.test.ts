@@ -72,7 +72,7 @@ it('refuses concurrent reads of a similar size together, but neither small nor l
   expect(() => new ResultLimit('history').add(100_000)).not.toThrow();
 });
 
-it('compares a diff with a refused read by the rows that it keeps, however many batches it has read', () => {
+it('sizes a diff by the rows it keeps, not the batches it has read, when comparing it with a refused read', () => {
   const heap = useSmallHeap();
   const [small, similar] = [10_000, 80_000].map((bytes) => {
     const limit = new ResultLimit('diff');

@@ -18,7 +18,7 @@ const jobs = (batch: number, length = 100) => Array.from({ length }, (_, i) => `
 const bytesOf = (store: { stats(): StoreStats }, use: string) => store.stats().memory!.otherBytes![use]!;
 
 describe('streams', () => {
-  it('count with the window, and keep their events and heads when it shrinks', async () => {
+  it('count toward the memory of the window, and keep their events and heads when it shrinks', async () => {
     useSmallHeap();
     const open = () => openStore({ events, log: fileLog({ dir: join(folder, 'jobs'), host: { disk: fastDisk } }) });
     const writer = await open();
@@ -34,7 +34,7 @@ describe('streams', () => {
     await expect(store.transact(() => {}, { expect: { stream: 'job-0-0', is: 0 } })).rejects.toThrow('job-0-0');
   });
 
-  it('count with the state until they are forgotten', () => {
+  it('count toward the memory of the state until forgetStream removes them', () => {
     const store = createStore({ events, streamsAsState: true });
     store.transact((tx) => jobs(0).forEach((stream) => tx.emit('Done', {}, { stream })));
     expect(store.stats().memory!.streamHeadBytes).toBeGreaterThan(6000);
@@ -42,7 +42,7 @@ describe('streams', () => {
     expect(store.stats().memory!.streamHeadBytes).toBe(0);
   });
 
-  it('are named by the warning, and do not count towards limits', async () => {
+  it('are named in the heap warning, and do not count towards `limits`', async () => {
     useSmallHeap().fill();
     const { onError, warnings } = collectWarnings();
     const store = createStore({ events, limits: { bytes: 1000 }, onError });
@@ -75,7 +75,7 @@ describe('a nearly full heap', () => {
     expect(read()).toEqual([doc(1, 7), 12]);
   });
 
-  it('releases loaded streams once for each collection, in a process that only reads', async () => {
+  it('releases loaded streams once per garbage collection, even if the process only reads', async () => {
     const heap = useSmallHeap();
     const medium = new BlockMedium();
     const log = sharedLog(() => Promise.resolve(medium.open()), { name: 'jobs' });

@@ -15,7 +15,7 @@ import { doc, LIMIT, openDocs, save, tables, useSmallHeap } from '../../../suppo
 const folder = suiteFolder();
 
 describe('the default window on a folder', () => {
-  it('keeps to its share without a warning, and the past stays readable', async () => {
+  it('stays within its share of the heap without a warning, and keeps past states readable', async () => {
     useSmallHeap();
     const store = await openDocs(join(folder, 'share'), { stateHash: true });
     await store.transact((tx) => tx.docs.put(doc(7, 1)), { meta: { actor: 'ada' } });
@@ -86,7 +86,7 @@ describe('other windows', () => {
     await follower.return?.();
   });
 
-  it('count meta, and still notice an id that is used for another input', () => {
+  it('count `meta` toward their size, and detect an id reused with another input after they shrink', () => {
     useSmallHeap().fill();
     const store = createStore({ tables, onError() {} });
     const write = (id: string, input: number) =>
@@ -104,7 +104,7 @@ describe('other windows', () => {
     expect(store.floor).toBe(1);
   });
 
-  it('leave a shared log its batches and its generated ids', async () => {
+  it('shrink without deleting the batches of a shared log, or forgetting their generated ids', async () => {
     useSmallHeap().fill();
     const medium = new BlockMedium();
     const log = sharedLog(() => Promise.resolve(medium.open()), { name: 'docs', snapshotEvery: { batches: 5 } });
@@ -132,7 +132,7 @@ describe('other windows', () => {
 });
 
 describe('a state that fills the heap', () => {
-  it('gives a warning with a limit that admits deletions, which free the memory', async () => {
+  it('causes a warning that suggests a byte limit, and deleting rows frees the memory', async () => {
     const heap = useSmallHeap();
     const { onError, warnings } = collectWarnings();
     const store = createStore({ tables, onError });

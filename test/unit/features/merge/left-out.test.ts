@@ -25,7 +25,7 @@ async function forked() {
   return { store, errors, fork: await store.fork() };
 }
 
-describe('what has expired in a fork that looked ahead', () => {
+describe('a row that has expired in a fork whose clock was advanced', () => {
   it('stays in the parent, with the rows that refer to it', async () => {
     const { store, fork } = await forked();
     await fork.advanceTo(100);

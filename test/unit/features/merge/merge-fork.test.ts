@@ -99,7 +99,7 @@ describe('the rows of a merge', () => {
     expect(store.now().locks.size).toBe(size);
   });
 
-  it.each([true, false])('that live longer conflict with an expiry or a deletion (deleted: %s)', async (isDeleted) => {
+  it.each([true, false])('with extended expiry conflict if expired or deleted (deleted: %s)', async (isDeleted) => {
     const { store, fork, time } = await forked();
     fork.transact((tx) => tx.locks.update('l', { until: 200 }));
     if (isDeleted) store.transact((tx) => tx.locks.delete('l'));
@@ -122,7 +122,7 @@ describe('the rows of a merge', () => {
 });
 
 describe('events and timers of a merge', () => {
-  it.each([true, false])('come along if asked: %s', async (isAsked) => {
+  it.each([true, false])('are merged only if the options `events` and `timers` are set: %s', async (isAsked) => {
     const { store, fork } = await forked();
     for (const side of [store, fork])
       side.transact((tx) => [
@@ -148,7 +148,7 @@ describe('events and timers of a merge', () => {
   });
 });
 
-it('takes back what a replay no longer does, and emits only the events after it', async () => {
+it('reverts changes that the replay did not repeat, and emits only events from after the replay', async () => {
   const { store, fork } = await forked();
   store.transact((tx) => [tx.users.update('a', { cents: 0 }), tx.users.delete('b'), tx.emit('Mailed', { to: 'a' })]);
   fork.transact((tx) => [tx.users.update('a', { cents: 90 }), tx.emit('Mailed', { to: 'a' })]);
@@ -188,7 +188,7 @@ describe('merge refuses', () => {
     await expect(store.merge(fork, { events: true })).rejects.toThrow('merge without `events`');
   });
 
-  it('what is not its own open fork', async () => {
+  it('anything but an open, direct fork of the same store', async () => {
     const { store, fork } = await forked();
     for (const other of [undefined, store, (await forked()).fork, await fork.fork()])
       await expect(store.merge(other as never)).rejects.toMatchObject({ code: 'OptionInvalid' });

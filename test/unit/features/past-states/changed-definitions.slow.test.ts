@@ -116,7 +116,7 @@ describe.each(LOGS)('the past of a projection, in %s', (_, newLog, options) => {
     return { store, counts, warnings };
   }
 
-  it('is refused from before a change, unless the row is newer', async () => {
+  it('is refused for offsets before the projection changed, except for rows created since', async () => {
     const { store, counts } = await afterRelease([counted]);
     const points = timeline(store, (db) => db.totals.size, { from: 1, to: store.head });
     const reads = [counts('a', { from: 1 }), counts('a', { from: 1, to: 2 }), lastValueFrom(points)];
@@ -124,7 +124,7 @@ describe.each(LOGS)('the past of a projection, in %s', (_, newLog, options) => {
     expect(await counts('b', { from: 1 })).toEqual([1]);
   });
 
-  it('begins with the rebuild, and warns if more was asked for', async () => {
+  it('begins at the rebuild, with a warning if the requested range starts earlier', async () => {
     const { store, counts, warnings } = await afterRelease([counted]);
     await store.diffAsync(4, 6);
     expect([await counts('a', { from: 4 }), warnings]).toEqual([[3, 4], []]);
@@ -158,7 +158,7 @@ describe.each(LOGS)('the past of a projection, in %s', (_, newLog, options) => {
 });
 
 describe.each(LOGS.slice(0, 2))('a read-only store with a small `keep`, on %s', (_, newLog) => {
-  it('reads the batches that the log retains, and calls none of them removed', async () => {
+  it('reads retained batches from the log, and says "not in memory" for their state hashes', async () => {
     const log = newLog();
     const states = await writeUsers(log, new TestRandom(1));
     await using reader = await openStore({ tables, log, readOnly: true, keep: { batches: 1 }, stateHash: true });

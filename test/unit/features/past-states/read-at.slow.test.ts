@@ -113,7 +113,7 @@ describe('readAt', () => {
     expect([new Set(sizes).size, new Set(sort.mock.contexts).size]).toEqual([1, 1]);
   });
 
-  it('ends at its signal, also while it waits for another read', async () => {
+  it('is aborted by its signal, even while it waits for another read', async () => {
     const { store, model } = await openShop('shared log', 1200);
     const controller = new AbortController();
     const size = (db: Db) => db.orders.size;

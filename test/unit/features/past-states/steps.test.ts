@@ -50,7 +50,7 @@ describe('store.steps', () => {
     expect(store.holders()).toEqual([]);
   });
 
-  it('ends at the head of the time of the call, whatever the loop writes', () => {
+  it('stops at the offset that was the head at the call, even if the loop writes', () => {
     const store = open({});
     fill(store, 3);
     let steps = 0;

@@ -60,7 +60,7 @@ describe.each(KINDS)('timeline on a store in a %s', (kind) => {
     }
   });
 
-  it('has the state at each interval, with its offset, also if other tables changed last', async () => {
+  it("has the result and the store's offset at each interval, even if other tables changed last", async () => {
     const { store, model } = await openShop(kind, 500);
     const from = new Date(START - 30.5 * HOUR);
     for (const query of [email, mixed, () => 0]) {
@@ -130,7 +130,7 @@ describe('timeline', () => {
     ]);
   });
 
-  it('warns if it begins after the first batch without being told to', async () => {
+  it('warns if `from` is omitted and the first batches have been compacted', async () => {
     const { store, errors } = await openShop('folder', 100);
     store.compact(50);
     expect((await all(timeline(store, size, { to: 100 })))[0]?.offset).toBe(50);
@@ -193,7 +193,7 @@ describe('timeline', () => {
       expect(errorOf(() => timeline(store, size, { every } as TimelineOptions)).path).toBe('every');
   });
 
-  it('copies a table whose scans pass over many later rows', async () => {
+  it('rebuilds a past table once if its scans would skip many rows that were inserted later', async () => {
     const store = createStore({ tables, keep: 'all', history: { batches: 0, checkpointEvery: Infinity } });
     for (let n = 0; n < 100; n++) {
       store.transact((tx) => {

@@ -148,7 +148,7 @@ describe('a codec that has changed', () => {
     expect(await open(DateFromISOString, MARCH, 2)).toEqual([]);
   });
 
-  it('limits a rollback if it has another name, also in a renamed field', async () => {
+  it("makes the plan report a limited rollback if the codec's name differs, even in a renamed field", async () => {
     const { optionsFor } = await logWith(DateFromISOString, MARCH);
     expect(await planRelease(optionsFor(DateFromISOString))).toMatchObject({ changes: [], goingBack: 'safe' });
     const nullable = t.union([DateFromISOString, t.null]);

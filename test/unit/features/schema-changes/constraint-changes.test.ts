@@ -51,7 +51,7 @@ it.each<[string, Release, Release]>([
   ],
   ['goes with its field', users(unique()), users({}, {})],
   ['the older release checks in its writes', users(reference({ existing: 'report' })), users(reference())],
-])('finds no limit in a constraint that %s', async (_, older, newer) => {
+])('reports no restriction on rollback for a constraint that %s', async (_, older, newer) => {
   expect(await limitsOf(older, newer)).toEqual([]);
 });
 

@@ -79,7 +79,7 @@ describe.each([false, true])('a table in a folder (snapshots: %s)', (savesSnapsh
     });
   });
 
-  it('cannot lose a step while it has rows from before that', async () => {
+  it('cannot have a migration step removed while it has rows from before the step', async () => {
     const { run } = releaseFolder(savesSnapshots);
     await run(first, put('tools', saw));
     await run(stepped, addRoom('a'));
@@ -93,7 +93,7 @@ it('refuses to restore a snapshot with rows that the changed table does not allo
   await expect(restored).rejects.toThrow('row.size: was written as string');
 });
 
-it('keeps the refusal on a shared log, where another process can write a row', async () => {
+it('refuses an incompatible change to an empty table on a shared log, where others can add rows', async () => {
   const medium = new BlockMedium();
   const log = sharedLog(() => Promise.resolve(medium.open()), { name: 'shop', writers: 'many' });
   await using running = await openRelease(first, log);

@@ -53,7 +53,7 @@ describe.each([
     return { run, problemsOf: async (options: Release) => (await planRelease({ ...options, log })).problems };
   }
 
-  it.each([[[]], [[save]]])('compatible patches open, also after the newer release was back', async (works) => {
+  it.each([[[]], [[save]]])('compatible patch releases open, even after the newer one ran again', async (works) => {
     const { run, problemsOf } = await deployed(put('rooms', { ...attic, id: 'hall' }), ...works);
     const patch = release({ note: text });
     await expect(run(patch)).rejects.toThrow('may be repair');
@@ -65,7 +65,7 @@ describe.each([
   });
 
   it.each([[[spoil]], [[spoil, save]], [[spoil, correct]], [[spoil, correct, save]]])(
-    'a refusal names the row and a way out',
+    'a refusal names the incompatible row, and says how to fix it',
     async (works) => {
       const { run, problemsOf } = await deployed(...works);
       const message = expect.stringMatching(/in the row "attic".*correct or delete.*saveSnapshot/);

@@ -43,7 +43,7 @@ describe('a step after a rollback', () => {
     ['loses', { ...rooms({ seats: z.number() }), ...picking }, [{ reason: 'StepLosesField', path: 'note' }]],
     ['drops', { ...rooms({ seats: z.number() }), ...picking, drop: ['rooms.note'] }, []],
     ['returns', { ...rooms({ seats: z.number(), note: text }), ...spreading }, []],
-  ])('that %s a kept field', async (_, next, warnings) => {
+  ])('that %s a field preserved from the newer release', async (_, next, warnings) => {
     const { run, deploy } = folder();
     await run(rooms({ seats: z.string() }), put('rooms', { id: 'a', seats: '4' }));
     await run(rooms({ seats: z.string(), note: text }), put('rooms', { id: 'a', seats: '4', note: 'key' }));

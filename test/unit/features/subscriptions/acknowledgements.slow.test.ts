@@ -27,7 +27,7 @@ async function folderWith(count: number) {
   return { store, open, reasons: async () => (await warnings()).map(({ reason }) => reason) };
 }
 
-it('moves the position only over what is acknowledged without a gap, and delivers the rest again', async () => {
+it('advances the position only over contiguously acknowledged messages, and redelivers the rest', async () => {
   const { store, open } = await folderWith(4);
   const first = subscribe(store, BROKER, { isHolding: true });
   await first.gets('1: insert k1', '2: insert k2', '3: insert k3', '4: insert k4');
@@ -40,7 +40,7 @@ it('moves the position only over what is acknowledged without a gap, and deliver
   await subscribe(await open(), BROKER).gets('3: insert k3', '4: insert k4');
 });
 
-it('moves over filtered batches, but not before the messages ahead of them', async () => {
+it('advances the position past filtered-out batches only once earlier messages are acknowledged', async () => {
   const { store } = await folderWith(1);
   const one = subscribe(store, BROKER, { isHolding: true });
   await put('b', { id: 'x' })(store);
@@ -60,7 +60,7 @@ it('emits at most `maxUnacked` messages beyond the position', async () => {
   await one.gets('3: insert k3', '4: insert k4');
 });
 
-it('counts an `ack` after unsubscribing, until another subscriber has the name', async () => {
+it('accepts an `ack` after unsubscribing, until another subscriber takes over the name', async () => {
   const { store, reasons } = await folderWith(3);
   (await firstValueFrom(messagesOf(store, BROKER))).ack();
   const second = await firstValueFrom(messagesOf(store, BROKER));
@@ -72,7 +72,7 @@ it('counts an `ack` after unsubscribing, until another subscriber has the name',
   expect(await reasons()).toEqual(['CopyOutdated']);
 });
 
-it.each([BROKER, { from: 1, initial: false }])('loses nothing behind `retry`: %j', async (options) => {
+it.each([BROKER, { from: 1, initial: false }])('loses no message with RxJS `retry`: %j', async (options) => {
   const { store } = await folderWith(5);
   const sent: number[] = [];
   const failing = new Set([2, 4]);
@@ -131,7 +131,7 @@ it('lets `close` wait for the messages that the subscriber has got', async () =>
   expect((await open()).consumers()).toMatchObject([{ offset: 2 }]);
 });
 
-it('fails if the store closes before they are acknowledged, and then completes behind `retry`', async () => {
+it('fails if the store closes with unacknowledged messages, and completes when `retry` resubscribes', async () => {
   const { store } = await folderWith(2);
   const errors: unknown[] = [];
   const messages = defer(() => messagesOf(store, BROKER));
@@ -152,7 +152,7 @@ it('lets `close` wait for a subscriber that has unsubscribed, and still handles 
   expect((await open()).consumers()).toMatchObject([{ offset: 2 }]);
 });
 
-it('holds the batches after the position that the subscriber has got, and names it in its advice', async () => {
+it('with `after`, holds batches from the last position sent, and advises deleting a foreign position', async () => {
   const { store } = await folderWith(0);
   const one = subscribe(store, { ...BROKER, after: () => undefined }, { isHolding: true });
   await one.gets('progress 0');
@@ -191,7 +191,7 @@ it.each([
   expect(() => messagesOf(createStore({ tables }), options)).toThrow(message);
 });
 
-it('fails a second RxJS subscription to a follower, and warns of the first if that has a name', async () => {
+it('fails a second RxJS subscription to follow(), and warns of the first if the follower is named', async () => {
   const { store, reasons } = await folderWith(2);
   const follower = store.follow({ name: 'broker', hold: true, from: 1 });
   const failing = from(follower).pipe(tap(() => expect.fail('the broker is down')));
@@ -200,7 +200,7 @@ it('fails a second RxJS subscription to a follower, and warns of the first if th
   expect(await reasons()).toEqual(['AckOnRead', 'SubscriptionStuck']);
 });
 
-it('reports a subscriber without a name that fails at each batch, but not several that load', async () => {
+it('reports an unnamed subscriber that fails at each batch, but not a series that only load the rows', async () => {
   const pass = fakeMinutes();
   const { onError, warnings } = collectWarnings();
   const store = createStore({ tables, onError });

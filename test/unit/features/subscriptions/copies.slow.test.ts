@@ -52,7 +52,7 @@ it('gives a row that leaves the filter as a deletion, and one that enters it as 
   expect(one.messages[4]!.changes[0]!.before).toBeUndefined();
 });
 
-it('loads the table of an erasure again, and emits none of its values', async () => {
+it('reloads a table after an erasure in it, and emits none of the erased values', async () => {
   const store = storeWith();
   const one = subscribe(store, { ...COPY, maxUnacked: 1 });
   await one.gets('reset a,b', 'rows x', 'rows y', 'loaded a,b');
@@ -156,7 +156,7 @@ it('continues after the position of any message', async () => {
   await subscribe(twin, { ...COPY, after: position }).gets('reset a,b', 'rows other,x', 'rows y', 'loaded a,b');
 });
 
-it('asks for the position at each attempt, so that a lost `ack` repeats nothing', async () => {
+it('calls `after` for the position at each retry, so that a lost `ack` repeats no message', async () => {
   const store = storeWith();
   const applied: number[] = [];
   let saved: string | undefined;
@@ -299,7 +299,7 @@ it('refuses a filter that mistakes the change for the row, in development', asyn
   expect(await one.ends()).toMatchObject({ message: expect.stringContaining('read `after.text`') as unknown });
 });
 
-it('does not load again for a late `ack` of the present row', async () => {
+it('does not reload after a late `ack` if that message has the current version of the row', async () => {
   const store = storeWith();
   const messages = messagesOf(store, { initial: true, tables: ['b'], after: undefined });
   const first = new TestSubscriber(messages);
@@ -314,7 +314,7 @@ it('does not load again for a late `ack` of the present row', async () => {
   await second.gets();
 });
 
-it('chains the positions of all messages, from the saved one', async () => {
+it('sets `previous` of each message to the position of the one before, also after resuming', async () => {
   const store = storeWith();
   const first = subscribe(store, { ...COPY, after: null });
   await first.gets('reset a,b', 'rows x', 'rows y', 'loaded a,b');

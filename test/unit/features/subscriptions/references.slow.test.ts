@@ -43,7 +43,7 @@ it('follows no reference of a table that is not subscribed', async () => {
   await (await loadedFolder()).run(release('users'), gets(['users', 'lines'], 'reset users', 'rows u', 'loaded users'));
 });
 
-it('keeps a parent that is up to date', async () => {
+it('does not reload a parent table that is up to date', async () => {
   const load = gets(ALL, 'reset lines,orders', 'rows o', 'loaded orders,lines', '3: insert n');
   await (await loadedFolder()).run(release('orders'), put('notes', { id: 'n' }), load);
 });

@@ -54,7 +54,7 @@ it('loads only a new table, and empties one that is gone', async () => {
   await folder.run(v1, gets(COPY, 'reset b', 'rows y', 'loaded b'));
 });
 
-it('begins an interrupted load again, also if its cause is gone', async () => {
+it('restarts an interrupted load, even if the change that caused it has been reverted', async () => {
   const folder = await loadedFolder();
   await folder.run(v1, async (store) => {
     const one = subscribe(store, { ...COPY, where: () => false }, { isHolding: true });
@@ -64,7 +64,7 @@ it('begins an interrupted load again, also if its cause is gone', async () => {
   await folder.run(v1, gets(COPY, 'reset a,b', 'rows x', 'rows y', 'loaded a,b'));
 });
 
-it('loads the rows after a restore while nobody subscribed, and after a follower had the name', async () => {
+it('reloads the rows after a restore while nobody subscribed, and after follow() used the same name', async () => {
   const folder = await loadedFolder();
   const load = gets(COPY, 'reset a,b', 'rows x', 'rows y', 'loaded a,b');
   await folder.run(v1, async (store) => {
@@ -81,7 +81,7 @@ it.each([
   ['defaulted', defaulted, 2],
   ['renamed', renamed, 2],
   ['widened', widened, 0],
-])('tells readers that cannot load rows once of a table that is %s', async (_, release, count) => {
+])('warns readers that cannot reload rows, at most once, about a table that is %s', async (_, release, count) => {
   const folder = releaseFolder();
   const { onError, warnings } = collectWarnings();
   const broker = { name: 'broker', tables: ['a'] };
@@ -92,7 +92,7 @@ it.each([
   );
 });
 
-it('tells a follower of a rebuilt projection only if its batch lacks the deletions', async () => {
+it("warns a follower of a projection rebuild only if the rebuild's batch does not delete the old rows", async () => {
   const release = (version: number, fields = {}) => {
     const on = { changes: { a: () => undefined } };
     const tables = { ids: rowsWith(fields) };
@@ -110,7 +110,7 @@ it('tells a follower of a rebuilt projection only if its batch lacks the deletio
 const older = { ...v1, events: { Paid: z.object({}) } };
 const newer = { ...v1, events: { ...older.events, Refunded: z.object({}) } };
 
-it('waits for the release that knows an event, where a follower passes it with a warning', async () => {
+it('a subscription waits at an event type of a newer release, but follow() skips it with a warning', async () => {
   const folder = releaseFolder();
   const { onError, warnings } = collectWarnings();
   const broker = { name: 'broker', from: 1, events: ['Paid'] };
@@ -147,7 +147,7 @@ it('loads a table again after its step was corrected', async () => {
   for (const release of [migrated, corrected]) await folder.run(release, gets(COPY, 'reset a', 'rows x', 'loaded a'));
 });
 
-it('loads a table at each start of a release whose own rows get the default of a newer one', async () => {
+it('reloads a table at each start of an older release if a newer one has added a field default', async () => {
   const folder = await loadedFolder();
   await folder.run(defaulted, put('b', { id: 'y' }));
   for (let i = 0; i < 2; i++) await folder.run(v1, gets(COPY, 'reset a', 'rows x', 'loaded a'));
@@ -168,7 +168,7 @@ it('warns of a selected table or event type that this release lacks', async () =
   ]);
 });
 
-it('waits in another environment, until that is confirmed', async () => {
+it('delivers nothing in another environment until confirmEnvironment is called', async () => {
   const folder = releaseFolder();
   const { onError, warnings } = collectWarnings();
   await folder.run({ ...v1, environment: 'production' }, put('a', { id: 'x' }));
@@ -181,7 +181,7 @@ it('waits in another environment, until that is confirmed', async () => {
   });
 });
 
-it('trusts no table of a position that was copied to another lineage', async () => {
+it('treats all tables as outdated if the consumer position was copied from another lineage', async () => {
   const folder = await loadedFolder();
   const { onError, warnings } = collectWarnings();
   const broker = { name: 'broker', events: ['Paid'] };

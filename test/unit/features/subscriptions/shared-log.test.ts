@@ -31,7 +31,7 @@ it('has one owner, whose successor continues without a load', async () => {
   expect(first.end).toBe('complete');
 });
 
-it('counts an `ack` after unsubscribing', async () => {
+it('accepts an `ack` after unsubscribing', async () => {
   const a = await processes(60_000)();
   for (const name of ['x', 'y']) await put(a, name);
   const message = await firstValueFrom(messagesOf(a.store, BROKER));
@@ -66,7 +66,7 @@ it('loads again after an erasure by another process, without its values', async 
   expect(JSON.stringify(one.messages.slice(3))).not.toContain('lovelace');
 });
 
-it('continues with the batches that the log has held, and memory has not', async () => {
+it('resumes with batches that the shared log has retained, although they are not in memory', async () => {
   const open = processes(60_000);
   const a = await open();
   await put(a, 'x');

@@ -90,7 +90,7 @@ describe('schedule', () => {
     expect(await store.fireTimers()).toEqual({ fired: 3, parked: 0 });
   });
 
-  it('takes no name from the tables of a program', async () => {
+  it('reserves no table names, not even memoir.timers', async () => {
     const own = table(t.strict({ id: t.string }), { primaryKey: 'id' });
     const store = createStore({ tables: { schedule: own, timers: own, 'memoir.timers': own }, events });
     store.transact((tx) => tx['memoir.timers'].insert({ id: 'mine' }));
@@ -101,7 +101,7 @@ describe('schedule', () => {
 });
 
 describe('undo', () => {
-  it('takes back the setting, moving and cancelling of a timer, but not its firing', async () => {
+  it('reverts the scheduling, rescheduling and cancelling of a timer, but not its firing', async () => {
     const store = createStore(reminders().manual);
     for (const at of [1, 2]) store.transact((tx) => schedule(tx, 'Reminded', { text: 'a' }, { at, key: 'a' }));
     store.transact((tx) => unschedule(tx, 'a'));

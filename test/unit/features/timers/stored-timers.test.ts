@@ -111,7 +111,7 @@ describe('stored timers', () => {
     store.check();
   });
 
-  it('lose a key in all their versions if one has its text in a declared field, also in a replica', async () => {
+  it('have their key scrubbed in all versions if it quotes a personal field of any, also in a replica', async () => {
     const Reminded = event(events.Reminded, { personal: { table: 'people', key: () => 'p', fields: { text: '' } } });
     const definitions = { tables, events: { Reminded } };
     const store = createStore({ ...definitions, timers: 'manual' });
@@ -130,7 +130,7 @@ describe('stored timers', () => {
     }
   });
 
-  it('need `events` for an erasure, and are not taken for a new type with the name of a dropped one', async () => {
+  it('need `events` for an erasure, and do not fire as a new event type that reuses a dropped name', async () => {
     const options = { tables, log: new MemoryMedium().plan(), timers: 'manual', onError() {} } as const;
     const first = await openStore({ ...options, events });
     await first.transact((tx) => {

@@ -119,7 +119,7 @@ describe('after a wrong clock has dated a batch ahead, timers', () => {
     expect(counts).toEqual([0, 1, 1, 2]);
   });
 
-  it('are on time if they are set from the clock, as one report advises', async () => {
+  it('fire on time if scheduled from Date.now(), as the single ClockJumped report advises', async () => {
     const { store, errors } = open(30 * DAY, 'automatic');
     store.transact((tx) => schedule(tx, 'Reminded', { text: 'b' }, { at: Date.now() + 50 }));
     vi.advanceTimersByTime(50);
@@ -141,7 +141,7 @@ describe('a repeating timer', () => {
     return [fired, timer?.parked?.error ?? timer?.at];
   };
 
-  it('fires once for all times that it has missed, and keeps its rhythm', async () => {
+  it('fires once for all missed occurrences, and then keeps its original schedule', async () => {
     expect([await fireOnce(400), await fireOnce(450)]).toEqual([
       [1, 1300],
       [1, 1450],
@@ -218,7 +218,7 @@ describe('timers in a log', () => {
     expect(textsOf(standby)).toEqual(['a']);
   });
 
-  it.each([false, true])('keep their pace and their time through a jump of the clock (writes: %s)', (writes) => {
+  it.each([false, true])('keep their interval and timestamps through a clock jump (writes: %s)', (writes) => {
     useFakeTimers();
     const { definitions, errors } = reminders();
     let jump = 0;

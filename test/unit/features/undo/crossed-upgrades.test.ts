@@ -15,21 +15,21 @@ async function beforeUpgrade() {
   return run;
 }
 
-it('refuses a batch, and a range, whose table an upgrade has read since', async () => {
+it('refuses to undo a batch or a range if a later upgrade has read its table', async () => {
   const run = await beforeUpgrade();
   await expect(run(newer, undo(2))).rejects.toMatchObject(refusal);
   const range = (store: Store) => store.undo({ from: 1, actor: 'bob' } as never, { merge: true });
   await expect(run(newer, range)).rejects.toMatchObject(refusal);
 });
 
-it('refuses it when the upgrade has left the list, and the table has another name', async () => {
+it('refuses the undo even after the upgrade is removed from `upgrades` and the table is renamed', async () => {
   const run = await beforeUpgrade();
   await run(newer);
   const tables = { ...withoutCustomers.tables, clients: rowsWith({}, { aliases: ['customers'] }) };
   await expect(run({ tables }, undo(2))).rejects.toMatchObject(refusal);
 });
 
-it('refuses it when the table is dropped', async () => {
+it('refuses the undo even after the table that the upgrade has read is dropped', async () => {
   const run = await beforeUpgrade();
   await expect(run({ ...withoutCustomers, drop: ['customers'] }, undo(2))).rejects.toMatchObject(refusal);
 });
@@ -40,7 +40,7 @@ it('undoes a batch of other tables, and one after the upgrade', async () => {
   expect(await run(newer, undo(3), rowsOf('notes'))).toEqual([]);
 });
 
-it('refuses the batch of an upgrade, but not one whose metadata only have the same name', async () => {
+it("refuses to undo an upgrade's batch, but undoes a user's batch that has `upgrade` in its meta", async () => {
   const run = await beforeUpgrade();
   await expect(run(newer, undo(4))).rejects.toMatchObject({ code: 'Conflict', reason: 'UpgradeCrossed', offset: 4 });
   const buy = (store: Store) => store.transact((tx) => tx['notes']!.delete('n'), { meta: { upgrade: 'premium' } });

@@ -36,7 +36,7 @@ describe('undo of a batch in which rows expired', () => {
     store.check();
   });
 
-  it('restores a row as the body found it, without its reference', () => {
+  it('reverts the update of a row, but keeps the null that the expiry set in its reference', () => {
     const store = open();
     const { offset } = store.transact((tx) => tx.users.update('u', { text: 'new' }));
     store.transact((tx) => tx.locks.insert({ id: 'a', until: 20 }));
@@ -64,7 +64,7 @@ describe('undo of a batch in which rows expired', () => {
   });
 });
 
-it('undo accepts a row that goes with an expired one in the batch of the undo itself', () => {
+it('undo succeeds if its own batch deletes the row by cascade from an expired parent', () => {
   let now = 0;
   const store = createStore({ tables, clock: () => now, expiry: 'transactions' });
   store.transact((tx) => tx.locks.insert({ id: 'a', until: 10 }));

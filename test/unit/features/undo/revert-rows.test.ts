@@ -86,7 +86,7 @@ describe('store.undo', () => {
     expect(rowsOf(store).map((one) => 'id' in one && one.id)).toEqual(['a', 'c']);
   });
 
-  it('takes a row back under its old primary key', () => {
+  it('moves a row back to its old primary key', () => {
     const store = open();
     store.transact((tx) => tx.users.insert({ id: 'a', email: 'x' }));
     const { offset } = store.transact((tx) => [tx.users.delete('a'), tx.users.insert({ id: 'b', email: 'x' })]);

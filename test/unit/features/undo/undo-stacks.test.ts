@@ -58,7 +58,7 @@ describe('undoStacks', () => {
     expect([stacks.redo('ada'), texts()]).toEqual([undefined, 'a1 b1 c1']);
   });
 
-  it('keeps a batch that cannot be undone, so that the caller can go past it', () => {
+  it('keeps a conflicting batch on the stack, and lets the caller undo an earlier one by offset', () => {
     const { store, write, texts, stacks } = open();
     write('ada', 'a', 'a1');
     write('ada', 'b', 'b1');
@@ -69,7 +69,7 @@ describe('undoStacks', () => {
     expect([texts(), stacks.undoable('ada'), stacks.redoable('ada')]).toEqual(['b2', [2], [4]]);
   });
 
-  it('takes a batch from its user when somebody else undoes it', () => {
+  it("removes a batch from its author's stack when another user undoes it", () => {
     const { store, write, stacks } = open();
     write('ada', 'a', 'a1');
     store.undo(1, { meta: { actor: 'moderator' } });
@@ -182,7 +182,7 @@ describe('undoStacks after the history has changed', () => {
     expect([stacks.undoable('ada'), stacks.undoable('bob')]).toEqual([[], [1]]);
   });
 
-  it('begins at `from`, even if it is asked before', () => {
+  it('ignores batches before `from`, even if it is first read before the store reaches that offset', () => {
     const { store, write } = open();
     const stacks = undoStacks(store, { from: 2 });
     expect(stacks.undoable('ada')).toEqual([]);

@@ -74,7 +74,7 @@ describe('the transaction that undoes a batch', () => {
     expect([again.repeated, store.now().orders.size]).toEqual([true, 0]);
   });
 
-  it('keeps the numbers of sequences', () => {
+  it('does not roll back sequences', () => {
     const store = open();
     const insert = () => store.transact((tx) => tx.orders.insert({ id: `o${tx.nextId('order')}`, paid: false }));
     insert();

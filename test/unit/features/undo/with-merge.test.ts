@@ -56,7 +56,7 @@ describe('undo with merge', () => {
     expect(errorOf(() => store.undo(2, { merge, resolve: () => decision as never })).code).toBe(code);
   });
 
-  it('does not bring back a deleted row that would have expired, as a plain undo does', () => {
+  it('has a conflict for a deleted row that would have expired, whereas a plain undo restores it', () => {
     let now = 0;
     const locks = table(Span, { primaryKey: 'id', expires: 'high' });
     const store = createStore({ tables: { locks }, clock: () => now, expiry: 'transactions' });
@@ -120,7 +120,7 @@ describe('undo of a range', () => {
     expect(row()?.low).toBe(1);
   });
 
-  it('keeps a later value that the actor had also written once', () => {
+  it("keeps another user's later write, even if it equals a value that the actor had written", () => {
     const { store, row } = edited(['ada', { low: 2 }], ['bob', { high: 20 }], ['ada', { low: 3 }], ['bob', { low: 2 }]);
     store.undo(ofAda, { merge, resolve: () => 'ours' });
     expect(row()?.low).toBe(2);

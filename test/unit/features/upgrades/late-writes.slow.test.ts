@@ -28,7 +28,7 @@ async function rolledBack(savesSnapshots: boolean, release: Release, ...works: W
 }
 
 describe.each([false, true])('after a rollback (snapshots: %s)', (snapshots) => {
-  it('reports the batches at each start, until a new upgrade has read the table', async () => {
+  it('warns at each start of writes that the upgrade missed, until a new upgrade reads the table', async () => {
     const { log, warningsOf } = await rolledBack(snapshots, newer, note, customer('bob'), customer('cy'));
     expect((await planRelease({ ...newer, log })).warnings).toEqual([expect.stringContaining('batches 4 to 5')]);
     expect(await warningsOf(newer)).toMatchObject(late('batches 4 to 5'));
@@ -37,7 +37,7 @@ describe.each([false, true])('after a rollback (snapshots: %s)', (snapshots) => 
     expect(await warningsOf({ ...newer, upgrades: [split(), split('again')] })).toEqual([]);
   });
 
-  it('says nothing of other tables', async () => {
+  it('does not warn of writes to tables that the upgrade does not read', async () => {
     const { warningsOf } = await rolledBack(snapshots, newer, note);
     expect(await warningsOf(newer)).toEqual([]);
   });
@@ -49,7 +49,7 @@ describe.each([false, true])('after a rollback (snapshots: %s)', (snapshots) => 
   });
 });
 
-it('reports batches that the older release has deleted', async () => {
+it('warns of writes that the upgrade missed, even if the older release has compacted their batches', async () => {
   const compact = async (store: Store) => store.compact((await store.saveSnapshot()) + 1);
   const { warningsOf } = await rolledBack(false, newer, customer('bob'), customer('cy'), compact);
   expect(await warningsOf(newer)).toMatchObject(late('batches 3 to 4'));
@@ -61,7 +61,7 @@ it('tells releases apart that differ only in the upgrade', async () => {
   expect(await warningsOf(release)).toMatchObject(late('batch 3'));
 });
 
-it('says nothing of a script that has the newer tables without the upgrade', async () => {
+it('does not warn of writes by a script that defines the newer tables but not the upgrade', async () => {
   const { run } = releaseFolder();
   const errors: unknown[] = [];
   await run(older, customer('ada'));

@@ -259,7 +259,7 @@ describe('an upgrade of a log', () => {
 describe('an upgrade in portions', () => {
   const portions = { of: 'customers', rows: 2 } as const;
 
-  it('gets all rows in transactions of their own', async () => {
+  it('processes all rows, with one transaction for each portion', async () => {
     const { one, calls } = split(portions);
     const store = await open(await oldLog(), [one]);
     // The first time is a rehearsal.

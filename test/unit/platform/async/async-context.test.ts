@@ -4,7 +4,7 @@ import { detached } from '../../../../src/platform/async/async-context.js';
 import { watchContexts, withoutContext } from '../../../support/async/contexts.js';
 
 describe('detached', () => {
-  it('leaves the context for work and its continuations, and comes back, also after an error', async () => {
+  it('runs work and its continuations outside the async context, then restores it, even after an error', async () => {
     const { request, seen, note } = watchContexts();
     await request.run('A', async () => {
       await detached(() => Promise.resolve().then(() => note('later')));

@@ -33,7 +33,7 @@ describe('flatten', () => {
     expect(seen).toEqual(['read 1,2', 'closed']);
   });
 
-  it('answers calls in order that do not wait for each other', async () => {
+  it('resolves concurrent calls in the order in which they were made', async () => {
     const { items } = source([1, 2], [3], [4, 5]);
     const first = await items.next();
     const steps = await Promise.all([items.next(), items.next(), items.next(), items.return!(), items.next()]);

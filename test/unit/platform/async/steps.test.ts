@@ -20,13 +20,13 @@ const valueAt = (i: number): number => {
   return i;
 };
 
-it('steps give the same result with promises and without', async () => {
+it('runSteps and runStepsNow give the same result, whether the steps yield promises or values', async () => {
   expect(runStepsNow(sum(valueAt))).toBe('5, 1 failed');
   expect(await runSteps(sum(valueAt))).toBe('5, 1 failed');
   expect(await runSteps(sum((i) => Promise.resolve(i).then((value) => valueAt(value))))).toBe('5, 1 failed');
 });
 
-it('steps do not wait for a promise of `resolvedNow`, which is a promise for everyone else', async () => {
+it('steps unwrap a `resolvedNow` promise synchronously, and other code can use it as a promise', async () => {
   expect(runStepsNow(sum(resolvedNow))).toBe('6, 0 failed');
   expect(await runSteps(sum((i) => resolvedNow(i).then((value) => 2 * value)))).toBe('12, 0 failed');
 });

@@ -4,7 +4,7 @@ import { TextCache } from '../../../../src/platform/collections/text-cache.js';
 
 const create = () => ({});
 
-it('drops the least recently used values when the keys are too long together', () => {
+it('evicts the least recently used values when the total length of the keys exceeds the limit', () => {
   const cache = new TextCache(4);
   const [a, b] = ['aa', 'bb', 'aa', 'cc'].map((key) => cache.get(key, create));
   expect(cache.get('aa', create)).toBe(a);

@@ -99,7 +99,7 @@ describe('purely', () => {
     expect(() => purely('it', () => raise(error))).toThrow(error);
   });
 
-  it('returns the real functions to code that saves them for later', () => {
+  it('lets references to Date and Math.random that were saved inside it work normally afterwards', () => {
     const { now, random, later } = purely('it', () => ({ now: Date.now, random: Math.random, later: Date }));
     expect(now()).toBeGreaterThan(1e12);
     expect(random()).toBeLessThan(1);

@@ -42,7 +42,7 @@ describe('the rows that a batch makes a live query read', () => {
     expect(costOf(live, write, 500)).toBe(cost);
   });
 
-  it('are four spare rows at first, and as many as the limit once those have run out', () => {
+  it('include four rows beyond the limit at first, and `limit` more once those are used up', () => {
     const store = tracker(200);
     const first = query('issues', { limit: 20 });
     let results: unknown[] = [];
@@ -52,7 +52,7 @@ describe('the rows that a batch makes a live query read', () => {
     expect(results.at(-1)).toEqual(first(store.now()));
   });
 
-  it('are as few in a store that keeps one batch', () => {
+  it('do not increase if the store keeps only one batch', () => {
     const options = { keep: { batches: 1 } };
     expect(costOf(teams, (tx) => tx.issues.update(0, { assignee: 1 }), 500, options)).toBe(2);
   });
@@ -63,7 +63,7 @@ describe('the rows that a batch makes a live query read', () => {
     expect(rowsRead(() => store.transact((tx) => tx.users.update(0, { name: 'x' })))).toBe(0);
   });
 
-  it('stay in proportion to the writes while the maximum leaves again and again', () => {
+  it('stay proportional to the writes while each write removes the current extreme value', () => {
     const store = tracker(600);
     const results = resultsOf(
       store.live(query('issues', { measures: { top: { max: 'points' }, low: { min: 'rank' } } })),

@@ -33,7 +33,7 @@ describe('a live query that is data', () => {
     expect(results.slice(1)).toEqual([{ offset: 2, value }]);
   });
 
-  it('counts no rows that join or leave a partner which stops matching in the same batch', () => {
+  it('does not count rows added to or removed from a parent that stops matching in the same batch', () => {
     const store = tracker(200);
     const named = (name: string) =>
       query('issues', { where: { $has: { assignee: { name } } }, measures: { n: 'count' } });
@@ -76,7 +76,7 @@ describe('a live query that is data', () => {
     expect(results).toEqual([[[{ team: 'team 0' }, { team: 'team 1' }]], [[{ team: 'team 1' }]]]);
   });
 
-  it('finds the next minimum and maximum of groups with many values, also of rows without a partner', () => {
+  it('finds the next minimum and maximum of groups with many values, also for rows without a joined row', () => {
     const [store, random] = [tracker(200), new TestRandom(1)];
     const measures = { low: { min: 'rank' }, top: { max: 'rank' } } as const;
     const ranges = query('issues', { groupBy: { team: 'assignee.team' }, measures });
@@ -152,7 +152,7 @@ describe('a live query that is data', () => {
     expect(seen).toEqual([1, 2, 3, 4, 5].map((offset) => [offset, 11 - offset]));
   });
 
-  it('shows a new subscriber what was written just before, although an equal query has yet to get it', () => {
+  it('shows a new subscriber the latest write, even if an equal live query has not yet processed it', () => {
     const store = tracker(10);
     const early = resultsOf(store.live(total));
     let late: unknown[] = [];
@@ -209,7 +209,7 @@ describe('changesOf', () => {
     expect(results[1]).toEqual({ ...NONE, moved: [{ key: 9, from: 0, to: 3, row: { id: 9, points: 1 } }] });
   });
 
-  it('refuses what would lose changes, and what has no list', () => {
+  it('refuses the option `equal`, use outside store.live, and queries whose result is not a list', () => {
     const store = tracker(10);
     expect(resultsOf(store.live(changesOf(ranks), { equal: () => true }))).toEqual(['OptionInvalid']);
     expect(() => changesOf(ranks)(store.now())).toThrow('must be passed to store.live');

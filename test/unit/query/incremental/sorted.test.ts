@@ -7,7 +7,7 @@ import { insertSorted, removeSorted } from '../../../../src/query/incremental/so
 const ascending = (a: number, b: number) => a - b;
 
 describe('a long sorted list', () => {
-  it.each([3, 150])('takes and loses %i items with few comparisons', (count) => {
+  it.each([3, 150])('inserts and removes %i items with few comparisons', (count) => {
     const list = Array.from({ length: 10_000 }, (_, i) => 2 * i);
     const items = [20_001, ...Array.from({ length: count - 1 }, (_, i) => ((i * 7919) % 10_000) * 2 - 1)];
     let comparisons = 0;

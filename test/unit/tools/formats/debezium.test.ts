@@ -87,7 +87,7 @@ describe('toDebezium', () => {
 });
 
 describe('the id of a change', () => {
-  it('differs for different things, and fits into a header', () => {
+  it('differs by lineage, offset, load, table, key and kind, and fits into a header', () => {
     const keys = ['1', 1, 1n, ['1', '2'], '1,2', new Date(0), new Date(0).toISOString(), 'ü\r\n'.repeat(1000)];
     const reset = { ...message, marker: 'reset', changes: [], tables: ['people', 'staff'] };
     const ids = [

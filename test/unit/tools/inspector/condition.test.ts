@@ -25,7 +25,7 @@ describe('a filter', () => {
     expect(() => holds('two words')).toThrow('expected =, <, contains or the like after two');
   });
 
-  it('reads times as the clocks of the user show them', () => {
+  it("interprets times in the user's time zone", () => {
     expect(holds('due = "2026-03-01 11:00"', 'Europe/Paris')).toBe(true);
     expect(holds('due = 2026-03-01T10:00', 'Europe/Paris')).toBe(false);
     expect(holds('due = 2026-03-01T10:00Z', 'Europe/Paris')).toBe(true);

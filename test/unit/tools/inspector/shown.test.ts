@@ -23,7 +23,7 @@ describe('a value in an answer', () => {
     ]);
   });
 
-  it('tells an object from what looks like another type', () => {
+  it('stays a plain object even if its keys look like type tags or __proto__', () => {
     const disguised = JSON.parse('{"date": 5, "__proto__": {"polluted": true}}') as object;
     const value = JSON.parse(JSON.stringify(shown(disguised, CELL))) as object;
     const inner = { fields: [['polluted', true]], length: 1 };

@@ -4,7 +4,7 @@ import { parseWhere } from '../../../../src/tools/inspector/where.js';
 
 // cli/test/where.test.ts has a case for each operator.
 describe('parseWhere', () => {
-  it('accepts any field unless it knows them', () => {
+  it('accepts any field name unless the option `fields` lists the valid ones', () => {
     expect(parseWhere('color is missing')({ id: 1 })).toBe(true);
     expect(() => parseWhere('color is missing', { fields: ['id'] })).toThrow(
       'there is no field color; the fields are id',
@@ -16,7 +16,7 @@ describe('parseWhere', () => {
     expect(() => parseWhere('id constructor 3')).toThrow('expected =, <, contains or the like');
   });
 
-  it('reads a value as the type that each row has', () => {
+  it("converts a literal to the type of the field's value in each row", () => {
     const rows = [5, 5n, '5', 6, '10', null, undefined].map((a) => ({ a }));
     expect(rows.map(parseWhere('a = 5'))).toEqual([true, true, true, false, false, false, false]);
     expect(rows.map(parseWhere('a > 5'))).toEqual([false, false, false, true, false, false, false]);

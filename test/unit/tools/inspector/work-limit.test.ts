@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 
 import { WorkLimit } from '../../../../src/tools/inspector/work-limit.js';
 
-it('lets a search go on for a limited time, and the program run in between', async () => {
+it('stops a search at its time limit, and yields to the event loop while it runs', async () => {
   let now = 0;
   const work = new WorkLimit(() => now);
   let turns = 0;

@@ -9,8 +9,8 @@ import { allowWarnings } from '../../../support/assertions/warnings.js';
 
 allowWarnings('ErasureIncomplete');
 
-describe('other batches', () => {
-  it('are merged by field, and win a conflict unless a function decides it', async () => {
+describe('replayed batches that are not commands', () => {
+  it('are merged by field, and win a conflict unless `resolve` decides otherwise', async () => {
     const { store } = await withDeposits(10);
     store.transact((tx) => tx.accounts.update('a', { owner: 'bob' }));
     store.transact((tx) => tx.accounts.update('a', { balance: 11 }));
@@ -34,7 +34,7 @@ describe('other batches', () => {
     expect(report.differences[1]).toMatchObject({ outcome: { replayed: { code: 'UniqueViolation' } } });
   });
 
-  it('fire only the timers that the fork has, with its data', async () => {
+  it("fire only the timers that exist in the fork, with the fork's event data", async () => {
     const { store, send, wait } = recordedShop();
     for (const text of ['none', 'twice', 'same', 'other']) await send('remind', text);
     await wait(100);
@@ -59,7 +59,7 @@ describe('other batches', () => {
     expect(report).toMatchObject({ differences: [{ offset: 1 }], rows: [{ table: 'holds', kind: 'insert' }] });
   });
 
-  it('keep a row that they write after its expiry, as the store did', async () => {
+  it('keep a row that was already expired when they wrote it, as the original store did', async () => {
     const { store } = recordedShop();
     store.transact((tx) => tx.holds.insert({ id: 'a', until: tx.at }));
     const { report, onto } = await replayed(store);
@@ -67,7 +67,7 @@ describe('other batches', () => {
     expect(onto.now().holds.size).toBe(1);
   });
 
-  it('keep a row that they put back after it has expired with another', async () => {
+  it('keep a row that they reinsert after it was deleted by cascade from an expired parent', async () => {
     const references = { hold: { fields: ['id'], to: () => tables.holds, onDelete: 'cascade' } } as const;
     const seats = table(t.strict({ id: t.string }), { primaryKey: 'id', references });
     let now = 0;
@@ -77,7 +77,7 @@ describe('other batches', () => {
     expect((await replayed(store)).report).toMatchObject({ differences: [], rows: [] });
   });
 
-  it('delete an expired row that only the body could delete', async () => {
+  it("delete an expired row whose deletion was blocked until the transaction's own writes", async () => {
     const seats = table(t.strict({ id: t.string, hold: t.union([t.string, t.null]) }), {
       primaryKey: 'id',
       indexes: { byHold: { on: ['hold'], unique: true } },
@@ -95,7 +95,7 @@ describe('other batches', () => {
     expect(onto.now().holds.size).toBe(0);
   });
 
-  it('let no rows expire where the store has only parked a timer', async () => {
+  it('expire no rows if the original batch only parked a timer', async () => {
     const options = { tables, events, timers: 'manual', expiry: 'transactions', onError: () => undefined } as const;
     using store = createStore(options);
     store.transact((tx) => {
@@ -107,7 +107,7 @@ describe('other batches', () => {
     expect([store.head, store.now().holds.size, onto.now().holds.size]).toEqual([2, 1, 1]);
   });
 
-  it.each(['expired', 'live'])('let no rows expire where the store has erased a field of the %s row', async (key) => {
+  it.each(['expired', 'live'])('expire no rows if the original batch erased a field of the %s row', async (key) => {
     const fields = t.strict({ id: t.string, owner: t.string, until: t.number });
     const locks = table(fields, { primaryKey: 'id', expires: 'until' });
     using store = createStore({ tables: { ...tables, locks }, events, expiry: 'transactions', clock: () => 1000 });
@@ -121,7 +121,7 @@ describe('other batches', () => {
     expect([store.now().locks.size, onto.now().locks.size]).toEqual([3, 3]);
   });
 
-  it('let no rows expire where the store has run an upgrade', async () => {
+  it('expire no rows if the original batch was an upgrade', async () => {
     using old = createStore({ tables, events, expiry: 'transactions', clock: () => 1000 });
     old.transact((tx) => ['a', 'b'].map((id) => tx.holds.insert({ id, until: 1000 })));
     const extend = upgrade({

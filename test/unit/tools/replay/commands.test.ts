@@ -66,7 +66,7 @@ describe('changed handlers', () => {
     expect(await replay(store, { onto, commands })).toMatchObject({ differences: [], rows: [{ key: 'own' }] });
   });
 
-  it('returns the page tokens of the store', async () => {
+  it('gives a replayed command the same page tokens as the original store', async () => {
     const page = command(t.null, (tx) => tx.accounts.page({ limit: 1 }));
     const { store, send } = recordedShop({}, { commands: { ...commands, page } });
     for (const id of ['a', 'b', 'c']) await send('open', id);
@@ -152,7 +152,7 @@ describe('releases', () => {
 });
 
 describe('commands that cannot run again', () => {
-  it('merges and lists them', async () => {
+  it('have their stored changes merged, and are listed with the reason', async () => {
     const { store, send } = await withDeposits();
     await send('signUp', 'secret');
     await send('rename', 'a');
@@ -173,7 +173,7 @@ describe('commands that cannot run again', () => {
     [(user: object) => structuredClone(user), '*'],
     [(user: object) => ({ ...user }), '*'],
     [(user: object) => Object.hasOwn(user, 'team'), 'team'],
-  ])('merges one that uses the user as in %s', async (use, field) => {
+  ])('include one that reads unrecorded fields of the user, as in %s', async (use, field) => {
     const { store } = await withDeposits();
     const { report } = await replayed(store, { open: command(t.string, (_tx, _id, { user }) => use(user)) });
     expect(report).toMatchObject({ merged: [{ reason: 'user', field }], rows: [] });
@@ -186,7 +186,7 @@ describe('commands that cannot run again', () => {
     expect((await replayed(store, { copy })).report.verdict).toBe('same');
   });
 
-  it('merges one that reads events which are gone', async () => {
+  it('include one that reads events which have been compacted', async () => {
     const { store, send } = await withDeposits(1, 2);
     await send('statement', 'a');
     store.compact(4);
@@ -194,7 +194,7 @@ describe('commands that cannot run again', () => {
     expect((await replay(store, { onto, commands })).merged).toMatchObject([{ reason: 'history' }]);
   });
 
-  it('calls a range without records untested', async () => {
+  it('give the verdict "untested" if the range has no command records', async () => {
     const { store, send } = recordedShop({}, { record: false });
     await send('open', 'a');
     expect((await replayed(store)).report).toMatchObject({ verdict: 'untested', merged: [{ reason: 'unrecorded' }] });

@@ -36,7 +36,7 @@ describe('a command that failed and now succeeds', () => {
     return { store, ...(await replayed(store, { add }, options)) };
   }
 
-  it('refuses the merge until each is accepted, and then brings its events', async () => {
+  it('blocks the merge until each warning is ignored, and then its events are merged', async () => {
     const { store, onto } = await attempts();
     const ignoreWarnings = ({ offset }: { offset: number }) => offset === 2;
     expect(await refusals(store, onto, { ignoreWarnings, events: true })).toEqual(['outcome 3 add', 'event 3 add']);
@@ -64,14 +64,14 @@ describe('a command that succeeded and now fails', () => {
   it.each([
     [new Rejection('Banned', 'not for sale'), []],
     [new TypeError('a new bug'), ['outcome 1 order']],
-  ])('with %s has the refusals %j', async (error, expected) => {
+  ])('with %s blocks the merge with the warnings %j', async (error, expected) => {
     const { store, send } = recordedShop();
     await send('order', 'tea');
     expect(await refusals(store, (await replayed(store, failing(error))).onto)).toEqual(expected);
     expect(store.now().orders.size).toBe(expected.length);
   });
 
-  it('is taken back after other corrections only if it has read nothing, and a report has it', async () => {
+  it('blocks the merge after other corrections, unless it read nothing and is in a replay report', async () => {
     const order = command(t.string, (tx, item) => {
       if (item === 'junk' || tx.accounts.getOrThrow('a').balance > 10) throw new Rejection('Refused', 'no');
     });
@@ -82,7 +82,7 @@ describe('a command that succeeded and now fails', () => {
     expect(await refusals(store, onto, { catchUp: true })).toEqual(['outcome 4 order', 'outcome 5 order']);
   });
 
-  it('has read something even if it turns every error into a rejection', async () => {
+  it('is known to have read rows even if it turns every error into a rejection', async () => {
     const order = command(t.string, (tx) => {
       try {
         if (tx.accounts.getOrThrow('a').balance > 10) throw new Error('too rich');
@@ -109,7 +109,7 @@ it.each([
   [['b', 'c'], ['a', 'b', 'c'], ['a']],
   [['b:1'], ['a:1', 'b:2'], ['a']],
   [['a:1'], ['a:2', 'a:3'], []],
-])('a command that emitted %j and now emits %j brings %j along', async (before, after, expected) => {
+])('a command that emitted %j and now emits %j has events merged into streams %j', async (before, after, expected) => {
   const emitting = (texts: readonly string[]) => ({
     remind: command(t.null, (tx) => {
       for (const text of texts) tx.emit('Reminded', { text }, { stream: text[0]! });
@@ -138,7 +138,7 @@ describe('ids of newId', () => {
     [['ada', 'hold'], []],
     [['ada', 'gift'], []],
     [['bob'], []],
-  ])('that are drawn for %j have the refusals %j', async (targets, expected) => {
+  ])('that the replay generates for %j block the merge with the warnings %j', async (targets, expected) => {
     const { store, send } = recordedShop({}, { commands: drawing('ada') });
     await send('open', '');
     expect(await refusals(store, (await replayed(store, drawing(...targets))).onto)).toEqual(expected);
@@ -154,7 +154,7 @@ describe('a merge is refused for', () => {
     expect(report.skipped).toContainEqual(expect.objectContaining({ reason: 'NotRun', name: 'pay' }));
   });
 
-  it('values of the clock, also in an ignored field', async () => {
+  it('a command that reads the clock, even if the value goes into an ignored field', async () => {
     const { store } = await withDeposits();
     const open = command(t.string, (tx, id) => tx.accounts.insert({ id, owner: 'ada', balance: Date.now() }));
     const { onto } = await replayed(store, { open }, { ignore: ['accounts.balance'] });
@@ -170,14 +170,14 @@ describe('a merge is refused for', () => {
   });
 });
 
-describe('an unnamed timer that the mend adds', () => {
+describe('an unnamed timer that a corrected handler adds', () => {
   const reminding = (from: number) => ({
     remind: command(t.array(t.string), (tx, texts) => {
       for (const text of texts.slice(from)) schedule(tx, 'Reminded', { text }, { at: tx.at + 100 });
     }),
   });
 
-  it.each([true, false])('leaves room for those of later batches (catchUp: %s)', async (catchUp) => {
+  it.each([true, false])('does not collide with the timers of later batches (catchUp: %s)', async (catchUp) => {
     const { store, send } = recordedShop({}, { commands: reminding(1) });
     await send('remind', ['ada']);
     const { onto } = await replayed(store, reminding(0));
@@ -187,7 +187,7 @@ describe('an unnamed timer that the mend adds', () => {
     expect(listTimers(store.now()).map(({ data }) => data['text'])).toEqual(['job', 'bob', 'ada']);
   });
 
-  it('refuses the merge if it has taken the key of one that has fired', async () => {
+  it('blocks the merge if it reuses the key of a timer that has fired', async () => {
     const { store, send, wait } = recordedShop({}, { commands: reminding(1) });
     await send('remind', ['ada', 'bob']);
     await wait(100);
@@ -196,7 +196,7 @@ describe('an unnamed timer that the mend adds', () => {
 });
 
 describe('commands after the replay', () => {
-  it('that write the same do not refuse the merge, and leave the fork as it is', async () => {
+  it('do not block the merge or change the fork if they would write the same rows there', async () => {
     const { store, send } = await withDeposits(10);
     const { onto } = await replayed(store, doubling);
     await send('rename', 'a');
@@ -205,7 +205,7 @@ describe('commands after the replay', () => {
     expect([onto.head, store.now().accounts.get('a')]).toEqual([2, { id: 'a', owner: 'clerk', balance: 20 }]);
   });
 
-  it('that would write differently refuse it, unless it catches up or they are accepted', async () => {
+  it('that would write differently block the merge, unless `catchUp` is set or the warning is ignored', async () => {
     const copy = command(t.null, (tx) => void tx.accounts.put({ ...tx.accounts.getOrThrow('a'), id: 'copy' }));
     const results = [];
     for (const options of [{}, { catchUp: true }, { ignoreWarnings: ['later'] }]) {
@@ -248,7 +248,7 @@ describe('commands after the replay', () => {
     expect(await refusals(store, onto as never)).toEqual(['later 3 add']);
   });
 
-  it('that would emit another event refuse it', async () => {
+  it('that would emit a different event block the merge', async () => {
     const check = command(t.null, (tx) => {
       if (tx.accounts.getOrThrow('a').balance > 10) tx.emit('Reminded', { text: 'rich' });
     });
@@ -275,7 +275,7 @@ describe('commands after the replay', () => {
     expect((await store.merge(onto, { events: true })).events).toMatchObject([{ data: { text: 'sorry' } }]);
   });
 
-  it('are caught up with only after a replay, and by the real clock', async () => {
+  it('cannot be merged with `catchUp` if the fork was not replayed, or its clock was advanced', async () => {
     const { store } = await withDeposits(10);
     const { onto } = await replayed(store);
     await onto.advanceTo(5000);

@@ -21,7 +21,7 @@ async function withSavedForm(edit: object) {
 }
 
 describe.each([{ owner: 'bob' }, {}])('a form that is saved with the edit %o', (edit) => {
-  it('is reported for the corrected field, and does not refuse the merge', async () => {
+  it('is reported as overwriting the corrected field, and does not block the merge', async () => {
     const store = await withSavedForm(edit);
     const { report, onto } = await replayed(store, fixed);
     expect(report.overwrites).toEqual([
@@ -49,7 +49,7 @@ it('does not report a field that the user has changed', async () => {
   expect((await replayed(await withSavedForm({ balance: 7 }), fixed)).report).not.toHaveProperty('overwrites');
 });
 
-it('lists each save once the earlier ones are excluded, and no command that builds on the correction', async () => {
+it('lists each overwrite once earlier ones are excluded, but no command that reads the corrected row', async () => {
   const rename = command(Account, (tx, { id, owner }) => void tx.accounts.put({ ...tx.accounts.get(id)!, owner }));
   const { store, send } = recordedShop({}, { commands: { ...commands, save, rename } });
   const submit = (name: string, owner: string) => send(name, { ...store.now().accounts.get('a'), owner });

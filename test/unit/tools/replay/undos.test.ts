@@ -42,7 +42,7 @@ it.each(['pay undo', 'pay close undo', 'pay pay undo undo redo', 'pay close pay 
   },
 );
 
-it('warns of an undo whose compensation or range has got other changes', async () => {
+it('warns of an undo with `compensate` or a range if the replay has changed the undone batches', async () => {
   for (const target of [2, { from: 2, actor: 'ada' }]) {
     const { store } = await withDeposits(10);
     store.undo(target as number, { merge: true, compensate: (tx) => tx.emit('Added', { id: 'a', amount: -10 }) });
@@ -51,7 +51,7 @@ it('warns of an undo whose compensation or range has got other changes', async (
   }
 });
 
-it('does not take an erased undo for a removed command', async () => {
+it('recognizes an undo as a built-in command even after an erasure of its row', async () => {
   const { store, send } = await withDeposits();
   await send('rename', 'a');
   await send('memoir.undo');

@@ -65,7 +65,7 @@ describe('a recorded input', () => {
     [z.string().max(5).catch(''), 'different'],
     [z.string().overwrite(longer), 'same NotValidated'],
     [z.string().transform(longer).pipe(z.string()), 'same NotValidated'],
-  ])('gets the changes of a new schema only if they can be repeated (%#)', async (code, expected) => {
+  ])('is transformed by a new schema only if the transform is idempotent (%#)', async (code, expected) => {
     expect(await verdictOf(Loose, z.object({ code }))).toBe(expected);
   });
 

@@ -12,7 +12,7 @@ allowWarnings('ErasureIncomplete');
 const REFUSED = { code: 'Conflict', reason: 'ReplayWarning' };
 
 describe('an erasure', () => {
-  it('refuses the merge of a command that missed the erased row, until that is excluded', async () => {
+  it('blocks the merge if a command is replayed without the erased row, until it is excluded', async () => {
     const count = command(t.null, (tx) => void tx.accounts.put({ id: 'n', owner: '', balance: tx.orders.count() }));
     const { store, send } = recordedShop({}, { commands: { ...commands, count } });
     await send('order', 'tea');
@@ -36,7 +36,7 @@ describe('an erasure', () => {
 });
 
 describe('an earlier correction', () => {
-  it('refuses a merge only if its commands have run again', async () => {
+  it('blocks a merge only if the corrected commands were replayed again', async () => {
     const { store } = await withDeposits(10);
     await store.merge((await replayed(store, doubling)).onto);
     using later = await store.fork({ at: 2 });
@@ -61,7 +61,7 @@ describe('an earlier correction', () => {
   });
 });
 
-describe('additional ids', () => {
+describe('additional ids that a replay allocates', () => {
   async function catchUp(idGap: number) {
     const order = command(t.string, (tx, _item, info) => commands.order.handler(tx, 'allowed', info));
     const { store, send } = recordedShop();
@@ -73,11 +73,11 @@ describe('additional ids', () => {
     return Array.from(store.now().orders.scan(), ({ id, item }) => id + item);
   }
 
-  it('refuse a merge once the store has drawn them', () => expect(catchUp(0)).rejects.toMatchObject(REFUSED));
+  it('block a merge if the store has allocated them, too', () => expect(catchUp(0)).rejects.toMatchObject(REFUSED));
 
-  it('leave a gap for traffic', async () => expect(await catchUp(10)).toEqual(['1tea', '11allowed']));
+  it("avoid the store's new ids with idGap", async () => expect(await catchUp(10)).toEqual(['1tea', '11allowed']));
 
-  it('also count if a transaction of the fork has drawn them', async () => {
+  it('also cause a warning if a direct transaction on the fork has allocated them', async () => {
     const { store, send } = recordedShop();
     await send('order', 'tea');
     using onto = await store.fork({ at: 0 });
@@ -85,7 +85,7 @@ describe('additional ids', () => {
     expect((await replay(store, { onto, commands })).warnings).toContainEqual(expect.objectContaining({ kind: 'id' }));
   });
 
-  it('may take the id that a user was given', async () => {
+  it('cause a warning if they may displace an id that was returned to a user', async () => {
     const order = command(t.string, (tx, item, info) =>
       ['gift', item].map((one) => commands.order.handler(tx, one, info)),
     );
@@ -109,7 +109,7 @@ describe('a fired timer that differs', () => {
     expect((await replayed(store, { subscribe })).report.warnings).toMatchObject([{ kind: 'timer', offset: 2 }]);
   });
 
-  it('refuses only a merge with timers', async () => {
+  it('blocks the merge only with `timers: true`', async () => {
     const remind = command(t.string, (tx, text) => schedule(tx, 'Reminded', { text }, { at: tx.at + 200 }));
     const { store, send, wait } = recordedShop();
     await send('remind', 'tea');
@@ -120,15 +120,15 @@ describe('a fired timer that differs', () => {
   });
 });
 
-describe('another batch', () => {
-  it('refuses the merge if it has won a conflict that nobody has decided', async () => {
+describe('a batch that is not a command', () => {
+  it('blocks the merge if it has won a conflict that `resolve` did not decide', async () => {
     const { store } = await withDeposits(10);
     store.transact((tx) => tx.accounts.update('a', { balance: 11 }));
     await expect(store.merge((await replayed(store, doubling)).onto)).rejects.toMatchObject({ ...REFUSED, offset: 3 });
     expect((await replayed(store, doubling, { resolve: () => 'theirs' })).report.warnings).toEqual([]);
   });
 
-  it('refuses the merge if it was left out', async () => {
+  it('blocks the merge if the replay had to skip it', async () => {
     const order = command(t.string, (tx, _item, info) => commands.order.handler(tx, 'jam', info));
     const { store, send } = recordedShop();
     await send('order', 'tea');

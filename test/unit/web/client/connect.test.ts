@@ -17,7 +17,7 @@ async function synced(user = 'ada', link?: Link, more = {}) {
   return { ...desk, client, seen, votes };
 }
 
-it('answers at once, and tells loading from empty', async () => {
+it('a live query emits immediately, and distinguishes loading from an empty result', async () => {
   const seen = watch(servedDesk().clientOf().live(allComments));
   expect(seen.all).toEqual([{ value: [], isLoading: true }]);
   await expect.poll(() => seen.all.slice(1)).toEqual([{ value: [], isLoading: false }]);
@@ -67,7 +67,7 @@ it('runs a command once if its answer is lost, and does not show it twice meanwh
   expect([votes(), store.now().tickets.get('t1')!.votes]).toEqual([[0, 1], 1]);
 });
 
-it('runs a waiting command again on each change from the server, and takes it back when it is refused', async () => {
+it('reruns a pending command on each change from the server, and rolls it back when it is refused', async () => {
   const { promise: held, release } = gate();
   const { client, store, votes } = await synced('ada', (path, send) =>
     path === 'commands' ? held.then(send) : send(),
@@ -99,7 +99,7 @@ it('makes the same ids as the server', async () => {
   expect(seen.last()).toBe(shown);
 });
 
-it('leaves a command to the server if it needs nextId, a hidden field or a range that is not synced', async () => {
+it('skips the optimistic run if a command needs nextId, a hidden field or a range that is not synced', async () => {
   const { client, votes } = await synced('guest');
   const numbered = client.run('numbered', 't1');
   expect(client.peek(allComments).value).toEqual([]);
@@ -216,7 +216,7 @@ it('past the limit on subscriptions, ends the unused ones and then fails only th
   expect(first!.error).toMatchObject({ problem: { limit: { name: 'subscriptionsPerConnection' } } });
 });
 
-it('fails only a query that is too large, and reconnects with one that fits into a request only once', async () => {
+it('fails only the query that exceeds bodyBytes, and reconnects with one above half that limit', async () => {
   const client = servedDesk({ limits: { bodyBytes: 2000 } }).clientOf();
   const [fitting, large] = [1200, 3000].map((length) =>
     watch(client.live(query('tickets', { where: { team: { ne: 'x'.repeat(length) } } }))),
@@ -272,7 +272,7 @@ it('keeps showing a command that a restored server has accepted until the state 
   expect(votes()).toEqual([0, 1]);
 });
 
-it('ends a command that a restore has taken back', async () => {
+it('resolves an accepted command that a server restore has lost, and removes its optimistic changes', async () => {
   const { client, restored, serving, votes } = await betweenLineages();
   serving['sync'] = () => Promise.reject(new Error('down'));
   client.reconnect();
@@ -283,7 +283,7 @@ it('ends a command that a restore has taken back', async () => {
   expect([await voting, votes()]).toEqual([1, [0, 1, 0]]);
 });
 
-it('lets the browser ask before a page is left whose waiting commands are not stored', async () => {
+it('prompts on beforeunload while there are pending commands that are not persisted', async () => {
   const window = new EventTarget();
   vi.stubGlobal('addEventListener', window.addEventListener.bind(window));
   vi.stubGlobal('removeEventListener', window.removeEventListener.bind(window));

@@ -45,7 +45,7 @@ it('holds a command while its user is in another store, and sends it when she is
   expect(await warnings()).toMatchObject([{ reason: 'CommandsHeld', isWarning: true }]);
 });
 
-it('learns of the other store from a refused command, and asks for no login', async () => {
+it('detects from a refused command that its user has switched stores, and does not ask for a login', async () => {
   const { client, shown, session, notes } = await setUp();
   const needs = new Set<unknown>();
   client.statusChanges().subscribe((status) => needs.add(status.needs));
@@ -57,7 +57,7 @@ it('learns of the other store from a refused command, and asks for no login', as
   expect([await notes(), [...needs]]).toEqual([[['a1'], ['b1']], [undefined]]);
 });
 
-it('gives a command to the first store that answers, even if no state comes from there', async () => {
+it('binds queued commands to the first store that answers, even before any state is synced from it', async () => {
   let hasSync = false;
   const { client, notes, switchTo } = await setUp(
     (send) => (path, init) => (hasSync || path !== '/sync' ? send(path, init) : new Promise(() => {})),
@@ -73,7 +73,7 @@ it('gives a command to the first store that answers, even if no state comes from
   expect(await notes()).toEqual([['a1'], ['b1']]);
 });
 
-it('takes a store with the same name and another lineage for the same one', async () => {
+it('treats a store with the same name but another lineage as the same store', async () => {
   const { stores, client, notes, warnings } = await setUp();
   await client.run('add', 'a1');
   client.disconnect();
@@ -84,7 +84,7 @@ it('takes a store with the same name and another lineage for the same one', asyn
   expect([await notes(), await warnings()]).toEqual([[['a2'], []], []]);
 });
 
-it('tells a store from its copy, which has the same lineage and is behind it', async () => {
+it('distinguishes a store from its copy, which has the same lineage and a lower offset', async () => {
   const { stores, dir, client, shown, notes, switchTo } = await setUp();
   await client.run('add', 'both');
   await stores.export('ä', join(dir, 'copy'));
@@ -97,7 +97,7 @@ it('tells a store from its copy, which has the same lineage and is behind it', a
   expect(await notes()).toEqual([['a1', 'a2', 'both'], ['both']]);
 });
 
-it('follows its user when a query answers from another store', async () => {
+it('switches to the new store of its user when a query is answered from that store', async () => {
   const { client, shown, session, notes, warnings } = await setUp();
   await client.run('add', 'a1');
   session.team = 'b';
@@ -106,7 +106,7 @@ it('follows its user when a query answers from another store', async () => {
   expect([await notes(), shown.ids, await warnings()]).toEqual([[['a1'], ['b1']], ['b1'], []]);
 });
 
-it('lets the server refuse a command that knows only the lineage of its store', async () => {
+it("relies on the server to refuse a command for another store if it knows only that store's lineage", async () => {
   let isOld = true;
   let hasSync = true;
   const statuses: number[] = [];

@@ -70,7 +70,7 @@ it.each([
   ['add', 2, [{ id: 1, owner: 'bob' }, { id: 2 }]],
   ['assign', 1, [{ id: 1 }]],
   ['reset', 1, [{ id: 1, owner: 'nobody' }]],
-] as const)('does not warn of %s, which does the same without the property', async (name, id, rows) => {
+] as const)('does not warn of %s, which has the same result if the property is omitted', async (name, id, rows) => {
   const { client, warnings, shown, stored } = await setUp();
   const running = client.run(name, { id, owner: undefined });
   expect(shown()).toEqual(rows);

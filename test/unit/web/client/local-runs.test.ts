@@ -125,32 +125,32 @@ describe('a command', () => {
     slip: command(z.null(), (tx) => Reflect.get(tx, 'typo').get(1)),
   };
 
-  it('reads a list that has not reached its limit, also with a query', async () => {
+  it('runs optimistically over a synced list that is shorter than its limit, also with a query', async () => {
     const { run, shown } = await offline(commands);
     expect([run('last'), run('count'), run('onTop', 'b')]).toEqual([undefined, undefined, undefined]);
     expect(shown()[0]).toMatchObject({ id: 'new', rank: -1 });
   });
 
-  it('reads only the beginning of a full list', async () => {
+  it('runs optimistically over a list cut off by its limit only if it reads just the first rows', async () => {
     const { run, shown } = await offline(commands, [top(2)]);
     const notSynced = 'it reads rows of cards that are not synced';
     expect([run('last'), run('count'), run('onTop', 'b')]).toEqual([notSynced, notSynced, undefined]);
     expect(shown().map(({ id }) => id)).toEqual(['new', 'c0']);
   });
 
-  it('reads a prefix that meets a negated condition', async () => {
+  it('runs optimistically if the key prefix that it reads satisfies a synced `ne` condition', async () => {
     const { run } = await offline(commands, [query('cards', { where: { board: { ne: 'done' } } })]);
     expect([run('onTop', 'b'), run('onTop', 'done')]).toEqual([undefined, expect.stringContaining('not synced')]);
   });
 
-  it('leaves no result loading if all its tables are synced', async () => {
+  it("does not put a query into the loading state if all of the query's tables are synced", async () => {
     const nested = query('cards', { where: { $has: { parent: { $has: { cards: { rank: 99 } } } } } });
     const { client, run } = await offline(commands, [query('cards'), query('boards'), nested]);
     run('onTop', 'b');
     expect(client.peek(nested)).toEqual({ value: [], isLoading: false });
   });
 
-  it('knows that no row of the server refers to one that it has made', async () => {
+  it('can assume locally that no row on the server refers to a row that it has just created', async () => {
     expect((await offline(commands)).run('newBoard', 'fresh')).toBeUndefined();
   });
 
@@ -164,13 +164,13 @@ describe('a command', () => {
     for (const name of ['cost', 'cheap']) expect(run(name)).toBe('it reads the hidden field cards.cost');
   });
 
-  it('does not let a placeholder for a hidden field decide', async () => {
+  it('is not rejected locally because of the placeholder value of a hidden field', async () => {
     const spend = command(z.number(), (tx, spent) => tx.jobs.update('j', { spent }));
     const { run, shown } = await offline({ spend }, [query('jobs')], { jobs: ['budget'] });
     expect([run('spend', 5), shown()]).toEqual([undefined, [{ id: 'j', spent: 5 }]]);
   });
 
-  it('says why it has no effect, and reports a mistake in its handler once', async () => {
+  it('says why it was not applied optimistically, and reports a bug in its handler once', async () => {
     const { client, run, errors } = await offline(commands);
     expect([run('number'), run('refuse')]).toEqual(['it calls tx.nextId', 'it fails on the client: not now']);
     expect(run('slip')).toMatch(/^it fails on the client/);

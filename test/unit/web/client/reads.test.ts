@@ -97,7 +97,7 @@ describe('the history of a row', () => {
     await expect.poll(kinds(seen)).toEqual([]);
   });
 
-  it('has the newest changes, without hidden fields, and is not read for those of other rows', async () => {
+  it('has the newest changes without hidden fields, and is not refetched when other rows change', async () => {
     const { store, clientOf } = servedDesk();
     let reads = 0;
     const client = clientOf('guest', {}, (path, send) => (path === 'history' && reads++, send()));
@@ -109,7 +109,7 @@ describe('the history of a row', () => {
     expect([reads, 'note' in seen.last().value[0]!.after!]).toEqual([1, false]);
   });
 
-  it('has a delete that comes between its answer and the row', async () => {
+  it('includes a delete that happens after the history is fetched, but before the row is synced', async () => {
     const { store, clientOf } = servedDesk();
     let release = () => {};
     let held = Promise.resolve();

@@ -58,7 +58,7 @@ async function blog(queries: Query<unknown, View<typeof tables>>[], options: obj
 }
 
 describe('related measures', () => {
-  it('come without the counted rows, and stay while the rows beside them change at once', async () => {
+  it('arrive without the counted rows, and keep their values while their rows change optimistically', async () => {
     const { client, run, seen } = await blog([counted]);
     expect(client.peek(query('comments')).value).toEqual([]);
     await run((tx) => [tx.articles.update(1, { title: 'new' }), tx.comments.insert({ id: 9, articleId: 1 })]);
@@ -66,7 +66,7 @@ describe('related measures', () => {
     expect(Object.isFrozen((seen.last().value as object[])[0])).toBe(true);
   });
 
-  it('stay beside a list of keys', async () => {
+  it('survive an optimistic delete in a query that selects only keys', async () => {
     const { run, seen } = await blog([query('articles', { select: ['id'], with: count })]);
     void run((tx) => tx.articles.delete(1));
     expect(seen.last()).toEqual(loaded({ id: 2, comments: { n: 1 } }));
@@ -104,7 +104,7 @@ describe('related measures', () => {
     expect(seen.all.slice(1)).toEqual([loaded(row('old', 2)), loaded(row('new', 2))]);
   });
 
-  it('let rows change at once again when other queries have made room', async () => {
+  it('allow optimistic changes again once other queries have freed enough subscriptions', async () => {
     const { client, run, seen } = await blog([counted], { limits: { subscriptionsPerConnection: 2 } });
     const everybody = query('people');
     const other = client.live(everybody).subscribe();
@@ -127,13 +127,13 @@ describe('a reference', () => {
     query('articles', { where: { id: 1 }, select: [], with: { [relation]: true } as { author: true } });
   const withArticle = query('comments', { select: ['id'], with: { article: { select: ['id'] } } });
 
-  it('takes its row out of the result while a delete that cascades waits', async () => {
+  it('removes the referring row from the result while a cascading delete is pending', async () => {
     const { run, seen } = await blog([withArticle]);
     void run((tx) => tx.articles.delete(1));
     expect(seen.last()).toEqual(loaded({ id: 2, article: { id: 2 } }));
   });
 
-  it('does so too if waiting commands have made the deleted row', async () => {
+  it('also cascades optimistically if pending commands created the deleted row', async () => {
     const { run, seen } = await blog([withArticle]);
     const before = seen.last();
     void run((tx) => [tx.articles.insert(article(3, 'new')), tx.comments.insert({ id: 9, articleId: 3 })]);
@@ -141,7 +141,7 @@ describe('a reference', () => {
     expect(seen.last()).toEqual(before);
   });
 
-  it('is loading while a delete that it restricts waits', async () => {
+  it('is loading while a delete that it restricts is pending', async () => {
     const { run, seen } = await blog([first('author')]);
     const running = run((tx) => tx.people.delete('ada'));
     expect(seen.last().isLoading).toBe(true);
@@ -149,7 +149,7 @@ describe('a reference', () => {
     expect(seen.last()).toEqual(loaded({ author: { id: 'ada' } }));
   });
 
-  it('is null while a delete that sets it to null waits', async () => {
+  it('is null while a delete that sets it to null is pending', async () => {
     const { run, seen } = await blog([first('editor')]);
     void run((tx) => tx.people.delete('eve'));
     expect(seen.last()).toEqual(loaded({ editor: null }));
@@ -171,7 +171,7 @@ describe('a reference', () => {
   });
 });
 
-it('has the position of a result in its status while the subscribers get that result', async () => {
+it('updates status.position before it emits the result for that position', async () => {
   const { store, client } = await blog([counted]);
   const offsets: unknown[] = [];
   client.live(counted).subscribe(() => offsets.push(client.status.position?.offset));

@@ -83,7 +83,7 @@ describe('an open tab', () => {
 describe('a command whose input has changed without a new version', () => {
   const command = commandOn(tables).forUser();
 
-  it('runs if it fits, and otherwise waits for a reload with those behind it', async () => {
+  it('runs if the server accepts its input, and otherwise blocks the queue until a page reload', async () => {
     const ran: unknown[] = [];
     const commands = { note: command(t.string, (_, input) => void ran.push(input)) };
     const own = { note: command(t.union([t.string, t.number]), () => undefined) };
@@ -105,7 +105,7 @@ describe('a command whose input has changed without a new version', () => {
 });
 
 describe('with a server that does not read definitions, a client', () => {
-  it('syncs, asks and runs commands, with hidden fields and with fields that it lacks', async () => {
+  it('syncs, queries and runs commands, with hidden fields and with fields that it lacks', async () => {
     const commands = { echo: commandOn(tables).forUser()(t.string, (_, text) => text) };
     const access = { cards: { read: true, hide: ['title'] } };
     const rows = { cards: [{ ...card, level: 1 }] };

@@ -55,7 +55,7 @@ async function routed(options = {}) {
 }
 
 describe('in the process that holds the stream', () => {
-  it('adds and drops a query at the cost of its rows', async () => {
+  it('adding or dropping a query transfers only the rows of that query', async () => {
     const { client, network, vote } = await routed();
     const sum = watch(client.live(total));
     await loaded(sum);
@@ -74,7 +74,7 @@ describe('in the process that holds the stream', () => {
     await expect.poll(() => sum.all.slice(1).map(({ value }) => value)).toEqual([{ votes: 0 }, { votes: 4 }]);
   });
 
-  it('goes on while a change is on its way, and sends later ones together', async () => {
+  it('updates keep arriving while a subscription change is in flight, and later changes are batched', async () => {
     const { client, network, vote, votes } = await routed();
     const { opened, open } = gate();
     network.before = () => opened;
@@ -128,7 +128,7 @@ describe('in the process that holds the stream', () => {
 });
 
 describe('where another process answers', () => {
-  it.each([SECRET, 'another secret, so that the process cannot resume'])('takes no step back: %s', async (secret) => {
+  it.each([SECRET, 'another secret, so that the process cannot resume'])('no row regresses: %s', async (secret) => {
     const { client, store, network, vote, votes } = await routed();
     const second = client.live(byId('t2')).subscribe();
     await expect.poll(() => client.peek(byId('t2')).isLoading).toBe(false);
@@ -149,7 +149,7 @@ describe('where another process answers', () => {
     expect(client.status.connection).toBe('online');
   });
 
-  it('takes back what only the old stream has reported', async () => {
+  it('the client removes rows that only the old stream has sent', async () => {
     const { client, store, network, vote, votes } = await routed();
     const { opened, open } = gate();
     const dropped = client.live(query('tickets', { where: { votes: 5 } })).subscribe();
@@ -187,7 +187,7 @@ it('keeps a confirmed write while a process lags, and says why it is offline', a
   expect(votes()).toEqual([0, 1]);
 });
 
-it('takes an older state once a command shows that the log has lost its end', async () => {
+it("accepts an older state once a command's answer shows that the log has lost its tail", async () => {
   const { client, store, network, vote, votes } = await routed();
   const rewound = processOn(await copyOf(store));
   for (const n of [5, 6]) vote(n);

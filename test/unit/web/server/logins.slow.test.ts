@@ -117,7 +117,7 @@ describe('an open stream', () => {
     expect(new Set(authenticate.mock.calls.map((call: unknown[]) => call[0])).size).toBe(1);
   });
 
-  it.each([2, 10])('ends at the newest expires, after %i minutes in place of 5', async (minutes) => {
+  it.each([2, 10])('ends at the latest `expires` from authenticate: after %i minutes, not 5', async (minutes) => {
     const start = Date.now();
     const later = () => ({ ...ada, expires: start + minutes * MINUTE });
     const { streams } = await opened({ ...ada, expires: start + 5 * MINUTE }, later);
@@ -130,7 +130,7 @@ describe('an open stream', () => {
     expect([await endsOf(streams, 100 * MINUTE), authenticate.mock.calls.length]).toEqual([[undefined], 1]);
   });
 
-  it('is authenticated at another time than those that opened with it', async () => {
+  it('is reauthenticated with jitter, so that streams opened together are spread out', async () => {
     const seconds: number[] = [];
     const authenticate = () => (seconds.push(Math.floor(Date.now() / 1000)), ada);
     const { get } = servedAnswers({ authenticate });

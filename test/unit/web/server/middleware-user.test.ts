@@ -25,7 +25,7 @@ describe('a stream whose user a middleware has found', () => {
     expect((await streaming(source, {}, undefined, find)).errors).toMatchObject([{ reason: 'LogoutUnseen' }]);
   });
 
-  it('is not reported if it has an end, or if the program has stated that it needs none', async () => {
+  it('is not reported if its login expires, or if reconnectMs is set to Infinity', async () => {
     expect((await streaming({ user }, {}, Date.now() + 60_000)).errors).toEqual([]);
     expect((await streaming({ user }, { reconnectMs: Infinity })).errors).toEqual([]);
   });
@@ -36,7 +36,7 @@ describe('a stream whose user a middleware has found', () => {
   });
 });
 
-it('reports no stream whose session is looked up, or whose source cannot be observed', async () => {
+it('does not warn of a stream if authenticate looks its session up, or its source cannot be observed', async () => {
   const source = { user, cookie: 's1', sessions: new Map([['s1', user]]) };
   const bySource = new WeakMap([[source, user]]);
   const finds: Find[] = [

@@ -57,7 +57,7 @@ describe.each([
     expect(body.outcomes).toEqual([{ status: 'rejected', position, code: 'Full', userMessage: 'It is full.' }]);
   });
 
-  it('leaves no trace in the state unless it is a text', async () => {
+  it('is not stored unless it is a string', async () => {
     const { store, post } = served();
     await post(queue(1, [refuse(null)]));
     const stored = store.now()['memoir.outcomes'].get(['ada', 'c', 1]);

@@ -22,7 +22,7 @@ describe('entries removed from an index', () => {
     store.check();
   });
 
-  it('are moved there later if a transaction leaves little of the stack', () => {
+  it('are moved to the history later if the transaction runs near the stack limit', () => {
     const store = createStore({ tables, mode: 'production' });
     let n = 0;
     const put = (count: number) =>

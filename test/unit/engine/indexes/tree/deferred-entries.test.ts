@@ -133,7 +133,7 @@ describe('a search for a part of the index entries of a large transaction', () =
     checkTree(parts.tree);
   });
 
-  it('looks at the other entries only a few times before it sorts all', () => {
+  it('scans the unsorted entries only a few times before it sorts them all', () => {
     const parts = new Parts();
     for (let i = 0; i < 9000; i++) parts.insert(i, 1);
     for (let i = 0; i < 30; i++) parts.find(i % 9);

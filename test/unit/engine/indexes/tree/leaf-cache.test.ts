@@ -51,7 +51,7 @@ describe('scans of cached leaves', () => {
     expect([...store.now().items.scan()]).toEqual(rows.toSpliced(301, 0, row));
   });
 
-  it('cache no more leaves of a very large index', () => {
+  it('stop adding leaves to the cache if the index is very large', () => {
     const store = cachedStore();
     store.transact((tx) => tx.items.update(0, { n: 1 }));
     vi.spyOn(Leaves.prototype, 'size', 'get').mockReturnValue(1_000_000);

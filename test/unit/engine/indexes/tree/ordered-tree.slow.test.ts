@@ -74,7 +74,7 @@ describe('new entries of an index', () => {
     },
   );
 
-  it('stay unsorted after a transaction that leaves little of the stack', () => {
+  it('stay unsorted after a transaction that runs near the stack limit', () => {
     const store = createStore({ tables, mode: 'production' });
     const insert = (from: number, to: number) =>
       store.transact((tx) => {

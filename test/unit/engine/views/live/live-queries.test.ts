@@ -192,7 +192,7 @@ describe('a live query', () => {
     expect([results, runs]).toEqual([[undefined, 1, 2, 4], 4]);
   });
 
-  it('reruns quickly although it reads 100,000 keys, and others each time', () => {
+  it('reruns quickly although it reads a different set of 100,000 keys each time', () => {
     const numbers = table(t.strict({ id: t.number }), { primaryKey: 'id' });
     const store = createStore({ tables: { numbers } });
     const found: number[] = [];

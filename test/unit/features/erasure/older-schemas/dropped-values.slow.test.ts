@@ -35,7 +35,7 @@ describe.each([false, true])('an erasure after a drop, with snapshots: %s', (sna
       expect(await run(release, dataIn('s'))).toEqual([{ note: by }, { note: by }]);
     });
 
-    it('reaches a dropped field of that name, also where it was only kept', async () => {
+    it('erases a dropped field of the same name, even in rows written by a release that lacked it', async () => {
       const { run, bytes } = releaseFolder(snapshots);
       await run(users({ mail: z.string(), n: z.int() }), put('users', { id: 'u1', mail: 'SECRET', n: 1 }));
       await run(users({ n: z.int() }), put('users', { id: 'u1', n: 2 }), note('to SECRET'));

@@ -32,7 +32,7 @@ describe.each([false, true])('an erasure, with snapshots: %s', (snapshots) => {
     it.each([
       ['with the effect', failing],
       ['that drops the deliveries', { ...older, drop: ['memoir.deliveries'] }],
-    ])('is refused if a due delivery has the values, unlike one %s', async (_, release) => {
+    ])('is refused if a due delivery has the values, but succeeds in a release %s', async (_, release) => {
       const { run, bytes } = releaseFolder(snapshots);
       await run(failing, ada, move('u1'));
       await expect(run(older, erase)).rejects.toMatchObject({ code: 'SchemaIncompatible', table: 'memoir.deliveries' });

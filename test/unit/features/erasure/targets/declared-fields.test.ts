@@ -61,7 +61,7 @@ describe('fields that are declared as personal', () => {
     expect(store.batch(4).meta['age']).toBe(1);
   });
 
-  it('are erased with their source field, and a string key with its row', async () => {
+  it('are erased when their source field is, and a string key is erased when its row is', async () => {
     const { store, data } = create();
     await store.erase(patient, { fields: { weight: 1 } });
     expect(data(2)).toEqual({ ...weighed(1), kg: 0 });
@@ -132,7 +132,7 @@ describe('a declaration of personal fields', () => {
   });
 });
 
-it('streams that are state are erased like the log, also where that no longer has their events', async () => {
+it('events stored with streamsAsState are erased too, even after their batches have left the log', async () => {
   const Noted = t.strict({ text: t.string });
   const store = createStore({ tables, events: { Weighed, Noted }, streamsAsState: true, keep: { batches: 1 } });
   store.transact(

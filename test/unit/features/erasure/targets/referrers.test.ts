@@ -45,7 +45,7 @@ describe('rows that have referred to an erased one', () => {
     for (let offset = 2; offset <= store.head; offset++) expect(store.batch(offset).changes).toEqual([]);
   });
 
-  it('leave the rows of others alone that had the same key earlier or later', async () => {
+  it("are erased without affecting other people's rows that had the same key earlier or later", async () => {
     const { store, targets } = create(
       ['orders', 1, 2],
       ['lines', 1, 1],

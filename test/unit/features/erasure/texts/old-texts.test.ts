@@ -24,7 +24,7 @@ function create(ids: readonly [string, string]) {
 }
 
 describe('the texts that an erasure searches for', () => {
-  it('do not include what other rows have anywhere in the same field, nor short numbers', async () => {
+  it('exclude short numbers, and values that other rows have anywhere in the same field', async () => {
     const store = create(['p1', 'p2']);
     const data = { order: 'o1', text: 'premium, to Berlin, since 2026' };
     store.transact((tx) => tx.emit('Paid', data));
@@ -40,7 +40,7 @@ describe('the texts that an erasure searches for', () => {
     expect(store.batch(2)).toMatchObject({ meta: { page: '1017' }, events: [{ data }] });
   });
 
-  it('are found as web addresses, forms and JSON have them', async () => {
+  it('are also found URL-encoded, form-encoded and JSON-escaped', async () => {
     const store = create(['p1', 'p2']);
     const inUrl = encodeURIComponent(ada.name);
     const text = `${inUrl} ${inUrl.replaceAll('%20', '+')} ${JSON.stringify({ name: ada.name })}`;
@@ -49,7 +49,7 @@ describe('the texts that an erasure searches for', () => {
     expect(store.batch(2).events[0]?.data.text).toBe('erased erased {"name":"erased"}');
   });
 
-  it('are replaced where they name the entries of a map, but not where they name fields', async () => {
+  it('are replaced in the keys of a map, but not in field names', async () => {
     const Voted = t.strict({ votes: t.record(t.string, t.Int), total: t.Int });
     const votes = table(t.strict({ id: t.Int, by: t.record(t.string, t.Int) }), { primaryKey: 'id' });
     const counted = projection({
@@ -114,7 +114,7 @@ describe('a text that other rows have in common with the erased one', () => {
     };
   }
 
-  it('is spared inside a value that one of them had, and listed', async () => {
+  it('is kept, and listed as unsure, where it is part of a longer value of another row', async () => {
     expect(await eraseYork('New York', ['YORK', 'NEW YORK, not York', 'New%20York'])).toEqual({
       texts: ['erased', 'NEW YORK, not erased', 'New%20York'],
       unsure: [
@@ -124,7 +124,7 @@ describe('a text that other rows have in common with the erased one', () => {
     });
   });
 
-  it('is replaced only in data about the row if one of them had the same, as is a short one', async () => {
+  it('is replaced only in data with the erased key if another row had the same text, or it is short', async () => {
     expect(await eraseYork('York', ['York', 'p1 in York', 'YO', 'p1 in YO'])).toEqual({
       texts: ['York', 'erased in erased', 'YO', 'erased in erased'],
       unsure: [
@@ -136,7 +136,7 @@ describe('a text that other rows have in common with the erased one', () => {
     });
   });
 
-  it('is replaced only in its own spelling if one of them had another', async () => {
+  it('is replaced case-sensitively if another row had it in a different letter case', async () => {
     expect((await eraseYork('YORK', ['York', 'YORK'])).texts).toEqual(['erased', 'YORK']);
   });
 

@@ -45,7 +45,7 @@ async function fill(store: { transact(body: (tx: Tx) => void, options: object): 
 
 const ERASED = [{ kg: 0 }, { to: 'erased' }, { kg: 0 }, { to: BOB }, { kg: 72 }].map((data) => ({ data }));
 
-it('an erasure reaches events of the state whose batches are gone, in the store and in its replica', async () => {
+it('an erasure covers streamsAsState events whose batches are deleted, in the store and its replica', async () => {
   const store = createStore({ ...options, keep: { batches: 1 } });
   const replica = openReplica({ ...options, lineage: store.lineage });
   store.changes({ erasures: 'replicate' }).subscribe((batch) => replica.apply(batch));
@@ -61,7 +61,7 @@ it('an erasure reaches events of the state whose batches are gone, in the store 
   expect([...store.stream(`inbox ${ADA}`).read()]).toMatchObject([{ position: 1, data: { to: 'another' } }]);
 });
 
-it('an erasure leaves nothing of them in files that an older version of the events has written', async () => {
+it('an erasure removes the values from files that were written with an older version of the event', async () => {
   const dir = testFolder();
   const log = () => fileLog({ dir, host: { disk: fastDisk } });
   const old = await openStore({ ...options, log: log() });

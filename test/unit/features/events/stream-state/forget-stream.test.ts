@@ -57,7 +57,7 @@ describe('forgetStream', () => {
       expect(errorOf(read).code).toBe('OffsetCompacted');
   });
 
-  it('only truncates a stream that the same transaction continues', () => {
+  it('only truncates the stream if the same transaction then emits to it', () => {
     const { store, emit, read } = jobs();
     emit(1);
     store.transact((tx) => {
@@ -101,7 +101,7 @@ describe('forgetStream', () => {
     expect((await rejectionOf(waiting)).code).toBe('Conflict');
   });
 
-  it('refuses a stream that is not state, or that the state does not know yet', async () => {
+  it('refuses a stream outside streamsAsState, or one last written before that option was set', async () => {
     const old = jobs({ streamsAsState: false });
     old.emit(1);
     expect(errorOf(() => old.forget()).message).toContain('not part of the state');

@@ -42,7 +42,7 @@ function filled(options = {}) {
 }
 
 describe('a stream that is state', () => {
-  it('has the events that the log has given, after retention has removed their batches', () => {
+  it('returns the same events as a stream read from the log, even after retention removes their batches', () => {
     const stores = [create({ clock: () => 5 }), createStore({ ...base, clock: () => 5 })];
     for (const store of stores)
       for (const cents of [1, 2, 3])
@@ -215,7 +215,7 @@ describe('with a log', () => {
     expect([centsIn(again.stream('a')), again.stateHash()]).toEqual([[2, 4], store.stateHash()]);
   });
 
-  it('reads the events from before the option from the log', async () => {
+  it('reads events from the log if they were emitted before streamsAsState was enabled', async () => {
     const medium = new MemoryMedium();
     const before = await openStore({ ...base, log: medium.plan() });
     for (const cents of [1, 2]) await pay(before, 'a', cents);

@@ -10,7 +10,7 @@ async function warningsOf(access: object) {
 
 const open = { read: true };
 
-it('reports an open table that refers to one with hidden rows', async () => {
+it('warns of a table that every user can read if it refers to a table with hidden rows', async () => {
   expect(await warningsOf({ ...deskAccess, notes: open })).toMatchObject([
     { reason: 'ChildTableOpen', table: 'notes' },
   ]);

@@ -48,7 +48,7 @@ describe('a delete', () => {
     expect(await pastOf(desk, 'bob', 'tickets', 1)).toEqual({ states: [2], changes: [2, 3] });
   });
 
-  it('of a row that hides another reveals only later states, unlike an update', async () => {
+  it('of a row that hides another by $hasNo reveals only later states, while an update reveals all', async () => {
     const desk = servedDesk({ access: { tickets: { read: { $hasNo: { notes: { shared: true } } } } } });
     desk.store.transact((tx) => [1, 2].map((id) => tx.notes.insert({ ...NOTE, id, ticket: id })));
     desk.store.transact((tx) => [tx.notes.delete(1), tx.notes.update(2, { shared: false })]);
@@ -78,7 +78,7 @@ it('an erasure that sets a reference to null reveals nothing that the erased row
   expect(await pastOf(desk, 'ada', 'notes', 2)).toEqual({ states: [4], changes: [4, 5] });
 });
 
-describe('a row that hides others under a negation', () => {
+describe('a row that hides other rows through a $hasNo rule', () => {
   const topics = table(t.strict({ id: t.number, slug: t.string, owner: t.string }), {
     primaryKey: 'id',
     indexes: { slug: { on: ['slug'], unique: true } },
@@ -144,7 +144,7 @@ describe('a row that hides others under a negation', () => {
     );
   });
 
-  it('goes on hiding their past if it is of a projection that was added after it was deleted', async () => {
+  it('keeps their past hidden if its projection was added after its source row was deleted', async () => {
     const dir = testFolder();
     const first = await openStore({ tables: { topics, notes }, log: fileLog({ dir }) });
     await first.transact((tx) => [
@@ -167,7 +167,7 @@ describe('a row that hides others under a negation', () => {
     expect(await desk.as('ada').ask({ from: 'locks' }, 1)).toMatchObject({ status: 410, code: 'ProjectionStale' });
   });
 
-  it('goes on hiding their past if it is of a projection that an erasure of a field folds again', async () => {
+  it('keeps their past hidden if its projection is refolded by the erasure of a field', async () => {
     const { store, pastOfNote } = lockedDesk('locks');
     store.transact((tx) => tx.topics.update(1, { slug: 'other' }));
     await store.erase({ table: 'topics', key: 1 }, { fields: { owner: 'erased' } });
@@ -176,7 +176,7 @@ describe('a row that hides others under a negation', () => {
 });
 
 describe('a key that is used again', () => {
-  it('names another row also in the transaction that deletes the expired one', async () => {
+  it('identifies a different row, even if reused in the transaction that deletes the expired row', async () => {
     const projects = table(t.strict({ id: t.string, owner: t.string, until: t.number }), {
       primaryKey: 'id',
       expires: 'until',
@@ -215,7 +215,7 @@ describe('a key that is used again', () => {
     expect([(await lines.next()).type, (await lines.next()).position.offset]).toEqual(['heartbeat', 3]);
   });
 
-  it('does not keep the past from a member who comes back', async () => {
+  it('does not hide the past from a member who is removed and added again', async () => {
     const desk = servedDesk();
     desk.store.transact((tx) => tx.members.delete(['a', 'ada']));
     desk.store.transact((tx) => tx.members.insert({ project: 'a', user: 'ada' }));
@@ -244,7 +244,7 @@ describe('a key that is used again', () => {
 });
 
 describe('the past', () => {
-  it('is judged by the histories of a few rows, however long the log is', async () => {
+  it('is authorized from the histories of a few rows, without scanning the log', async () => {
     const { store, as } = servedDesk();
     for (let i = 0; i < 3000; i++) store.transact((tx) => tx.tickets.update(3, { cost: i }));
     // A history that takes long would rightly be followed by a scan.
@@ -256,7 +256,7 @@ describe('the past', () => {
     expect([answer.result, follow.mock.calls]).toEqual([[seen(1), seen(2)], []]);
   });
 
-  it('is judged for related rows too, whose tests pause within those of their parents', async () => {
+  it('is authorized for related rows too, whose checks can yield inside the check of their parent', async () => {
     const { store, as } = servedDesk();
     store.transact((tx) => tx.tickets.update(2, { project: 'b' }));
     for (let i = 0; i < 40; i++) store.transact((tx) => tx.tickets.update(1, { cost: i }));

@@ -17,7 +17,7 @@ describe('a table without a rule', () => {
     'a stream of changes': (ada, table) => ada.get(`changes?table=${table}`),
   };
 
-  it.each(Object.entries(requests))('is reported once if %s asks for it, and an invented one never', async (_, ask) => {
+  it.each(Object.entries(requests))('is reported once if %s reads it, unlike a nonexistent table', async (_, ask) => {
     const { as, errors } = servedDesk();
     const answerFor = async (table: string) => (await (await ask(as('ada'), table)).text()).replaceAll(table, '?');
     const invented = await answerFor('mombers');
@@ -54,7 +54,7 @@ describe('a misspelt field in a rule that is a function', () => {
     expect(errors).toMatchObject([{ reason: 'RuleInvalid', table: 'notes', message: expect.stringMatching(message) }]);
   });
 
-  it('does not let the field out in the result of a command', async () => {
+  it('does not leak the intended field in the result of a command', async () => {
     const commands = { get: commandOn(deskTables)(t.null, (tx) => tx.tickets.get(1)) };
     const access = { tickets: { read: true, hide: () => ['costs'] } };
     const { as, errors } = servedDesk({ commands, access, hideInResults: true });

@@ -38,7 +38,7 @@ function servedMachine() {
 }
 
 describe('a machine that lags', () => {
-  it('lets each read of a position wait, without delaying the other requests of its user', async () => {
+  it("makes reads wait for the position that they ask for, without delaying the user's other requests", async () => {
     const { fsm, propose, ask, readsOfBatch1, handler } = servedMachine();
     const waiting = readsOfBatch1();
     expect((await ask()).status).toBe(200);

@@ -55,7 +55,7 @@ function useFakeTimeouts(): void {
 }
 
 describe('a served node', () => {
-  it('runs the listed commands of the active release, and holds back what only the next one reads', async () => {
+  it('runs the served commands of the active release, and answers 503 to those that need the next', async () => {
     const { post, node, handler } = servedNode(await upgradedNode(v1, v2), options);
     expect((await post({ id: '1', name: 'add', input: 'a' })).body.value).toBe('one');
     expect((await post({ id: '2', name: 'purge' })).body.reason).toBe('CommandUnknown');
@@ -106,7 +106,7 @@ describe('a served node', () => {
     expect(errors).toEqual([]);
   });
 
-  it('ends streams with their machine, and resumes them on the next', async () => {
+  it('ends HTTP streams when its state machine is replaced, and lets them resume on the new one', async () => {
     const { post, node, handler, internals, errors } = servedNode(await upgradedNode(v1, v2), options);
     await post({ id: '1', name: 'add', input: 'a' });
     const stream = (await eventSource(handler)).text();
@@ -123,7 +123,7 @@ describe('a served node', () => {
     expect(errors).toEqual([]);
   });
 
-  it('lets no stream pass a batch that it has yet to send', async () => {
+  it('does not advance the event id of a stream past a batch that it has not sent', async () => {
     const { post, node, handler } = servedNode(await upgradedNode(v1, v2), options);
     const unread = await eventSource(handler);
     const { position } = (await post({ id: '1', name: 'add', input: 'a' })).body;
@@ -153,7 +153,7 @@ describe('a served node', () => {
     expect(await second).toContain('StoreClosed');
   });
 
-  it('takes a new client through an activation, and lets it start over under a new lineage', async () => {
+  it('keeps a client of the new release working through an activation, and resyncs it after a restore', async () => {
     const { handler, node, post, errors } = servedNode(await upgradedNode(v1, v2), options);
     const backup = await readAll(node.store.snapshot().chunks());
     useFakeTimeouts();
@@ -209,7 +209,7 @@ describe('the options of a node', () => {
     expect(() => servedNode(node, { ...given, previous: { access: open, relations: {} } })).not.toThrow();
   });
 
-  it('need none for a new field under a fixed rule, or a new table that a function cannot reach', async () => {
+  it('need no previous rules for a new field under a static rule, or a table no rule function reaches', async () => {
     const [withField, withTable] = [await upgradedNode(v1, wider), await upgradedNode(v1, v2)];
     expect(() => servedNode(withField, { access: open })).not.toThrow();
     expect(() => servedNode(withTable, { access: { jobs: { read: always } } })).not.toThrow();
@@ -240,7 +240,7 @@ it('lets the inspector and the metrics read the store of a node, also after an a
   expect(measured.text()).toContain('notes');
 });
 
-it('hides in a repeated outcome what the previous release has hidden', async () => {
+it('omits a field that the previous release hid when a command is retried after the activation', async () => {
   const make = { make: command(z.string(), (tx, id) => tx.jobs.put({ id, secret: 'old' })) };
   const renamed = {
     jobs: table(z.object({ id: z.string(), price: z.string() }), {
@@ -265,7 +265,7 @@ it('hides in a repeated outcome what the previous release has hidden', async () 
   expect(await send()).toContain('{"id":"a"}');
 });
 
-it('lets a call in the process wait for the start of its node, as the user of that moment', async () => {
+it('makes in-process calls wait for the node to start, and uses the user as it was at the call', async () => {
   const cluster = localCluster();
   cluster.elect(undefined);
   const commands = { who: command.forUser<{ id: string }>()(z.null(), (_tx, _input, { user }) => user.id) };

@@ -20,7 +20,7 @@ describe('a command with allow', () => {
     expect(await replay(store, { commands, onto: await store.fork({ at: 0 }) })).toMatchObject({ verdict: 'same' });
   });
 
-  it('is rejected unless allow returns true itself', async () => {
+  it('is rejected unless allow returns exactly true, not a promise', async () => {
     const later = command(t.string, () => 1, { allow: (() => Promise.resolve(true)) as never });
     expect((await servedBank({ commands: { remove: later } }).post(removal)).body.code).toBe('NotAllowed');
   });

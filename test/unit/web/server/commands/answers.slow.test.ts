@@ -85,7 +85,7 @@ describe('a long answer', () => {
 });
 
 describe('a short answer', () => {
-  it('counts as read when it is handed over', async () => {
+  it('releases its memory and connection as soon as the handler returns it', async () => {
     const { get, probe, parts } = servedAnswers(ONE);
     await get('short/1');
     expect([parts.memory.bytes, await probe(), vi.getTimerCount()]).toEqual([0, 200, 0]);
@@ -93,7 +93,7 @@ describe('a short answer', () => {
 });
 
 describe('a stream that is not read', () => {
-  it('stays open, and counts after its end until it is cut off', async () => {
+  it('stays open, and after it ends counts toward the limits until its connection times out', async () => {
     const { handler, get, probe, parts } = servedAnswers(ONE);
     const reader = (await get('stream/1')).body!.getReader();
     await reader.read();
@@ -145,7 +145,7 @@ describe('a body', () => {
     expect([parts.memory.bytes, await probe()]).toEqual([0, 200]);
   });
 
-  it('is refused for now if other bodies of its user take the memory', async () => {
+  it('is refused with 429 while other request bodies of its user exhaust memoryPerUser', async () => {
     const { handler } = servedAnswers({ limits: { memoryPerUser: 1.5 * CHUNK.length } });
     const posts = [slowPost('body'), slowPost('body')];
     const answers = posts.map(({ request, send }) => (send(CHUNK), handler(request)));
@@ -161,7 +161,7 @@ describe('a body', () => {
     expect(parts.memory.bytes).toBe(0);
   });
 
-  it('is parsed in the turns of its user only if it is large', async () => {
+  it('is parsed in the scheduler queue of its user only if it is large', async () => {
     const { handler, parts } = servedAnswers();
     const run = vi.spyOn(parts.scheduler, 'run');
     for (const length of [16_000, 17_000]) await handler(postRequest(['x'.repeat(length)], {}, 'http://a.test/body'));
@@ -247,7 +247,7 @@ describe('an EventSource', () => {
 });
 
 describe('an error', () => {
-  it('repeats only the ends of a long text of the request', async () => {
+  it('quotes only the start and the end of a long string from the request', async () => {
     const { body } = await servedBank().post({ [`a${'🔥'.repeat(100_000)}`]: 1 });
     expect(JSON.stringify(body).length).toBeLessThan(2500);
     expect(body.detail).toMatch(/^a🔥.*….*🔥 is unknown: use /u);

@@ -76,7 +76,7 @@ describe('the commands of one user', () => {
   it.each([
     [1, 200],
     [100, 2],
-  ])('let the event loop turn, in %i requests of %i', async (requests, each) => {
+  ])('yield to the event loop, in %i requests of %i commands each', async (requests, each) => {
     const { post, ran, now } = slowServer();
     const all = Promise.all(times(requests, 0).map((_, i) => post({ ...queue(1, times(each, slow)), client: `${i}` })));
     let longest = 0;
@@ -111,7 +111,7 @@ describe('the commands of one user', () => {
     expect([(await post(queue(1, times(100, slow)))).body.reason, ran.length]).toEqual(['LoginExpired', 20]);
   });
 
-  it('take a step each if many undos arrive at once', async () => {
+  it('each undo one command if many undos arrive at once', async () => {
     const { store, run } = servedBoard();
     await run('ada', ...times(61, 0).map((_, i) => put('a', `title ${i}`)));
     const answers = await Promise.all(times(30, 0).map(() => run('ada', undo, undo)));

@@ -66,7 +66,7 @@ describe('run', () => {
     await expect(handler.run('open', 7 as never, { user })).rejects.toMatchObject({ code: 'RowInvalid' });
   });
 
-  it('asks allow', async () => {
+  it("checks the command's `allow` function", async () => {
     const guarded = command(t.null, () => 'done', { allow: (_tx, { id }) => id === 'boss' });
     const handler = serve(createStore({ tables: servedTables }), { commands: { guarded }, authenticate });
     await expect(handler.run('guarded', null, { user })).rejects.toMatchObject({ code: 'NotAllowed' });

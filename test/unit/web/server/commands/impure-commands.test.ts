@@ -25,16 +25,16 @@ describe('a served command', () => {
     expect(await run(handler)).toMatchObject([{ reason: 'ImpureCommand', path: 'commands.draw', message }]);
   });
 
-  it('is not reported if it states that, or in production', async () => {
+  it('is not reported if it has `deterministic: false`, or in production', async () => {
     expect(await run(() => Math.random(), { deterministic: false })).toEqual([]);
     expect(await run(() => Math.random(), {}, 'production')).toEqual([]);
   });
 
-  it('may convert a time, and measure itself', async () => {
+  it('may call new Date(value) and performance.now() without a warning', async () => {
     expect(await run(() => new Date(0).getTime() < performance.now())).toEqual([]);
   });
 
-  it('is still watched after a pure function, and leaves the globals as they were', async () => {
+  it('is still checked for impurity after a nested `purely` call, and the globals are restored', async () => {
     const before = Date;
     expect(await run(() => purely('inner', () => 1) + Date.now())).toHaveLength(1);
     expect(Date).toBe(before);

@@ -70,7 +70,7 @@ describe('a served state machine', () => {
     );
   });
 
-  it('gives the answers of a store, on whichever node, and after a restore', async () => {
+  it('answers as a served store does, on any node, and after a restore', async () => {
     const { nodes, post, postToOther } = cluster();
     const store = servedBank({ commands });
     const list = [

@@ -135,7 +135,7 @@ describe('a served command on a shared log, whose events are not in memory,', ()
     expect(store.holders().filter(({ label }) => label.includes('loads'))).toEqual([]);
   });
 
-  it('sees no value that is erased during a load, also of a stream that it has already', async () => {
+  it('sees no value that is erased while its events load, even in a stream that is already cached', async () => {
     const { store, send, duringLoad } = await withOldStreams();
     // The store keeps this stream, so only the second one is read from the database.
     await store.streamAsync('a');
@@ -151,7 +151,7 @@ describe('a served command on a shared log, whose events are not in memory,', ()
     expect(await send('c', ['both', ''])).toEqual(['']);
   });
 
-  it('is rejected if they were deleted', async () => {
+  it('is rejected if those events were compacted', async () => {
     const { store, send } = await withOldStreams();
     store.compact(3);
     expect(await send('c', ['append', 'a'], ['append', 'b'])).toEqual(['OffsetCompacted', '34+']);
@@ -176,7 +176,7 @@ describe('a served command on a shared log, whose events are not in memory,', ()
     expect([await answer, store.stream('a').head]).toEqual([503, 2]);
   });
 
-  it('is not answered as a defect if its caller leaves', async () => {
+  it('is answered with Aborted, and reports no error, if its caller disconnects', async () => {
     const { handler, duringLoad, errors } = await withOldStreams();
     const caller = new AbortController();
     duringLoad(() => caller.abort());
@@ -189,7 +189,7 @@ describe('a served command on a shared log, whose events are not in memory,', ()
     expect([await (await handler(request)).json(), errors]).toMatchObject([{ status: 503, code: 'Aborted' }, []]);
   });
 
-  it("counts them as its user's memory until it has run", async () => {
+  it('counts the loaded events toward memoryPerUser until it has run', async () => {
     const { store, send, write } = await withOldStreams({}, { memoryPerUser: 100_000 });
     for (const stream of ['a', 'b']) await write(stream, ['x'.repeat(60_000)]);
     const { head } = store;
@@ -197,7 +197,7 @@ describe('a served command on a shared log, whose events are not in memory,', ()
     for (const stream of ['a', 'b']) expect(await send(stream, ['floor', stream])).toEqual([1]);
   });
 
-  it('decides on the events of all writers', async () => {
+  it('sees the events of all writers', async () => {
     const first = await withOldStreams({ writers: 'many' });
     const second = await open(first.medium, { writers: 'many' });
     const five = Array.from({ length: 5 }, (): Sent => ['append', 'a']);

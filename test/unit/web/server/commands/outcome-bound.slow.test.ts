@@ -223,7 +223,7 @@ describe('memoir/client', () => {
     expect([await done, store.head]).toEqual([[undefined, 2], 5]);
   });
 
-  it('gets through commands whose results together exceed the limit', async () => {
+  it('completes all commands even if their results together exceed the limit', async () => {
     const store = createStore({ tables: servedTables });
     const { client, statuses } = clientOf(store, { limits });
     const texts = await Promise.all(Array.from({ length: 20 }, (_, i) => client.run('fill', 10_000 + i)));
@@ -231,7 +231,7 @@ describe('memoir/client', () => {
     expect([new Set(statuses), store.head]).toEqual([new Set([413, 200]), 20]);
   });
 
-  it('goes on behind a command with too many values', async () => {
+  it('continues with the next command after one that exceeds valuesPerInput', async () => {
     const { client } = clientOf(createStore({ tables: servedTables }), { limits: { valuesPerInput: 3 } });
     const [large, next] = await Promise.allSettled([client.run('echo', [1, 2, 3]), client.run('echo', [1, 2])]);
     expect([large, next]).toMatchObject([{ reason: { code: 'BatchTooLarge' } }, { value: [1, 2] }]);

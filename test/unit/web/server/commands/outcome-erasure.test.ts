@@ -87,7 +87,7 @@ describe('the outcome of a command with erased fields', () => {
     expect((await scene.store.erase(ADA, { fields: { age: 0 } })).batches).toEqual([1]);
   });
 
-  it('is told from that of a later command with the same id', async () => {
+  it('is erased without affecting the outcome of a later command with the same id', async () => {
     await using scene = await served();
     await scene.post({ id: 'i1', name: 'echo', input });
     scene.time.now += 2 * 86_400_000;

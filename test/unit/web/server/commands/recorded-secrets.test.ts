@@ -29,7 +29,7 @@ describe('a recorded input', () => {
     expect(await warningsOf(input)).toEqual([]);
   });
 
-  it('is not reported if the field is omitted or meant, or if nothing is recorded', async () => {
+  it('is not reported if the field is listed in `omit` or `recorded`, or if recording is off', async () => {
     const input = { logins: { a: { token: 'x' } } };
     const codec = t.strict({ logins: t.record(t.string, t.strict({ token: t.string })) });
     expect(await warningsOf(input, { omit: ['logins.*.token'] }, true, codec)).toEqual([]);

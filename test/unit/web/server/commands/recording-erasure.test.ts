@@ -112,7 +112,7 @@ describe('an erasure', () => {
     expect(user).toEqual({ id: 'nobody' });
   });
 
-  it('makes a record incomplete whose command would write the erased value again', async () => {
+  it('marks a command record as incomplete if replaying it would write the erased value again', async () => {
     expect((await afterErasure({ wire: { name: 'feed' }, fields: { weight: 0 } })).incomplete).toBe('erased');
   });
 });

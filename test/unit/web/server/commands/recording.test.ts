@@ -154,7 +154,7 @@ describe('the option omit', () => {
   it.each([
     [true, undefined],
     [['*.pin'], { a: { label: 'a' } }],
-  ] as const)('takes %j', async (omit, input) => {
+  ] as const)('accepts the paths %j', async (omit, input) => {
     const { record } = await run(
       command(t.record(t.string, Card), () => 0, { omit }),
       { input: { a: { label: 'a', pin: 1 } } },

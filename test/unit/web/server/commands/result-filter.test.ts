@@ -131,7 +131,7 @@ describe('without hideInResults', () => {
     expect([(await stated.send()).value, open.errors, stated.errors]).toEqual([ticket(1), [], []]);
   });
 
-  it('a rule that throws does not cost the command its answer', async () => {
+  it('a command still returns its result if a `hide` rule throws', async () => {
     const { send } = served(first, { access: { tickets: { read: true, hide: () => JSON.parse('') } } });
     expect((await send()).value).toEqual(ticket(1));
   });

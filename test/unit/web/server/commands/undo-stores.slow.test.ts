@@ -133,7 +133,7 @@ describe('undo on a shared log', () => {
     expect([writers[0]!.store.head, titlesOf(writers[0]!.store)]).toEqual([6, { a: 'two' }]);
   });
 
-  it('takes each step once if two writers undo for the same user', async () => {
+  it('undoes each command once if two writers undo for the same user', async () => {
     const writers = await twoWriters();
     await writers[0]!.run('ada', ...['1', '2', '3', '4', '5', '6', '7'].map((title) => put('a', title)));
     const answers = await Promise.all(writers.map(({ run }) => run('ada', undo, undo, undo)));
@@ -149,7 +149,7 @@ describe('undo after the log has changed', () => {
     ...(migrate && { migrate: { notes: { 2: migrate } } }),
   });
 
-  it('reaches back to the newest batch that the release cannot read', async () => {
+  it('stops at the newest batch that the release cannot read', async () => {
     const log = folderLog();
     {
       await using store = await openStore({ ...withNotes(t.number), log });

@@ -48,7 +48,7 @@ describe('memoir.undo and memoir.redo', () => {
     }
   });
 
-  it('take a step each if two tabs send them at the same time', async () => {
+  it('each undo one command if two tabs send them at the same time', async () => {
     const { store, run } = servedBoard();
     await run('ada', put('a', 'one'), put('a', 'two'), put('a', 'three'));
     expect(await Promise.all([run('ada', undo), run('ada', undo)])).toEqual([[PUT], [PUT]]);
@@ -60,7 +60,7 @@ describe('memoir.undo and memoir.redo', () => {
     expect(await run('ada', put('a', 'one'), undo, put('b', 'two'), redo)).toEqual([_, PUT, _, null]);
   });
 
-  it('pass over commands that have not opted in, were rejected, or changed nothing', async () => {
+  it('skip commands that have not opted in, were rejected, or changed nothing', async () => {
     const { store, run } = servedBoard();
     const others = (id: string) => [put(id, id, 'putForGood'), put('x', ''), { name: 'remove', input: 'missing' }];
     expect((await run('ada', put('a', 'one'), ...others('b'), undo)).at(-1)).toEqual(PUT);
@@ -68,7 +68,7 @@ describe('memoir.undo and memoir.redo', () => {
     expect(titlesOf(store)).toEqual({ a: 'one', b: 'b', c: 'c' });
   });
 
-  it('pass over a command whose batch only deletes expired rows', async () => {
+  it('skip a command whose batch only deletes expired rows', async () => {
     let now = 1000;
     const { store, run } = servedBoard({}, { clock: () => now, expiry: 'transactions' });
     store.transact((tx) => tx.cursors.insert({ id: 'ada', until: 2000 }));
@@ -85,7 +85,7 @@ describe('memoir.undo and memoir.redo', () => {
     expect([await run('ada', undo), titlesOf(store)]).toEqual([[null], { a: 'one' }]);
   });
 
-  it("pass over a command that the server's own code has undone", async () => {
+  it("skip a command that the server's own code has undone", async () => {
     const { store, run } = servedBoard();
     await run('ada', put('a', 'one'), put('b', 'two'));
     undoStacks(store).undo('ada');
@@ -112,12 +112,12 @@ describe('memoir.undo and memoir.redo', () => {
     expect([await run('ada', undo, undo), titlesOf(store)]).toEqual([[PUT, null], {}]);
   });
 
-  it('take no step for an invalid input', async () => {
+  it('undo nothing if their input is invalid', async () => {
     const { run } = servedBoard();
     expect(await run('ada', put('a', 'one'), { ...undo, input: 1 }, undo)).toEqual([_, 'RowInvalid', PUT]);
   });
 
-  it("leave their names to a program's own commands", async () => {
+  it('can be overridden by application commands with the same names', async () => {
     const { run } = servedBoard({ commands: { ...boardCommands, 'memoir.undo': command(t.null, () => 'own') } });
     expect(await run('ada', put('a', 'one'), undo)).toEqual([_, 'own']);
   });
@@ -136,7 +136,7 @@ describe('a conflict', () => {
     ['a row has changed', put('b', 'two'), put('b', 'hidden')],
     ['a unique key is taken', put('a', 'renamed'), put('hidden', 'one')],
     ['a new row refers to the row', put('b', 'two'), { name: 'comment', input: 'b' }],
-  ])('names no rows and drops its step, if %s', async (_case, own, other) => {
+  ])('reveals no rows, and removes the command from the undo stack, if %s', async (_case, own, other) => {
     const { store, run, post, errors } = servedBoard();
     await run('ada', put('a', 'one', 'putForGood'), put('first', 'first'), own);
     await run('bob', other);
@@ -149,7 +149,7 @@ describe('a conflict', () => {
     expect(titlesOf(store)).not.toHaveProperty('first');
   });
 
-  it('drops a step that cannot be redone', async () => {
+  it('removes a command that cannot be redone from the redo stack', async () => {
     const { store, run } = servedBoard();
     await run('ada', put('a', 'one'), put('b', 'two'), undo, undo);
     await run('bob', put('a', 'by bob'));
@@ -217,7 +217,7 @@ describe('canUndo', () => {
   });
 });
 
-it('compensate gets the events of the command for an undo, and its own for a redo', async () => {
+it("compensate gets the command's events for an undo, and the compensating events for a redo", async () => {
   const { store, run } = servedBoard();
   await run('ada', { name: 'star' }, undo, redo, undo);
   expect([1, 2, 3, 4].map((offset) => store.batch(offset).events[0]?.data.by)).toEqual([1, -1, 1, -1]);

@@ -46,12 +46,12 @@ it.each([
   ['a field that is hidden from others', { email: first.email }, 'boss', ['email']],
   ['no hidden field', { email: first.email }, 'ada', undefined],
   ['nothing of a computed key', { phone: '1' }, 'ada', undefined],
-])('names %s, also in a repeated answer', async (_, change, user, fields) => {
+])('a unique violation names %s, also when the command is retried', async (_, change, user, fields) => {
   const data = fields && { table: 'users', fields };
   expect(await dataOf(serve(createStore({ tables }), options), change, user)).toEqual([data, data]);
 });
 
-it('names nothing of a table without a rule', async () => {
+it('a unique violation reveals nothing about a table without an access rule', async () => {
   const handler = serve(createStore({ tables }), { commands, authenticate });
   expect(await dataOf(handler, { id: 'u1' })).toEqual([undefined, undefined]);
 });

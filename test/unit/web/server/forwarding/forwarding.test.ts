@@ -79,7 +79,7 @@ describe("the writer's authenticate", () => {
     [secret, undefined],
     [undefined, secret],
     [secret, 't'.repeat(32)],
-  ])('sees only the scheme of the user with the secrets %s and %s', async (ofReader, ofWriter) => {
+  ])("sees the user's URL scheme but its own host, with the secrets %s and %s", async (ofReader, ofWriter) => {
     const writer = await startWriter({ secret: ofWriter });
     const { send } = await readerOf(writer.url, { secret: ofReader });
     for (const url of [USER_URL, 'http://bank.test/api/commands']) expect((await send(url)).status).toBe(200);
@@ -139,7 +139,7 @@ describe('a failure to forward', () => {
     expect(causesOf(errors[0]!.cause)).toMatch(cause);
   });
 
-  it('is an answer that does not come within ten seconds', async () => {
+  it('is reported if the writer does not answer within ten seconds', async () => {
     let arrived = () => {};
     const hanging = new Promise<void>((resolve) => (arrived = resolve));
     const { send, errors } = await readerOf(await listen(() => arrived()));
@@ -179,7 +179,7 @@ describe('a failure to forward', () => {
     [200, {}, { commands: [COMMAND] }],
     [401, { authenticate: () => undefined }, COMMAND],
     [422, {}, { ...COMMAND, input: null }],
-  ])("is not the writer's own answer %i", async (status, options, body) => {
+  ])('is not reported if the writer itself answers %i', async (status, options, body) => {
     const { handler, errors } = await readerOf((await startWriter(options)).url);
     expect([(await handler(postRequest(body, {}, USER_URL))).status, errors]).toEqual([status, []]);
   });

@@ -66,7 +66,7 @@ describe('node:http', () => {
     response.destroy();
   });
 
-  it.each(['short', 'long'])('counts a %s answer until the client has read it', async (kind) => {
+  it.each(['short', 'long'])('counts a %s answer toward the limits until the client has read it', async (kind) => {
     const { handler, probe, parts } = servedAnswers(ONE);
     const response = await responseOf(`${await listen(nodeHandler(handler))}/${kind}/${MANY}`);
     expect([parts.memory.bytes > CHUNK.length, await probe()]).toEqual([true, 429]);
@@ -91,7 +91,7 @@ describe('node:http', () => {
     await expect(once(response.resume(), 'end')).rejects.toThrow('aborted');
   });
 
-  it('counts a stream that has ended until its rest is read', async () => {
+  it('counts an ended stream toward the limits until the client has read the remaining data', async () => {
     const { handler, probe, parts } = servedAnswers(ONE);
     const response = await responseOf(`${await listen(nodeHandler(handler))}/stream/${MANY}`);
     handler.disconnect('ada');

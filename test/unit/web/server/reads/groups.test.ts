@@ -25,7 +25,7 @@ function served(workPerQuery: number, hide: readonly string[] = []) {
 }
 
 describe('groups through the server', () => {
-  it('count visible rows from an index, which is no work', async () => {
+  it('count visible rows from an index, which is not charged to the work limit', async () => {
     const { client, put } = served(2);
     const totals = query('posts', { measures: { n: 'count', last: { max: 'at' } } });
     expect(await client.query(totals)).toEqual({ n: 3, last: '2026-03-03' });
@@ -36,7 +36,7 @@ describe('groups through the server', () => {
     await expect.poll(() => seen.last().value).toEqual({ n: 2, last: '2026-03-02' });
   });
 
-  it('count the elements of visible rows as work', async () => {
+  it('charge the array elements of visible rows to workPerQuery', async () => {
     expect(await served(6).client.query(byTag)).toEqual(tagGroups);
     await expect(served(5).client.query(byTag)).rejects.toMatchObject({ problem: { limit: { name: 'workPerQuery' } } });
   });

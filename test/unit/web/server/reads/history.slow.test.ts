@@ -57,7 +57,7 @@ describe('POST history', () => {
     expect(offsetsOf(await ask(handler, { ...TICKET, key: 2, limit: 1 }))).toEqual([[101], true]);
   });
 
-  it('scans the batches that the store takes too long to search', async () => {
+  it('falls back to scanning the batches if historyAsync takes too long', async () => {
     const { store, handler } = servedDesk();
     store.transact((tx) => tx.tickets.update(1, { title: 'new' }));
     vi.spyOn(store, 'historyAsync').mockImplementation(
@@ -127,13 +127,13 @@ describe('POST history for a client of another release', () => {
     });
   }
 
-  it('has its names, and no change of fields that it lacks', async () => {
+  it("uses the client's names, and omits changes to fields that the client lacks", async () => {
     const { changes, hasMore, versions } = await askWith({ cards });
     expect([changes.length, hasMore, versions]).toEqual([1, true, { cards: 1 }]);
     expect([changes[0].before, changes[0].after]).toEqual(['one', 'two'].map((title) => ({ day, title })));
   });
 
-  it('asks for a description', async () => {
+  it('answers DefinitionsNeeded if the client has not described the table', async () => {
     const problem = await askWith({ cards }, { description: undefined });
     expect(problem).toMatchObject({ status: 409, reason: 'DefinitionsNeeded', data: ['cards'] });
   });

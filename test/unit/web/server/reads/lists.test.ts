@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { deskStore, servedDesk, ticket } from '../../../../support/servers/served-desk.js';
 
 describe('a served list', () => {
-  it('is ordered by the visible related rows alone, which is also all that its cursor holds', async () => {
+  it('uses only visible related rows for its order and in its cursor', async () => {
     const store = deskStore();
     const { ask } = servedDesk({}, store).as('ada');
     const mostNoted = { from: 'tickets', select: ['id'], orderBy: { 'notes.$count': 'desc' }, limit: 1 };
@@ -35,7 +35,7 @@ describe('a served list', () => {
     expect(await ask({ from: 'tickets', measures: { n: 'count' } }, at)).toMatchObject({ result: { n } });
   });
 
-  it('counts skipped rows as work', async () => {
+  it('charges rows that `offset` skips to workPerQuery', async () => {
     const store = deskStore();
     store.transact((tx) => Array.from({ length: 30 }, (_, i) => tx.tickets.insert(ticket(10 + i))));
     const { ask } = servedDesk({ access: { tickets: { read: true } }, limits: { workPerQuery: 20 } }, store).as('ada');

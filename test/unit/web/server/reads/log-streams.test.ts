@@ -28,7 +28,7 @@ async function readUpTo(lines: Lines, offset: number) {
 }
 
 describe('an erasure', () => {
-  it('is a mark in changes, with keys only for live streams of users who could see the rows', async () => {
+  it('appears as a marker in GET changes, with keys only in live streams of users who saw the rows', async () => {
     const { store, as } = servedDesk({}, deskStore({}, EMAIL));
     const live = await Promise.all(['ada', 'bob'].map((user) => as(user).follow('changes')));
     await store.erase({ table: 'tickets', key: 1 }, { fields: { title: 'erased' } });
@@ -46,7 +46,7 @@ describe('an erasure', () => {
     expect([bob, late]).toEqual([marks([], [], []), marks([], [], [])]);
   });
 
-  it('does not name the rows that the erased one has hidden', async () => {
+  it('does not reveal the keys of rows that were hidden because of the erased row', async () => {
     const access = { notes: { read: { $hasNo: { ticket: { title: EMAIL } } } } };
     const { store, as } = servedDesk({ access }, deskStore({}, EMAIL));
     store.transact((tx) => [1, 2].map((id) => tx.notes.insert({ id, ticket: id, author: 'bob', shared: true })));
@@ -55,7 +55,7 @@ describe('an erasure', () => {
     expect((await readUpTo(lines, 3))[0].erased).toEqual([{ table: 'notes', key: [2], kind: 'delete' }]);
   });
 
-  it('is over before a stream that begins at its commit reads old batches', async () => {
+  it('finishes before a stream that starts reading at its commit gets any old batch', async () => {
     const { store, as } = servedDesk({}, deskStore({}, EMAIL));
     for (let i = 0; i < 2000; i++) store.transact((tx) => tx.tickets.update(1, { cost: 100 + i }));
     store.transact((tx) => tx.tickets.update(1, { cost: 1 }));
@@ -66,7 +66,7 @@ describe('an erasure', () => {
     expect((await reading).map(({ changes }) => changes[0]?.after.title)).toEqual(['erased', undefined]);
   });
 
-  it('ends a stream that holds the rest of a message', async () => {
+  it('ends a stream with a partly sent message, so that the rest cannot leak erased values', async () => {
     const { store, as } = servedDesk();
     store.transact((tx) => {
       for (let id = 10; id < 20; id++) tx.tickets.insert(ticket(id, 'a', LARGE));
@@ -98,7 +98,7 @@ describe('GET changes and events', () => {
     ]);
   });
 
-  it('read for one stream of a user at a time, and not while they wait', async () => {
+  it('read the log for only one stream per user at a time, and not while the streams are idle', async () => {
     const { store, as } = servedDesk();
     const follow = store.follow.bind(store);
     const reads = { running: 0, most: 0 };
@@ -161,7 +161,7 @@ describe('GET changes and events', () => {
   });
 });
 
-it('a stream ends if a state machine goes back, although that keeps its lineage and goes on', async () => {
+it('a stream ends if a state machine is restored to an earlier state, even within the same lineage', async () => {
   const tables = { notes: table(t.strict({ id: t.string }), { primaryKey: 'id' }) };
   const commands = { add: commandOn(tables)(t.string, (tx, id) => void tx.notes.put({ id })) };
   const fsm = createFsm({ tables, commands, lineage: 'notes' });
@@ -180,7 +180,7 @@ it('a stream ends if a state machine goes back, although that keeps its lineage 
 });
 
 describe('a shared log', () => {
-  it('is judged beyond the batches in memory', async () => {
+  it('has access rules applied to batches that are not in memory, too', async () => {
     const tables = { notes: table(t.strict({ id: t.number, owner: t.string }), { primaryKey: 'id' }) };
     const medium = new BlockMedium();
     const log = sharedLog(() => Promise.resolve(medium.open()), { name: 'test' });

@@ -45,7 +45,7 @@ describe('access rules', () => {
     expect(await as('boss').ask(query)).toHaveProperty('result');
   });
 
-  it('follow stated relations, but no client does so over a hidden field', async () => {
+  it('can use the `relations` option, but a client cannot join on a hidden field', async () => {
     const relations = {
       notes: { teams: { table: 'members', on: { author: 'user' } }, priced: { table: 'tickets', on: { id: 'cost' } } },
     };

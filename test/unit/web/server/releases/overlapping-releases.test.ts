@@ -66,7 +66,7 @@ it('serves a store with a stale projection, and answers 503 only for that', asyn
   expect([await statusOf('jobs'), await statusOf('copies')]).toEqual([200, 503]);
 });
 
-it('leaves a command open that only the newer release can run', async () => {
+it('answers 503 to a command that only the newer release can run, so that it can be retried there', async () => {
   const { older, newer } = await overlap({}, { events: { ...events, Noted: z.object({}) } });
   await emit('Noted', {})(newer);
   await older.sync();
@@ -77,7 +77,7 @@ it('leaves a command open that only the newer release can run', async () => {
   expect(await poster(handlerOf(newer))(request)).toMatchObject({ body: { outcomes: [{ status: 'accepted' }] } });
 });
 
-it('leaves a command open that reads a stale projection', async () => {
+it('answers 503 to a command that reads a stale projection, so that it can be retried elsewhere', async () => {
   const { older, newer } = await overlap(withVersion(1), withVersion(2));
   const request = queue(1, [{ name: 'count', input: null }]);
   expect(await poster(handlerOf(older))(request)).toMatchObject({ status: 503 });

@@ -31,7 +31,7 @@ describe('the account of memory', () => {
     expect(take(60, 'ada').bytes).toBe(account.bytes);
   });
 
-  it('makes room in a full process at the cost of the user who takes most', () => {
+  it('at memoryPerProcess, aborts a request of the user who uses the most memory', () => {
     const { account, aborted, take } = setUp();
     const large = take(35, 'noisy', 'large');
     take(25, 'noisy', 'small');
@@ -43,7 +43,7 @@ describe('the account of memory', () => {
     expect(account.bytes).toBe(75);
   });
 
-  it('counts what is shared once for the process and once for each user, and refuses it to each alone', () => {
+  it('counts shared memory once for the process and once per user, and aborts only users over their limit', () => {
     const { account, aborted, holder, take } = setUp();
     const refused: unknown[] = [];
     const [ada, bob] = [holder('ada'), holder('bob')];

@@ -49,7 +49,7 @@ async function turnsUntil(promise: Promise<unknown>): Promise<number> {
 }
 
 describe('a long query', () => {
-  it('counts each row once in all measures, wherever a link pauses', async () => {
+  it('counts each row once in all measures, even if it yields while reading a related row', async () => {
     useSteppingClock(() => 4);
     const { as } = servedDesk({
       access: { tickets: { read: true }, projects: { read: { $has: { members: true } } } },
@@ -152,7 +152,7 @@ describe('memory', () => {
     expect([bytes(), store.holders()]).toEqual([0, []]);
   });
 
-  it('for the first message is reserved, so that only the subscriptions fail for which it has no room', async () => {
+  it('for the first message is reserved, so that only the subscriptions that do not fit fail', async () => {
     const { as } = desk(120, { memoryPerUser: MB }, {}, 'x'.repeat(10_000));
     const thirds = range(3).map((i) => ({ ...TICKETS, where: { id: { gte: 10 + 40 * i, lt: 50 + 40 * i } } }));
     const mirror = await as('ada').sync([...thirds, FIRST]);
@@ -160,7 +160,7 @@ describe('memory', () => {
     expect((await mirror.next()).put.tickets).toHaveLength(81);
   });
 
-  describe('that is enough to subscribe is enough to resume, with a whole state if a delta does not fit', () => {
+  describe('that suffices to subscribe also suffices to resume, with a full state if a delta does not fit', () => {
     const long = 'x'.repeat(200);
     type Tx = Transaction<typeof deskTables>;
     const insert = (tx: Tx, i: number) => tx.tickets.insert(ticket(5000 + i, 'a', long));
@@ -188,7 +188,7 @@ describe('memory', () => {
     });
   });
 
-  it('for rows counts with their keys', async () => {
+  it('for rows includes the size of their keys', async () => {
     const files = table(t.strict({ site: t.number, path: t.string }), { primaryKey: ['site', 'path'] });
     const store = createStore({ tables: { files } });
     store.transact((tx) =>
@@ -204,7 +204,7 @@ describe('memory', () => {
     expect(await mirror.next()).toMatchObject({ subscription: 1, problem: exceeds('memoryPerUser', 413) });
   });
 
-  it('for copies of rows counts with their fields', async () => {
+  it('for rows that `select` copies grows with the number of fields', async () => {
     const names = range(200).map((i) => `f${i}`);
     const wide = table(t.strict(Object.fromEntries(names.map((name) => [name, t.number]))), { primaryKey: 'f0' });
     const store = createStore({ tables: { wide }, mode: 'production' });
@@ -217,7 +217,7 @@ describe('memory', () => {
     expect(await ask({ from: 'wide', select: names })).toMatchObject(exceeds('memoryPerUser', 413));
   });
 
-  it('for what is compiled counts with the relations of a query, whose number has a limit', async () => {
+  it('for a compiled query grows with its relations, which relationsPerQuery limits', async () => {
     const { as } = desk(1, { memoryPerUser: 4 * MB });
     const related = (count: number) => ({
       ...FIRST,
@@ -229,7 +229,7 @@ describe('memory', () => {
     expect((await mirror.next()).start.served).toEqual(['rows', 'failed', 'failed']);
   });
 
-  it('that waiting can free ends the whole sync request, which a client repeats', async () => {
+  it('that is only temporarily exhausted fails the whole sync request with 429, and a retry succeeds', async () => {
     const { as } = desk(4800, { memoryPerUser: 2 * MB });
     const first = await as('ada').sync([TICKETS]);
     await first.next();
@@ -249,7 +249,7 @@ describe('memory', () => {
     },
   );
 
-  it('for a message counts until it is read, and is taken from the user who has most', async () => {
+  it('for a message counts until it is read, and is reclaimed from the user who uses the most', async () => {
     const { as } = desk(1000, { memoryPerProcess: 8 * MB, memoryPerUser: Infinity }, {}, 'x'.repeat(2000));
     const unread = [];
     for (let i = 0; i < 3; i++) unread.push(await as('ada').sync([TICKETS]));
@@ -314,7 +314,7 @@ describe('a subscription', () => {
     expect(store.stats().liveQueries.runs).toBe(runs + 1);
   });
 
-  it('goes on for others while a user who shares it waits for a costly one', async () => {
+  it('keeps updating for other users while one who shares it waits for a costly subscription', async () => {
     useSteppingClock(() => 0.1);
     const { store, write } = desk(3000);
     const access = { tickets: { read: true } };

@@ -42,7 +42,7 @@ describe('the scheduler', () => {
     expect(log.join('')).toBe('aQaa');
   });
 
-  it('holds only the queue of a job that waits for a promise', async () => {
+  it("blocks only a job's own queue while the job waits for a promise", async () => {
     const { scheduler, log, work } = setUp();
     let open!: (value: string) => void;
     function* waiting() {

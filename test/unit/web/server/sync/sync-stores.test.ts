@@ -36,7 +36,7 @@ describe('the sync stream of', () => {
     await store.close();
   });
 
-  it('a state machine has its rows with the commands that made them', async () => {
+  it('a state machine sends rows together with the sequence number of the last applied command', async () => {
     const commands = { add: commandOn(tables)(t.number, (tx, id) => void tx.files.insert(file(id))) };
     using fsm = createFsm({ tables: { ...tables, ...sessionTables() }, commands, lineage: 'files' });
     let index = 0;
@@ -49,7 +49,7 @@ describe('the sync stream of', () => {
     expect((await (await ada.sync(FILES, mirror)).next()).type).toBe('delta');
   });
 
-  it('a store that is restored ends, and the client gets the restored state', async () => {
+  it('a store ends at a restore, and the client then gets the restored state', async () => {
     const store = createStore({ tables });
     const saved = await store.snapshot().toBytes();
     store.transact((tx) => tx.files.insert(file(1)));

@@ -53,7 +53,7 @@ describe('the sync stream', () => {
     expect(await mirror.next()).toMatchObject({ put: { tickets: [seen(3, 'b')] }, delete: { tickets: [[1], [2]] } });
   });
 
-  it('sends two rows for a "has", and a "has no" as a result', async () => {
+  it('syncs two matching related rows for $has, and sends a $hasNo query as a computed result', async () => {
     const store = deskStore();
     store.transact((tx) => [1, 2, 3, 4].map((id) => tx.notes.insert({ id, ticket: 1, author: 'bob', shared: id > 1 })));
     const queries = ['$has', '$hasNo'].map((has) => ({ ...TICKETS, where: { [has]: { notes: true } } }));
@@ -88,7 +88,7 @@ describe('the sync stream', () => {
     expect(await resumed.next()).toMatchObject({ type: 'delta', put: { tickets: [seen(2)] } });
   });
 
-  it('limits the work of a subscription for each batch, not in all', async () => {
+  it('applies workPerQuery to each batch of a subscription, not to their total', async () => {
     const { store, mirror } = await synced([TICKETS], { limits: { workPerQuery: 20 } });
     for (let i = 0; i < 30; i++) store.transact((tx) => tx.tickets.update(1, { title: `v${i}` }));
     expect((await mirror.next()).put).toEqual({ tickets: [seen(1, 'a', 'v29')] });
@@ -229,7 +229,7 @@ describe('resuming', () => {
     expect([first.type, first.put]).toEqual(['state', { tickets: [seen(1), seen(2)] }]);
   });
 
-  it('gives a fresh state if the old state has other rows than it had, as after a migration', async () => {
+  it("sends a full state if the rows at the client's position have changed, as after a migration", async () => {
     const { mirror } = await synced([TICKETS], {}, deskStore({ lineage: 'same' }));
     const typeFrom = async (title: string) => {
       const ada = servedDesk({}, deskStore({ lineage: 'same' }, title)).as('ada');
@@ -254,7 +254,7 @@ describe('resuming', () => {
     expect((await (await as('bob').sync([TICKETS], mirror)).next()).type).toBe('state');
   });
 
-  it('takes an erased row from a client that is connected, which can resume afterwards', async () => {
+  it('deletes an erased row from a connected client, which can resume afterwards', async () => {
     const { store, as, mirror } = await synced();
     await store.erase({ table: 'tickets', key: 2 });
     expect((await mirror.next()).delete).toEqual({ tickets: [[2]] });
