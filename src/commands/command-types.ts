@@ -79,7 +79,7 @@ export interface RecordingOptions<U extends User = User> {
   readonly user?: readonly (keyof U & string)[];
   /** Declares which of those fields are personal, and whose they are, for `erase`. Default: none. */
   readonly personal?: PersonalFields<U> | readonly PersonalFields<U>[];
-  /** A record whose estimated size is larger loses its input and the user's fields. Default: 256 KiB. */
+  /** Above this estimated size, a command record omits the input and the user's fields. Default: 256 KiB. */
   readonly bytesMax?: number;
 }
 
@@ -128,7 +128,7 @@ export interface CommandUndoOptions<S extends Tables, E extends EventSchemas = N
 /** What an undo or a redo takes back: the work of a command, or for a redo, the work of its undo. */
 export interface UndoneCommand<S extends Tables, E extends EventSchemas = NoEvents> {
   readonly kind: 'undo' | 'redo';
-  /** Each of these rows gets its value `before` again. */
+  /** The changes to revert: each row is restored to its `before` value. */
   readonly changes: readonly Change<S>[];
   readonly events: readonly DomainEvent<E>[];
 }
@@ -179,6 +179,6 @@ export interface CallAnswer {
   readonly refusal?: Refusal | undefined;
   /** The index that caused a `UniqueViolation`. It is not stored, so the answer to a retry lacks it. */
   readonly violated?: { readonly table: string; readonly index: string };
-  /** True if the store refused the handler for a mistake, such as an invalid row. It is not stored either. */
+  /** True if the handler failed by a programming error, such as an invalid row. Not stored for retries. */
   readonly isUnexpected?: boolean;
 }

@@ -120,7 +120,7 @@ function definer(wrap: (handler: AnyHandler) => AnyHandler) {
   };
 }
 
-/** The check is part of the handler, so it holds wherever that runs. */
+/** Wraps a handler in its `allow` check, so that the check applies wherever the handler runs. */
 function withAllow(handler: AnyHandler, allow: unknown): AnyHandler {
   if (allow === undefined || allow === true) return handler;
   if (typeof allow !== 'function')
@@ -144,7 +144,7 @@ function inputOf(schema: Schema): { readonly codec: Codec; readonly schema?: Sta
   return codec === schema ? { codec } : { codec, schema: schema as StandardSchema };
 }
 
-/** Older inputs in a log are only decoded. Their schemas run on those that an old client sends. */
+/** Derives the codecs of the upcasts. Logged inputs are only decoded; schemas validate inputs from old clients. */
 function withOutputCodecs({ upcasts, ...options }: CommandOptions<unknown, Schema>): CommandOptions<unknown> {
   if (upcasts === undefined) return options;
   const steps = Object.entries(upcasts).map(([from, step]) => [from, { ...step, ...inputOf(step.codec) }] as const);

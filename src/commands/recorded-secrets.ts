@@ -1,7 +1,7 @@
 import { isPlainObject, MemoirError, type Warn } from '../core/facade.js';
 import type { AnyCommand, CommandRecordingOptions } from './command-types.js';
 
-/** The ends of the paths of secrets, such as `newPassword`, `api_key` and `card.number`. */
+/** Suffixes of field paths that suggest a secret, such as `newPassword`, `api_key` and `card.number`. */
 const SECRET_ENDS = [
   /pass(word|wd|phrase|code)s?([_-]?(confirm|confirmation|repeat|again|\d))?/,
   /secret/,
@@ -13,7 +13,7 @@ const SECRET_ENDS = [
 
 const SECRET = new RegExp(`(${SECRET_ENDS.map(({ source }) => source).join('|')})$`, 'i');
 
-/** The option `recorded` of a command, with each path as its names. */
+/** The option `recorded` of a command, with each path split into field names. */
 export type RecordedPaths = readonly (readonly string[])[];
 
 /** @throws `DefinitionInvalid` */
@@ -45,7 +45,7 @@ export function warnOfSecrets(
   });
 }
 
-/** As in `omit`, a path passes through lists. */
+/** Finds the paths of fields that are named like secrets. As in `omit`, paths have no array indexes. */
 function secretPaths(value: unknown, path: readonly string[]): readonly (readonly string[])[] {
   if (Array.isArray(value)) return value.flatMap((item) => secretPaths(item, path));
   if (isPlainObject(value)) return Object.keys(value).flatMap((name) => secretPaths(value[name], [...path, name]));

@@ -86,17 +86,17 @@ export interface RejectionReason {
   readonly data?: unknown;
   readonly userMessage?: string;
   readonly violated?: ViolatedIndex;
-  /** True for an error of the store that a command does not meet in normal use. */
+  /** True for a store error that indicates a bug, as opposed to an expected one such as `Conflict`. */
   readonly isUnexpected?: boolean;
 }
 
 /** The code is stored in the batch, so its length is limited. */
 const CODE_MAX = 255;
 
-/** The message for the user is stored with the outcome. It is not cut: an erasure would miss a part of a name. */
+/** Limits `userMessage`, which is stored. A longer one is dropped: an erasure would miss a truncated name. */
 const USER_MESSAGE_MAX = 1000;
 
-/** The reason in whatever a command threw. Never throws itself, since every command needs an answer. */
+/** Converts whatever a command threw to a rejection reason. Never throws, since every command needs an answer. */
 export function rejectionReason(error: unknown): RejectionReason {
   try {
     const message = String(error instanceof Error ? error.message : error);
@@ -115,7 +115,7 @@ export function rejectionReason(error: unknown): RejectionReason {
   }
 }
 
-/** A command can meet these in normal use, so they are not reported to the operator. */
+/** Errors that commands can get in normal use, and that are therefore not reported to the operator. */
 const REFUSED_WRITES: ReadonlySet<ErrorCode> = new Set<ErrorCode>(['Conflict', 'RowNotFound', 'UniqueViolation']);
 
 export function isRefusedWrite(error: unknown): boolean {

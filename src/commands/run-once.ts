@@ -45,7 +45,7 @@ const ID_REUSED: Refusal = {
   path: 'id',
 };
 
-/** The end of a session is rounded up to this part of its retention, so that its index entry seldom moves. */
+/** A session's expiry is rounded up to steps of 1/32 of its retention, so that its index entry seldom changes. */
 const EXPIRY_STEPS = 32;
 
 /** The most confirmed outcomes that one command deletes. The next ones delete the rest. */
@@ -69,7 +69,7 @@ function runInSequence(tx: Tx, call: SequenceCall, run: () => unknown): CallResu
   const session = tx[SESSIONS].get([user, client]);
   const confirmed = Math.max(call.confirmed, session?.confirmed ?? 0);
   if (sequence <= confirmed) return { kind: 'repeated', refusal: expiredRefusal('its outcome was confirmed') };
-  // The client is ahead of its session if that has expired, or if the store was restored to an earlier state.
+  // `confirmed` can exceed the session's sequence if the session has expired, or the store was restored.
   const last = Math.max(confirmed, session?.sequence ?? 0);
   if (sequence <= last) return repeated(tx[OUTCOMES].get([user, client, sequence]));
   if (sequence > last + 1) return EARLY;
@@ -103,7 +103,7 @@ function outcomeOf({ refusal }: Call, run: () => unknown): CallResult {
   if (refusal !== undefined) return { kind: 'new', value: undefined, refusal };
   const value = run();
   if (!(value instanceof Promise)) return { kind: 'new', value, refusal };
-  // The rest of the handler fails, because its transaction has ended by then.
+  // Ignore the promise's rejection: the handler fails when it resumes, because its transaction has ended.
   value.catch(() => undefined);
   throw new MemoirError('AsyncBody', 'the handler of a command must be synchronous, but returned a promise');
 }
@@ -132,7 +132,7 @@ export function infoOfCall(call: Call, at: number, index?: number, term?: number
   return call.trace === undefined ? info : { ...info, trace: { ...call.trace } };
 }
 
-/** A refusal has no `actor`: there is nothing in it that the user could undo. */
+/** The `meta` of a call's batch. A refused call gets no `actor`, since it has nothing that the user could undo. */
 export function metaOfCall(command: string, { user, refusal, trace }: Call): Meta {
   if (refusal === undefined) return { actor: String(user.id), command, ...trace };
   return { code: refusal.code, command, outcome: 'rejected', ...trace };

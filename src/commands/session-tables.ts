@@ -10,7 +10,7 @@ export interface StoredOutcome {
   readonly refusal?: Refusal | undefined;
 }
 
-/** A queue of commands. */
+/** The state of one client's command queue. */
 export interface SessionRow {
   readonly user: string;
   readonly client: string;
@@ -21,7 +21,7 @@ export interface SessionRow {
   readonly expires: number;
 }
 
-/** An unconfirmed outcome of a queue. A command that was accepted without a value needs no row. */
+/** An outcome that its client has not confirmed yet. A command that was accepted without a value needs no row. */
 export interface OutcomeRow extends StoredOutcome {
   readonly user: string;
   readonly client: string;
@@ -90,8 +90,8 @@ const SESSIONS_READ_MAX = 4096;
 const RECENT_CLIENTS_MAX = 256;
 
 /**
- * The clients of a user whose commands have run last. Sessions end in steps, and these are those of the last two. If
- * one is missing, other tabs may show the effect of its last command twice, until they hear of that client.
+ * Returns the user's most recently active clients: those whose sessions have one of the two latest rounded expiry
+ * times. If a client is omitted, other tabs may show the effect of its last command twice, until they learn of it.
  */
 export function recentClients(view: object, user: User): readonly string[] {
   const range = { prefix: [String(user.id)] as [string], limit: SESSIONS_READ_MAX };

@@ -6,8 +6,8 @@ import type { StoreParts } from './store-parts.js';
 const HOUR_MS = 3_600_000;
 
 /**
- * Reports batches that are dated ahead of the present. Since the time of a log never goes back, one of them gives its
- * date to all later ones.
+ * Reports batches whose timestamps are in the future. Log timestamps never decrease, so the batches that follow such a
+ * batch inherit its timestamp.
  */
 export class ClockCheck implements Listener {
   readonly #parts: Pick<StoreParts, 'retention' | 'settings'>;

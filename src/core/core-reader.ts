@@ -132,7 +132,7 @@ export abstract class CoreReader<S extends Tables, E extends Events> implements 
   }
 }
 
-/** The newest batch without a copy. */
+/** Returns the newest batch as it is stored, without copying it. */
 export function storedLastBatch({ liveQueries, log, retained, metadata }: StoreParts): AnyBatch | undefined {
   liveQueries.refuseUntrackedRead();
   return log.find(log.head) ?? metadata.newest ?? retained.find(log.head);

@@ -1,4 +1,4 @@
-// What the outer folders use of the engine and the core store. It reaches no feature, so a client can import it.
+// The engine and core store API for the outer folders. It imports no feature, so a client can import it.
 export { Cancellation, onAbort, unlessAborted, type Abort } from '../platform/async/abort.js';
 export { detached } from '../platform/async/async-context.js';
 export { CANCEL, describeIgnored, elementsOf, isLeft } from '../platform/async/callback-results.js';

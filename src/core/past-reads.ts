@@ -43,7 +43,7 @@ export function* readRowHistory(
   const ref = { table, key: table.toPrimaryKey(row.key) };
   const limit = parts.pastChecks?.resultLimit('history');
   const changes = yield* historyOf(parts, ref, { ...range, limit }, pacer);
-  // The changes of a row that was inserted in the range are taken to be complete.
+  // If the first change in the range inserts the row, assume that the row has no older history.
   const isOlder = changes.length === 0 ? isKnownAt(parts, ref, range.to) : changes[0]!.kind !== 'insert';
   if (from === undefined && isOlder) warnOfMissingHistory(parts, 'history', pacer, row.table);
   const checked = parts.pastChecks ? yield* parts.pastChecks.history(ref, range, changes, pacer) : changes;
@@ -51,7 +51,7 @@ export function* readRowHistory(
   return limit?.copy(checked, handOut) ?? handOut(checked);
 }
 
-/** Reports that a call without `from` has not seen the first batches, if that is so. */
+/** Warns if a call without `from` cannot read back to the first batch of the log. */
 export function warnOfMissingHistory(
   { retained, settings }: Pick<StoreParts, 'retained' | 'settings'>,
   method: 'history' | 'steps' | 'firstWhere' | 'timeline',

@@ -1,5 +1,5 @@
-// What a Date means where it bounds a read: for a state, the state at that time; for a first batch, the first at or
-// after it; for a last batch, the last at or before it.
+// Converts the bounds of a read to offsets. A Date that selects a state means the state at that time. As the start of a
+// range, it means the first batch at or after it; as the end, the last batch at or before it.
 
 import type { OffsetRange } from '../log/archive.js';
 import { offsetOf, timeOfBound, type Bound } from '../log/position.js';
@@ -13,20 +13,20 @@ interface Parts {
   readonly views: ViewFactory;
 }
 
-/** The offset of a state, which is also that of a last batch. @throws `OffsetInvalid`, `OffsetCompacted` */
+/** Resolves a bound that selects a state or ends a range. @throws `OffsetInvalid`, `OffsetCompacted` */
 export function* offsetUntil({ retained, views }: Parts, bound: Bound, pacer: Pacer): Steps<number> {
   return bound instanceof Date ? yield* views.offsetAt(bound, pacer) : offsetOf(retained, bound);
 }
 
-/** The offset of a first batch; for a Date after all batches, the head plus 1. */
+/** Resolves the start of a range to an offset. For a Date after all batches, returns the head plus 1. */
 export function* offsetSince(parts: Parts, bound: Bound, pacer: Pacer): Steps<number> {
   if (!(bound instanceof Date)) return offsetOf(parts.retained, bound);
   return 1 + (yield* offsetUntil(parts, new Date(timeOfBound(bound) - 1), pacer));
 }
 
 /**
- * The batches between two bounds, of which at least one is a Date; undefined if there are none. `from` is the higher
- * offset if both bounds are given, and it is the later one.
+ * The batches between two bounds, of which at least one is a Date; undefined if there are none. If both bounds are
+ * given and `from` is later than `to`, the range runs backward.
  */
 export function* datedRange(
   parts: Parts,
@@ -40,7 +40,7 @@ export function* datedRange(
   if (from === undefined || to === undefined) return undefined;
   const newest = yield* offsetUntil(parts, from, pacer);
   const oldest = Math.max(1, yield* offsetSince(parts, to, pacer));
-  // An offset beside a Date has no direction if only its own batch is in question.
+  // If one bound is an offset and the other a Date, a backward range must span more than one batch.
   const isBackward = from instanceof Date && to instanceof Date ? newest >= oldest : newest > oldest;
   return isBackward ? { from: newest, to: oldest } : undefined;
 }

@@ -14,7 +14,7 @@ export interface CoreOptions<S extends Tables> extends Partial<Limits> {
   readonly tables: S;
   /**
    * How much history the store keeps in memory. Default: the last 100,000 batches, or fewer if they are too large for
-   * the heap. `memoir/core` only counts them.
+   * the heap. `memoir/core` limits only their number.
    */
   readonly keep?: Keep;
   /**

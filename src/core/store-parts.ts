@@ -69,7 +69,7 @@ export interface StoreParts {
   readonly liveQueries: LiveQueries;
   readonly streams: Streams;
   readonly subscribers: Subscribers;
-  /** Shows a table that was added to the engine to views, transactions and streams. */
+  /** Makes a table that was added to the engine visible to views, transactions and streams. */
   readonly onTableAdded: (name: string) => void;
   /** Extension point: see `prepareForWrites`. */
   readonly whenWritable: (() => void)[];
@@ -141,7 +141,7 @@ export function createStoreParts<C extends Committer, P>(
     whenWritable: [],
     onTableAdded,
   });
-  // Last, so that subscribers find the listeners of features up to date.
+  // Add live queries last, so that the features' listeners have handled a batch before subscribers run.
   feed.add(liveQueries);
   return parts;
 }
@@ -159,7 +159,7 @@ function createStreams(
     known,
     onError: settings.onError,
     warn: settings.warn,
-    // The clock of a state machine or a fork stands still.
+    // Also consult the system clock, because the clock of a state machine or a fork does not advance by itself.
     clock: () => Math.max(settings.clock(), platform.clock()),
     mayBeBehind: (time) => parts.views.mayBeBehind(time),
     offsetSince: (date, pacer) => offsetSince(parts, date, pacer),
@@ -187,7 +187,7 @@ function readTracker(
 
 export interface PastChecks {
   resultLimit(kind: 'history' | 'diff'): ResultLimit;
-  /** @param range `isExplicit` if the caller has said where it begins */
+  /** @param range `isExplicit` is true if the caller has specified the start of the range */
   history(
     row: RowRef,
     range: OffsetRange & { readonly isExplicit: boolean },

@@ -45,7 +45,7 @@ export function checkOptionNames(options: unknown, known: readonly string[], adv
   refuseUnknownOptions('', options, known, `unknown option: use ${known.join(', ')}${advice}`);
 }
 
-/** @throws `DefinitionInvalid` if `createStore` has got a log */
+/** @throws `DefinitionInvalid` if `createStore` was given the option `log` */
 export function refuseLog(options: unknown): void {
   if (Object.keys(options ?? {}).includes('log'))
     throw invalid('log', "unknown option of a store in memory: use `await openStore({ tables, log })` from 'memoir'");
@@ -100,7 +100,7 @@ export function tableDefinitions(tables: Tables, mayBeEmpty = false): ReadonlyMa
   return definitions;
 }
 
-/** An error that `onError` itself throws can be reported nowhere, and must not reach the writer. */
+/** Runs `act` and ignores its errors: an error from `onError` cannot be reported, and must not reach the writer. */
 function ignoreErrors(act: () => unknown): void {
   try {
     const outcome = act();

@@ -12,11 +12,11 @@ export interface StoreWriter {
   /** Runs a transaction. Returns a promise if the log is outside the process. */
   transact(body: AnyBody, options: AnyTransactOptions): unknown;
   /**
-   * Like `transact`, but is neither measured nor repeated: rejects with `LogMoved` if another process was first. Only
-   * logs that processes share do that.
+   * Like `transact`, but without metrics or retries. On a shared log, it rejects with `LogMoved` if another process has
+   * appended first.
    */
   transactOnce(body: AnyBody, options: AnyTransactOptions): unknown;
-  /** @throws `OptionInvalid` if a number of a sequence is certain only once its batch is in the log */
+  /** @throws `OptionInvalid` if a sequence number is final only once its batch is in the log */
   checkSequences?(): void;
   /**
    * Commits what the store itself appends, for example to replace the tables of a rebuilt projection.
@@ -27,9 +27,9 @@ export interface StoreWriter {
   commit<A>(append: () => A): A | Promise<A>;
   /** Only for the leader of a cluster: runs a transaction inside the `append` of `commit`. */
   transactInCommit?: StoreWriter['transact'];
-  /** Only on a log that processes share: as `commit`, when no other batch of this process is pending. */
+  /** Only on a shared log: like `commit`, but runs when this process has no other pending batch. */
   commitAlone?<A>(append: () => A): Promise<A>;
-  /** Reads the batches from the first one to `last` where the log outside the process still has them all. */
+  /** Reads the batches from offset 1 to `last` from the durable log. Undefined unless the log has them all. */
   readOlder(last: number): BatchSequence | undefined;
   close(): void | Promise<void>;
 }

@@ -53,7 +53,7 @@ export function table<
   const P extends PrimaryField<R> | readonly [PrimaryField<R>, ...PrimaryField<R>[]],
   const I extends Readonly<Record<string, IndexSpec<R>>>,
   const F extends Readonly<Record<string, GivenReference<R>>> = NoReferences,
-  // Names the row type for the parameters. The result does not use it, or it would be inferred from the expected type.
+  // An alias of the row type, for the parameters. If the return type used it, TypeScript would infer it from there.
   R = TypeOf<C>,
 >(
   codec: C & NoInfer<AcceptsOwnOutput<C>>,

@@ -23,7 +23,7 @@ export function together<A>({ streams, transactions, feed, retention }: StorePar
 /** Implements `compact`. */
 export function compact({ retention, log, feed }: StoreParts, before: number | Position): void {
   retention.releaseBefore(offsetOf(log, before));
-  // Batches that are being delivered must stay; they go when every listener has them.
+  // Do not trim during delivery. The batches are removed once every listener has received them.
   if (feed.draining) return;
   retention.trim();
   retention.onCompacted?.();

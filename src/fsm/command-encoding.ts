@@ -84,7 +84,7 @@ const decoder = new TextDecoder();
 
 /** Decoded names, by a hash of their bytes: V8 would hash each new string again when it is looked up. */
 const names = new Map<number, { readonly bytes: Uint8Array; readonly name: string }>();
-/** Limits the memory that untrusted bytes can fill. */
+/** Limits the name cache, so that untrusted input cannot fill the memory. */
 const NAMES_MAX = 1024;
 
 function nameIn(bytes: Uint8Array, end: number): string {

@@ -32,7 +32,7 @@ export class CommandGuard {
     if (this.#error !== undefined) throw this.#error;
   }
 
-  /** True for the error with which the last handler must halt the machine. */
+  /** True if this is the error that `halt` created during the last handler. */
   isHalt(error: unknown): error is MemoirError {
     return error !== undefined && error === this.#error;
   }
@@ -44,7 +44,7 @@ export class CommandGuard {
    */
   halt(problem: string, advice: string, cause?: unknown): MemoirError {
     const fields = cause === undefined ? {} : { cause };
-    // A command can return a stream, which its caller reads later.
+    // Do not halt outside a command, as when a caller reads an event stream that a command has returned.
     if (!this.isInCommand) return new MemoirError('OffsetCompacted', `the result of a command ${problem}`, fields);
     this.#error ??= new MemoirError(
       'EntryInvalid',
@@ -57,7 +57,7 @@ export class CommandGuard {
   }
 }
 
-/** V8 throws this if there is no memory for an `ArrayBuffer`. When its heap is full, it ends the process. */
+/** Detects V8's error for a failed `ArrayBuffer` allocation. A full heap ends the process instead of throwing. */
 export function isOutOfMemory(error: unknown): boolean {
   return error instanceof RangeError && error.message.includes('allocation failed');
 }

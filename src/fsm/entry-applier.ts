@@ -46,7 +46,7 @@ export interface EntryApplierParts extends CommandCoderParts {
   /** Undefined unless the active release of a node has the option `record`. */
   readonly recorder: EntryRecorder | undefined;
   readonly onInvalid: OnInvalid;
-  /** True if all nodes have the same inputs, so that they all skip one that cannot be decoded. */
+  /** True if all nodes have the same input schemas, so that they all skip an input that cannot be decoded. */
   readonly hasSameInputs: boolean;
   /** Runs the command of every nth entry twice and compares the results; 0 for never. */
   readonly purityCheckEvery: number;
@@ -289,13 +289,13 @@ export class EntryApplier {
     return this.#parts.prepared?.rebuilds.isPending === true && rejectionReason(error).code === 'ProjectionStale';
   }
 
-  /** Stores no outcome and no record, so that the caller can send the command again with the same id. */
+  /** Rejects a command without storing an outcome or a record, so that the caller can retry with the same id. */
   #leaveOpen(command: string, { index, term, at }: EntryInfo, error: unknown): Answer<unknown> {
     const { offset } = this.#append({ index, term, outcome: 'skipped', command }, at);
     return { status: 'rejected', index, offset, code: 'ProjectionStale', message: messageOf(error) };
   }
 
-  /** Commits the batch of an entry, or returns the error that has undone it on every node. */
+  /** Commits the batch of an entry, or returns the error that rolls it back on every node. */
   #transact(command: RunnableCommand, { index, at }: EntryInfo, meta: Meta, run: Run): Committed | { error: unknown } {
     const { store, setup, setTime, purityCheckEvery } = this.#parts;
     setTime(at);
@@ -386,7 +386,7 @@ export class EntryApplier {
   }
 }
 
-/** What the batch of an entry says about it; undefined without a batch. */
+/** The `EntryMeta` of an entry's batch; undefined without a batch. */
 export function metaOf(batch: { readonly meta: unknown } | undefined): EntryMeta | undefined {
   return batch?.meta as EntryMeta | undefined;
 }

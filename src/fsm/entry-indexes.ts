@@ -9,8 +9,8 @@ export const RESTORE = 'memoir.restore';
 const GAPS_MAX = 2 ** 16;
 
 /**
- * Converts between the indexes of entries and the offsets of their batches. Indexes can have gaps: one in a gap names
- * the state after the entry before it.
+ * Converts between the indexes of entries and the offsets of their batches. Indexes can have gaps: an index in a gap
+ * refers to the state after the preceding entry.
  */
 export class EntryIndexes {
   readonly #store: Store<Tables>;
@@ -63,12 +63,12 @@ export class EntryIndexes {
     const first = Math.max(floor, head + 1 - (this.#applied() - index));
     const offset = binarySearch(first, head + 1, (at) => this.indexOf(at) > index) - 1;
     if (offset >= floor) return this.#isDiscarded(index, offset) ? undefined : offset;
-    // The gap after a restored backup has the indexes of the history that was discarded.
+    // After a restore from a backup, indexes in the gap belong to discarded history, so they have no offset.
     const oldest = this.indexOf(offset);
     return index === oldest || (index > oldest && !isCopiedLog(this.#store.lineage)) ? offset : undefined;
   }
 
-  /** The gaps on both sides of a restore's batch have the indexes of the history that was discarded. */
+  /** True if an index is in a gap next to a restore's batch, and so belongs to discarded history. */
   #isDiscarded(index: number, offset: number): boolean {
     if (!isCopiedLog(this.#store.lineage) || this.indexOf(offset) === index) return false;
     return [offset, offset + 1].some((at) => this.#store.batch(at).meta['command'] === RESTORE);
@@ -94,7 +94,7 @@ export class EntryIndexes {
     return stored === undefined ? this.indexOf(floor) - 1 : indexIn(stored);
   }
 
-  /** Hashes are kept for the batches in memory. @throws as `offsetOf` */
+  /** The state hash at an index, whose batch must be in memory. @throws as `offsetOf` */
   stateHash(index: number): string {
     const offset = this.offsetOf(index);
     try {

@@ -29,7 +29,7 @@ export class EntryRecorder {
     this.#warn = hosted.warn;
   }
 
-  /** Call it before the handler, which may change its input. Returns undefined for a built-in command. */
+  /** Creates a command record, except for built-in commands. Call it before the handler can mutate the input. */
   record({ name, value, decodedCall: call }: DecodedCommand, batchId: string): StoredRecording | undefined {
     const id = call === undefined ? batchId : idOfCall(call);
     const record = this.#recorders.get(name)?.record(id, call?.user ?? NODE_USER, value);
@@ -39,7 +39,7 @@ export class EntryRecorder {
   }
 }
 
-/** Adds as much of a record as a transaction accepts in its `meta`, which nests the input two levels deeper. */
+/** Adds a record to `meta`, and shrinks it until `meta` is valid: there, the input is nested two levels deeper. */
 export function withRecord(meta: Meta, record: StoredRecording | undefined): Meta {
   if (record === undefined) return meta;
   try {

@@ -105,7 +105,7 @@ function hostingSettings(
 ): Omit<MachineSettings, 'halt' | 'attach'> {
   const isActive = hosting?.isActive === true;
   return {
-    // Until a release is active, each node has a random lineage by default, which a command must not see in a token.
+    // Use a fixed lineage in page tokens until a release is active, since each node has its own random one.
     lineage: options.lineage === undefined && !isActive ? 'commands' : undefined,
     node: hosting && { propose: async (entry) => hosting.propose(OUTBOX, entry), wait: hosting.wait },
     warnsOfDrops: hosting === undefined && options.drop === undefined,

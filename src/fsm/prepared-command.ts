@@ -6,7 +6,7 @@ import { decodeCommand, encodeCommand } from './command-encoding.js';
 /** The built-in command that carries a prepared batch. Only the machines of nodes have it. See ADR 099. */
 export const PREPARED = 'memoir.prepared';
 
-/** Only makes the name known: `PreparedBatches` decodes the input, and applies it. */
+/** A placeholder that registers the command's name. `PreparedBatches` decodes the input, and applies it. */
 export function preparedCommand(): AnyCommand {
   return { codec: t.null, handler: () => undefined, options: {} };
 }

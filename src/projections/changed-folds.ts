@@ -38,7 +38,7 @@ export async function reportChangedFolds(parts: ProjectionParts, recent: AsyncIt
   }
 }
 
-/** The projections whose stored rows stay. The others are rebuilt, or reported for their dependencies. */
+/** The projections whose stored rows are up to date. The others are rebuilt, or reported for changed dependencies. */
 export function keptProjections({ projector, metadata, gaps }: ProjectionParts): readonly ProjectionDefinition[] {
   if (projector === undefined) return [];
   const stale = projector.stale(metadata.sequences);

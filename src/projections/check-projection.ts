@@ -36,7 +36,7 @@ export function checkProjection(
   const compareChain = (): ChainResult => compareWithUpstream(definition, source, owner.log.head, compare);
   const isErased = erasureOffset(metadata.sequences) !== undefined;
   if (definition.from === 'rows') {
-    // Inserts cannot reveal what a pipeline remembers about a row, since each row occurs once.
+    // Also replay the log: inserting each row once cannot reveal state that a pipeline keeps per row.
     if (definition.pipeline !== undefined && log.floor === 1 && !isErased) compareWithLog();
     const difference = compare(insertsOf(definition, owner));
     // Folds from rows may depend on the order of their input, so agreeing with the log is enough.
@@ -140,7 +140,7 @@ function* insertsOf({ sources, pipeline }: ProjectionDefinition, owner: Projecti
   for (const name of sources.keys()) {
     const table = engine.tables.get(name)!;
     const last = { offset: log.head, at: log.lastAt };
-    // A pipeline gets a batch for each row, so that it resumes between any two.
+    // Give a pipeline one batch per row, so that resuming is tested between every two rows.
     if (pipeline === undefined) yield* insertBatches(table, rowsOf(table, owner), last);
     else for (const row of rowsOf(table, owner)) yield* insertBatches(table, [row], last);
   }

@@ -40,7 +40,7 @@ function warnOfHiddenState(parts: ProjectionParts, definition: ProjectionDefinit
     transactions.forbidDuring(() => foldAgain(definition, parts, log.read(1, last)));
   } catch (error) {
     if (!(error instanceof MemoirError)) throw error;
-    // Other errors say nothing about the operators: an erasure may have removed a row that they read.
+    // Other errors do not indicate hidden state: an erasure may have removed a row that the operators read.
     if (error.reason !== 'HiddenState') return;
     settings.warn('HiddenState', { projection: definition.name, offset: error.offset! }, () => error.message);
   }

@@ -7,8 +7,8 @@ import type { AnyChange } from '../log/batch.js';
 import type { AnyFold, ProjectionDefinition } from './definition/projection.js';
 
 /**
- * The same projection, whose folds see copies of all data with their keys in reverse order, and with the equal
- * fields of `before` and `after` identical.
+ * Wraps a projection so that its folds get copies of all data with the keys in reverse order. Equal fields of `before`
+ * and `after` share one object.
  *
  * @param hasOtherFields true to make a fold throw if it lists the fields of its input, as with `Object.keys`
  */
@@ -22,7 +22,7 @@ export function probing(definition: ProjectionDefinition, hasOtherFields: boolea
   return { ...definition, changes: probeAll(definition.changes), events: probeAll(definition.events) };
 }
 
-/** In a transaction, the rows before and after an update can share the values that it has not changed. */
+/** Makes `before` and `after` share their unchanged values, as they can in a real transaction. */
 function sharingValues<A>(copy: A, original: A): A {
   const { before = {}, after = {} } = original as Partial<AnyChange>;
   const rows = copy as Record<'before' | 'after', Record<string, unknown>>;

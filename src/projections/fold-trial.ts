@@ -83,7 +83,7 @@ export class FoldTrial {
   #fold(batch: AnyBatch, fold: typeof foldOne, projection: Runnable): readonly FoldedRow[] {
     const { engine, settings } = this.#parts;
     const { tables, sources } = projection.definition;
-    // Copies, because the store shares these rows and production mode does not protect them.
+    // Copy the rows, because the store shares them and production mode does not protect them from mutation.
     const input = cloneData(changesOf(sources, batch.changes));
     const output = cloneData(changesOf(tables, batch.changes));
     const { savepoint } = engine;

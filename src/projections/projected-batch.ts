@@ -2,7 +2,7 @@ import { createBatch, type AnyBatch, type AnyChange } from '../log/batch.js';
 import { withoutRecording } from '../log/command-record.js';
 import { NO_EVENTS } from '../log/format/batch-coder.js';
 
-/** The batch of a background projection: the labels of its source's batch, its own changes, and no events. */
+/** A background projection's batch: the source batch's offset, time, id and `meta`, its own changes, and no events. */
 export function projectedBatch(
   source: AnyBatch,
   changes: readonly AnyChange[],

@@ -117,7 +117,7 @@ export class ProjectionGuard {
     return name !== undefined && projectionStatus(tx.storedSequences, name) === 'missed';
   }
 
-  /** Also receives the batches of other processes, which is harmless: `addBatch` has already handled them. */
+  /** Records a batch of this process. It also gets those of others, which is harmless: `addBatch` has handled them. */
   #addOwnBatch(batch: AnyBatch): void {
     if (batch.sequences === undefined) return;
     const { pending, projector, gaps } = this.#parts;
@@ -138,7 +138,7 @@ export class ProjectionGuard {
     const { pending, projector, gaps } = this.#parts;
     const { offset, sequences = {} } = batch;
     if (projectionStatus(sequences, name) !== 'current' || offset === 1) return;
-    // Older versions of memoir fold into any rows, and then record their own version.
+    // A version without a rebuild comes from an older memoir, which folds even into stale rows. Treat it as a gap.
     if (rebuiltBy(batch) !== name) return gaps.open(name, offset);
     // Another process has rebuilt the projection. It may still be suspended here, after a failed rebuild.
     projector!.resume(name);
@@ -150,7 +150,7 @@ export class ProjectionGuard {
     return changedSequences && rebuiltBy({ meta, sequences: Object.fromEntries(changedSequences) });
   }
 
-  /** Skips suspended projections, which are rebuilt before this process accepts transactions. */
+  /** The stale projections of a transaction, except suspended ones, which are rebuilt before writes are accepted. */
   #staleIn(tx: OpenTransaction, rebuilt: string | undefined): readonly ProjectionDefinition[] {
     const { projector } = this.#parts;
     if (tx.offset === 1) return [];

@@ -180,7 +180,7 @@ export class Projector {
 
   #mustFold({ definition }: Runnable, changes: readonly AnyChange[], events: readonly AnyEvent[]): boolean {
     if (this.#suspended.has(definition.name) || this.#stale.includes(definition)) return false;
-    // Without input, a pipeline would replace globals and subscribe for nothing.
+    // Skip a pipeline that has no input, to save the cost of replacing globals and subscribing.
     return definition.pipeline?.scope !== 'batch' || hasInput(definition, { changes, events });
   }
 

@@ -13,7 +13,7 @@ import type { Projector } from './projector.js';
 /** A projection whose tables throw `ProjectionStale` until it is rebuilt, or whose build has failed. */
 export interface RebuildStats {
   readonly projection: string;
-  /** `waiting`: for another projection, or for another process. `failed`: for the next attempt. */
+  /** `waiting`: it waits for another projection or process. `failed`: it waits for a retry. */
   readonly state: 'waiting' | 'building' | 'failed';
   /** The share of the batches or rows that the running attempt has folded, from 0 to 1. */
   readonly progress: number;
@@ -74,7 +74,7 @@ export class RebuildStatus implements Listener {
     return projector?.definitions.some(({ name, from }) => from === 'log' && pending.includes(name)) === true;
   }
 
-  /** Returns the error to report. */
+  /** Records a failed build, and returns the error to report. */
   recordFailure(projection: string, cause: unknown): MemoirError {
     const { settings, log } = this.#parts;
     const count = (this.#failures.get(projection)?.count ?? 0) + 1;
@@ -83,7 +83,7 @@ export class RebuildStatus implements Listener {
     return rebuildError(projection, cause);
   }
 
-  /** Records why the builds before the first write have failed. They run in order, so the first one left has failed. */
+  /** Records the failure of a blocking rebuild. Builds run in order, so it belongs to the first unbuilt projection. */
   recordBlockingFailure(cause: unknown): void {
     const { projector, log } = this.#parts;
     const suspended = projector?.definitions.find(({ name }) => projector.isSuspended(name));
@@ -137,7 +137,7 @@ export class RebuildStatus implements Listener {
     this.#update();
   }
 
-  /** A projection whose dependencies have changed may still be readable after its build has failed. */
+  /** The projections that await a rebuild: stale ones, and those whose build has failed, which may be readable. */
   #pendingAt(offset: number): readonly string[] {
     const { projectionGuard, projector } = this.#parts;
     const stale = projectionGuard.staleAt(offset);
@@ -155,7 +155,7 @@ export class RebuildStatus implements Listener {
   }
 }
 
-/** The error of a fold can quote values that were erased since. */
+/** The cause of a failure. It is redacted after an erasure, since a fold's error can quote erased values. */
 function causeOf({ cause, history }: Failure): unknown {
   return history.wasErased ? new Error('erased') : cause;
 }

@@ -45,7 +45,7 @@ function folded(state: StandaloneProjection, batch: AnyBatch): AnyBatch {
   const take = (made: readonly AnyChange[]): void => void (changes = made);
   if (state.definition.pipeline !== undefined) state.fold(batch, take);
   else if (foldError(() => state.fold(batch, take)) !== undefined) state.skip(batch, take);
-  // Nobody reads the past of this state.
+  // Drop the old row versions, since nobody reads past states here.
   state.engine.trim(state.engine.version, Infinity);
   return projectedBatch(batch, changes);
 }

@@ -5,7 +5,7 @@ import type { TableState } from '../engine/tables/table-state.js';
 import { UntypedTableReader } from '../engine/views/table-reader.js';
 import { HEAD_SCOPE } from './building/table-replacement.js';
 
-/** Sums of fractions depend on the order of their terms, which differs between the log and the rows. */
+/** The tolerance for floating-point sums, whose terms are added in different orders from the log and from rows. */
 const RELATIVE_ERROR_MAX = 1e-9;
 
 /** A row that the store and a new fold disagree on. */

@@ -83,7 +83,7 @@ export function runnable(
 ): Runnable {
   const Context = FoldContext.of(definition, onRead);
   const names = [...definition.tables.keys(), ...definition.sources.keys()];
-  // A node gets the history of its schema with each snapshot, and the record depends on it.
+  // On a node, recompute the dependency record when the schema history changes, as it can with each snapshot.
   const history = settings.releases?.own.nodeRelease === undefined ? undefined : settings.releases;
   const newRecord = () => ({ record: new DependencyRecord(definition, settings), version: history?.version });
   let known = newRecord();
@@ -200,7 +200,7 @@ function asyncFold(
   returned: PromiseLike<unknown>,
   { offset }: Pick<AnyBatch, 'offset'>,
 ): MemoirError {
-  // The rest of the fold will reject, because `tx` has ended by then.
+  // Ignore the promise's rejection: the fold fails when it resumes, because `tx` has ended.
   ignoreRejection(returned);
   const message = `a fold of ${projection} must be synchronous, but returned a promise, in batch ${offset}`;
   return impure(message, projection, offset);

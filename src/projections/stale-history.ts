@@ -23,7 +23,7 @@ export function* withoutStaleChanges(
   if (projection === undefined || from > to) return changes;
   const states = new StaleStates(parts, projection.name, table, pacer);
   const atEnd = yield* states.inspect(to);
-  // The head is stale only until the rebuild.
+  // Do not throw for a range that ends at the head, which is stale only until the rebuild.
   if (atEnd !== undefined && isExplicit && to < parts.log.head) throw atEnd;
   let corrected: MemoirError | undefined;
   for (let i = changes.length - 1; i >= 0 && corrected === undefined; i--) {
@@ -62,7 +62,7 @@ class StaleStates {
     readonly pacer: Pacer,
   ) {}
 
-  /** Answers without reading the log. A state that only lacks erased rows does not count as stale. */
+  /** The error of a state known to be stale, without reading the log. Lacking erased rows does not count as stale. */
   known(offset: number): MemoirError | undefined {
     const { views, incomplete } = this.parts;
     try {
@@ -74,7 +74,7 @@ class StaleStates {
     }
   }
 
-  /** Also reads the schema of the state. A table that did not exist yet has no changes that could be missing. */
+  /** Like `known`, but also reads the state's schema. A table that did not exist yet does not count as stale. */
   *inspect(offset: number): Steps<MemoirError | undefined> {
     const { archive } = this.parts.retained;
     if (archive === undefined) return this.known(offset);

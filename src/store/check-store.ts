@@ -21,7 +21,7 @@ const REPLAY_SKIPPED: Skipped = {
 /**
  * Implements `check`: compares the structures of a store with each other, and checks its projections.
  *
- * @param checkProjections returns those that it has left out
+ * @param checkProjections returns the projections that it has skipped
  * @throws `Defect`
  */
 export function checkStore(
@@ -36,7 +36,7 @@ export function checkStore(
   if (retention.hasFullHistory) checkReplay(parts);
   const skipped = checkProjections();
   if (options.report === true) return skippedField(retention.hasFullHistory ? skipped : [REPLAY_SKIPPED, ...skipped]);
-  // The replay tests memoir and not the program, and every long log lacks it, so it is not worth a warning.
+  // Warn only of skipped projections. The replay check tests memoir itself, and is skipped for every long log.
   for (const { name, message } of skipped) {
     const advice = 'To get this as a result, call `check({ report: true })`';
     settings.warn('CheckSkipped', { projection: name! }, () => `check() has skipped ${message}. ${advice}`);
@@ -60,8 +60,8 @@ export function checkOwnProjections(parts: FullParts): readonly Skipped[] {
 }
 
 /**
- * Replays the whole log into new tables and compares their rows with the store's. They have no indexes, which would
- * take most of the time: those of the store have been compared with its rows.
+ * Replays the whole log into new tables and compares their rows with the store's. To save time, the new tables have no
+ * indexes. The store's indexes have already been checked against its rows.
  */
 function checkReplay({ engine, log, metadata, retention }: FullParts): void {
   const replayed = new Engine(

@@ -45,7 +45,7 @@ export function durableStore(
     : new LoggedStore<Tables, Events, true>(all);
 }
 
-/** The effects of a state machine belong to its `MachineSetup`, because they must not write to the store. */
+/** Starts effects, except in a state machine: there they must not write to the store, so `MachineSetup` has them. */
 function effectsOfStore(parts: FullParts, writer: Pick<StoreWriter, 'commit'>): OutboxProcessor | undefined {
   return parts.settings.machine === undefined ? startEffects(parts, writer) : undefined;
 }

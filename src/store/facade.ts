@@ -1,4 +1,4 @@
-// What the outer folders use of the full store and its features.
+// The API of the full store and its features for the outer folders.
 export type { AsyncTransaction, AsyncTransactOptions } from '../features/async-transactions/async-types.js';
 export type { Projection, TablesOf } from '../projections/definition/projection-types.js';
 export type { EffectContext } from '../features/effects/effect-types.js';

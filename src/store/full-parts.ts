@@ -59,7 +59,7 @@ export type FullParts = {
   ErasureParts &
   EffectParts;
 
-/** Creates the core of a store, and adds the features. Their order is that of their changes in a batch. */
+/** Creates the core of a store, and adds the features in the order in which their changes appear in a batch. */
 export function createFullParts<C extends Committer>(init: FullPartsInit<C>): FullParts & { readonly committer: C } {
   const { settings, engine, log, metadata, pending = metadata } = init;
   const encodings = createEncodings(settings, engine, pending);

@@ -155,7 +155,7 @@ export function resolveStoreOptions(given: Partial<StoreOptions<Tables, Events>>
   };
 }
 
-/** The caller may change its objects later. Definitions are known by their identity, and are not copied. */
+/** Copies the options, which the caller may mutate. Definitions are compared by identity, so they are not copied. */
 function copyOptions(options: StoreOptions<Tables, Events>): FullSettings['options'] {
   const { snapshot: _, tables, events, projections, effects, upgrades, codec, ...plain } = options;
   return {

@@ -80,7 +80,7 @@ export type StoreInternals = LoggedInternals &
   MachineInternals &
   HasForkLink<FullParts>;
 
-/** Any member can be missing: users implement `ReadableStore`, too, and an argument may not be a store at all. */
+/** Casts a store to its internals. Any can be missing: it may be a user's `ReadableStore`, or not a store at all. */
 export function internalsOf(store: unknown): Partial<StoreInternals> {
   return store ?? {};
 }
@@ -100,7 +100,7 @@ export interface StoreSetup {
   readonly whenErased: () => Promise<void>;
   /** Updates the store's `retainedFrom`, which another process may have moved. */
   readonly findFloor: () => Promise<void>;
-  /** The option of the store. */
+  /** The store's `environment` option. */
   readonly environment?: string | undefined;
   /** Says how the log's environment differs from the store's, if it does. Absent in version 0.4. */
   readonly environmentMismatch?: () => string | undefined;
@@ -111,7 +111,7 @@ export interface StoreSetup {
   readonly readSnapshot?: (bytes: Uint8Array) => Promise<VerifiedSnapshot>;
   /** The name of that codec. Absent before version 0.6. */
   readonly codec?: string;
-  /** Lists a stopped projection of the store that this one replaces, until it is closed. Absent before version 0.7. */
+  /** Lists a stopped projection of the previous store in `stats` until it closes. Absent before version 0.7. */
   readonly adoptStopped?: (projected: object, failure: MemoirError | undefined) => void;
   /** Only for a node's store: true once it runs another state machine, so that this setup is out of date. */
   readonly isReplaced?: () => boolean;

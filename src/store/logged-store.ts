@@ -69,7 +69,7 @@ export class LoggedStore<S extends Tables, E extends Events, IsAsync extends boo
     return super.firstWhere(condition as (view: View<S>) => unknown, options as { readonly from?: Bound });
   }
 
-  /** Rejects with errors that a store in memory throws, unless transactions are synchronous here, too. */
+  /** Reports errors by rejecting instead of throwing, unless this store's transactions are synchronous. */
   override undo(target: number | Position | UndoRange, options?: object): never {
     const run = () => super.undo(target, options);
     return this.#parts.isSync === true ? run() : (promiseOf(run) as ReturnType<typeof run>);
@@ -125,7 +125,7 @@ export class LoggedStore<S extends Tables, E extends Events, IsAsync extends boo
     return this.#parts.parts.rebuilds.wait(options.signal);
   }
 
-  /** Asynchronous transactions can wait for a slow consumer. */
+  /** A slow consumer can apply backpressure, but only if transactions are asynchronous. */
   override consume(handler: AnyHandler, options: AnyConsumeOptions): Consumption {
     return this.#parts.parts.consumers.consume(handler, options, this.#parts.isSync !== true);
   }

@@ -144,7 +144,7 @@ export async function openStore(given: object): Promise<unknown> {
     throw invalid('options', `must be an object such as { tables, log }, got ${show(options)}`);
   const { readOnly = false } = options;
   if (typeof readOnly !== 'boolean') throw invalid('readOnly', `must be true or false, got ${show(readOnly)}`);
-  // The timers and connections of the store outlive the request that may be opening it.
+  // Detach from the async context: the store's timers and connections outlive the request that opens it.
   return await detached(() => (options.readOnly === true ? openToRead(options) : openToWrite(options)));
 }
 

@@ -1,4 +1,4 @@
-// Functions, not methods: users implement `ReadableStore`, so it cannot gain members.
+// These are functions because users implement `ReadableStore`, so adding methods to it would break their code.
 
 import type { Observable } from 'rxjs';
 

@@ -83,7 +83,7 @@ export async function* readLog<
       scheduler: platform,
     };
     let next = from === undefined ? source.floor : Math.max(1, first);
-    // Start one batch earlier: if the log has removed that one, it may have removed batches that are asked for.
+    // Start one batch earlier, to detect if the log has deleted batches from the requested period.
     if (since !== undefined) next = Math.max(1, await offsetAtTime(source, since - 1));
     let mayBeginLater = from === undefined;
     for (let isRead = false; !isRead;) {

@@ -206,21 +206,21 @@ export async function updateProjections(
   const projections = definitions.filter((one) => !deferred.includes(one));
   if (release !== undefined) skipBackfill(loaded, { ...settings, projections }, schemas, skipped);
   if (options.projections === undefined) checkProjectionVersions(loaded, parts);
-  // Tables of removed projections are not loaded. With their versions left, they would seem up to date if added again.
+  // Forget the versions of removed projections, or their empty tables would seem up to date if they were added again.
   else loaded.sequences = withoutUnknownProjections(loaded.sequences, definitions);
   // A replica gets rebuilt tables from the store that it follows.
   if (settings.isReadOnly) return;
   for await (const _ of inSlices(rebuildOutdated(loaded, projections, settings), sliceMsOf(options), platform));
 }
 
-/** A node records the dependencies of projections by the history of the state, as its folder does when it opens. */
+/** On a node, uses the state's own schema history for projection dependencies, as opening its folder does. */
 function settingsFor({ releases }: ConvertedState, { settings }: FullParts): FullParts['settings'] {
   return releases?.own.nodeRelease === undefined ? settings : { ...settings, releases };
 }
 
 /** Compares with the projections at the head of the log, because a restore discards pending batches. */
 function checkProjectionVersions({ head, sequences }: ConvertedState, { projector, log, settings }: FullParts): void {
-  // `deferBuilds` has marked the outdated projections of such a node.
+  // Skip the check on a node with online rebuilds: `deferBuilds` has marked its outdated projections.
   if (head === 0 || settings.machine?.rebuild === 'online') return;
   refuseOutdated(projector?.definitionsAt(log.head) ?? [], sequences);
 }

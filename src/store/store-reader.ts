@@ -72,10 +72,10 @@ export interface StoreReaderParts {
 /** The key of a method that returns the parts of a store, for `openStores`. */
 export const STORE_PARTS = Symbol('parts');
 
-/** The key of a method that checks the projections of a store, and returns those that it has left out. */
+/** The key of a method that checks the projections of a store, and returns the skipped ones. */
 export const CHECK_PROJECTIONS = Symbol('checkProjections');
 
-/** The key of a method that returns what a store that writes to a log adds to a subscription. */
+/** The key of a method that returns a durable store's extensions for subscriptions. */
 export const DURABLE_SUBSCRIPTIONS = Symbol('durableSubscriptions');
 
 /** The key of a method that attaches a stopped background projection to another store. */
@@ -122,7 +122,7 @@ export class StoreReader<S extends Tables, E extends Events>
     checkOptions('waitFor', options, ['signal']);
     const { log, feed, streams } = this.#parts;
     const offset = offsetOf(log, point);
-    // This also holds during the delivery of that batch, which is over before the caller continues.
+    // Returning is safe even while that batch is being delivered: delivery ends before the caller resumes.
     if (log.head >= offset) return;
     streams.checkOpen();
     this.#waiters ??= new OffsetWaiters(log, feed);
@@ -167,7 +167,7 @@ export class StoreReader<S extends Tables, E extends Events>
       this.#inSlices(options, (pacer) => firstWhere(this.#parts, condition, options.from, pacer));
     const { progress } = this.#parts.streams;
     if (progress?.isBehind !== true) return search();
-    // A match among the folded batches is the first one, even if the projection has stopped.
+    // Search the folded batches first: a match there is the earliest one, even if the projection has stopped.
     const found = progress.isOutdated ? undefined : await search();
     return found ?? progress.whenFolded(options.signal).then(search);
   }
@@ -180,7 +180,7 @@ export class StoreReader<S extends Tables, E extends Events>
     checkOptions('historyAsync', range, ['from', 'to', 'signal']);
     const { progress } = this.#parts.streams;
     if (range.to === undefined && progress?.isBehind === true) await progress.whenFolded(range.signal);
-    // A caller that has seen the batch of an erasure must not get the erased values.
+    // Wait for a running erasure: a caller that has seen its batch must not get the erased values.
     if (this.#parts.erasures.isRunning) await this.#parts.erasures.whenIdle();
     return this.#inSlices(range, (pacer) => readRowHistory(this.#parts, { table, key }, range, pacer));
   }
@@ -234,7 +234,7 @@ export class StoreReader<S extends Tables, E extends Events>
     return this.#project(projection, options) as Promise<ProjectedStore<O & P>>;
   }
 
-  /** The caller's interface computes the type of the fork from the options. */
+  /** Typed as `never`, because the public interface derives the fork's type from the options. */
   async fork(options: ForkOptions = {}): Promise<never> {
     if (this.#openFork !== undefined) return this.#openFork(this.#parts, options) as Promise<never>;
     throw new MemoirError('OptionInvalid', 'a projection cannot be forked: fork the store that it follows');

@@ -185,7 +185,7 @@ export class WritableStore<S extends Tables, E extends Events, IsAsync extends b
     return eraseRow(this.#parts, this.#writer.erasureLog, copyGraph(target), copyGraph(options));
   }
 
-  // Each of these returns this store, whose type the caller's interface computes from the arguments.
+  // These methods return `this`. The public interface derives its new type from the arguments.
 
   async addIndex(table: string, name: string, spec: unknown, options: AddIndexOptions = {}): Promise<never> {
     await new SchemaChanges(this.#parts).addIndex(table, name, spec, options);

@@ -27,7 +27,7 @@ export async function openMachine(
   const { store, folder, queue, deleteHistory } = await detached(() => openNodeStore(storeOptions, given));
   let closed: Promise<void> | undefined;
   const closeStore = store.close.bind(store);
-  // `fsm.close()` cannot wait, so its error is left to the `close` of the folder.
+  // `fsm.close()` is synchronous, so ignore the error here. `FolderMachine.close` reports it.
   store.close = () => {
     closed ??= closeStore();
     return closed.catch(() => undefined);

@@ -5,7 +5,7 @@ import type { WaitOptions } from '../types.js';
 /** Options of `node.erase`. */
 export interface NodeEraseOptions<S extends Tables, N extends keyof S & string>
   extends EraseOptions<S, N>, WaitOptions {
-  /** The time limit of the call, and so of the pause, in ms. Default: 60,000. */
+  /** The time limit of the call, and so of the pause in writes, in ms. Default: 60,000. */
   readonly timeoutMs?: number;
 }
 

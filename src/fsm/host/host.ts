@@ -90,7 +90,7 @@ export class Host {
   static async open(settings: HostSettings): Promise<Host> {
     const host = new Host(settings);
     await host.#start();
-    // In one process, a new node has the results of the entries in the log as soon as it is open.
+    // In a single-process cluster, wait until a new node has copied the leader's state.
     if (host.consensus[ANNOUNCEMENTS] !== undefined) await host.#applier.whenJoined();
     return host;
   }
@@ -313,7 +313,7 @@ export class Host {
   }
 
   async #stop(): Promise<void> {
-    // A closed node ignores elections, so no other `Leader` can follow this one.
+    // Close the state first: a closed node ignores elections, so it cannot become the leader again.
     this.state.close();
     this.#stopLeading();
     this.#proposals.giveUp('the node was closed');
@@ -331,7 +331,7 @@ export class Host {
     this.leader = undefined;
   }
 
-  /** The timers end last, because a machine needs them to limit its wait for running effects. */
+  /** Closes the machine, then ends the timers, which the machine needs to limit its wait for running effects. */
   async #closeMachine(): Promise<void> {
     try {
       await this.#applier.whenIdle();

@@ -206,8 +206,8 @@ export interface NodeRebuild {
 export interface NodeStatus {
   readonly id: string;
   /**
-   * `starting`: it has not caught up with a leader yet. `stale`: it has not for `staleAfterMs`, or its disk is stalled.
-   * `halted`: it applies no entries, for the reason in `halted`.
+   * `starting`: it has not caught up with a leader yet. `stale`: it has not caught up for `staleAfterMs`, or its disk
+   * is stalled. `halted`: it applies no entries, for the reason in `halted`.
    */
   readonly state: 'starting' | 'running' | 'stale' | 'halted' | 'closed';
   readonly halted?: string;

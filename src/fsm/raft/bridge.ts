@@ -63,7 +63,7 @@ export class Bridge {
     }
   }
 
-  /** After a failure, raftd keeps voting and storing entries, which the listener gets at its next start. */
+  /** Calls the listener unless it has failed. raftd keeps voting and storing entries for the next start. */
   async #deliver(call: () => Promise<void>): Promise<void> {
     if (this.#failure !== undefined) return;
     try {

@@ -3,7 +3,7 @@ import { resolve } from 'node:path';
 
 import type { CrashNote } from '../host/consensus.js';
 
-/** The first line of a file in Raft's folder. It needs no sync, because the page cache outlives the process. */
+/** Stores the crash note in a file in Raft's folder. It needs no sync, because the page cache outlives the process. */
 export function crashFile(dir: string): CrashNote {
   // raftd/diagnosis.go writes the same file.
   const path = resolve(dir, 'applying');

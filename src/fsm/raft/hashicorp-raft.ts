@@ -147,7 +147,7 @@ class RaftNode implements RaftConsensus {
 
   async renewTls(tls: RaftTls): Promise<void> {
     const pems = pemsOf(tls);
-    // An older raftd would forward the unknown request, with the private key, to the leader.
+    // Check for support first: an older raftd would forward this request, with the private key, to the leader.
     if ((await this.status()).certificateExpiresAt === undefined) {
       const message = 'renewTls needs a node that has started with tls, and the raftd of memoir 0.7 or later';
       throw new MemoirError('OptionInvalid', `${message}: restart the node with the new certificate`, { path: 'tls' });

@@ -45,11 +45,11 @@ export interface RaftOptions {
   readonly entriesKept?: number;
   /**
    * How long a leader can be silent before an election, in ms. If the process or the disk of a leader hangs for five
-   * times as long, and at least 5 s, it gives way. If the process ends, raftd hands over and ends within twice this
+   * times as long, and at least 5 s, it steps down. If the process ends, raftd hands over and ends within twice this
    * time. Connections to a peer that is silent for this time, and at least 1 s, are opened again. Default: 1,000.
    */
   readonly electionMs?: number;
-  /** How long a request to the leader can take, and Raft's own can make no progress, in ms. Default: 30,000. */
+  /** The timeout of requests to the leader, and of stalled requests of Raft itself, in ms. Default: 30,000. */
   readonly requestMs?: number;
   /** Gets the lines that raftd logs. Default: writes them to stderr. */
   readonly onLog?: (line: string) => void;

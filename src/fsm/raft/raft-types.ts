@@ -14,7 +14,7 @@ export interface RaftStatus {
    * cluster from memoir 0.5 until every member has stored it.
    */
   readonly clusterId?: string;
-  /** For a minute, the latest node that this one has refused: of another cluster, or at another member's address. */
+  /** The last peer refused in the past minute, for being in another cluster or using another member's address. */
   readonly refusedPeer?: string;
   /** The id of the leader, if one is known. */
   readonly leader?: string;

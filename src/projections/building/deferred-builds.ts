@@ -10,8 +10,8 @@ import { DependencyRecord, type DependencySources } from './dependency-record.js
 import { readersToRebuild, withReaders } from './projection-versions.js';
 
 /**
- * Marks the projections that need a build from the log as stale, with their readers, and returns them. A state that has
- * these marks stays as it is.
+ * Marks the projections that need a build from the log as stale, with the projections that read them, and returns them.
+ * A state that has these marks stays as it is.
  *
  * @param skipped the option `skipBackfill`
  * @throws `ProjectionStale` if one of the readers has rows that a build would not reproduce
@@ -26,7 +26,7 @@ export function deferBuilds(
   const recordOf = (one: ProjectionDefinition) => new DependencyRecord(one, settings);
   const isMarked = (one: ProjectionDefinition): boolean =>
     storedVersion(sequences, one.name) === one.version && !isCurrentIn(sequences, one);
-  // Other changes of dependencies include the text of callbacks, which can differ between two builds of one release.
+  // Count only changes that invalidate rows: the source text of callbacks can differ between builds of one release.
   const hasChanged = (one: ProjectionDefinition): boolean =>
     !isCurrentIn(sequences, one) || recordOf(one).changeSince(sequences)?.forbidsUse === true;
   const keepsRows = (one: ProjectionDefinition): boolean =>

@@ -96,7 +96,7 @@ function describeInput(projection: ProjectionDefinition, store: DependencySource
     const plan = store.definitions.get(table)?.indexes.find(({ name }) => name === own.name) ?? own;
     return [`${table} ${plan.name}`, [indexText(plan), ...(plan.callbacks ?? []).map(codeOf)]];
   });
-  // A name that is defined again after a drop has another id, and no data.
+  // Include the ids of the inputs: a name that is redefined after a drop gets a new id, and has no data.
   const inputs = [
     ...Array.from(sources.keys(), (one) => `tables.${one}`),
     ...Array.from(events.keys(), (one) => `events.${one}`),
@@ -118,7 +118,7 @@ export function digestOf(value: unknown): number {
   return crc32c(to.since(0)) >>> 0;
 }
 
-/** The canonical encoding has no `undefined`, which an initial value may contain. */
+/** Replaces `undefined` with null: an initial value may contain it, but the canonical encoding cannot. */
 function withoutUndefined(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(withoutUndefined);
   if (!isPlainObject(value)) return value ?? null;

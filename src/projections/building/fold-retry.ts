@@ -81,7 +81,7 @@ export function* retry(
   fold: () => void,
 ): Generator<number, MemoirError | undefined> {
   let error: MemoirError | undefined = first;
-  // An impure fold would fail again.
+  // Do not retry `ImpureFold`: an impure fold would fail again.
   for (let attempt = 0; attempt < times && error?.code === 'ProjectionFailed'; attempt++) {
     yield backoffMs({ firstMs, maxMs: Math.max(firstMs, WAIT_MAX_MS) }, attempt);
     error = foldError(fold);

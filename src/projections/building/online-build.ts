@@ -40,7 +40,7 @@ const LEFT_WITHOUT_PROGRESS = 0.75;
 /** Slices grow by this factor after a round without progress. With 2, at least three times as many batches arrived. */
 const SLICE_GROWTH = 4;
 
-/** A slice can end only between groups of steps. */
+/** The number of step groups in a time slice. A slice can end only between groups. */
 const GROUPS_PER_SLICE = 12;
 
 /** What a projection is built from, and how. */
@@ -190,7 +190,7 @@ export class OnlineBuild {
       // If writers are faster than this, longer slices are the only way to catch up. What is left shrinks by a quarter
       // each round, or soon fits into one slice.
       if (left > LEFT_WITHOUT_PROGRESS * before) slice *= SLICE_GROWTH;
-      // A share below 1 gives others a single turn, which does not tell what a larger share would do: try 1 first.
+      // Raise a share below 1 to at most 1: it gives other work a single turn, which says nothing of larger shares.
       if (before < Infinity) share = Math.min((share * LEFT_PER_ROUND * before) / left, share < 1 ? 1 : SHARE_READING);
       await this.#runInSlices(this.#backlog.work(), share < 1 ? turns : this.#shared(share), slice);
       before = left;
@@ -200,7 +200,7 @@ export class OnlineBuild {
   /** Catches up, reads the built tables in slices while nothing is folded, and catches up again. */
   async inspect(reading: Iterable<undefined>): Promise<void> {
     await this.catchUp();
-    // The few batches that are left may be large.
+    // Fold the remaining batches in slices too: they are few, but may be large.
     for (const work of [this.#backlog.work(), reading]) await this.#runInSlices(work, this.#shared(SHARE_CATCHING_UP));
     await this.catchUp();
   }
@@ -228,7 +228,7 @@ export class OnlineBuild {
   check(): void {
     const { log, signal, guard } = this.#plan;
     guard();
-    // What was read so far may have values that are erased now.
+    // Also abort on an erasure, since the data read so far may contain erased values.
     if (signal?.aborted === true || !this.#stamp.isValid || log.isErasing)
       throw buildAborted(this.state.definition.name);
   }

@@ -124,13 +124,13 @@ export class ProjectionGaps {
     for (const { name, version } of this.#projections) {
       const since = validSince(sequences, name) ?? -1;
       if (!isCurrentIn(sequences, { name, version })) continue;
-      // The state has the new schema one offset before the batches have it.
+      // A converted state has the new schema one offset before the first batch with that schema.
       if (since > 0 && this.#validFrom.get(name) === since + 1) this.#validFrom.set(name, since);
       if (since >= (this.#lastMissing.get(name) ?? Infinity)) this.close(name, since);
     }
   }
 
-  /** A batch that has the version of a projection also has its rebuilt tables, unless it marks them as missed. */
+  /** Updates the gaps. A batch with a projection's version has its rebuilt tables, unless it marks them as missed. */
   addBatch(batch: AnyBatch): void {
     const { offset, sequences } = batch;
     if (sequences === undefined && this.#missing.length === 0) return;
@@ -142,11 +142,11 @@ export class ProjectionGaps {
       if (status !== undefined) {
         if (status === 'missed' || isMissing) this.open(name, offset);
         else this.close(name, offset);
-        // `addConversions` must not take this rebuild, whose rows cannot be read, for one without a batch.
+        // This rebuild's rows are unreadable. Keep `addConversions` from treating it as a rebuild without a batch.
         if (isMissing && validSince(sequences, name) === offset) this.#lastMissing.set(name, offset + 1);
       } else if (isMissing) {
         if (hasInput(projection, batch)) this.open(name, offset);
-        // The schema has opened the gap, but the projection has missed nothing yet.
+        // Remove the gap that `addSchema` opened: the projection has not missed any input yet.
         else if (this.openSince(name) === offset) this.#gaps.get(name)!.pop();
       }
     }
@@ -155,7 +155,7 @@ export class ProjectionGaps {
   /** Records the state that precedes the next batches, so that a gap in them starts at its own offset, not at 0. */
   addState(sequences: ReadonlyMap<string, number>): void {
     this.#isFirst = false;
-    // The first batch that the projection has missed is unknown.
+    // Start the gap at 0, because the first batch that the projection has missed is unknown.
     for (const { name } of this.#projections)
       if (projectionStatus(sequences, name) === 'missed' && !this.isOpen(name)) this.open(name, 0);
   }
@@ -188,12 +188,12 @@ export class ProjectionGaps {
     else this.#gaps.set(projection, [...gaps, { from, to: Infinity }]);
   }
 
-  /** The tables are up to date from this offset on. */
+  /** Closes a projection's open gap: its tables are up to date from the offset `from` on. */
   close(projection: string, from: number): void {
     if (this.isOpen(projection)) this.#gaps.get(projection)!.at(-1)!.to = from - 1;
   }
 
-  /** The state has been replaced by one without gaps. */
+  /** Forgets all gaps. Call it when the state has been replaced by one without gaps. */
   reset(): void {
     this.#gaps.clear();
     this.#validFrom.clear();

@@ -70,7 +70,7 @@ export function inputTablesOf(group: readonly ProjectionDefinition[]): readonly 
   return sources.filter((name) => !group.some(({ tables }) => tables.has(name)));
 }
 
-/** The direct and indirect readers of a projection that folding the changes of its rebuild does not correct. */
+/** The downstream projections that need a rebuild too, since folding the changes of `rebuilt` would not fix them. */
 export function readersToRebuild(
   all: readonly ProjectionDefinition[],
   rebuilt: ProjectionDefinition,
@@ -86,7 +86,7 @@ function reads({ sources }: ProjectionDefinition, { tables }: ProjectionDefiniti
 }
 
 /**
- * The projection whose rebuilt tables a batch has; undefined for other batches.
+ * Returns the name of the projection that a batch rebuilds; undefined for other batches.
  *
  * @example
  * ```ts ignore it needs a store
@@ -124,7 +124,7 @@ function forgetMissingTables(state: SnapshotVersions, projections: readonly Proj
  * projection from the log with a lower version adopts them: the restored log lacks the first batches for a rebuild.
  */
 function adoptReplacedTables(state: SnapshotVersions, projections: readonly ProjectionDefinition[]): void {
-  // The marks hold only for this state, and must not reach later snapshots.
+  // Remove the marks of replaced tables: they apply only to this state, and must not reach later snapshots.
   const others = new Map(state.sequences);
   const replaced = takeReplaced(others);
   const adopted = projections.filter(

@@ -70,7 +70,7 @@ function keptRows({ name, version }: ProjectionDefinition, sequences: ConvertedS
   );
 }
 
-/** Loading skips the stored rows of a projection that do not fit, because a rebuild usually follows. */
+/** Throws if a projection's stored rows do not fit its definition. Loading skips such rows, expecting a rebuild. */
 function refuseLostRows({ name, tables }: ProjectionDefinition, { written, current }: Schemas): void {
   const mapping = SchemaMapping.of(written, current);
   for (const stored of written.tables) {

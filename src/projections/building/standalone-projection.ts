@@ -37,7 +37,7 @@ const NO_SEQUENCES: ReadonlyMap<string, number> = new Map();
 /** Rows per batch when a projection is built from rows. */
 const ROWS_PER_BATCH = 32;
 
-/** A fold reads a source that the engine does not have: start over with copies of the sources. */
+/** Thrown when a fold reads a source table that the engine lacks. The build must restart with copies of the sources. */
 export class SourceCopyNeeded extends Error {}
 
 /**

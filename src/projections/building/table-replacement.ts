@@ -42,7 +42,7 @@ export function* compareTables(
   for (const name of tablesOfGroup(rebuilt)) {
     const from = rebuilt.engine.tables.get(name)!;
     const { tree } = from.indexes.find(({ plan }) => plan.name === 'primaryKey')!;
-    // Otherwise the scan would sort all keys in its first step.
+    // Update the index in steps first, or the scan would sort all keys in its first step.
     for (; tree.isBehind; tree.catchUp()) yield undefined;
     const comparison = new TableComparison(store.tables.get(name)!, from);
     yield* comparison.compare(new UntypedTableReader(from, HEAD_SCOPE).scan());

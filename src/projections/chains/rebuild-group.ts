@@ -19,7 +19,7 @@ const ERRORS_OF_OLD_BATCHES: readonly ErrorCode[] = [
   'Damaged',
 ];
 
-/** Chooses the readers that are rebuilt together with a projection, in the same pass and the same batch. */
+/** Chooses the dependent projections (readers) to rebuild together with a projection, in one pass and one batch. */
 export class RebuildGroup {
   readonly #parts: ProjectionParts;
   readonly #first: ProjectionDefinition;
@@ -52,7 +52,7 @@ export class RebuildGroup {
     if (!(error instanceof MemoirError)) return false;
     const readers = members.slice(1);
     const failed = readers.filter(({ name }) => name === error.projection);
-    // Without its readers, a projection from rows does not read the log.
+    // Log errors are due to the readers if the projection has `from: 'rows'`, since alone it does not read the log.
     const isOfLog = this.#first.from === 'rows' && ERRORS_OF_OLD_BATCHES.includes(error.code);
     const dropped = failed.length === 0 && (isOfLog || error.code === 'BatchTooLarge') ? readers : failed;
     for (const { name } of dropped) this.#failed.set(name, error.message);

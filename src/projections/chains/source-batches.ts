@@ -38,7 +38,7 @@ export function* findUpstreamChange(
   if (upstream.length === 0 || log.head === 0) return;
   const isErased = (erasureOffset(metadata.sequences) ?? correctionOffset(metadata.sequences)) !== undefined;
   if (isErased || upstream.some((one) => awaitsRebuild(source, one))) return yield true;
-  // The first batch records every projection.
+  // Skip the first batch, which records the version of every projection without being a rebuild.
   for (let offset = log.head; offset > 1; offset--) {
     const sequences = log.find(offset)?.sequences;
     if (sequences !== undefined && upstream.some(({ name }) => recordsProjection(sequences, name))) return yield true;

@@ -1,5 +1,5 @@
-// The logged rows of a projection are those of past releases. So a build from the log folds the projections that it
-// reads, its upstream projections, in the same pass. See ADR 096.
+// The projection rows in the log were computed by past releases. So a build from the log recomputes the projections
+// that it reads (its upstream projections) in the same pass. See ADR 096.
 
 import { getOwn } from '../../codecs/values/plain-data.js';
 import type { PinnedState } from '../../engine/views/view.js';
@@ -46,7 +46,7 @@ export interface Adjustment {
 
 /** The changes that a group of projections must fold, and those that only its copies of the sources get. */
 export function splitAdjustment({ significant, rounding, stale }: Adjustment, group: Definitions) {
-  // Ready-made folds find rows by their exact values. Folds of the log would count a rounding error as a change.
+  // Fold rounding errors only for `from: 'rows'`, whose folds look up exact values. Others would count them as changes.
   return group.some(({ from }) => from === 'rows')
     ? { folded: [...significant, ...rounding], copied: stale }
     : { folded: significant, copied: [...stale, ...rounding] };
@@ -58,7 +58,7 @@ export class Upstream {
   readonly #parts: ProjectionParts;
   readonly #state: StandaloneProjection;
   readonly #tables: ReadonlySet<string>;
-  /** A build that retries a batch converts it again. */
+  /** Caches the last converted batch, so that a retry does not fold it twice. */
   #last: AnyBatch | undefined;
 
   constructor(parts: ProjectionParts, definitions: Definitions) {
@@ -134,7 +134,7 @@ export class Upstream {
     const steps = (settings.migrate ?? {}) as Readonly<Record<string, unknown>>;
     if ([...tables.keys()].some((table) => getOwn(steps, table) !== undefined))
       throw new LoggedRowsNeeded(name, 'its rows were converted by `migrate`, and differ from a new fold');
-    // Version 0.7 does not record which projections an erasure has searched.
+    // Assume that any erasure may have edited the rows: version 0.7 does not record which projections it searched.
     if (erasureOffset(metadata.sequences) !== undefined)
       throw new LoggedRowsNeeded(name, 'its rows differ from a new fold, and an erasure may have edited them');
     const message =

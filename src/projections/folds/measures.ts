@@ -138,7 +138,7 @@ export function readsNull({ measure, field }: AnyMeasure, fields: RowFields): bo
 /** The number of nulls that a sum has skipped; absent for none. */
 export const NullCount = t.union([t.number, t.undefined]);
 
-/** What the result of a fold with these measures depends on, regardless of their order. */
+/** The parameters that determine the result of a fold with these measures, independent of the measures' order. */
 export function measureParameters(
   measures: readonly NamedMeasure[],
   fields: RowFields,

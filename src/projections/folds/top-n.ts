@@ -128,7 +128,7 @@ class Ranking {
       if (!isUnchanged) ranked.put({ ...group, rank, row });
       rank++;
     }
-    // If the group has shrunk, its last ranks are left over.
+    // Delete the ranks that are left over if the group has shrunk.
     while (ranked.delete(keyOf(rank))) rank++;
   }
 }

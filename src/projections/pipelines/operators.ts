@@ -135,7 +135,7 @@ export function scanBy<A, T, const K extends KeyOf<T>>(
     const writer = target.writer();
     const key = keyOf(value);
     const before = writer.get(key);
-    // The accumulator of a scan is often changed in place, which must not reach the stored row.
+    // Pass a copy, since callbacks often mutate the accumulator, which must not change the stored row.
     const row = next((before && cloneData(before)) as RowOf<T> | undefined, value);
     const stored = row === undefined ? undefined : writer.put(row);
     if (stored === undefined) writer.delete(key);
@@ -161,7 +161,7 @@ function mapOnce<A, B>(values: Observable<A>, step: (value: A) => B, { inputId }
   }).pipe(share());
 }
 
-/** A row under another key would never be read back, so the scan would restart with each value. */
+/** Throws if `next` returned a row with another key: it would never be read back, so the scan would keep restarting. */
 function checkKey({ name, definition: { primaryKey, bare } }: WriteTarget, key: unknown, row: Row): void {
   const found = bare ? row[primaryKey[0]!] : primaryKey.map((field) => row[field]);
   if (found === key || equalPlain(found, key)) return;

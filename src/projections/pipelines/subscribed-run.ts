@@ -84,7 +84,7 @@ export class SubscribedRun implements PipelineRun {
     if (this.#scope === 'batch') this.#complete();
   }
 
-  /** Synchronous operators complete with their input. Any other would lose its writes when the subscription ends. */
+  /** Completes the input, which must complete the pipeline: an asynchronous operator would lose its writes. */
   #complete(): void {
     this.#phase = 'completing';
     try {
@@ -169,7 +169,7 @@ export class SubscribedRun implements PipelineRun {
     if (this.#failure !== undefined) throw this.#error('cannot start', this.#failure.cause);
   }
 
-  /** A subscription that starts between batches may have missed some. On a completed input, `repeat` would loop. */
+  /** Refuses subscriptions between batches, which may have missed input, and after completion, where `repeat` loops. */
   #inputOf(subject: Subject<unknown>): Observable<unknown> {
     return defer(() => {
       if (this.#phase === 'subscribing' || this.#phase === 'running') return subject;

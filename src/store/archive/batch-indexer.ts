@@ -12,7 +12,7 @@ export function batchIndexer(
   decoders: () => EntryDecoders,
   mayBeErased: (offset: number) => boolean,
 ): Indexer {
-  /** Memory has the newest batches decoded. */
+  /** Reuse the decoded batch in memory if it matches the stored entry. Otherwise decode the entry. */
   const asWritten = (entry: LogEntry): AnyBatch => {
     const isSame = !mayBeErased(entry.offset) && decoders().schemaOf(entry.schema).isCurrent;
     return (isSame ? log.find(entry.offset) : undefined) ?? decoders().decodeAsWritten(entry);

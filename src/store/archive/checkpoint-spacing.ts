@@ -1,10 +1,10 @@
-/** Between two checkpoints are at least this many times as many bytes of batches as the later one has. */
+/** The minimum size of the batches between two checkpoints, as a multiple of the later checkpoint's size. */
 const LOG_BYTES_PER_CHECKPOINT_BYTE = 4;
 
-/** And at least this many, unless the segments of the log are smaller. Replaying them takes about 0.1 s. */
+/** The minimum bytes between checkpoints, unless the log's segments are smaller. They replay in about 0.1 s. */
 const SPACING_BYTES_MIN = 2 ** 21;
 
-/** What the places of checkpoints depend on. */
+/** The sizes that determine at which offsets checkpoints are kept. */
 export interface LogSizes {
   /** The offset of the state before the oldest batch. */
   readonly start: number;
@@ -29,8 +29,8 @@ export function bytesBetween(from: number, to: number, { bytesFrom }: LogSizes):
 }
 
 /**
- * The snapshots that are not worth their space, so that the others take a quarter of the log's size at most. The one
- * that the log starts from stays.
+ * Selects the snapshots to delete, so that the rest take at most a quarter of the log's size. The snapshot that the log
+ * starts from is always kept.
  *
  * @param snapshots oldest first
  */

@@ -6,8 +6,8 @@ import type { LogArchive } from './log-archive.js';
 const CHECK_AFTER_BYTES = 2 ** 20;
 
 /**
- * A disk is filling if less than this share of it is free, and that is less than this many times the size of the log. A
- * small log on a large disk that others have filled has room for long.
+ * A disk counts as nearly full if its free space is below both `FREE_SHARE` of the disk and `FREE_LOG_SIZES` times the
+ * log's size. The second limit avoids warnings for a small log on a large disk that other files have filled.
  */
 const FREE_SHARE = 1 / 10;
 const FREE_LOG_SIZES = 10;
@@ -28,7 +28,7 @@ export class DiskWatch {
     this.#onError = onError;
   }
 
-  /** Counts appended bytes. */
+  /** Counts appended bytes, and returns true when the disk should be checked again. */
   isDue(bytes: number): boolean {
     this.#unchecked += bytes;
     return this.#unchecked >= CHECK_AFTER_BYTES;
@@ -37,7 +37,7 @@ export class DiskWatch {
   /** @param warns false to record the free space only */
   async check(warns: boolean): Promise<void> {
     this.#unchecked = 0;
-    // Some file systems do not tell, and the log reports those that fail.
+    // Ignore errors: some file systems cannot report free space, and the log itself reports disk failures.
     const space = await this.#log.diskSpace?.().catch(() => undefined);
     if (space === undefined) return;
     this.#archive.diskSpace = space;

@@ -8,12 +8,12 @@ import { settled, type Steps } from '../../platform/async/steps.js';
 /** The most entries that are read ahead, and the bytes after which no more are added. */
 const ENTRIES_MAX = 2 ** 13;
 const BYTES_MAX = 2 ** 20;
-/** While entries are asked for in order, each read has this many times as many as the one before. */
+/** The factor by which the read-ahead grows with each read, while entries are requested in order. */
 const GROWTH = 8;
-/** Up to this many are read without promises: a read with them opens the file, and reads at least a whole block. */
+/** Up to this many entries are read synchronously: an async read opens the file, and reads a whole block or more. */
 const SYNC_ENTRIES_MAX = 2 ** 6;
 
-/** The log that entries come from. Both can change. */
+/** The log that entries come from. `log` and `indexed` can be replaced at any time. */
 export interface EntrySource {
   readonly log: ReadableLog;
   readonly indexed: IndexedLog | undefined;
@@ -21,11 +21,11 @@ export interface EntrySource {
   readonly version: number;
 }
 
-/** Reads entries in any order, and ahead while they are consecutive. It keeps no file open. */
+/** Reads entries in any order, with read-ahead for sequential access. It keeps no file open. */
 export class EntryCursor {
   readonly #source: EntrySource;
   readonly #pacer: Pacer;
-  /** Consecutive. */
+  /** The read-ahead buffer: entries with consecutive offsets. */
   #entries: readonly LogEntry[] = [];
   #version = -1;
 
@@ -52,7 +52,7 @@ export class EntryCursor {
     }
   }
 
-  /** If a read before an entry ends too early, the next one asks for that entry alone. */
+  /** Chooses the range to read. If a backward read-ahead stops short of `offset`, that entry is then read alone. */
   #rangeAround(offset: number): readonly [from: number, to: number] {
     const { length } = this.#entries;
     const first = this.#entries[0]?.offset ?? NaN;

@@ -24,13 +24,13 @@ export interface EntrySchema {
 
 /** Decodes old entries of a log for the tables that a store has now. It changes nothing in the store. */
 export class EntryDecoders {
-  /** This schema does not collect the fields that the definitions lack, which the store would then write. */
+  /** The current schema, without `unknownFields`: unknown fields of old entries must not be written again. */
   readonly current: CurrentSchema;
   /** Converts an entry to the current schema. @throws `SchemaIncompatible`, `FormatUnknown`, `Damaged` */
   readonly decode: (entry: LogEntry) => AnyBatch;
   readonly #settings: FullParts['settings'];
   readonly #currentRow: CurrentRow;
-  /** Both by fingerprint. */
+  /** These two caches are keyed by schema fingerprint. */
   readonly #schemas = new Map<string, EntrySchema>();
   readonly #unconverted = new Map<string, BatchDecoder>();
 
@@ -64,7 +64,7 @@ export class EntryDecoders {
     };
   }
 
-  /** Takes back what entries have changed in tables that the definitions lack. Pass them newest first. */
+  /** Returns a function that reverts an entry's changes to tables that are not defined. Pass entries newest first. */
   unknownReverter(tables: UnknownTables): (entry: LogEntry) => void {
     const unknown: Pick<UnknownDataSink, 'changeUnknown'> = {
       changeUnknown: (table, key, _after, _offset, before) => void tables.put(table, key, before),

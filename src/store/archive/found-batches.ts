@@ -7,7 +7,7 @@ import { settled } from '../../platform/async/steps.js';
 export interface FoundBatchesParts {
   readonly memory: { readonly floor: number };
   readonly decode: (entry: LogEntry) => AnyBatch;
-  /** Reads any batch, or tells why it cannot. */
+  /** Reads the batches that the bulk read has not returned, or throws the reason why they are unreadable. */
   readonly fallback: BatchReader;
 }
 

@@ -5,17 +5,17 @@ import { tupleOf, type AnyBatch } from '../../log/batch.js';
 
 // The keys under which the indexes of a log list its batches; docs/internals/format.md describes them.
 
-/** Consecutive events of a stream that share a key, so that a part of a long stream is found without the rest. */
+/** How many consecutive events of a stream share an index key. A part of a long stream can then be found alone. */
 export const EVENTS_PER_KEY = 256;
 
-/** The key of batches whose rows a migration step has failed on: they may have any row. */
+/** The index key of batches on which a migration step has failed. Such a batch may contain any row. */
 export const UNMIGRATED_KEY = 0;
 
 /** FNV-1a, 32 bits: https://www.rfc-editor.org/rfc/rfc9923, but of UTF-16 units instead of bytes. */
 const FNV_BASIS = 0x811c9dc5;
 const FNV_PRIME = 0x01000193;
 
-/** Continues a hash with a text, and a zero after it. */
+/** Adds a string and a terminating zero to a running hash. */
 function hashText(start: number, text: string): number {
   let hash = start;
   for (let i = 0; i < text.length; i++) hash = Math.imul(hash ^ text.charCodeAt(i), FNV_PRIME);
@@ -29,7 +29,7 @@ export function rowKey(table: string, key: Key): number {
   return hash;
 }
 
-/** Counted from 0. */
+/** The zero-based number of the group of `EVENTS_PER_KEY` events that contains a stream position. */
 export function groupOf(position: number): number {
   return Math.floor((position - 1) / EVENTS_PER_KEY);
 }
@@ -64,7 +64,7 @@ export function collectKeys({ changes, events }: AnyBatch, add: (key: number) =>
   }
 }
 
-/** How a table of the current schema is stored in entries of another one. */
+/** How a table of the current schema is stored in entries that were written with another schema. */
 export interface StoredTable {
   readonly names: readonly string[];
   /** The migration steps that its rows go through. They can change keys. */
@@ -83,7 +83,7 @@ export function storedTables(mapping: SchemaMapping): ReadonlyMap<string, Stored
   return tables;
 }
 
-/** Differs for other migration steps, also if only their code has changed; undefined if there are none. */
+/** A hash of the source code of the tables' migration steps; undefined if there are no steps. */
 export function migrationId(tables: ReadonlyMap<string, StoredTable>): string | undefined {
   const migrated = [...tables].filter(([, { steps }]) => steps.length > 0);
   const ids = migrated.map(([name, { steps }]) => rowKey(name, steps.map(String)).toString(16));

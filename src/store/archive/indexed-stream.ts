@@ -91,7 +91,7 @@ export class IndexedStream implements ArchivedStream {
     this.#last = undefined;
   }
 
-  /** Removes the offset if its batch has no such events: keys are hashes, and event types can have been dropped. */
+  /** Loads the group's events from a batch. Drops its offset if it has none (a hash collision or a dropped type). */
   #load(index: number): Found | undefined {
     if (this.#last?.index === index) return this.#last;
     const batch = this.#parts.batch(this.#offsets[index]!);

@@ -38,7 +38,7 @@ import type { RetentionRecorder } from '../../log/retention-record.js';
 import { recordsLimit } from './recorded-retention.js';
 import type { BatchSequence } from '../../log/batch-sequence.js';
 
-/** Up to this many batches in memory are read one by one, which needs no database. */
+/** Up to this many batches in memory are scanned, which avoids an index lookup in the database. */
 const SCANNED_BATCHES_MAX = 2 ** 12;
 
 /** If this share of the batches in a range is wanted, it is faster to read them all. */
@@ -47,8 +47,8 @@ const SCANNED_SHARE = 1 / 8;
 export type ArchivedLog = ReadableLog & IndexableLog & RetentionRecorder;
 
 /**
- * The log outside the process, as readers of the past see it. With a bounded `keep` and no `retain`, the store retains
- * only what is in memory: then only streams and builds of projections read here, and no index is built.
+ * Gives historical reads access to the durable log. With a bounded `keep` and no `retain`, the store retains only what
+ * is in memory: then only streams and builds of projections read here, and no index is built.
  */
 export class LogArchive implements Archive, StoredBatches {
   log: ArchivedLog;
@@ -67,7 +67,7 @@ export class LogArchive implements Archive, StoredBatches {
   #asyncIndex: AsyncIndex | undefined;
   readonly #scanned: ScannedStreams;
   readonly #damagedSnapshots = new Set<number>();
-  /** A reader that goes through the log inspects the state after the batch that it has just read. */
+  /** Caches the schema of the last entry read, since a sequential reader inspects the state at that offset next. */
   #lastRead: Pick<LogEntry, 'offset' | 'schema'> | undefined;
   #decoders: { readonly version: number; readonly decoders: EntryDecoders } | undefined;
 
@@ -104,7 +104,7 @@ export class LogArchive implements Archive, StoredBatches {
     this.#lastRead = undefined;
     this.#scanned.clear();
     this.#damagedSnapshots.clear();
-    // Also drops the entries that were read ahead.
+    // Assigning `archive` also drops the entries that were read ahead.
     if (this.#parts.settings.retain !== 'window') this.#parts.retained.archive = this;
   }
 
@@ -127,7 +127,7 @@ export class LogArchive implements Archive, StoredBatches {
   get windowFloor(): number {
     const { retention, settings } = this.#parts;
     if (!this.isSync) return Infinity;
-    // Once `keep` has dropped batches, the window has as many as it allows.
+    // If `keep` has already dropped batches, the window is full, so no older batch belongs to it.
     if (retention.floorBeforeEviction > this.#loadedFrom) return retention.floorBeforeEviction;
     return runStepsNow(firstWithin(settings.keep, this.#parts, this.indexed, SYNC));
   }
@@ -186,7 +186,7 @@ export class LogArchive implements Archive, StoredBatches {
   cursor(): StoredCursor {
     const pacer = new TimeSlice(platform);
     const entries = new EntryCursor(this, pacer);
-    // Remembered, since the pacer reads the clock only in some of its calls.
+    // Latch the result, since the pacer reads the clock only in some of its calls.
     let isDue = false;
     // A node appends its batches to the folder after it has committed them, and keeps them in memory until then.
     const unwritten = (offset: number) => (offset > this.log.head ? this.#parts.log.find(offset) : undefined);
@@ -197,7 +197,7 @@ export class LogArchive implements Archive, StoredBatches {
         return entry && this.decoders.decode(entry);
       },
       load: async (offset) => {
-        // Without I/O, a reader that never waits would keep the event loop to itself.
+        // Yield regularly: without I/O, a reader that never waits would block the event loop.
         if (pacer.isDue(true)) await pacer.pause();
         isDue = false;
         return unwritten(offset) ?? this.decoders.decode(await runSteps(entries.at(offset)));
@@ -372,7 +372,7 @@ class ArchiveReader implements BatchReader {
     return this.#archive.decode(entry);
   }
 
-  /** A batch begins with its offset and time in every schema, so this works where it cannot be converted, too. */
+  /** Reads a batch's time from its header, which is the same in every schema, so the batch need not be convertible. */
   *timeOf(offset: number): Steps<number> {
     const from = new ByteReader((yield* this.#cursor.at(offset)).body);
     from.long();

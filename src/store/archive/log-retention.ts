@@ -25,7 +25,7 @@ export class LogRetention {
   readonly #sizes = new Map<number, number>();
   /** The batches that this process has appended, and their size. */
   readonly #appended = { batches: 0, bytes: 0 };
-  /** Runs work while no snapshot is saved, and the log is neither restored nor erased from. Set when it is started. */
+  /** Runs work while no snapshot, restore or erasure is in progress. Set by `start`. */
   #alone: ((work: () => Promise<void>) => Promise<void>) | undefined;
   #isBuilding = false;
 
@@ -46,7 +46,7 @@ export class LogRetention {
     return retentionOf(settings, metadata, this.#parts);
   }
 
-  /** False if the log has the bound that it gets by default, or by `keep`: that leaves no room for checkpoints. */
+  /** False if the retention limit is only the default or comes from `keep`. Such a log keeps no checkpoints. */
   get #isChosen(): boolean {
     const { retain, keep } = this.#parts.parts.settings;
     if (retain !== undefined) return retain !== 'window';
@@ -67,7 +67,7 @@ export class LogRetention {
   start(alone: (work: () => Promise<void>) => Promise<void>): void {
     const { parts, log } = this.#parts;
     this.#alone = alone;
-    // With its default bound, a shared log has little more than memory has.
+    // Do not index a shared log with the default retention: it has few batches beyond those in memory.
     if (this.#isChosen || this.#parts.archive.isSync) log.startIndexing?.();
     if (parts.settings.retain === undefined && !this.#isChosen && 'join' in this.#parts.plan) warnOfStreams(parts);
     void this.#disk.check(this.#limit === 'all');
@@ -128,7 +128,7 @@ export class LogRetention {
     return runSteps(firstWithin(limit, parts, archive.indexed, new TimeSlice(platform)));
   }
 
-  /** Oldest first. */
+  /** Lists the snapshots with their sizes, oldest first. */
   async #snapshots(): Promise<readonly SizedSnapshot[]> {
     const { shelf } = this.#parts.log;
     const offsets = await shelf.list();
@@ -149,7 +149,7 @@ export class LogRetention {
   #logSizes(): LogSizes {
     const { archive, log } = this.#parts;
     const { batches, bytes } = this.#appended;
-    // Without an index, all batches are taken to have the mean size: that of the log, or else of this process.
+    // Without an index, estimate from the mean batch size in the log, or else of this process's appends.
     const mean = log.meanEntryBytes ?? bytes / Math.max(1, batches);
     const estimate = (offset: number): number => (log.head + 1 - offset) * mean;
     return {

@@ -16,11 +16,11 @@ import { readState } from '../../features/snapshots/read-state.js';
 import { bytesBetween, spacingFor, type LogSizes, type SizedSnapshot } from './checkpoint-spacing.js';
 
 /**
- * Checkpoints are missing where two are this many times as far apart as they have to be. Snapshots that a store saves
- * by itself are closer than that.
+ * A gap between checkpoints is filled if it reaches this multiple of the minimum spacing. The snapshots that a store
+ * saves automatically are closer than that.
  */
 const GAP_FACTOR = 4;
-/** New ones are this many times as far apart, so that they stay if the state grows a little. */
+/** New checkpoints use this multiple of the minimum spacing, so that they are kept if the state grows a little. */
 const SPACING_FACTOR = 2;
 
 export interface CheckpointBuilderParts {
@@ -47,13 +47,13 @@ export async function buildMissingCheckpoints(
     if (isOver()) throw new MemoirError('WaitAborted', 'the checkpoint is no longer needed');
   };
   const pacer = new TimeSlice({ elapsed: platform.elapsed, pause: platform.idle }, { check });
-  // Each one is built from the state before it.
+  // Each checkpoint is built from the preceding snapshot, or from the empty state.
   const states = [...(sizes.start === 0 ? [{ offset: 0, bytes: 0 }] : []), ...snapshots];
   for (const [i, next] of states.entries()) {
     const previous = states[i - 1];
     if (previous === undefined || previous.offset < sizes.start) continue;
     await fillGap(builder, previous, next, pacer).catch((error: unknown) => {
-      // Batches or snapshots that cannot be read fail the read that needs them.
+      // Skip a gap with unreadable batches or snapshots. A later read that needs them reports the error.
       if (!(error instanceof MemoirError) || error.code === 'LogRefused') throw error;
     });
     if (isOver()) return;
@@ -83,13 +83,13 @@ async function fillGap(
   }
 }
 
-/** A complete snapshot, since recovery falls back on it if the newer ones are damaged. */
+/** Encodes a checkpoint as a complete snapshot, since recovery falls back on it if newer ones are damaged. */
 async function encodeStateAt(
   { parts, log }: CheckpointBuilderParts,
   offset: number,
   pacer: Pacer,
 ): Promise<Uint8Array> {
-  // Old rows need not fit the indexes of today, and a snapshot has none.
+  // Omit the indexes: old rows may violate the current ones, and snapshots do not store indexes.
   const definitions = new Map(
     [...definitionsOf(parts.engine)].map(([name, table]) => [name, { ...table, indexes: [] }]),
   );

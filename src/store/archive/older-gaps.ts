@@ -4,7 +4,7 @@ import type { FullParts } from '../full-parts.js';
 import { EntryDecoders } from './entry-decoders.js';
 import type { ArchivedLog } from './log-archive.js';
 
-/** A projection is rebuilt when the store is opened, so its batch follows the change of the schema and the upgrades. */
+/** Limits the search for a projection's rebuild batch, which directly follows a schema change and its upgrades. */
 const SEARCHED_BATCHES_MAX = 100_000;
 
 /**
@@ -30,7 +30,7 @@ export async function addOlderGaps(
     gaps.addSchema(decoders.schemaOf(range.schema).written, decoders.current, range.from);
     if (!gaps.awaitsRebuild) continue;
     await findRebuilds(range).catch((error: unknown) => {
-      // The read that reaches these batches fails, not the opening.
+      // Unreadable batches must not prevent opening. A later read of them reports the error.
       if (!(error instanceof MemoirError)) throw error;
     });
   }

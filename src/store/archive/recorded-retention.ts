@@ -13,7 +13,7 @@ type RecordingLog = ByteLog & RetentionRecorder;
 /** The command line sets `recordsRetention` to false: its options are not those of the program. */
 type RecordingPlan = LogPlan & { readonly recordsRetention?: false };
 
-/** The record of a log that retains what each process keeps in memory. */
+/** The recorded retention of a log that retains only the batches that its processes keep in memory. */
 const WINDOW = 'window';
 
 /**
@@ -34,15 +34,15 @@ export function recordSavedRetention(log: RecordingLog, { keep }: LogPlan): void
   log.retention?.setDefault(firstRecord(log, typeof keep === 'object'));
 }
 
-/** What a log without a record is taken to retain; undefined if that cannot be told. */
+/** The retention to assume for a log that has recorded none; undefined if it cannot be inferred. */
 function firstRecord({ floor, head, history }: ByteLog, hasKeep: boolean): string | undefined {
-  // A log that still has its first batch may never have been meant to lose it.
+  // If the log still has its first batch, assume that it was meant to retain everything.
   if (hasKeep) return floor === 1 && head > 0 ? 'all' : WINDOW;
   if (history === 'all') return 'all';
   return head === 0 ? WINDOW : undefined;
 }
 
-/** JSON has no `Infinity`, which is the same as no limit. */
+/** Serializes a retention setting. Omits limits of `Infinity`, which JSON cannot represent. */
 function retentionText(retain: Keep): string {
   if (retain === 'all') return retain;
   return JSON.stringify(retain, (_, value: unknown) => (value === Infinity ? undefined : value));
@@ -52,13 +52,13 @@ function parseRetention(text: string): Keep {
   return text.startsWith('{') ? (JSON.parse(text) as Keep) : 'all';
 }
 
-/** True if the log has a record, by which old batches are deleted. */
+/** True if the log has a recorded retention that deletes old batches. */
 export function recordsLimit({ retention }: RetentionRecorder): boolean {
   const text = retention?.text ?? 'all';
   return text === WINDOW || isNarrower(parseRetention(text), 'all');
 }
 
-/** What the log was set to retain, if a limit would delete some of that. */
+/** Returns the log's recorded retention if it retains more than `limit` does; otherwise undefined. */
 export function recordBeyond(limit: Keep, log: RecordingLog): Keep | undefined {
   const text = log.retention?.text ?? WINDOW;
   if (text === WINDOW) return undefined;

@@ -22,7 +22,7 @@ export function retentionOf(
 ): Keep | 'window' {
   if (retain !== undefined) return retain;
   if (log.history === 'all' || (log.history === 'kept' && plan.snapshotEvery === undefined)) return 'all';
-  // A folder of an older release loses its bound once it has event streams: a decider needs all events.
+  // Lift the default limit of an older release's folder once it has event streams: a decider needs all events.
   if (log.markKept !== undefined && streams.size > 0) return 'all';
   return recordBeyond(keep, log) ?? keep;
 }

@@ -23,7 +23,7 @@ import { ResultLimit } from '../../log/result-limit.js';
 /** Streams stay in memory up to this size, so that the next load of one reads only its newer events. */
 const cachedBytesMax = (): number => Math.min(2 ** 25, HEAP_SHARE * heap.limit);
 
-/** The memory of an event beside its values, and of a stream beside its events. */
+/** The estimated memory overhead of each cached event, and of each cached stream. */
 const OVERHEAD_BYTES = 300;
 
 /** Returns undefined if the log has no index. */
@@ -40,7 +40,7 @@ export class ScannedStreams {
   /** Each resolves when its scan ends, to undefined if that has failed. */
   readonly #running = new Map<string, Promise<EventList | undefined>>();
   #bytes = 0;
-  /** An import has many streams in one batch, which should not be decoded again for each. */
+  /** Caches the last decoded batch: an import puts many streams in one batch, and each of their scans reads it. */
   #lastRead: { readonly stamp: HistoryStamp; readonly batch: AnyBatch } | undefined;
 
   constructor(parts: FullParts, find: Find) {
@@ -49,7 +49,7 @@ export class ScannedStreams {
     parts.retained.usage.register('loadedStreams', { bytes: () => this.#bytes, release: () => this.clear() });
   }
 
-  /** A stream has one scan at a time, and each goes on from the result of the one before. */
+  /** Loads a stream. Scans of the same stream run one at a time, each continuing from the previous result. */
   *scan(name: string, pacer: Pacer, onGrowth?: OnGrowth): Steps<ScannedStream> {
     let earlier: EventList | undefined;
     while (this.#running.has(name)) earlier = (yield* settled(this.#running.get(name))) ?? earlier;
@@ -65,7 +65,7 @@ export class ScannedStreams {
     }
   }
 
-  /** Includes the events in memory, so that the result stays complete when they leave it. */
+  /** Extends an earlier scan. Includes the events still in memory, so the result stays complete after eviction. */
   *#extend(earlier: EventList | undefined, name: string, pacer: Pacer, onGrowth?: OnGrowth): Steps<EventList> {
     const { retained, metadata, erasures } = this.#parts;
     const { retainedFrom, head, memory } = retained;
@@ -132,7 +132,7 @@ interface SizedEvent extends FoundEvent {
   readonly bytes: number;
 }
 
-/** The events of a stream in a batch, which do not keep its rows and other events in memory. */
+/** Extracts a stream's events from a batch, without keeping references to its rows and other events. */
 function takeEvents({ offset, at, id, meta: stored, events: all }: AnyBatch, name: string): readonly SizedEvent[] {
   const meta = withoutRecording(stored);
   const events = all.filter(({ stream }) => stream === name);

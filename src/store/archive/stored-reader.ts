@@ -24,9 +24,9 @@ export interface StoredBatches {
   whenStable(): Promise<void>;
 }
 
-/** Reads stored batches under the current schema, and ahead while they are consecutive. It keeps no file open. */
+/** Reads stored batches under the current schema, with read-ahead for sequential access. It keeps no file open. */
 export interface StoredCursor {
-  /** A batch if it was read ahead, unless it is time to let other work run. */
+  /** Returns a batch from the read-ahead buffer; undefined if it is not there, or it is time to yield. */
   find(offset: number): AnyBatch | undefined;
   load(offset: number): Promise<AnyBatch>;
 }
@@ -95,7 +95,7 @@ class StreamReader implements StoredSourceReader {
     this.#reader = undefined;
   }
 
-  /** Batches of the window arrive at once, and also after the store has closed, as if they were in memory. */
+  /** Reads an unloaded batch of the window as if it were in memory: synchronously, even after the store has closed. */
   #readUnloaded(offset: number): AnyBatch | undefined {
     try {
       if (offset < this.#parts.log.floor) return this.#readWindow?.(offset);
@@ -115,7 +115,7 @@ class StoredReader {
   readonly #stamp: HistoryStamp;
   readonly #last: number;
   #next: number;
-  /** Undefined once it is closed. */
+  /** Undefined once this reader is closed. */
   #cursor: StoredCursor | undefined;
   #loaded: { readonly batch: AnyBatch } | { readonly error: unknown } | undefined;
   #isLoading = false;

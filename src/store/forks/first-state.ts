@@ -39,7 +39,7 @@ function* engineWith({ engine: own, pinned }: WholeState, settings: FullSettings
   return engine;
 }
 
-/** Conversions and upgrades read encoded rows. */
+/** Encodes a state as a snapshot, because conversions and upgrades read encoded rows. */
 export function* encodedState(parent: FullParts, state: WholeState): Steps<VerifiedSnapshotFile> {
   const { codec } = parent.settings;
   const bytes = yield* settled(snapshotOf(parent, state, codec, parent.log.lineage).toBytes());

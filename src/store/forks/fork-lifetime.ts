@@ -5,10 +5,10 @@ import { MemoirError } from '../../platform/errors.js';
 
 /** Ends a fork when its parent erases values, is replaced, or closes and so no longer learns of erasures. */
 export class ForkLifetime implements Listener {
-  /** Called once. */
+  /** Called once, when the fork ends. */
   onEnd: (() => void) | undefined;
   readonly #stopListening: () => void;
-  /** Undefined while the fork is open. */
+  /** The message that says why the fork has ended. Undefined while it is open. */
   #message: string | undefined;
 
   constructor(parent: Feed) {

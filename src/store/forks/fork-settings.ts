@@ -14,7 +14,7 @@ import type { StoreOptions } from '../types/options.js';
 
 export type GivenOptions = Partial<StoreOptions<Tables, Events>>;
 
-/** The options that belong to `tables`: a fork has either all of its parent's, or none. */
+/** The options that accompany `tables`: a fork inherits either all of them from its parent, or none. */
 const DEFINITIONS = ['events', 'projections', 'effects', 'migrate', 'upgrades', 'drop'] as const;
 
 /** The settings of a fork: those of its parent, except for the given ones. @throws `DefinitionInvalid` */
@@ -47,7 +47,7 @@ export function forkSettings(parent: FullParts, given: GivenOptions, clock: () =
   return { ...own, skippedEvents, definitions, projections, releases };
 }
 
-/** Transactions that can read whole streams in the parent must be able to in the fork. */
+/** Whether the fork must keep all batches, so that its transactions can read whole streams as the parent's can. */
 function keepsAll({ settings, metadata, retained }: FullParts): boolean {
   return settings.keep === 'all' || (metadata.streams.size > 0 && retained.archive?.retainsAll() === true);
 }
@@ -60,7 +60,7 @@ function checkGiven(given: GivenOptions): void {
     if (given[name] !== undefined) throw invalid(name, 'needs `tables`: give a fork all its definitions, or none');
 }
 
-/** `upgrades` and `drop` are not among them, since a release leaves out those that are done. */
+/** Warns of the parent's definitions that a fork omits, except `upgrades` and `drop`, which are removed once done. */
 function warnOfOmitted({ options }: FullSettings, given: GivenOptions, warn: Warn): void {
   const omitted = (['events', 'projections', 'effects', 'migrate'] as const).filter(
     (name) => given[name] === undefined && Object.keys(options[name] ?? {}).length > 0,
@@ -77,7 +77,7 @@ function inheritedOptions({ options, linker, machine }: FullSettings, hasDefinit
   return inherited;
 }
 
-/** What would halt a state machine only fails a transaction of its fork. */
+/** The settings for a fork of a state machine. An error that would halt the machine only fails the transaction. */
 function detachedMachine({ lineage }: MachineSettings, release: number | undefined): MachineSettings {
   return {
     lineage,

@@ -15,7 +15,7 @@ import { saveFork } from './save-fork.js';
 
 type Reader = WritableStore<Tables, Events, false>;
 
-/** A store in memory that goes on from a state of another one. */
+/** An in-memory store that starts from a state of another store. */
 export class ForkStore extends WritableStore<Tables, Events, false> implements HasForkLink<FullParts> {
   readonly origin: Position;
   readonly #link: ForkLink<FullParts>;
@@ -55,7 +55,7 @@ export class ForkStore extends WritableStore<Tables, Events, false> implements H
 
   override async fireTimers(): Promise<FiredTimers> {
     const { transactions, timerQueue } = this.#link.parts;
-    // Set first, since a merge can run between two firings.
+    // Set the flag before firing, since a merge can run between two timers.
     this.#link.hasFiredTimers ||= timerQueue.next() <= transactions.now();
     return super.fireTimers();
   }

@@ -24,7 +24,7 @@ export class ForkWriter extends MemoryWriter {
       parts.views.tableCheck = () => () => lifetime.check();
       parts.views.reset();
       parts.streams.stop();
-      // A transaction or a subscriber of the fork may be what closes it.
+      // Defer the discard if the fork is being closed by one of its own transactions or subscribers.
       if (parts.transactions.isRunning || parts.feed.draining) void Promise.resolve().then(() => this.#discard());
       else this.#discard();
     };

@@ -1,4 +1,4 @@
-// A state shortly before the present is reached sooner by taking back the last batches than from an older snapshot.
+// For a recent state, reverting the newest batches is faster than replaying from an older snapshot.
 
 import { isCounter } from '../../log/system-catalog/timers.js';
 import type { Steps } from '../../platform/async/steps.js';
@@ -7,26 +7,26 @@ import { EntryCursor } from '../archive/entry-cursor.js';
 import { LogArchive } from '../archive/log-archive.js';
 import type { FullParts } from '../full-parts.js';
 
-/** About how many batches can be taken back in the time that loading the rows of a snapshot takes. */
+/** About how many batches can be reverted in the time that loading the rows of a snapshot takes. */
 export function reachOf({ engine }: FullParts): number {
   return Math.max(1024, engine.rows / 16);
 }
 
-/** True if an offset is within reach, and taking back the stored batches gives the same state as recovery. */
+/** True if an offset is within `reachOf` the head, and reverting the later batches gives the same state as recovery. */
 export function* canTakeBack(parts: FullParts, offset: number, pacer: Pacer): Steps<boolean> {
   const { archive, head, retainedFrom } = parts.retained;
   if (!(archive instanceof LogArchive) || head > archive.log.head) return false;
   const isNear = offset >= Math.max(archive.log.floor, head - reachOf(parts));
   const hasIds = retainedFrom <= Math.max(1, offset - parts.settings.idWindow);
   if (!isNear || !hasIds) return false;
-  // Other definitions may have had other tables and fields, or have seen the rows that they replaced differently.
+  // Require the current schema: under another, the tables, fields and `before` rows of a batch may differ.
   const entries = new EntryCursor(archive, pacer);
   for (let at = offset; at <= head; at++)
     if (!archive.decoders.schemaOf((yield* entries.at(at)).schema).isCurrent) return false;
   return yield* hasSequencesAt(parts, offset, pacer);
 }
 
-/** A batch has only the new value of a sequence, so the old one must be in an earlier batch that is within reach. */
+/** Whether the sequences can be reverted. Batches store only new values, so the old ones must be in nearby batches. */
 function* hasSequencesAt(parts: FullParts, offset: number, pacer: Pacer): Steps<boolean> {
   const { retained } = parts;
   const batches = retained.reader(pacer);

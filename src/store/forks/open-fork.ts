@@ -41,10 +41,10 @@ export async function openFork(parent: FullParts, options: ForkOptions): Promise
   parent.streams.checkOpen();
   const lifetime = new ForkLifetime(parent.feed);
   try {
-    // The fork outlives the request that may be making it.
+    // Detach from the async context, since the fork outlives the request that creates it.
     return await detached(() => createFork(parent, options, lifetime));
   } catch (error) {
-    // If the parent has ended the fork, that is the cause.
+    // If the parent has ended the fork, throw that error instead: it is the real cause.
     lifetime.check();
     lifetime.close();
     throw error;
@@ -96,7 +96,7 @@ async function createFork(parent: FullParts, options: ForkOptions & GivenOptions
   return new ForkStore({ parts, writer, project, openFork, effects: startEffects(parts, writer, false) }, link);
 }
 
-/** A fork of the fork stands in for the copy. */
+/** Copies a fork by forking it again. */
 async function copyOf(link: ForkLink<FullParts>, signal: Abort | undefined): Promise<ForkLink<FullParts>> {
   const { parent, base, parentBatches, convert } = link;
   const at = Math.max(link.headAtBase, link.parts.retained.retainedFrom - 1);

@@ -26,7 +26,7 @@ import { parentStream } from './parent-stream.js';
 import { batchToUndo } from './past-metadata.js';
 import type { BatchSequence } from '../../log/batch-sequence.js';
 
-/** The history of a fork up to its origin, read from its parent. It holds nothing back there. */
+/** The history of a fork up to its origin, read from its parent. It pins none of the parent's batches. */
 export class ParentArchive implements Archive, StoredBatches {
   readonly sizes = {};
   readonly #parent: FullParts;
@@ -35,7 +35,7 @@ export class ParentArchive implements Archive, StoredBatches {
   readonly #start: HistoryStamp;
   /** Undefined if the fork has the definitions of its parent. */
   readonly #decoders: EntryDecoders | undefined;
-  /** The events of a stream are read one by one, often from the same batch. */
+  /** Caches the last conversion, since the events of a stream are read one by one, often from the same batch. */
   #last: { readonly original: AnyBatch; readonly converted: AnyBatch } | undefined;
 
   /** Makes a new fork read older batches from its parent. */
@@ -56,7 +56,7 @@ export class ParentArchive implements Archive, StoredBatches {
     return this.#start.wasRestored;
   }
 
-  /** A log has no gaps, so the parent's batches go before the first one of the fork does. */
+  /** The oldest readable batch. Once the fork drops a batch of its own, the parent's are excluded, to avoid a gap. */
   get floor(): number {
     const { log, retention } = this.#parts;
     if (this.isReplaced || log.floor > this.#origin + 1) return log.floor;
@@ -101,7 +101,7 @@ export class ParentArchive implements Archive, StoredBatches {
 
   cursor(): StoredCursor {
     const batches = this.reader(new TimeSlice(platform));
-    // After the origin, the parent has other batches.
+    // Read batches after the origin from the fork's own log, since the parent's have diverged.
     const find = (offset: number) => (offset > this.#origin ? this.#parts.log.find(offset) : undefined);
     return { find, load: async (offset) => find(offset) ?? runSteps(batches.at(offset)) };
   }
@@ -150,7 +150,7 @@ export class ParentArchive implements Archive, StoredBatches {
     search: (archive: Archive, inherited: SearchRange) => Steps<FoundBatches | undefined>,
   ): Steps<FoundBatches | undefined> {
     const { archive } = this.#parent.retained;
-    // The parent's index knows rows by its own names and keys.
+    // A converted fork cannot use the parent's index, which has the parent's table names and keys.
     if (archive === undefined || this.#decoders !== undefined || range.from > this.#origin) return undefined;
     const found = yield* search(archive, { ...range, to: Math.min(range.to, this.#origin) });
     return found && followedBy(found, { ...range, from: this.#origin + 1 });

@@ -11,7 +11,7 @@ import { EntryCursor } from '../archive/entry-cursor.js';
 import { LogArchive } from '../archive/log-archive.js';
 import type { FullParts } from '../full-parts.js';
 
-/** The metadata of a store at an offset: that of its head, with the later batches taken back. */
+/** The metadata of a store at an offset: that of its head, with the later batches reverted. */
 export function* metadataAt(parts: FullParts, offset: number, pacer: Pacer): Steps<MetadataContent> {
   const { metadata, retained } = parts;
   const { head } = retained;
@@ -45,7 +45,7 @@ export function* metadataAt(parts: FullParts, offset: number, pacer: Pacer): Ste
   return { sequences, streams, ids, newest, unknown };
 }
 
-/** The rows of undefined tables before a range of batches. Only stored entries have their changes. */
+/** Reverts the tables without a definition to their state before `range`. Only stored entries have their changes. */
 function* unknownAt(parts: FullParts, present: UnknownTables, range: OffsetRange, pacer: Pacer): Steps<UnknownTables> {
   if (present.isEmpty) return present;
   const { archive } = parts.retained;
@@ -70,7 +70,7 @@ export function* batchToUndo({ retained, metadata }: FullParts, offset: number, 
   return { batch, isPartial: metadata.partial.has(offset) };
 }
 
-/** The ids that have left the window between an offset and the head, as far as their batches are retained. */
+/** The transaction ids that have left `idWindow` between `since` and the head, if their batches are retained. */
 function* forgottenIds(parts: FullParts, since: number, head: number, pacer: Pacer): Steps<RememberedId[]> {
   const { retained, settings } = parts;
   const from = Math.max(retained.retainedFrom, since - settings.idWindow + 1);

@@ -6,7 +6,7 @@ import { MemoirError } from '../../platform/errors.js';
 import type { FullParts } from '../full-parts.js';
 
 /**
- * A fork from before an upgrade of its parent runs that again, on rows that lack what the parent has dropped since.
+ * Checks the upgrades that a fork reruns because it starts before them. The parent may have dropped data since.
  *
  * @throws `SchemaIncompatible` if one of these upgrades reads such data
  */

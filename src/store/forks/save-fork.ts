@@ -49,7 +49,7 @@ export async function saveFork(parts: FullParts, plan: LogPlan, check: () => voi
 /** Writes the oldest retained state, the batches after it, and the state at the head, from which the log will open. */
 function* writeHistory(parts: FullParts, target: Target, head: number, pacer: Pacer): Steps<void> {
   const { log, codec } = target;
-  // The fork can go on, so the saved log is another one.
+  // The saved log gets a new lineage, because the fork can continue and diverge from it.
   const lineage = lineageOfCopy(platform.lineage());
   function* writeState(offset: number, write: (chunks: AsyncIterable<Uint8Array>) => Promise<void>): Steps<void> {
     const state = yield* wholeStateAt(parts, offset, pacer);

@@ -64,7 +64,7 @@ export function snapshotOf(
   return new Snapshot(snapshotLayoutFor({ codec }, current, state), { ...state, view }, platform);
 }
 
-/** The state at the head of `stored`. Recovery does not need the later batches, which may be unreadable. */
+/** The state at the head of `stored`. If later batches are unreadable and cannot be reverted, it uses recovery. */
 function* fromNearest(parts: FullParts, stored: ReadableLog, pacer: Pacer): Steps<WholeState> {
   try {
     if (yield* canTakeBack(parts, stored.head, pacer)) return yield* fromPresent(parts, stored.head, pacer);
@@ -76,7 +76,7 @@ function* fromNearest(parts: FullParts, stored: ReadableLog, pacer: Pacer): Step
 
 function* fromPresent(parts: FullParts, offset: number, pacer: Pacer): Steps<WholeState> {
   const { retention, log, settings } = parts;
-  // The store goes on, and must not drop batches while they are read.
+  // Pin the batches, since the store keeps committing and could drop them while they are read.
   const { floor } = log;
   const release = retention.pinBatches('fork()', () => floor);
   try {
@@ -137,7 +137,7 @@ function* storedLogUpTo({ retained: { archive } }: FullParts, head: number): Ste
   };
 }
 
-/** A projection without a version is rebuilt by the store that begins with the state. */
+/** Removes the versions of stale projections from the sequences, so that a store with this state rebuilds them. */
 function withoutStaleProjections({ settings, views }: FullParts, state: WholeState): WholeState['sequences'] {
   const sequences = new Map(state.sequences);
   const check = views.tableCheck!();

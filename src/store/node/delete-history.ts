@@ -3,8 +3,8 @@ import type { FullParts } from '../full-parts.js';
 import type { FolderParts } from './open-folder.js';
 
 /**
- * Deletes the batches and snapshots before an offset, whoever has yet to read them. The state just before it is then
- * reached backwards, from a later snapshot.
+ * Deletes the batches and snapshots before an offset, even if consumers have not read them. The state just before it is
+ * then reached backwards, from a later snapshot.
  *
  * @param index identifies the deletion: it grows with each one
  */
@@ -18,10 +18,10 @@ export async function deleteHistory(
   if (before <= 1) return;
   await writer.alone(async (saveSnapshot) => {
     await queue.flush();
-    // After a crash, an older position would point into the deleted batches.
+    // Save the consumers' positions first, or after a crash they could point into the deleted batches.
     await consumers.save();
     try {
-      // A backup that is updated meanwhile must accept the gap, and be replaced again afterwards.
+      // Record the deletion before and after, so that a backup updated meanwhile accepts the gap and is redone later.
       await folder.recordDeletions(2 * index - 1);
       const [newest = -1] = await log.shelf.list();
       const needed = Math.min(before, parts.log.head);
@@ -33,7 +33,7 @@ export async function deleteHistory(
       await folder.recordDeletions(2 * index);
       parts.retained.archive?.forget();
     } catch (error) {
-      // Memory and files may differ in what they have deleted. The next start finds out.
+      // Fail the log: memory and files may disagree on what was deleted, until the next start.
       queue.handleLogFailure(error);
       throw error;
     }

@@ -16,8 +16,8 @@ export function isOfSingleStore({ head, sequences, newest }: ReplacementState): 
 }
 
 /**
- * Makes the state of a single store that of a machine, whose index is its offset. The ids of its transactions are
- * forgotten, because a machine uses indexes as ids.
+ * Converts a single store's state for a state machine, using its offset as the entry index. The ids of its transactions
+ * are forgotten, because a machine uses indexes as ids.
  *
  * @throws (rejects) `SchemaIncompatible` if the machine would drop a table or a field
  */

@@ -15,10 +15,10 @@ import { encodeBatch } from '../../txn/commit/encode-batch.js';
 import type { CommitterParts } from '../full-parts.js';
 import type { LogQueue } from '../writers/durable-writer.js';
 
-/** How long batches gather before they are written, in ms. */
+/** How long batches are buffered before they are written, in ms. */
 const GATHER_MS = 50;
 
-/** The size at which a group is complete, and that of all unwritten batches from which applying should pause. */
+/** The size at which a group is complete, and the size of the unwritten backlog at which applying should pause. */
 const GROUP_BYTES = 2 ** 22;
 const BACKLOG_BYTES = 2 ** 25;
 
@@ -41,14 +41,14 @@ export class WriteBehind extends MemoryCommitter implements LogQueue {
   appending: Promise<unknown> | undefined;
   readonly #parts: CommitterParts;
   readonly #log: ByteLog;
-  /** Appends, and other work on the log. */
+  /** Serializes appends and other operations on the log. */
   readonly #turns = new SerialQueue();
   readonly #groups: Group[] = [];
-  /** Keeps the batches in memory that the log lacks. */
+  /** Pins the batches in memory until they are written to the log. */
   #pin: TransactionPin | undefined;
   /** Set while a flush is planned. */
   #gathering: Cancellation | undefined;
-  /** The format that has failed, and its substitute. That stays in use, since each change begins a new file. */
+  /** A format that failed to encode, and its substitute, which stays in use since each switch starts a new file. */
   #fallback: { readonly of: BatchFormat; readonly format: BatchFormat } | undefined;
   #failure: MemoirError | undefined;
 
@@ -66,7 +66,7 @@ export class WriteBehind extends MemoryCommitter implements LogQueue {
     if (this.#failure !== undefined) throw this.#failure;
   }
 
-  /** The folder has the batches that were evicted from the window. */
+  /** Finds a batch of the window, reading it from the folder if it was evicted from memory. */
   override find(offset: number): AnyBatch | undefined {
     const { retained, retention } = this.#parts;
     return offset < retention.floorBeforeEviction ? undefined : retained.find(offset);
@@ -174,7 +174,7 @@ export class WriteBehind extends MemoryCommitter implements LogQueue {
     void this.#report();
   }
 
-  /** A transaction may be running, in which the listener could not use the store. */
+  /** Calls `onFailure` later, since it could not use the store during a running transaction. */
   async #report(): Promise<void> {
     await platform.pause();
     this.onFailure(this.#failure!);

@@ -27,7 +27,7 @@ export async function openClaimedStore<S extends object>(
 }
 
 async function stopStore(store: StoppableStore): Promise<void> {
-  // `close` alone would let running handlers finish.
+  // Stop the effects first, since `close` alone would let their running handlers finish.
   store[STORE_PARTS]().effects?.setActive(false);
   // `close` rejects with the failure that the log has reported.
   await store.close().catch(() => undefined);

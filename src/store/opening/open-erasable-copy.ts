@@ -41,7 +41,7 @@ export function openErasableCopy(
     const { parts, committer: queue } = recovery;
     const writer = new DurableWriter({ ...recovery, queue, durableLog: log, appendedLog, schedule, plan });
     refuseStaleProjections(parts, writer);
-    // Otherwise the erasure would record a projection that awaits its rebuild as current.
+    // Activate the guard, or the erasure would mark a projection as current although it awaits its rebuild.
     if (settings.rebuild === 'online') parts.projectionGuard.activate();
     prepareForWrites(parts);
     return {

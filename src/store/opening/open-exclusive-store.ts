@@ -38,7 +38,7 @@ export async function openExclusiveStore(given: FullSettings, log: ByteLog, opti
   return durableStore(parts, sync ? new SyncWriter(parts, queue, writer) : writer, consumers);
 }
 
-/** All phases but the first and the last. `planRelease` rehearses these, on a log that stores nothing. */
+/** Runs all phases of opening but the first and the last. `planRelease` runs them on a log that persists nothing. */
 export async function recoverAndUpgrade(settings: FullSettings, log: ByteLog, options: ExclusiveOptions) {
   // Recover.
   const recovery = await recover(settings, log, options);
@@ -58,7 +58,7 @@ export async function recoverAndUpgrade(settings: FullSettings, log: ByteLog, op
   await settings.codecCheck.checkAtOpening(parts);
   // Rebuild.
   await rebuildOrDefer(parts, writer);
-  // Record.
+  // Record the log's name and the release.
   await nameLog(parts, writer);
   await recordRelease(log, parts.written().schema);
   return { parts, queue, writer, consumers };

@@ -114,7 +114,7 @@ async function recover(settings: FullSettings, log: NodeLog, own: NodeStoreOptio
   return { ...recovery, consumers, schedule };
 }
 
-/** All nodes share the schema history of the newest snapshot. The segments can be a release behind, or ahead. */
+/** Loads the schema history from the newest snapshot, as all nodes do. Segments can be a release behind or ahead. */
 export async function loadSharedHistory(settings: FullSettings, log: NodeLog): Promise<void> {
   const snapshot = await snapshotSchema(log);
   settings.releases?.start(snapshot === undefined ? [] : [snapshot.schema]);
@@ -155,13 +155,13 @@ function inLineage(position: ConsumerPosition, lineage: string, sequences: Reado
   };
 }
 
-/** A rebuild would append a batch that other nodes lack. */
+/** Throws for a stale projection whose build is not deferred: a rebuild would append a batch on this node only. */
 export function refuseStaleProjections(parts: FullParts, writer: DurableWriter): void {
   const { settings, metadata, projector } = parts;
   const stale = new ProjectionRebuilder(parts, writer).suspendStale().map(({ name }) => name);
   const isDeferred = (name: string): boolean =>
     settings.rebuild === 'online' && projectionStatus(metadata.sequences, name) === 'missed';
-  // `ProjectionGuard` keeps these from being folded, in the same way on all nodes.
+  // Resume the deferred projections: `ProjectionGuard` skips their folds, in the same way on all nodes.
   for (const name of stale.filter(isDeferred)) projector!.resume(name);
   const projection = stale.find((name) => !isDeferred(name));
   if (projection === undefined) return;

@@ -13,7 +13,7 @@ import { restrictViews } from '../replication/restricted-reads.js';
 import type { ReadableStore } from '../types/readable-store.js';
 import { closeOnError } from './phases.js';
 
-/** If this many attempts fail because the writer deletes old batches faster than they are read, none are loaded. */
+/** After this many attempts fail because the writer deletes old batches meanwhile, the reader loads no history. */
 const COMPACTIONS_MAX = 2;
 
 /** Opens a read-only store. It leaves the phases that write, and most checks, to the writer of the log. */
@@ -22,7 +22,7 @@ export async function openReader(settings: FullSettings, plan: LogPlan): Promise
   const follower = await recoverAndFollow(settings, plan);
   const { parts, archive } = follower;
   return closeOnError(follower, async () => {
-    // Upgrade: only a writer can.
+    // Upgrade: only a writer can run upgrades, so refuse a log that needs one.
     const advice = 'open it once without `readOnly`, which runs the upgrade';
     refuseMissingUpgrades(pendingUpgrades(parts), 'this log', advice, 'readOnly');
     // Check the data.

@@ -40,7 +40,7 @@ import { openFork } from '../forks/open-fork.js';
 import { catchUpBeforeReads } from '../../features/past-states/past-states-feature.js';
 import { checkFolds, checkLateWrites, closeOnError, commitToQueue, prepareLog, type QueueOptions } from './phases.js';
 
-/** Attempts to read a log from which the writer removes entries meanwhile. */
+/** The most attempts to read a log while its writer is deleting entries. */
 const ATTEMPTS = 10;
 
 /**
@@ -130,15 +130,16 @@ async function beginLog(log: BlockLog, writers: Writers, settings: FullSettings)
   try {
     await log.claim(writers === 'many' ? ANY_PROCESS : log.process, schema);
   } catch (error) {
-    // Another process was first.
+    // `LogMoved` means that another process has appended the first block.
     if (!(error instanceof LogMoved)) throw error;
     await log.refresh();
   }
 }
 
 /**
- * Both phases read the log, so both are retried if another process deletes entries meanwhile. `streamsAsState` is left
- * to each transaction to check, since another process can enable it at any time.
+ * Recovers the store and checks its definitions. Both read the log, so both are retried if another process deletes
+ * entries meanwhile. `streamsAsState` is left to each transaction to check, since another process can enable it at any
+ * time.
  */
 async function recoverAndCheck(settings: FullSettings, { log, schedule }: LogParts, queueOptions: QueueOptions) {
   const commits = commitToQueue(settings, queueOptions);
@@ -183,7 +184,7 @@ async function joinElection(parts: FullParts, shared: SharedWriter, election: Wr
   }
 }
 
-/** Returns undefined if there is nothing to do: by default, a single writer rebuilds when it takes over. */
+/** Creates the `ProjectionKeeper`, if one is needed. By default, a single writer rebuilds when it takes over. */
 function createKeeper(parts: FullParts, writer: SharedWriter, { log, plan }: LogParts): ProjectionKeeper | undefined {
   const owners = plan.writers === 'many' ? new ProjectionOwners(log, plan.takeoverMs) : undefined;
   if (parts.projector === undefined || (owners === undefined && parts.settings.rebuild !== 'online')) return undefined;

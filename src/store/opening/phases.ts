@@ -32,7 +32,7 @@ export async function prepareLog(given: FullSettings, log: ByteLog, plan: LogPla
   return settings;
 }
 
-/** Also deletes snapshots after the head. In a shared log, they may be from a process that is further ahead. */
+/** Like `prepareLog`, but also deletes snapshots after the head, which in a shared log could be another process's. */
 export async function prepareExclusiveLog(given: FullSettings, log: ByteLog, plan: LogPlan): Promise<FullSettings> {
   const settings = await prepareLog(given, log, plan);
   await dropSnapshotsAfterHead(log);

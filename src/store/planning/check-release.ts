@@ -13,7 +13,7 @@ import { MemoirError } from '../../platform/errors.js';
 import type { FullParts } from '../full-parts.js';
 import type { FullSettings } from '../full-settings.js';
 
-/** Checks a release that a recovered log does not know. Call it before any write. @throws as `checkRelease` */
+/** Checks a release that is new to a recovered log. Call it before any write. @throws as `checkRelease` */
 export async function checkNewRelease(parts: FullParts, log: ReadableLog): Promise<void> {
   if (log.head === 0 || !isNew(parts.settings)) return;
   const written = await newestStoredSchema(log);
@@ -37,7 +37,7 @@ async function pastReleases({ settings, allMetadata }: FullParts, log: ReadableL
 }
 
 /**
- * Warns of likely mistakes in a release, unless the history of the data has it.
+ * Warns of likely mistakes in a release, unless it is already in the stored schema history.
  *
  * @param upgrades those that the data still need
  * @throws `SchemaIncompatible` if `drop: 'all'` would destroy what is likely renamed

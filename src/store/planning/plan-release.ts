@@ -105,7 +105,7 @@ export async function planRelease<const S extends Tables = NoTables, E extends E
   const source = await plan.follow(settings.onError);
   try {
     const ofOpening = new Rehearsal(settings, plan, source, warnings);
-    // The rehearsal reports a schema that cannot be read.
+    // Ignore an unreadable schema here: the rehearsal reports it.
     const active = await newestStoredSchema(source).then(nodeReleaseOf, () => undefined);
     if (active === undefined) return await ofOpening.run();
     const rebuild = given.rebuild === 'online' ? 'online' : undefined;
@@ -113,7 +113,7 @@ export async function planRelease<const S extends Tables = NoTables, E extends E
     const ofActivation = new Rehearsal(settingsWith(plan, ofNode), plan, source, warnings);
     const planned = await ofActivation.run();
     if (planned.problems.length > 0 || !ofActivation.hasOnlineBuilds) return planned;
-    // The leader builds projections as a store does.
+    // Rehearse a normal opening to test the online builds, since the leader builds projections as a store does.
     const { problems } = await ofOpening.run();
     return problems.length === 0 ? planned : { ...planned, problems, goingBack: 'unsafe', overlapping: 'unsafe' };
   } finally {
@@ -138,7 +138,7 @@ class Rehearsal {
   #hasOpened = false;
 
   constructor(settings: FullSettings, plan: LogPlan, source: FollowedLog, warnings: Set<string>) {
-    // The plan must find what a build would fail on, also if the release builds after it has opened.
+    // Force blocking rebuilds, so that the plan finds build failures even if the release builds online.
     this.#settings = { ...settings, rebuild: 'blocking', retain: 'all', keep: { batches: 1 } };
     this.#warnings = warnings;
     this.#plan = plan;
@@ -177,7 +177,7 @@ class Rehearsal {
       ...effectChanges(releases!.of(), mapping.written.record?.release ?? 0),
     );
     if (releases!.ignoresEmptyTables(written)) this.#ofEmptyTables = emptyTableChanges(mapping);
-    // Only opening finds out which upgrades have run. It adds what these seem to explain, and the refusals.
+    // Only opening knows which upgrades have run, so it reports the refusals and the warnings that depend on upgrades.
     const found = releaseWarnings(mapping, { stored, upgraded: upgrades.flatMap(({ reads }) => reads) });
     for (const { level, message } of found) if (level !== 'refusal') this.#warnings.add(message);
   }
@@ -260,7 +260,7 @@ class Rehearsal {
     for (const problem of error.reasons ?? [error.message]) this.#problems.add(problem);
   }
 
-  /** Only the first row has the advice. */
+  /** Records a row that does not fit the release. Only the first problem includes advice on how to fix it. */
   #noteRow({ message, reasons, key }: RowMisfit): void {
     const row = `${reasons[0]}, in the row ${key.map(showOutline).join(', ')}`;
     if (this.#hasOpened) this.#problems.add(`the release opens the log, but cannot read a part of its past: ${row}`);

@@ -13,7 +13,7 @@ import { MemoirError } from '../../platform/errors.js';
 
 const nothing = (): Promise<void> => Promise.resolve();
 
-/** A log as it is at one moment. What is appended to it stays in memory, and nothing else changes it. */
+/** A read-only view of a log at one moment, plus appended entries, which are kept only in memory. */
 export class RehearsalLog implements ByteLog {
   readonly caps: LogCaps;
   readonly lineage: string;
@@ -69,6 +69,6 @@ export class RehearsalLog implements ByteLog {
   readonly close = nothing;
 
   onFailure(): void {
-    // Memory does not fail.
+    // Appends to memory cannot fail.
   }
 }

@@ -63,11 +63,11 @@ function checkDrops(checks: ConversionChecks, digests: Digests, { warn }: FullSe
     const { name: table } = stored;
     const isDerived = !(`table.${table}` in digests) && systemTable(stored) === undefined;
     if (!isDerived || mapping.tableOf(table) !== undefined || named.includes(table)) continue;
-    // The folder does not say which kind of projection has written the table.
+    // Only warn, since the folder does not record which kind of projection has written the table.
     const advice = 'If that is intended, name it in `drop`, without which nodes refuse to remove a pipeline of events';
     warn('SnapshotPartDropped', { table }, () => `the release removes the table ${table} of a projection. ${advice}`);
   }
   const loss = checks.lossError(digests);
-  // A plan would list only the `reasons` of that error, which lack the advice.
+  // Rethrow without `reasons`, or the plan would list those instead of the message, which has the advice.
   if (loss !== undefined) throw new MemoirError(loss.code, loss.message);
 }

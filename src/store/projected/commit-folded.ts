@@ -26,7 +26,7 @@ export function commitFolded(
   committer.commit(made!, engine.version, approximateBytes(made!));
 }
 
-/** Folds must write neither to the projection's store nor to its source. */
+/** Runs `work` with transactions forbidden: folds must write neither to the projection's store nor to its source. */
 export function withoutWrites({ source, parts }: ProjectedStart, work: () => void): void {
   source.transactions.forbidDuring(() => parts.transactions.forbidDuring(work));
 }

@@ -12,10 +12,10 @@ import { ParentArchive } from '../forks/parent-archive.js';
 import type { FullParts } from '../full-parts.js';
 import { wasRestoredTo } from '../restore.js';
 
-/** 52 bits, since a sequence is a safe integer. */
+/** A fingerprint has 52 bits, since it is stored in a sequence, which must be a safe integer. */
 const HEX_DIGITS = 13;
 
-/** Leaves out rows and events, which migrations and erasures change. */
+/** Hashes a batch's offset, time and id. It omits rows and events, which migrations and erasures change. */
 export function fingerprintOf(batch: AnyBatch | undefined): number {
   if (batch?.id === undefined) return NO_FINGERPRINT;
   const digest = hash128(new TextEncoder().encode(`${batch.offset} ${batch.at} ${batch.id}`));
@@ -44,7 +44,7 @@ export async function checkOrigin(source: FullParts, snapshot: VerifiedSnapshotF
   const { lineage, archive } = source.retained;
   const isSameLineage = snapshot.lineage === lineage || wasRestoredTo(source, snapshot);
   const fingerprint = fingerprintIn(snapshot.dependencies);
-  // A replay in a fork gives other batches the ids and times of the original ones.
+  // Do not compare fingerprints in a fork: replayed commands reuse the ids and times of the original batches.
   const batch = archive instanceof ParentArchive ? undefined : await batchAt(source, snapshot.offset);
   const found = fingerprintOf(batch);
   const canCompare = fingerprint !== NO_FINGERPRINT && found !== NO_FINGERPRINT;

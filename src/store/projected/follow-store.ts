@@ -166,7 +166,7 @@ async function runBuild(
 ): Promise<StartState> {
   const empty = emptyState(source, definition, tablesForFollower(definition, source.engine));
   empty.upstream = chain?.upstream;
-  // A wait before another attempt ends with the source, or when the build is aborted.
+  // Cancel the wait between retries when the source closes or is reset, or the build is aborted.
   const stopped = new AbortController();
   const stop = (): void => stopped.abort();
   const leave = source.feed.add({ deliver: () => undefined, reset: stop, end: stop });
@@ -181,7 +181,7 @@ async function runBuild(
   try {
     await build.begin(chain !== undefined && source.settings.isFollower === true);
     if (chain?.upstream !== undefined) await alignWithStore(source, build, chain.upstream, true);
-    // Rows read in slices are of different offsets until the batches in between are folded.
+    // Rows were read in slices, at different offsets. Fold the batches in between to make the state consistent.
     if (definition.from === 'rows') await build.settle();
     const { state, head, at, parked } = build;
     const rows = await hashRows(state.engine, source.settings.stateHash, platform);
@@ -255,7 +255,10 @@ function wasErasedAfter(source: FullParts, offset: number): boolean {
   );
 }
 
-/** The rows cannot be searched: the store has forgotten the erased values. Folds only warn, for compatibility. */
+/**
+ * Reports a snapshot that predates an erasure. Its rows cannot be scrubbed, because the store has forgotten the erased
+ * values. For a pipeline it throws; for folds it only warns, for compatibility.
+ */
 function reportMissedErasure({ name, pipeline }: ProjectionDefinition, offset: number, { warn }: FullSettings): void {
   const fields = { projection: name, offset };
   const message =
@@ -282,7 +285,7 @@ function createProjectionParts(source: FullParts, start: StartState, plan: Follo
   const ofSource = settingsWithSteps(source, plan);
   const settings: FullSettings = {
     ...source.settings,
-    // Its tables are rebuilt, not converted along a history.
+    // No schema history is needed: a projection's tables are rebuilt, not converted.
     releases: undefined,
     isFollower: true,
     keep,

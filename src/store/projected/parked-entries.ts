@@ -10,7 +10,7 @@ export function isWholeBatch({ change, hadChange }: ParkedEntry): boolean {
   return change === undefined && hadChange !== true;
 }
 
-/** Removes what may have erased values: the row, and the error, into which a fold can put anything that it has read. */
+/** Removes a parked entry's row and error, since both may contain erased values. */
 export function withoutValues(entry: ParkedEntry, projection: string): ParkedEntry {
   const { offset } = entry;
   const message = `${projection} could not fold batch ${offset}. An erasure removed the details: replay it to see them`;

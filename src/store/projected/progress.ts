@@ -54,12 +54,12 @@ export class Progress implements SourceProgress {
     return !this.#isClosed && (this.lag > 0 || this.#upstream?.isBehind === true);
   }
 
-  /** Set if the source is itself a projection. */
+  /** The progress of the source, if the source is itself a projection. */
   get #upstream(): SourceProgress | undefined {
     return this.#source.streams.progress;
   }
 
-  /** False for a projection that a failure has stopped. */
+  /** True once the projection is closed, unless a failure has stopped it. */
   get #isClosed(): boolean {
     return !this.#parts.streams.isOpen && this.failure === undefined;
   }
@@ -70,7 +70,7 @@ export class Progress implements SourceProgress {
   }
 
   async whenFolded(signal: Abort | undefined): Promise<void> {
-    // A second restore during a rebuild can lower the head, so it is read afterwards.
+    // Read the source's head only after the rebuilds, since a second restore can lower it.
     while (this.isOutdated) await this.whenRebuilt(signal);
     await this.waitFor(this.sourceHead, { ...(signal && { signal }) });
     await this.#parts.erasures.whenIdle();

@@ -59,7 +59,7 @@ export class ProjectionFollower<S extends Tables>
   #hold: Hold;
   /** The caller of `project`, while it waits. It gets a failure instead of `onError`. */
   #waiter: CatchUpWaiter | undefined;
-  /** True if `replay` has changed the folds, so that earlier batches were folded by others. */
+  /** True if `replay` has changed the folds, so that earlier batches were processed with different folds. */
   #hasMixedFolds = false;
   readonly #closing = new AbortController();
   /** True after the source was restored, until the projection has been rebuilt. */
@@ -164,14 +164,14 @@ export class ProjectionFollower<S extends Tables>
     this.#stop();
   }
 
-  /** Until it is closed, a failed projection stays in the statistics, and hears of erasures and restores. */
+  /** Stops the projection. Until it is closed, it stays in the statistics and is notified of erasures and restores. */
   #fail(failure: MemoirError, ofStreams: MemoirError): void {
     this.#progress.failure = failure;
     this.#parts.feed.failure = ofStreams;
     this.#waiter?.reject(failure);
     this.#stop();
     this.#erasures.clearIfPending();
-    // The caller of `project` never gets this projection, so it cannot close it.
+    // Close the projection here: `project` has rejected, so its caller cannot.
     if (this.#waiter !== undefined) this.close();
   }
 
@@ -235,7 +235,7 @@ export class ProjectionFollower<S extends Tables>
     return this.#closing.signal.aborted;
   }
 
-  /** While `project` waits, the projection has no subscribers, so nothing has to run between its batches. */
+  /** Folds up to `plan.batches` batches. While `project` waits, there are no subscribers to run between them. */
   async #foldSome(): Promise<void> {
     const { retained: log } = this.#start.source;
     for (let left = this.#start.plan.batches; left > 0 && this.lag > 0 && !this.#isOutdated; left--) {
@@ -324,7 +324,7 @@ export class ProjectionFollower<S extends Tables>
       throw error;
     }
     if (this.#isOver() || this.#isRestored()) return discard(built);
-    // Before the new state is adopted, since a listener that hears of the reset may close the projection.
+    // Swap the hold before adopting the new state, since a reset listener may close the projection.
     this.#hold.release();
     this.#hold = this.#heldBy(built);
     this.#hasMixedFolds = false;
@@ -370,7 +370,7 @@ export class ProjectionFollower<S extends Tables>
   #clear(): void {
     this.#hold.release();
     this.#take(clearedState(this.#parts, this.#definition));
-    // The closed feed of a stopped projection does not notify its views.
+    // Reset the views directly, since the closed feed of a stopped projection does not notify them.
     this.#parts.views.reset();
   }
 

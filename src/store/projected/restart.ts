@@ -2,8 +2,8 @@ import { onAbort, type Abort } from '../../platform/async/abort.js';
 import { MemoirError } from '../../platform/errors.js';
 
 /**
- * The time from a restore of a store until a projection that follows it has been built again. Meanwhile the head of the
- * projection is an offset of the old log, and says nothing about the new one.
+ * Tracks the period from a restore of a store until a projection that follows it has been built again. Meanwhile the
+ * head of the projection is an offset of the old log, and says nothing about the new one.
  */
 export class Restart {
   #isPending = false;
@@ -23,7 +23,7 @@ export class Restart {
     this.#wake();
   }
 
-  /** The projection is closed: a pending restart never ends. */
+  /** Call when the projection closes. Waits for a pending restart then reject. */
   close(): void {
     this.#isClosed = true;
     this.#wake();

@@ -27,7 +27,7 @@ export function rebuiltSource(source: FullParts, reader: ProjectionDefinition, b
   return upstreamIn(source, reader).find(({ name }) => projectionStatus(sequences, name) === 'current')?.name;
 }
 
-/** True for a batch from an online build of an upstream projection. It is folded after that build, with its rows. */
+/** True if a batch was committed during an upstream projection's online build. It is folded after that build. */
 export function awaitsSource({ source, older }: ProjectedStart, reader: ProjectionDefinition, offset: number): boolean {
   if (source.settings.rebuild !== 'online' || reader.from === 'rows') return false;
   const stale = source.projectionGuard.staleAt(offset);

@@ -11,7 +11,7 @@ import { backoffMs } from '../../platform/scheduling/backoff.js';
 import type { FullParts } from '../full-parts.js';
 import type { ProjectionOwners } from './projection-owners.js';
 
-/** After a rebuild, the process pauses for this many times as long as it took. */
+/** The pause after a rebuild, as a multiple of the rebuild's duration. */
 const PAUSE_PER_REBUILD = 4;
 
 /** The first and the longest pause after a rebuild that has failed, in ms. */
@@ -127,7 +127,7 @@ export class ProjectionKeeper implements Listener {
     // Only a rebuild shows whether other defaults, indexes or callbacks have made a difference.
     if (!guard.isStale(definition) && !(this.#hasOtherDependencies(name) && canBuild(parts, writer, definition)))
       return false;
-    // `store.rebuild` may have replaced it. The projections that it reads come first.
+    // Skip a definition that `store.rebuild` has replaced, or whose upstream projections must be rebuilt first.
     const all = this.#definitions;
     const waiting = withReaders(all, (one) => one !== definition && guard.isStale(one));
     return all.includes(definition) && !waiting.includes(definition);
@@ -142,12 +142,12 @@ export class ProjectionKeeper implements Listener {
     owners?.claim(name);
     parts.rebuilds.running = { projection: name };
     try {
-      // The caller of `openStore` goes first. This also keeps repeated attempts from blocking the event loop.
+      // Yield, so that the caller of `openStore` runs first, and repeated attempts do not block the event loop.
       await platform.pause();
       await parts.erasures.whenIdle();
       await new ProjectionRebuilder(parts, writer).repair(definition, stopping.signal);
     } catch (error) {
-      // Another process was first, or the store was restored, erased or closed.
+      // It is no failure if another process has rebuilt it first, or the store was restored, erased or closed.
       const isAborted = error instanceof MemoirError && error.code === 'WaitAborted';
       if (!isAborted && history.isValid && this.#mayBuild) this.#onFailure(name, error);
     } finally {
@@ -161,7 +161,7 @@ export class ProjectionKeeper implements Listener {
     const earlier = this.#retries.get(name)?.failures ?? 0;
     const pauseMs = backoffMs({ firstMs: retryMs, maxMs: Math.max(retryMs, RETRY_MS_MAX) }, earlier);
     this.#retries.set(name, { at: platform.elapsed() + pauseMs, failures: earlier + 1 });
-    // Another release may be able to build it.
+    // Give up ownership of the projection, since another release may be able to build it.
     owners?.abandon(name);
     const error = parts.rebuilds.recordFailure(name, cause);
     if (earlier === 0) parts.settings.onError(error);

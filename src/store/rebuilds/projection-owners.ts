@@ -1,7 +1,7 @@
 import { crc32c } from '../../codecs/bytes/crc32c.js';
 import type { BlockLog } from '../../log/blocks/block-log.js';
 
-/** Heartbeats sent, and checked, within `takeoverMs`. */
+/** How many times heartbeats are sent and checked within `takeoverMs`. */
 const CHECKS = 6;
 
 /** The last heartbeat of the release that owns a projection. */
@@ -61,7 +61,7 @@ export class ProjectionOwners {
         await Promise.all(Array.from(this.#owned, (name) => log.sendHeartbeat(heartbeatOf(name))));
         await Promise.all(Array.from(this.#foreign, ([name, last]) => this.#checkHeartbeat(name, last)));
       } catch (error) {
-        // The database does not answer, so the other processes may be alive.
+        // Restart the timeouts: while the database is unreachable, missing heartbeats prove nothing.
         for (const name of this.#foreign.keys()) this.#foreign.set(name, NO_HEARTBEAT);
         if (!isClosed()) log.report(error);
       }
@@ -78,7 +78,7 @@ export class ProjectionOwners {
   }
 }
 
-/** A digest, because databases restrict the characters of keys. */
+/** The key of a projection's heartbeat. The name is hashed, because databases restrict the characters of keys. */
 function heartbeatOf(projection: string): string {
   return `projection-${crc32c(new TextEncoder().encode(projection)) >>> 0}`;
 }

@@ -22,13 +22,13 @@ export async function rebuildOrDefer(
   const stale = rebuilder.suspendStale();
   if (stale.length === 0) return;
   const affected = withReaders(projector.definitions, (one) => stale.includes(one));
-  // Rows that cannot be built again must not miss a batch: no release could use them afterwards.
+  // Do not defer if a projection cannot be rebuilt: once it missed a batch, no release could use its rows.
   const keepsRows = (one: ProjectionDefinition): boolean =>
     !canBuild(parts, writer, one) || (!stale.includes(one) && keptRowsCause(pending.sequences, one.name) !== undefined);
   if (affected.some(keepsRows)) return rebuilder.rebuildStale();
 
   guard.activate();
-  // If the version is unchanged, a snapshot would pass the rows off as current, so the log must say that they are not.
+  // Mark projections with an unchanged version as stale in the log, or a snapshot would present their rows as current.
   const unmarked = affected.filter((one) => isCurrentIn(pending.sequences, one)).map(({ name }) => name);
   const mark = (tx: OpenTransaction): readonly [] => {
     for (const name of unmarked) markMissed(tx, name);

@@ -8,12 +8,12 @@ import { retentionOf, type LogDefaults } from '../archive/retention-limit.js';
 import type { FullParts } from '../full-parts.js';
 import type { FullSettings } from '../full-settings.js';
 
-/** The most batches after a snapshot that the default window starts with. Older ones load faster without history. */
+/** The most replayed batches that recovery keeps in the default window. Skipping the history of the rest is faster. */
 const RECOVERED_MAX = 4096;
 
 /** Decides which batches recovery keeps in memory. */
 export interface HistoryWindow {
-  /** The offset of the oldest one. Recovery raises it to the floor of the log. */
+  /** The offset of the oldest batch to keep. Recovery raises it to the floor of the log if it is lower. */
   readonly firstOffset: (snapshot: LoadedState | undefined, metadata: StoredMetadata) => number;
   /** Tells retention which batches must stay in memory. Called before any are added. */
   readonly attach?: (parts: FullParts) => void;
@@ -24,7 +24,7 @@ export function readsOnDemand({ retain }: FullSettings, log: ArchivedLog): boole
   return retain !== 'window' && log.canIndex === true;
 }
 
-/** All that `keep` allows. @param defaultBatches applies if `keep` limits only the age or the size */
+/** The largest window that `keep` allows. @param defaultBatches applies if `keep` limits only the age or the size */
 export function fullWindow({ keep }: FullSettings, log: ArchivedLog, defaultBatches = Infinity): HistoryWindow {
   const batches = keep === 'all' ? Infinity : (keep.batches ?? defaultBatches);
   return { firstOffset: () => log.head + 1 - batches };
@@ -32,10 +32,10 @@ export function fullWindow({ keep }: FullSettings, log: ArchivedLog, defaultBatc
 
 /** The window that `keep` allows, without older batches if they can be read on demand. */
 export function defaultWindow(settings: FullSettings, log: ArchivedLog): HistoryWindow {
-  // A log with a retention of its own may be much longer than a limit of age or size allows.
+  // Cap the batch count if the log has its own retention: it may far exceed the age or size limit of `keep`.
   const full = fullWindow(settings, log, settings.retain === 'window' ? Infinity : DEFAULT_KEEP.batches);
   if (!readsOnDemand(settings, log)) return full;
-  // The hashes of past states are only in memory.
+  // With `stateHash`, history cannot be skipped, because the hashes of past states exist only in memory.
   const canSkipHistory = settings.hasDefaultKeep && !settings.stateHash;
   return {
     firstOffset(snapshot, metadata) {

@@ -32,7 +32,7 @@ export function checkReceivedBatch(given: unknown, receiving: ReceivingStore): A
   const { offset, at, id, hasGeneratedId, meta = {}, changes, events = NO_EVENTS, sequences } = batch;
   if (!isOffset(offset) || !Number.isSafeInteger(at) || !Array.isArray(changes) || !Array.isArray(events))
     throw damaged(`not a valid batch (offset ${show(offset)}, time ${show(at)}): pass a batch from a store's stream`);
-  // Checked first: a repeated batch may not fit the present state, and must be reported as a conflict.
+  // Check the offset first: a duplicate batch may not fit the current state, but must be reported as a conflict.
   checkNextOffset(offset, receiving.head);
   if (id !== undefined && typeof id !== 'string')
     throw damaged(`the id of batch ${offset} must be a string, got ${show(id)}`);

@@ -20,17 +20,17 @@ type OpenLog = () => Promise<FollowedLog>;
 /** Attempts to read a log. The writer may delete files while they are read, which looks like damage. */
 const ATTEMPTS = 4;
 
-/** Polls of a log before it replaces the state. The first may mistake a damaged tail for an append in progress. */
+/** How often a reread log is polled before use. The first poll may mistake a damaged tail for an append in progress. */
 const POLLS = 3;
 
-/** Replacing a folder takes a moment. */
+/** The delay between attempts, which gives the writer time to finish replacing a folder. */
 const BACKOFF: Backoff = { firstMs: 50, maxMs: Infinity };
 
-/** Codes of errors that can mean that the writer has moved on, so that reading again may succeed. */
+/** Error codes that can mean that the writer has compacted or replaced the log, so that a retry may succeed. */
 const MOVED: readonly unknown[] = ['LineageChanged', 'OffsetCompacted', 'OffsetInvalid', 'Damaged'];
 
 /**
- * Opens and reads a log, again if the writer has moved on in the meantime. Closes the log if it cannot be read.
+ * Opens and reads a log, and retries if the writer compacts or replaces it. Closes the log if it cannot be read.
  *
  * @param read also gets the number of attempts that failed because the writer had removed old batches
  */
@@ -68,7 +68,7 @@ export class LogFollower {
   readonly #open: OpenLog;
   #source: FollowedLog;
   #isClosing = false;
-  /** Ends when the log cannot be continued, and the state has been read again. */
+  /** The current round of following. It ends once the log cannot be followed further and the state is reloaded. */
   #round: Promise<void> = Promise.resolve();
   #isReadingAgain = false;
   readonly #following: Promise<void>;
@@ -169,7 +169,7 @@ export class LogFollower {
     for await (const batch of decodeBatches(recovery, source.follow(log.head + 1))) {
       if (this.#isOver()) return;
       if (log.lineage === '') log.setLineage(source.lineage);
-      // Live queries must know whether the projections are up to date.
+      // Delay notifications until the batch is recorded, so that live queries know which projections are stale.
       this.parts.feed.after(() => {
         this.#applier.apply(batch);
         gaps.addBatch(batch);

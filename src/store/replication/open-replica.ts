@@ -120,7 +120,7 @@ class AppliedReplica<S extends Tables, E extends Events> implements Replica<S, E
     const signal = given === undefined ? this.#closing.signal : AbortSignal.any([given, this.#closing.signal]);
     this.#isFollowing = true;
     try {
-      // A source of the caller may pass its options on to a store of an older version.
+      // Pass `erasures` only to real stores: a custom source may forward its options to an older version of memoir.
       const stream = { from: log.head + 1, ...(STORE_PARTS in source && { erasures: 'replicate' as const }) };
       await this.#applyAll(source.follow(stream)[Symbol.asyncIterator](), signal);
     } finally {

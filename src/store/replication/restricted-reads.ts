@@ -4,8 +4,8 @@ import type { FullParts } from '../full-parts.js';
 import type { FullSettings } from '../full-settings.js';
 
 /**
- * What the command line adds to the plan of a log that it only reads. These are no options, since it may call an older
- * copy of memoir, which would refuse them.
+ * What the command line adds to the plan of a log that it only reads. They are not store options, because it may call
+ * an older copy of memoir, which would refuse unknown options.
  */
 export interface ReadRestrictions {
   /** The tables to load. Views refuse the others, and batches lack their changes. Default: all. */
@@ -18,7 +18,7 @@ export function withLoadedTables(settings: FullSettings, plan: object): FullSett
   const { onlyTables } = plan as ReadRestrictions;
   if (onlyTables === undefined) return settings;
   const loadedTables = new Set(onlyTables);
-  // Only the changes of its input tell whether a projection is up to date. Each comes after those that it reads.
+  // Also load a projection's sources, whose changes show if it is stale. The reverse order covers indirect sources.
   for (const { tables, sources } of settings.projections.toReversed())
     if ([...tables.keys()].some((name) => loadedTables.has(name)))
       for (const name of [...tables.keys(), ...sources.keys()]) loadedTables.add(name);

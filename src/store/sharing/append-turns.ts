@@ -12,7 +12,7 @@ const CONTENDED_MS = 1000;
 /** Consecutive conflicts that indicate contention. A single one only means that the process was a block behind. */
 export const LOSSES_MIN = 2;
 
-/** Turns end when this many in a row were left unfinished: the processes have little to write. */
+/** Turn-taking stops after this many unfinished turns in a row, which show that there is little to write. */
 const UNFINISHED_MAX = 2;
 
 /** The longest time that new transactions wait for the last append of a turn, in ms. */
@@ -41,8 +41,8 @@ const WEIGHT = 1 / 4;
 
 /**
  * Lets processes that write to one log append in turn, in the order of their ids. Without turns, the process that has
- * just appended is usually first again, and the transactions of the others run in vain. The last block of a turn says
- * so. A process may have nothing to write when it is its turn, so the next one goes on after a while. As long as
+ * just appended is usually first again, and the transactions of the others run in vain. A flag marks the last block of
+ * a turn. A process may have nothing to write when it is its turn, so the next one goes on after a while. As long as
  * conflicts are rare, nobody waits. Turns only save work: correctness rests on compare-and-append.
  *
  * In a handover, one process finishes its turn, and the next in order appends. Only handovers are timed, and only they
@@ -60,7 +60,7 @@ export class AppendTurns {
   #isTurnOver = false;
   /** When processes were last seen to compete. */
   #contendedAt = -Infinity;
-  /** The appends that this process has lost since its last block. */
+  /** The number of append conflicts that this process has had since its last successful append. */
   #losses = 0;
   /** The turns in a row that were left unfinished. */
   #unfinished = 0;
@@ -105,7 +105,7 @@ export class AppendTurns {
   /** Must be called when transactions are reverted because another process was first. */
   recordConflict(): void {
     if (++this.#losses >= LOSSES_MIN) this.#contendedAt = platform.elapsed();
-    // Holds the reverted transactions back until the block of that process arrives.
+    // Delay the reverted transactions until the other process's block arrives.
     this.#isEnding = true;
   }
 
@@ -145,7 +145,7 @@ export class AppendTurns {
 
   /** Resolves when it is this process's turn. */
   async next(): Promise<void> {
-    // A poll only affects later appends. If the log is idle, its result would be out of date by then.
+    // Poll for turn requests unless the log is idle: the result only affects later appends, and would be stale.
     if (platform.elapsed() - this.#lastAt < RESERVED_MS_MAX) void this.#pollRequest();
     await this.#wait(() => this.#turnInMs());
   }
@@ -183,7 +183,7 @@ export class AppendTurns {
   async #pollRequest(): Promise<void> {
     if (platform.elapsed() - this.#polledAt <= POLL_MS) return;
     this.#polledAt = Infinity;
-    // A database that does not answer will not accept appends either.
+    // Only report a failed poll: an unreachable database will not accept appends either.
     const request = await this.#log.readTurnRequest().catch(this.#log.report);
     this.#polledAt = platform.elapsed();
     if (request === undefined || request.id === this.#requestId) return;
@@ -192,7 +192,7 @@ export class AppendTurns {
     this.#active.set(request.process, this.#polledAt);
     this.#contendedAt = this.#polledAt;
     if (request.process === this.#reserved?.process) this.#reserved = undefined;
-    // Of two processes that reserve, the faster one appends.
+    // Ignore another process's reservation if this one has its own. The faster of the two then appends.
     if (request.reservedMs > 0 && this.#reserved?.process !== this.#log.process)
       this.#reserved = {
         process: request.process,
@@ -211,7 +211,7 @@ export class AppendTurns {
     for (let ms = remainingMs(); ms > 0; ms = remainingMs()) {
       // The reservation may have been withdrawn.
       if (this.#reserved !== undefined) void this.#pollRequest();
-      // After a whole round, the others may not know that this process waits.
+      // Request a turn after waiting a whole round, since the others may not know that this process waits.
       else if (platform.elapsed() - start > ROUND_MS) this.ask();
       this.#changed ??= new Cancellation();
       await platform.wait(ms, this.#changed);

@@ -69,7 +69,7 @@ export class BlockReceiver {
   #failure: { readonly cause: unknown } | undefined;
   /** Ends the wait for the block that has caused a conflict. */
   #conflict: Cancellation | undefined;
-  /** The error of the last such wait that took too long. */
+  /** The error of the last wait for a conflicting block that timed out. */
   #timeout: MemoirError | undefined;
   /** How often the log was read again. */
   reloads = 0;
@@ -160,7 +160,7 @@ export class BlockReceiver {
       } finally {
         stopListening();
         ending.abort();
-        // Until the state is up to date, the log refuses appends, and transactions run again.
+        // Resuming is safe: until the state is up to date, the log refuses appends, and transactions are retried.
         this.#resume();
         this.notifyProgress();
       }
@@ -180,7 +180,7 @@ export class BlockReceiver {
     const { parts, queue, election } = this.#parts;
     this.#failure = { cause: error };
     this.stop();
-    // Without heartbeats, another process takes over.
+    // Stop the heartbeats, so that another process takes over.
     void election.close();
     queue.takeBack(() => unreadableError(error));
     parts.feed.failure = storeFailedError(error);
@@ -200,7 +200,7 @@ export class BlockReceiver {
       try {
         await this.#receive(block);
       } finally {
-        // While further blocks are waiting, an append would be refused.
+        // Keep the queue suspended while more blocks are waiting, since an append would conflict.
         const mayAppend = this.#hasCalls() && block.endsTurn !== true;
         if (queue.isSuspended && !(mayAppend && (await settlesWithin(1, next)))) this.#resume();
         this.notifyProgress();
@@ -223,7 +223,7 @@ export class BlockReceiver {
         log.accept(block);
         return election.update();
       }
-      // Own batches are applied when their append resolves. If it rejects, they are read like those of others.
+      // This process's batches are applied when their append resolves. If it rejects, they are read from the log.
       await queue.whenAppended();
       if (block.index <= log.newest!.index) return;
     }
@@ -261,7 +261,7 @@ export class BlockReceiver {
       batches.length,
       block.bodies.reduce((sum, { length }) => sum + length, 0),
     );
-    // The process whose block makes a snapshot due saves it.
+    // Only reset the schedule: the snapshot is saved by the process whose block has made it due.
     if (schedule.isDue) schedule.startOver();
     if (election.failure !== undefined && hasCurrentProjections(parts)) election.endPause();
     election.update();
@@ -270,7 +270,7 @@ export class BlockReceiver {
   #decode(entries: readonly LogEntry[]): readonly AnyBatch[] {
     const { metadata, engine } = this.#parts.parts;
     const tables = engine.tables.size;
-    // A table was added.
+    // Recreate the decoder if a table was added.
     if (this.#decoder?.tables !== tables) this.#decoder = { tables, decode: this.#createDecoder() };
     const { decode } = this.#decoder;
     return entries.map((entry) => {
@@ -297,7 +297,7 @@ export class BlockReceiver {
     const { log, queue, parts, election } = this.#parts;
     await this.#suspend();
     await this.beforeReload();
-    // `log` moves together with the state: an append after unread blocks would damage the log.
+    // Use a separate reader: if `log` got ahead of the state, an append after unread blocks would damage the log.
     const latest = await log.latest();
     if (await this.#reloadErased(latest)) return;
     const state = await readReplacement(parts, latest);

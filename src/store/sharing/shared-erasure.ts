@@ -4,7 +4,7 @@ import { MemoirError } from '../../platform/errors.js';
 import type { ErasureLog } from '../../features/erasure/storage/erasure-log.js';
 import { isOutdatedRead, type BlockReceiver } from './block-receiver.js';
 
-/** Attempts to erase while other processes erase, restore or compact the log. */
+/** The most attempts at an erasure while other processes erase, restore or compact the log. */
 const ATTEMPTS = 20;
 
 export interface SharedErasureParts {
@@ -16,8 +16,8 @@ export interface SharedErasureParts {
 }
 
 /**
- * Adapts one erasure to a log that other processes write to. After their transactions, only its last step runs again.
- * If they have changed the past, it begins again.
+ * Adapts an erasure to a shared log. If other processes commit transactions meanwhile, only its last step is retried.
+ * If they change the history, the whole erasure restarts.
  */
 export function sharedErasureLog(log: ErasureLog, parts: SharedErasureParts): ErasureLog {
   const { blocks, receiver, repeat, sync } = parts;
@@ -58,7 +58,7 @@ export function sharedErasureLog(log: ErasureLog, parts: SharedErasureParts): Er
 function canBeginAgain(error: unknown, isReloaded: boolean): boolean {
   if (error instanceof LogMoved || isOutdatedRead(error)) return true;
   if (!(error instanceof MemoirError)) return isReloaded;
-  // The commit reads the newest blocks, and is refused if that fails.
+  // Check the cause: the commit also fails with `LogRefused` if it cannot read the newest blocks.
   if (error.code === 'LogRefused') return canBeginAgain(error.cause, false);
   return isReloaded && error.code !== 'OutcomeUnknown';
 }

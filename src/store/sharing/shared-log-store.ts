@@ -45,12 +45,12 @@ export class SharedLogStore<S extends Tables, E extends Events>
     return super.transact(body, copyGraph(options));
   }
 
-  /** Includes the timers that other processes have just set. */
+  /** Syncs first, so that timers which other processes have just set fire too. */
   override fireTimers(): Promise<FiredTimers> {
     return this.#afterSync(() => super.fireTimers());
   }
 
-  /** Syncs first where no conflict would reveal a stale state: a range is read early, and a dry run never appends. */
+  /** Syncs before a range undo (which reads early) or a dry run, since no conflict would reveal their stale state. */
   override undo(target: number | Position | UndoRange, options?: object): never {
     const run = () => super.undo(target, options);
     return isRange(target) || isDryRun(options) ? (this.#afterSync(run) as never) : run();

@@ -85,7 +85,7 @@ export class SharedWriter implements FullWriter {
     try {
       await rebuildOrDefer(parts, { commit, readOlder: (last) => writer.readOlder(last) });
     } catch (error) {
-      // A process that was replaced waits for the build of its successor.
+      // Record the failure only if still the writer. Otherwise this process waits for its successor's build.
       if (log.mayWrite) parts.rebuilds.recordBlockingFailure(error);
       throw error;
     }
@@ -106,7 +106,7 @@ export class SharedWriter implements FullWriter {
   async recordRelease(): Promise<void> {
     const { parts, queue, log, election } = this.#parts;
     parts.settings.releases?.open();
-    // A release that cannot write must not shut out the previous one. If it recovers, its first batch records it.
+    // A release that cannot write is recorded only by its first batch, or it could lock out the previous release.
     if (election.failure !== undefined) return;
     await this.#untilAppended(() => queue.runExclusive(() => recordRelease(log, parts.written().schema)));
   }
@@ -222,7 +222,7 @@ export class SharedWriter implements FullWriter {
   async #close(): Promise<void> {
     const { parts, election, writer, log, plan } = this.#parts;
     parts.consumers.stopBlocking();
-    // A restore repeats its append for as long as the database does not answer.
+    // Limit the wait, since a restore retries its append for as long as the database is unreachable.
     if (this.#calls.size > 0) await settlesWithin(plan.timeoutMs, this.#whenCallsEnded());
     log.stopRepeating();
     await this.#whenCallsEnded();
@@ -232,7 +232,7 @@ export class SharedWriter implements FullWriter {
       await writer.close();
     } finally {
       await this.#following;
-      // Calls that wait find out that the store is closed.
+      // Wake the waiting calls, so that they notice that the store is closed.
       this.#receiver.notifyProgress();
     }
   }
@@ -241,7 +241,7 @@ export class SharedWriter implements FullWriter {
     while (this.#calls.size > 0) await Promise.allSettled(this.#calls);
   }
 
-  /** Runs a transaction, and retries after each conflict. @throws `LogRefused` if another process writes alone */
+  /** Runs a transaction, and retries after each conflict. @throws `LogRefused` if another process is the sole writer */
   #repeat<A>(attempt: () => Promise<A>, isAlone = false): Promise<A> {
     const { election } = this.#parts;
     const call = this.#retryConflicts(() => {
@@ -256,7 +256,7 @@ export class SharedWriter implements FullWriter {
 
   /** Like `#repeat`, for a slow attempt. Other calls wait for it. After a conflict, other processes wait, too. */
   async #repeatAlone<A>(attempt: () => Promise<A>): Promise<A> {
-    // Closing does not wait for calls that begin after it.
+    // Refuse new calls once `close` has begun, because it would not wait for them.
     if (this.#closed !== undefined) throw new MemoirError('StoreClosed', 'the store is closed');
     const { queue, turns, log } = this.#parts;
     let lastAttemptMs: number | undefined;
@@ -298,7 +298,7 @@ function replacedError(): MemoirError {
   return new MemoirError('LogRefused', message);
 }
 
-/** Such a transaction is not retried, since it may depend on earlier ones that the log has lost. */
+/** The error for a transaction after the log has lost its tail. It is not retried: it may depend on lost batches. */
 function rewoundRefusal(): MemoirError {
   const message =
     'the database may have lost the end of the log, so this transaction was not committed: repeat it if it applies';

@@ -17,13 +17,13 @@ const HEARTBEATS = 3;
 /** The longest pause after preparing has failed, in ms. */
 const RETRY_MS_MAX = 600_000;
 
-/** A process that was replaced while it prepared pauses for this many times as long as its attempt took. */
+/** The pause of a process that lost the writer role while preparing, as a multiple of its attempt's duration. */
 const PAUSE_PER_LOST_ATTEMPT = 2;
 
 /** Why this process could not prepare for writing. */
 interface Failure {
   readonly error: unknown;
-  /** The failures in succession. */
+  /** The number of consecutive failures. */
   readonly count: number;
   /** When to try again, by `platform.elapsed`. */
   readonly retryAt: number;
@@ -81,7 +81,7 @@ export class WriterElection {
     const { log, plan } = this.#parts;
     if (log.writer === '' || (plan.writers === 'one' && log.writer === ANY_PROCESS)) await this.#claim();
     this.update();
-    // A long rebuild needs heartbeats, too.
+    // Start the heartbeats before waiting, since preparing can include a long rebuild.
     this.#running = this.#run();
     await this.#preparing;
   }
@@ -150,11 +150,11 @@ export class WriterElection {
     const earlier = this.#failure?.count ?? 0;
     const pauseMs = Math.max(
       backoffMs({ firstMs: plan.takeoverMs, maxMs: RETRY_MS_MAX }, earlier),
-      // A swap that blocks for longer than `takeoverMs` would otherwise make two processes replace each other forever.
+      // Without this pause, a table swap longer than `takeoverMs` would make two processes depose each other forever.
       log.mayWrite ? 0 : PAUSE_PER_LOST_ATTEMPT * tookMs,
     );
     this.#failure = { error, count: earlier + 1, retryAt: platform.elapsed() + pauseMs };
-    // Stopping the heartbeats frees the projections swapped before the failure, and the log if resigning fails.
+    // Stop the heartbeats, so that others can take over rebuilt projections, and the log if resigning fails.
     log.isSilent = true;
     onError(error);
     if (!this.#isClosed()) await this.#append(() => log.resign()).catch(log.report);
@@ -209,7 +209,7 @@ export class WriterElection {
     try {
       await append();
     } catch (error) {
-      // Another process was first, or has appended.
+      // `LogMoved` means that another process has claimed the log, or appended to it, first.
       if (!(error instanceof LogMoved)) throw error;
       return;
     }

@@ -114,7 +114,7 @@ export interface StoreOptions<S extends Tables, E extends Events = NoEvents> ext
   readonly clockJumpMax?: number;
   /**
    * Opens the store to import a history: each transaction needs the option `at`, and its events cause no effects, now
-   * or later. No batch is dated today: rows expire by `at`, timers wait, and effects do not run. Default: false.
+   * or later. No batch gets the current time: rows expire by `at`, timers wait, and effects do not run. Default: false.
    */
   readonly importing?: boolean;
 }
@@ -146,8 +146,8 @@ export interface LogOptions<S extends Tables, E extends Events = NoEvents> exten
   readonly log: LogPlan;
   /**
    * How much history the log retains in its storage, which can be more than `keep` retains in memory. Default:
-   * everything, but in etcd and JetStream the last 100,000 batches. A log that begins with `keep` alone retains only
-   * that. Once a log retains more, only `retain` and `compact` shorten it.
+   * everything, but in etcd and JetStream the last 100,000 batches. A log created with `keep` but no `retain` retains
+   * only what `keep` allows. Once a log retains more, only `retain` and `compact` shorten it.
    */
   readonly retain?: Keep;
   /**
@@ -205,13 +205,13 @@ export interface RestoreOptions extends ReadSnapshotOptions {
 
 /** Options of `fork`. Those of `createStore` default to the parent's. */
 export interface ForkOptions extends Pick<StoreOptions<Tables>, 'history' | 'stateHash' | 'onError'> {
-  /** The moment from which the fork goes on: the state after a batch, or at a time. Default: now. */
+  /** The state from which the fork starts: the state after a batch, or at a time. Default: now. */
   readonly at?: number | Date | Position;
-  /** Aborts the making of the fork. */
+  /** Aborts the creation of the fork. */
   readonly signal?: Abort;
   /**
-   * How many of its own batches the fork retains. When it drops the first, it also loses the history before it.
-   * Default: `'all'` if the parent has that, or has streams and retains its whole log; otherwise as in `createStore`.
+   * How many of its own batches the fork retains. Once it drops one, it also loses its parent's history. Default:
+   * `'all'` if the parent has that, or has streams and retains its whole log; otherwise as in `createStore`.
    */
   readonly keep?: Keep;
 }

@@ -69,8 +69,8 @@ export interface ProjectOptions {
  * batches. To build a projection on its tables, call its own `project`.
  *
  * An asynchronous read at a Date waits for the batches up to that time, and fails with `StoreClosed` if the projection
- * has stopped before them. A read without an end does so for all batches of the store. Synchronous reads show only what
- * is folded.
+ * has stopped before them. A read without an upper bound waits for all batches of the store. Synchronous reads show
+ * only what is folded.
  */
 export interface ProjectedStore<S extends Tables> extends CheckableStore<S>, Disposable {
   /** The number of batches that the projection has not folded yet. */
@@ -144,8 +144,8 @@ export interface ReadableStore<S extends Tables, E extends Events = NoEvents, Ti
   /**
    * Starts a projection that follows this store at its own pace, outside its transactions, with tables of its own.
    *
-   * An asynchronous read at a date waits for the batches up to that date. One without an end waits for all, as does the
-   * marker `caughtUp`. Synchronous reads show only what is folded.
+   * An asynchronous read at a date waits for the batches up to that date. A read without an upper bound waits for all
+   * batches, as does the marker `caughtUp`. Synchronous reads show only what is folded.
    *
    * An erasure in its input removes the details of parked batches' errors. Once the projection has stopped, waits and
    * streams fail, and live queries end. Its rows stay readable until the next erasure, and it stays in the metrics
@@ -167,7 +167,7 @@ export interface ReadableStore<S extends Tables, E extends Events = NoEvents, Ti
 
 /** Options of `check`. */
 export interface CheckOptions {
-  /** Returns what the check has left out, instead of warning of it. */
+  /** Returns the skipped checks in a report, instead of warning about them. */
   readonly report: true;
 }
 
@@ -183,8 +183,8 @@ export interface CheckReport {
  */
 export interface CheckableStore<S extends Tables, E extends Events = NoEvents> extends ReadableStore<S, E, Date> {
   /**
-   * With `name`, `initial` or `after`: a subscription, whose position moves over a message when you call its `ack`.
-   * Subscribing again delivers the rest again. It never delays the writer.
+   * With `name`, `initial` or `after`: a subscription, whose position advances past a message when you call its `ack`.
+   * Subscribing again redelivers the unacknowledged messages. It never delays the writer.
    *
    * @example
    * ```ts

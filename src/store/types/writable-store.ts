@@ -157,7 +157,7 @@ export interface SyncStore<S extends Tables, E extends Events = NoEvents>
    * are not in memory, and returns a promise.
    */
   readonly firstWhere: DurableStore<S, E>['firstWhere'];
-  // The compiler cannot tell that these fit the methods of `Store`, so they have the signatures of both.
+  // These also have the signatures from `Store`, since the compiler cannot prove that the two are compatible.
   readonly addIndex: SchemaMethods<S, E, 'sync'>['addIndex'] & Store<S, E>['addIndex'];
   readonly dropIndex: SchemaMethods<S, E, 'sync'>['dropIndex'] & Store<S, E>['dropIndex'];
   readonly addTable: SchemaMethods<S, E, 'sync'>['addTable'] & Store<S, E>['addTable'];
@@ -180,8 +180,8 @@ export interface ForkMethod<S extends Tables, E extends Events = NoEvents> {
     options: ForkOptions & Omit<StoreOptions<T, F>, 'snapshot' | 'lineage' | 'clock'> & { readonly projections?: P },
   ): Promise<Fork<T & TablesOf<P>, F>>;
   /**
-   * Makes a store in memory that goes on from a retained moment of this one, and has no effect on it. Close the fork
-   * when you are done. It also closes when this store erases values, is restored, or closes.
+   * Creates an independent in-memory store that starts from a retained state of this one. Close the fork when you are
+   * done. It also closes when this store erases values, is restored, or closes.
    *
    * @throws (rejects) `OffsetCompacted`, `OffsetInFuture`, `OffsetInvalid`, `LineageChanged`, `WaitAborted`,
    *   `StoreClosed`
@@ -194,7 +194,7 @@ export interface ForkMethod<S extends Tables, E extends Events = NoEvents> {
  * still until you advance it. Once it is closed, it cannot be read.
  */
 export interface Fork<S extends Tables, E extends Events = NoEvents> extends Store<S, E> {
-  /** The position in the parent from which the fork goes on. */
+  /** The position in the parent at which the fork starts. */
   readonly origin: Position;
   /**
    * Moves the fork's clock forward. Each timer on the way fires at its own time, and rows expire.
@@ -218,7 +218,7 @@ interface StoreOfKind<S extends Tables, E extends Events> {
   readonly sync: SyncStore<S, E>;
 }
 
-/** The methods that return the store with the types of other tables. */
+/** The methods that change the schema, and return the store with updated table types. */
 interface SchemaMethods<S extends Tables, E extends Events, K extends keyof StoreOfKind<S, E>> {
   /**
    * Adds an index to a table while the store is in use. It is built in time slices, and includes rows written in the

@@ -22,7 +22,7 @@ import { snapshotLayoutFor } from '../../features/encoding/encoding-feature.js';
 
 /** The queue through which the batches of a writer reach the log. */
 export interface LogQueue extends Pick<CommitQueue, QueueMember> {
-  /** If batches are visible before the log has them: resolves when it has those up to now. */
+  /** For queues that publish batches before writing them: resolves when all batches so far are in the log. */
   flush?(): Promise<void>;
 }
 
@@ -91,7 +91,7 @@ export class DurableWriter implements FullWriter {
     });
   }
 
-  /** A synchronous append reports errors during the transaction, when `onError` could not use the store yet. */
+  /** Calls `onError` outside any transaction, so that it can use the store. Synchronous appends fail inside one. */
   async #report(error: MemoirError): Promise<void> {
     if (this.#parts.transactions.isRunning) await platform.pause();
     this.#parts.settings.onError(error);
@@ -139,7 +139,7 @@ export class DurableWriter implements FullWriter {
     guard: { checkWritable(): void } = this,
   ): Promise<unknown> {
     const { transactions } = this.#parts;
-    // A fold must not read the clock, not even by a transaction that is refused because it is in one.
+    // Do not time a nested call: it may come from a fold, where reading the clock is forbidden.
     const start = isMeasured && !transactions.isRunning ? platform.elapsed() : undefined;
     try {
       guard.checkWritable();
@@ -149,7 +149,7 @@ export class DurableWriter implements FullWriter {
     }
   }
 
-  /** Waits for the log. A function of its own, since each call keeps all variables of an async function in memory. */
+  /** Waits for the log. It is a separate function because a suspended async call retains all its variables. */
   async #settle(value: Outcome | undefined, thrown: Thrown | undefined, isMeasured: boolean, start?: number) {
     const { consumers, writes } = this.#parts;
     try {
@@ -190,7 +190,7 @@ export class DurableWriter implements FullWriter {
     return this.#logWork.run(() => this.#save());
   }
 
-  /** Runs work while no other snapshot is saved, and the log is neither restored nor erased from. */
+  /** Runs work while no other snapshot, restore or erasure is in progress. */
   alone<A>(work: (saveSnapshot: () => Promise<number>) => Promise<A>): Promise<A> {
     return this.#logWork.run(() => work(() => this.#save()));
   }
@@ -204,7 +204,7 @@ export class DurableWriter implements FullWriter {
     return this.#restores.run(async () => {
       const restoring = await SnapshotRestore.prepare(this.#parts, given, options, this.#isMachine);
       await restoring.load();
-      // A snapshot that is being saved describes the present log, and must not end up beside the restored one.
+      // Wait for a snapshot that is being saved: it describes the old log, and must not be stored with the new one.
       await this.#logWork.run(() => this.#queue.runExclusive(() => this.#replace(restoring)));
     });
   }
@@ -266,7 +266,7 @@ export class DurableWriter implements FullWriter {
   async #close(): Promise<void> {
     const { streams } = this.#parts;
     streams.stop();
-    // The callers of transactions that fail now get the error.
+    // Ignore a failure here: the callers of the failed transactions get the error.
     await (this.#queue.flush?.() ?? this.#queue.waitForPending(false)).catch(() => undefined);
     streams.close();
     await this.#logWork.whenIdle();

@@ -11,15 +11,15 @@ import type { FullWriter } from './full-writer.js';
 import type { BatchSequence } from '../../log/batch-sequence.js';
 
 /**
- * One transaction in so many is measured: two looks at the clock take a tenth of the time of a small one. A prime
- * number, so that a program that repeats a few transactions in turn gets all of them measured.
+ * The sampling interval for timing transactions: two clock reads cost a tenth of a small transaction. It is prime, so
+ * that a program that cycles through a few transactions gets each of them measured.
  */
 const SAMPLED = 127;
 
 /** Commits to a log in memory: a transaction is over when `transact` returns. */
 export class MemoryWriter implements FullWriter {
   readonly #parts: FullParts;
-  /** Restores and erasures. */
+  /** Serializes restores and erasures. */
   readonly #restores = new SerialQueue();
   readonly erasureLog: ErasureLog;
   #untilSample = 1;
@@ -36,7 +36,7 @@ export class MemoryWriter implements FullWriter {
 
   transact(body: AnyBody, options: AnyTransactOptions): unknown {
     try {
-      // A fold must not read the clock, not even by a transaction that is refused because it is in one.
+      // Do not time a nested call: it may come from a fold, where reading the clock is forbidden.
       if (--this.#untilSample > 0 || this.#parts.transactions.isRunning) return this.transactOnce(body, options);
       this.#untilSample = SAMPLED;
       const start = platform.elapsed();

@@ -1,6 +1,6 @@
 import type { LogEntry, SnapshotEvery } from '../../log/byte-log.js';
 
-/** When a snapshot is due if the caller has not said so. */
+/** The thresholds at which a snapshot is due if `snapshotEvery` is not set. */
 export interface GrowthLimits {
   /** No snapshot is due before the log has grown by this many bytes. */
   readonly bytesMin: number;

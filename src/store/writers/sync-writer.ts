@@ -10,7 +10,7 @@ import type { FullWriter } from './full-writer.js';
 export class SyncWriter implements FullWriter {
   readonly #parts: FullParts;
   readonly #queue: LogQueue;
-  /** Does all that may take several turns of the event loop. */
+  /** Performs the asynchronous operations, such as snapshots and restores. */
   readonly #writer: DurableWriter;
   readonly commit: FullWriter['commit'];
   readonly readOlder: FullWriter['readOlder'];
@@ -39,12 +39,12 @@ export class SyncWriter implements FullWriter {
 
   transact(body: AnyBody, options: AnyTransactOptions): unknown {
     const { transactions, writes } = this.#parts;
-    // A fold must not read the clock, not even by a transaction that is refused because it is in one.
+    // Do not time a nested call: it may come from a fold, where reading the clock is forbidden.
     const start = transactions.isRunning ? undefined : platform.elapsed();
     try {
       this.checkWritable();
       if (this.#queue.isBusy) throw busyError();
-      // The snapshot cannot be completed before the program returns to the event loop.
+      // Free the history that a running snapshot pins, since it cannot finish until the program yields.
       if (this.#parts.retention.isFull) this.#writer.postponeSnapshot();
       const result = transactions.run(body, options);
       if (start !== undefined) writes.durations.record(platform.elapsed() - start);
@@ -55,7 +55,7 @@ export class SyncWriter implements FullWriter {
     }
   }
 
-  /** Asynchronous transactions can wait for the log. */
+  /** Delegates to the asynchronous writer, since asynchronous transactions can wait for the log. */
   transactOnce(body: AnyBody, options: AnyTransactOptions): Promise<unknown> {
     return this.#writer.transactOnce(body, options);
   }

@@ -36,7 +36,7 @@ export async function restoreBackup(host: Host, backup: Backup, keepHistory: boo
   const { bytes, lineage, offset, index, release, history } = await prepare(host, backup, keepHistory);
   await history?.verify();
   const replaced = machines.current.fsm.setup.hosted.release;
-  // The leader refuses a second restore, which must not take the history away from the first.
+  // Do not overwrite the history of a running restore. The leader refuses the second restore below.
   if (!state.isRestoring) state.backup = history && { lineage, offset, history };
   await host.leading('restore').restore(bytes, index);
   // A new cluster gets no warning: `since` is 0 there, and the restore is not an attempt to roll back.
@@ -54,7 +54,7 @@ async function prepare(host: Host, backup: Backup, keepHistory: boolean) {
   const release = isStore ? found.definitions.number : found.release.number;
   if (release > 0) checkMembers(host, release);
   else if (keepHistory) throw cannotKeep('needs the backup of a store with data, or of a node with an active release');
-  // Both a store and a history come only from a folder.
+  // `plan` is used only for a single store's backup or with `keepHistory`, where the backup is always a folder.
   const plan = backup as LogPlan;
   const random = runtime.randomId();
   const lineage = keepHistory ? lineageOfCopy(random) : restoredLineage(random, found.offset + (isStore ? 1 : 0));
@@ -84,7 +84,7 @@ async function consumersOf(plan: LogPlan, found: BackupState, lineage: string) {
 /** Waits for the working members to copy the history. Until then, it could be lost with this node. */
 async function whenInstalled(host: Host, deadline: Abort): Promise<void> {
   const { state } = host;
-  // The index of this entry is higher than any that a member can report for the replaced state.
+  // Commit an empty entry as a barrier: its index exceeds any that a member can report for the replaced state.
   const { index } = await host.proposeEmpty(deadline);
   const left = () => state.membersBehind(index);
   if (await state.until(() => left().length === 0, deadline)) return;

@@ -13,7 +13,7 @@ const ID_LENGTH_MAX = 256;
 
 let calls: ReturnType<typeof callCoder> | undefined;
 
-/** Encodes a command as the call of a server, whose outcome the state remembers. @throws `OptionInvalid` */
+/** Encodes a command like a server's call, so that its outcome is stored for retries. @throws `OptionInvalid` */
 export function encodeWithId(
   { encoder, commands }: GivenRelease,
   name: string,
@@ -30,7 +30,7 @@ export function encodeWithId(
   return encodeCommand({ ...command, call: calls.encode({ user: NODE_USER, retentionMs: RETENTION_MS, id, digest }) });
 }
 
-/** A command with an id would halt a machine that lacks the session tables. @throws `OptionInvalid` */
+/** Requires the session tables: without them, a command with an id would halt the machine. @throws `OptionInvalid` */
 export function checkSessionTables({ tables, number }: GivenRelease): void {
   if (Object.hasOwn(tables, COMMAND_IDS)) return;
   throw new MemoirError(

@@ -19,7 +19,7 @@ export async function correct(host: Host, method: 'undo' | 'merge', target: neve
   using deadline = new Deadline(runtime, { timeoutMs, ...(signal && { signal }) });
   await state.until(() => state.leader !== undefined, deadline);
   if (options.dryRun !== true) host.leading(method);
-  // Another node may have answered a command that this one has yet to apply.
+  // Catch up first: another node may have answered a command that this one has yet to apply.
   await host.reads.catchUp(deadline);
   const { fsm } = machines.current;
   const hold: Hold = (work) =>

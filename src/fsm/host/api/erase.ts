@@ -65,7 +65,7 @@ export async function eraseInCluster(host: Host, target: unknown, given: Request
   const erasure: Erasure = { host, leader, row, options, deadline, lineage, warnings: [] };
   const receipt = await (isDryRun ? withCopy(erasure, (copy) => copy.erase(row, options)) : erase(erasure));
   const tables = receipt.undefinedTables.map((table) => `the table ${table}, which is not defined here`);
-  // Every member has replaced all its files, and the file names of the copy would be meaningless.
+  // List no files: every member has replaced all of its own, and the copy's file names would be meaningless.
   return { ...receipt, files: { rewritten: [], removed: [] }, notReached: [...NOT_REACHED, ...tables] };
 }
 
@@ -74,7 +74,7 @@ async function erase(erasure: Erasure): Promise<ErasureReceipt> {
   const { state, machines } = host;
   await checkMembers(erasure);
   const { receipt, index } = await leader.hold(async () => {
-    // An effect could not record its outcome during the pause, and would be delivered again.
+    // Stop effects too: they could not record their outcomes during the pause, and would be delivered again.
     await leader.stopCommands();
     const { lineage, head: offset } = machines.current.fsm.store;
     try {
@@ -91,7 +91,7 @@ async function erase(erasure: Erasure): Promise<ErasureReceipt> {
   return receipt;
 }
 
-/** Refuses before the pause if a member is down. A new leader first needs a report from each. */
+/** Throws if a member is down, before writes are paused. Waits briefly, since a new leader has no reports yet. */
 async function checkMembers({ host: { state, runtime } }: Erasure): Promise<void> {
   using patience = new Deadline(runtime, { timeoutMs: 4 * REPORT_MS });
   if (await state.until(() => absentIn(state.members).length === 0, patience)) return;
@@ -102,7 +102,10 @@ function absentIn(members: readonly MemberStatus[]): readonly string[] {
   return members.filter(({ isReachable, halted }) => !isReachable || halted !== undefined).map(({ id }) => id);
 }
 
-/** Rejects as soon as the time is up, which ends the pause. The copy is removed when its current step has ended. */
+/**
+ * Runs work on a copy of the folder. A timeout rejects at once, which ends the pause in writes. The copy is removed
+ * when its current step has ended.
+ */
 function withCopy<A>(erasure: Erasure, work: (copy: ErasableCopy) => Promise<A>): Promise<A> {
   const { state, machines } = erasure.host;
   const done = state.erasures.run(async () => {
@@ -127,7 +130,7 @@ async function openCopy(erasure: Erasure): Promise<ErasableCopy> {
     if (error instanceof MemoirError && error.reason === 'ErasureIncomplete') warnings.push(error);
   };
   const options = { ...planMachine(release.options, host.hosting(true)).storeOptions, clock: () => at, onError };
-  // After an activation in place, only a new snapshot has the active release.
+  // Save a snapshot first: after an in-place activation, the existing ones lack the active release.
   await folder!.saveSnapshot();
   const files = await folder!.erasure.openCopy(lineage, () => checkCanContinue(erasure));
   return await openErasableCopy(options, host.settings.folder!.log, files);
@@ -153,7 +156,7 @@ async function prepare(erasure: Erasure, copy: ErasableCopy) {
 function areAllPrepared(erasure: Erasure): boolean {
   const { members } = erasure.host.state;
   checkCanContinue(erasure);
-  // Until the list has the offer, it may be older than the call.
+  // Ignore a member list that does not show this erasure's offer yet: it may predate the call.
   if (!members.some((member) => member.erasure?.offered?.lineage === erasure.lineage)) return false;
   const absent = absentIn(members);
   if (absent.length > 0) throw membersAbsent(absent);
@@ -169,7 +172,7 @@ async function whenPurged({ state, consensus }: Host, index: number, deadline: A
     `\`erasedBefore\` in node.status().members reaches ${index}`;
   let left: readonly string[];
   try {
-    // The leader's list may lack a member that has just joined.
+    // Ask the consensus library, since the leader's list may lack a member that has just joined.
     left = (await consensus.members()).map(({ id }) => id);
     const hasPurged = (id: string) => (state.members.find((one) => one.id === id)?.erasedBefore ?? 0) >= index;
     if (await state.until(() => left.every(hasPurged), deadline)) return;

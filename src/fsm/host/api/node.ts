@@ -182,7 +182,7 @@ export class Node {
   async #isUnknownIndex({ since, ...options }: WatchOptions): Promise<boolean> {
     if (!(since > this.appliedIndex && options.timeoutMs > 0)) return false;
     using deadline = new Deadline(this.#host.runtime, options);
-    // Without a leader, the node waits for the index.
+    // If no leader answers, treat the index as valid, so that the watch waits for it.
     const [caughtUp] = await Promise.allSettled([this.#host.reads.catchUp(deadline)]);
     return caughtUp.status === 'fulfilled' && since > this.appliedIndex;
   }

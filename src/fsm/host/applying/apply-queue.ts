@@ -13,7 +13,7 @@ export class ApplyQueue {
   readonly #calls = new SerialQueue();
   #queuedBytes = 0;
   #isWaiting = false;
-  /** Lets the newest call return. */
+  /** Resolves the newest call of `run` early, to unblock the consensus library. */
   #release: (() => void) | undefined;
 
   constructor(state: NodeState) {

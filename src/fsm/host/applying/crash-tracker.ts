@@ -19,7 +19,7 @@ export class CrashTracker {
   /** The entries within which the previous process ended. */
   readonly #suspects: { readonly first: number; readonly last: number };
 
-  /** Reports immediately, so that an asynchronous logger can write before the command runs again. */
+  /** Reports a repeated crash at once, so that an asynchronous logger can write before the command runs again. */
   constructor(note: CrashNote | undefined, state: NodeState, rejections: Rejections) {
     this.#note = note;
     const [, first = 0, last = 0, term, command] = NOTE.exec(note?.read() ?? '') ?? [];

@@ -44,7 +44,7 @@ export class LogApplier {
   readonly #parts: LogApplierParts;
   /** When this node started, by its own clock. */
   readonly #startedAt: number;
-  /** The wait for the results of the log, if this node has joined after the first activation. */
+  /** The pending copy of the leader's state, if this node has joined after the first activation. */
   #joining: object | undefined;
   #isHeldUp = false;
   /** Resolves when the snapshot that is being encoded is complete. */
@@ -58,7 +58,7 @@ export class LogApplier {
   apply(given: readonly Entry[]): Promise<void> {
     const { state, machines, queue, rejections } = this.#parts;
     rejections.readAhead(given);
-    // The library may reuse its buffers once the call has returned.
+    // Copy the entries if the call may return early, since the library may then reuse its buffers.
     const mayReturnEarly =
       state.waiting !== undefined || hasEmptyFolder(machines) || given.some((entry) => rejections.has(entry));
     const entries = mayReturnEarly ? given.map((entry) => ({ ...entry, data: new Uint8Array(entry.data) })) : given;
@@ -174,7 +174,7 @@ export class LogApplier {
         return accept(fsm.record(meta, 0, changedRows(fsm, release.subscriptions, control)));
       case 'delete-history': {
         const { before, offset } = control;
-        // After a restore, the index may not be applied.
+        // Ignore an index beyond the applied one, which is possible after a restore.
         const isNew = before > fsm.setup.hosted.deletedBefore && before <= fsm.appliedIndex;
         const sequences = isNew ? deletionSequences(before, offset) : {};
         return accept(fsm.record(meta, 0, { sequences }));
@@ -202,7 +202,7 @@ export class LogApplier {
     const { state, machines, proposals } = this.#parts;
     const { head } = machines.current.fsm.store;
     if (message.offset !== head) return proposals.onApplied(id, undefined);
-    // A node that already ran at the first activation is a founder: no command is older than its program.
+    // A node that started before the first activation need not copy the leader's state: no command predates it.
     const isLate = head === 0 && message.at < this.#startedAt && !proposals.has(id!);
     if (isLate && (await this.#join(message))) return;
     const activate = () => state.activation.apply(message.release, () => applyActivation(this.#parts, entry, message));
@@ -278,7 +278,7 @@ export class LogApplier {
       this.#saving = undefined;
       end();
     }
-    // Otherwise a crash could leave the folder behind the compacted log, and its history would have a gap.
+    // Flush, or a crash could leave the folder behind the compacted Raft log, with a gap in its history.
     await machine.flush();
   }
 

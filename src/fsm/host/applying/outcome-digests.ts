@@ -6,7 +6,7 @@ import type { Check } from '../envelope.js';
 /** The maximum number of digests in one entry: about 100 kB. */
 const CHECK_MAX = 8192;
 
-/** Deeper parts of a result are left out, so that one with a cycle has a digest, too. */
+/** Results are hashed only to this depth, so that cyclic results can be hashed too. */
 const DEPTH_MAX = 8;
 
 /** The digests of the outcomes that this node has not yet compared with the leader's. */
@@ -23,7 +23,7 @@ export class OutcomeDigests {
     return this.size >= CHECK_MAX;
   }
 
-  /** Call right after the entry was applied. Messages are left out: they differ between versions of Node. */
+  /** Records the digest of an entry that was just applied. Omits error messages, which vary between Node versions. */
   add(answer: Answer<unknown>, { shortHash, newestBatch }: HostedState): void {
     let digest = mix(shortHash, hashOf(answer.status));
     if (answer.status === 'accepted') digest = mix(digest, hashOf(answer.value));

@@ -25,7 +25,7 @@ export function parseRejectedEntries(option: unknown): RejectedEntries {
 export class Rejections {
   readonly #entries: RejectedEntries;
   readonly #state: NodeState;
-  /** For each entry with a verdict, who has applied it. */
+  /** For each entry with a verdict, the members that have applied the entry. */
   readonly #verdicts = new Map<number, readonly string[]>();
   #queuedSnapshots = 0;
 
@@ -39,7 +39,7 @@ export class Rejections {
     return this.#entries.get(index) === term || this.#verdicts.get(index)?.length === 0;
   }
 
-  /** Call when entries are delivered. */
+  /** Scans entries for verdicts. Call it when they are delivered. */
   readAhead(entries: readonly Entry[]): void {
     for (const { data } of entries) {
       const envelope = decodeEnvelope(data);
@@ -53,7 +53,7 @@ export class Rejections {
     }
   }
 
-  /** Call when a snapshot is delivered. It replaces the entry, and perhaps the verdict. */
+  /** Call when a snapshot is delivered. It ends the wait for a verdict, since it supersedes the entry. */
   onSnapshotQueued(): void {
     this.#queuedSnapshots++;
     this.#state.changed.notify();

@@ -24,7 +24,7 @@ export class Health {
   #warnedAt = -Infinity;
   /** When the pending poll of the consensus library began. */
   #polledAt = Infinity;
-  /** The pending write to the node's folder, and its age. That is counted in polls, so a busy process adds nothing. */
+  /** The pending write to the node's folder, and its age, counted in polls so that event loop stalls do not count. */
   #write: { readonly pending: unknown; ms: number } = { pending: undefined, ms: 0 };
 
   constructor(state: NodeState, runtime: Runtime, staleAfterMs: number) {
@@ -53,10 +53,10 @@ export class Health {
         const pending = pendingWrite();
         if (pending !== undefined && pending === this.#write.pending) this.#write.ms += REPORT_MS;
         else this.#write = { pending, ms: 0 };
-        // The node will soon stop applying entries.
+        // Hand over the leadership if the disk is stalled, since this node will soon stop applying entries.
         if (this.#write.ms > this.#staleAfterMs) await consensus.transferLeadership();
       } catch {
-        // A library that has stopped calls `onFailure`, and a failed transfer is repeated.
+        // Ignore errors: a stopped library calls `onFailure`, and a failed transfer is retried in the next round.
       }
       this.#polledAt = Infinity;
       await sleep(this.#runtime, REPORT_MS, state.closed);
@@ -109,7 +109,7 @@ export class Health {
     return freshness.ageMs > this.#staleAfterMs || this.#localFault() !== undefined ? 'stale' : 'running';
   }
 
-  /** A leader confirms its own freshness, so it would not notice these. */
+  /** Describes a fault of the disk or consensus library. A leader confirms its own freshness, which hides these. */
   #localFault(): string | undefined {
     if (this.#write.ms > this.#staleAfterMs) return 'a write to the folder of its `log` does not complete';
     const isSilent = this.#runtime.elapsed() - this.#polledAt > this.#staleAfterMs;
@@ -129,7 +129,7 @@ export class Health {
     return `it does not keep up with ${leader}. It may be cut off, or was removed`;
   }
 
-  /** A cause that the node cannot remove by catching up. */
+  /** Describes a problem that catching up would not solve, if there is one. */
   #blocker(): string | undefined {
     const { leader, leaderNotReady, hasReported, waiting, freshness } = this.#state;
     const known = this.#localFault() ?? this.#ofConsensus.clusterProblem;

@@ -28,7 +28,7 @@ export interface MemberErasureParts {
   readonly proposeEmpty: (deadline: Deadline) => Promise<unknown>;
 }
 
-/** How often a request for a part of the history is sent. */
+/** The most attempts at each request for a part of the history. */
 const ATTEMPTS = 5;
 
 export class MemberErasure {
@@ -130,13 +130,13 @@ export class MemberErasure {
     // Entries without a batch can have higher indexes than the erasure. Only a later batch shows where they end.
     if (fsm.appliedIndex === erasedBefore) {
       using deadline = new Deadline(runtime);
-      // The next step tries again.
+      // Ignore a failure: the next step retries.
       if (isLeader) await proposeEmpty(deadline).catch(() => undefined);
       return;
     }
     const { floor, head } = fsm.store;
     const upTo = fsm.indexOf(Math.min(head, Math.max(floor, (fsm.findOffset(erasedBefore) ?? 0) + 1)));
-    // A follower that lacks a deleted entry would need another snapshot.
+    // The leader waits for lagging followers before it compacts, or they would need another snapshot.
     if (isLeader && state.membersBehind(upTo).length > 0) return;
     await folder?.erasure.markFinished(erasedBefore);
     await consensus.compact(upTo);

@@ -16,7 +16,7 @@ export async function deleteHistory(host: Host, before: number, waitForSubscribe
     refuseDuringRebuild(machines.current);
     return machines.current.release;
   });
-  // The leader's list may lack a member that has just joined.
+  // Ask the consensus library, since the leader's list may lack a member that has just joined.
   const ids = (await consensus.members()).map(({ id }) => id);
   const hasDeleted = (id: string) => (state.members.find((one) => one.id === id)?.deletedBefore ?? 0) >= before;
   const left = () => ids.filter((id) => !hasDeleted(id));

@@ -64,9 +64,9 @@ export async function installSnapshot(parts: InstallParts, snapshot: Snapshot): 
   });
   const hasAllEntries =
     isErased && erasureOffset(snapshot.sequences) === head + 1 && snapshot.offset === head + ERASURE_BATCHES;
-  // The node has accepted the floor of a prepared history.
+  // Do not warn of missing batches for a prepared history: the node has already accepted its floor.
   finishInstall(parts, copy, { floor: prepared ? Infinity : floor, head, hasAllEntries });
-  // The snapshot may be newer than the erasure.
+  // Install again, since the snapshot may be newer than the erased history.
   if (prepared !== undefined) await installSnapshot(parts, snapshot);
 }
 

@@ -59,7 +59,7 @@ export class LeaderHistory implements HistorySource {
     return this.#insist({ kind: 'read-history', ...this.#end, part, at }) as Promise<Uint8Array>;
   }
 
-  /** Waits for a leader without a time limit, unless this node may be the reason that there is none. */
+  /** Retries a request. Waits indefinitely for a leader, unless this node may be the reason that there is none. */
   async #insist(request: HistoryRequest): Promise<unknown> {
     const { state, runtime, queue, connection } = this.#parts;
     let failingMs = 0;
@@ -89,7 +89,7 @@ export class LeaderHistory implements HistorySource {
     if (connection === undefined || state.leader === undefined) throw refused(NO_LEADER);
     const { consensus, client } = connection;
     if (state.leader === consensus.id) {
-      // All folders may be empty. Then one node has to apply the log, and should not keep the cluster waiting.
+      // Hand over only once: if all folders are empty, one node has to replay the log itself.
       if (request.kind === 'find-head' && this.#hasHandedOver) return undefined;
       await handOver(consensus);
       this.#hasHandedOver = true;

@@ -12,7 +12,7 @@ import { RESTORE } from '../../entry-indexes.js';
 import type { LoadedMachine } from '../state/node-machines.js';
 import { changedRows, rowOf } from '../subscriptions/position-rows.js';
 
-/** Marks a position of a store that is not part of its history. It needs a seek, also after further restores. */
+/** Marks a consumer position outside the restored history. The consumer must seek, even after further restores. */
 export const UNKNOWN_LINEAGE = 'unknown';
 
 /**

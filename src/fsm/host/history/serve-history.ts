@@ -62,7 +62,7 @@ async function answer({ machines, state }: LeaderParts, source: HistorySource, r
     case 'save-snapshot': {
       if (fsm.store.head < request.including) throw refused(NOT_CAUGHT_UP);
       const newest = async () => (await source.list()).snapshots[0] ?? 0;
-      // A request that has timed out may have saved one.
+      // Check for a snapshot first: an earlier request that timed out may have saved one.
       if ((await newest()) < request.including) await folder!.saveSnapshot();
       return await newest();
     }

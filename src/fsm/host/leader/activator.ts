@@ -25,7 +25,7 @@ export class Activator {
   blockers: readonly string[] = [];
   readonly #parts: TaskParts;
   readonly #stopCommands: () => Promise<void>;
-  /** Each attempt pauses the cluster, so one that has failed is repeated only on request. */
+  /** The last failed activation. It is retried only on request, since each attempt pauses the cluster. */
   #failure: ActivationStatus | undefined;
   #proposing: number | undefined;
   #reportAt: number | undefined;
@@ -131,7 +131,7 @@ export class Activator {
     return true;
   }
 
-  /** Waits for fresh reports, because a member may have joined or been stopped for a rollback. */
+  /** Lists what blocks an activation, from fresh reports: a member may have joined, or stopped for a rollback. */
   async #blockersOf(release: NodeRelease): Promise<readonly string[]> {
     const { members, consensus, runtime } = this.#parts;
     const since = runtime.elapsed();
@@ -151,7 +151,7 @@ export class Activator {
     return [...members.blockers(release, since), ...checksumConflicts(release.number, members.statuses())];
   }
 
-  /** A member of version 0.7 would ignore the checksum, and so get another state hash. */
+  /** The entry's checksum fields. Omitted if a member may run version 0.7, which would ignore them and diverge. */
   #checksumFields({ checksum }: NodeRelease): Pick<Activate, 'rules' | 'checksum'> {
     if (checksum === undefined || this.#parts.members.lackingRules().length > 0) return {};
     return { rules: RULES, checksum: checksumDigest(checksum) };
@@ -183,7 +183,7 @@ export class Activator {
     }
   }
 
-  /** Stale rows miss the batches after the activation, so the leader must be able to build them. */
+  /** Converts the state, but throws if the leader lacks the history to rebuild the projections that become stale. */
   async #convert(release: NodeRelease): Promise<LoadedMachine> {
     const { machines } = this.#parts;
     const next = await convertState(machines, release);

@@ -2,10 +2,10 @@ import type { NodeMachine } from '../state/node-machines.js';
 import type { TaskParts } from './leader-parts.js';
 import { LeftWork } from './left-work.js';
 
-/** Time between two entries for an expired row that cannot be deleted, in ms. */
+/** The interval between attempts to delete an expired row whose deletion fails, in ms. */
 const STUCK_MS = 10_000;
 
-/** Proposes the entries that are due: those that retry left work, fire timers, and delete expired rows. */
+/** Proposes the entries that are due: those that retry parked work, fire timers, and delete expired rows. */
 export class DueEntries {
   readonly #parts: TaskParts;
   /** The time of the last entry for expired rows. */

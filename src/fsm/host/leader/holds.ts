@@ -33,7 +33,7 @@ export class Holds {
   async run<A>(work: (turn: Turn) => Promise<A>, deadline: Abort): Promise<A> {
     const { state, machines, ended, refusal, drain, onChange } = this.#parts;
     await this.#checkMembers();
-    // Another task may run between the end of the wait and the next line.
+    // Recheck in a loop, since another task may take the hold before this one resumes.
     while (refusal() !== undefined) {
       if (ended.aborted || deadline.aborted) throw notRun(ended.aborted ? this.#leaderChanged() : refusal());
       await state.until(() => ended.aborted || refusal() === undefined, deadline);
@@ -54,7 +54,10 @@ export class Holds {
     }
   }
 
-  /** A member with version 0.7 would halt at a prepared batch. One that is down may come back with that version. */
+  /**
+   * Checks that all members run version 0.8 or later, since 0.7 would halt at a prepared batch. A member that is down
+   * fails the check: it may come back with 0.7.
+   */
   async #checkMembers(): Promise<void> {
     const { members, machines, consensus, runtime, state } = this.#parts;
     if (machines.current.release.needsRules) return;

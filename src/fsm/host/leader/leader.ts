@@ -93,7 +93,7 @@ export class Leader {
     const active = machines.current.release.number;
     // An entry of a later release would halt all nodes. Its sender has not yet installed a restored, older backup.
     if (release > active) throw refused('the state was replaced');
-    // The entry would have no effect, but its sender would not know that until it has converted its state.
+    // Refuse an entry of an old release now, or its sender would learn that it is void only after converting.
     if (release < active) throw activating(active);
     this.#checkClock();
     stamp(entry, runtime.clock());
@@ -136,7 +136,7 @@ export class Leader {
       throw refused('the state has changed meanwhile');
   }
 
-  /** Also stops effects and builds. The leader starts again once no hold, restore or activation is running. */
+  /** Stops commands, effects and builds. They resume once no hold, restore or activation is running. */
   async stopCommands(): Promise<void> {
     this.#setReady(undefined);
     await Promise.allSettled(this.#appending);
@@ -228,9 +228,9 @@ export class Leader {
         const waitMs = await this.#step();
         if (waitMs > 0) await pause(this.#ended, waitMs);
       } catch (error) {
-        // The clock has jumped within the step. The next one waits for the members' reports, not for a timer.
+        // The clock has jumped during this step. Skip the sleep: the next step waits for the members' reports.
         if (messageOf(error) === CLOCK_UNCONFIRMED) continue;
-        // An adapter can fail with any error when its node loses the leadership.
+        // Report only unexpected errors and bugs: an adapter can throw anything when its node loses the leadership.
         if (error instanceof MemoirError ? !EXPECTED.includes(error.code) : error instanceof TypeError)
           state.report(error);
         await sleep(runtime, RETRY_MS, this.#ended);

@@ -34,7 +34,7 @@ export class LeftWork {
     return true;
   }
 
-  /** After a failure, the inputs stay in the list. Retrying what is no longer parked has no effect. */
+  /** Proposes retries. After a failure, the inputs stay listed: retrying work that is not parked has no effect. */
   async #propose(command: string, inputs: unknown[]): Promise<void> {
     const { runtime, propose } = this.#parts;
     const at = runtime.clock();

@@ -42,7 +42,7 @@ export async function applyActivation(
     ...(next?.fsm ?? fsm).setup.hosted.builtSequences(),
     ...startSequences(fsm, release.subscriptions, positions),
   };
-  // The old machine gets the batch, too: for its subscribers, and for the folder.
+  // Append the batch to the old machine too, so that its subscribers and the folder receive it.
   for (const machine of [fsm, next?.fsm])
     machine?.record({ command: COMMAND, index, term, outcome: 'accepted' }, at, { sequences });
   if (next === undefined) {

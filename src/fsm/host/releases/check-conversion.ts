@@ -31,14 +31,14 @@ export async function checkConversion(
   if (loss !== undefined) throw loss;
 }
 
-/** False for a missing `migrate` step, which no rollback can leave out. */
+/** True for a schema mismatch that a rollback could explain. A missing `migrate` step is always an error. */
 function isMisfit(error: unknown): boolean {
   return error instanceof MemoirError && error.code === 'SchemaIncompatible' && error.reason !== 'ReleaseTooOld';
 }
 
 /**
- * A definition that the cluster has had before is judged by the rows, not by its types. Only the cluster's history
- * tells which those are. A node whose folder lacks that history leaves the decision to the leader's trial.
+ * Whether the release may be a rollback to earlier definitions, which are checked against the rows, not the types. That
+ * takes the cluster's schema history. If the folder lacks it, the leader's trial conversion decides.
  */
 async function mayRollBack(newest: NodeRelease, previous: NodeRelease, folder: LogPlan | undefined): Promise<boolean> {
   if (previous.number === 1) return false;

@@ -10,7 +10,7 @@ const WITHOUT_DATA = ['commands', 'record', 'drop', 'skipBackfill'];
 /** The members of these options are definitions, which are compared by identity. */
 const DEFINITIONS = ['tables', 'events', 'projections', 'effects'];
 
-/** Each call of `sessionTables` makes new objects for the same tables. */
+/** Excluded from the identity comparison, since each call of `sessionTables` creates new objects for them. */
 const SESSION_TABLES: readonly string[] = [SESSIONS, OUTCOMES, COMMAND_IDS];
 
 /** True if two releases would build the same store. Functions cannot be compared, so they must be identical. */

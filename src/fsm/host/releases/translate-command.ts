@@ -11,7 +11,7 @@ interface EncodedRun {
 
 /** Returns a function that encodes a command for the active release if it can, and otherwise leaves it as it is. */
 export function commandEncodings(own: EncodedRun): (active: NodeRelease) => EncodedRun {
-  // A program has at most one other release.
+  // One cached encoding is enough, since a program has at most one other release.
   let other: EncodedRun | undefined;
   return (active) => {
     if (active === own.release) return own;

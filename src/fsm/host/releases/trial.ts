@@ -1,7 +1,7 @@
 import type { LoadedMachine, NodeMachine } from '../state/node-machines.js';
 import type { NodeRelease } from './releases.js';
 
-/** The state that a leader has converted before proposing an activation. It is kept for that entry. */
+/** The state that a leader has converted before proposing an activation. It is reused to apply the activation. */
 export class Trial implements Disposable {
   readonly #source: string;
   #result: LoadedMachine | undefined;

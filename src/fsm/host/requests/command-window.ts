@@ -40,7 +40,7 @@ export class CommandWindow {
       try {
         await send(entry);
       } catch (error) {
-        // The entry may be lost, and a command without a timeout would then keep its place forever.
+        // Free the place now: the entry may be lost, and a command without a timeout would hold it forever.
         if (!isRefusal(error)) leave();
         throw error;
       } finally {
@@ -83,7 +83,7 @@ export class CommandWindow {
     });
   }
 
-  /** Has a time limit, since a consensus library may never answer a request that is lost. */
+  /** Waits for a condition with a timeout, since a consensus library may never answer a lost request. */
   async #waitUntil(condition: () => boolean): Promise<void> {
     using deadline = new Deadline(this.#runtime);
     await this.#state.until(condition, deadline);

@@ -1,6 +1,6 @@
-// A command runs once although leaders change, and no node has to remember its id for that. An entry takes effect only
-// if it gets the term in its envelope, and terms never decrease along the log. So when a node has applied an entry of
-// a later term without having seen its own entry, that entry is void, and the command can safely be proposed again.
+// A command runs once across leader changes, without stored command ids. An entry takes effect only if it is appended
+// in the term that its envelope names, and terms never decrease along the log. So when a node has applied an entry of a
+// later term without having seen its own entry, that entry is void, and the command can safely be proposed again.
 
 import { MemoirError, messageOf, onAbort, type Abort } from '../../../core/facade.js';
 import type { Answer } from '../../types.js';

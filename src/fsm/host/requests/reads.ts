@@ -111,7 +111,7 @@ export class Reads {
     const { state, machines, runtime } = this.#parts;
     const isSameLog = (): boolean => machines.current.fsm.store.lineage === lineage;
     const isApplied = (): boolean => machines.current.fsm.appliedIndex >= index;
-    // After a restore, this node or the leader may be the first to have the new state.
+    // Wait briefly for the lineages to match: after a restore, either node may get the new state first.
     using lineageDeadline = new Deadline(runtime, { timeoutMs: LINEAGE_MS });
     await state.until(isSameLog, lineageDeadline);
     await state.until(() => !isSameLog() || isApplied(), signal);

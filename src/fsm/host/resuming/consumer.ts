@@ -2,7 +2,7 @@ import { RELAY, type Relay } from '../../../core/facade.js';
 import type { OnError } from './observables.js';
 import { isInterrupted, type StoreSwitch, type Generation } from './store-switch.js';
 
-/** `consume` across stores. It drains a closed store before it switches to the current one. */
+/** Implements `consume` across store replacements. It drains a closed store before it switches to the current one. */
 export class ResumingConsumer {
   closed = false;
   readonly #stores: StoreSwitch;

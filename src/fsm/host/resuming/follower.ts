@@ -10,7 +10,7 @@ interface Opened {
 
 const DONE: Step = { done: true, value: undefined };
 
-/** `follow` across stores. It drains a closed store before it switches to the current one. */
+/** Implements `follow` across store replacements. It drains a closed store before it switches to the current one. */
 export class ResumingFollower extends InteropIterator<unknown> {
   readonly #stores: StoreSwitch;
   readonly #options: () => object;

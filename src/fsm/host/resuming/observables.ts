@@ -14,7 +14,7 @@ interface LiveOptions {
   readonly equal?: (a: unknown, b: unknown) => boolean;
 }
 
-/** `changes` across stores. */
+/** Implements `changes` so that the stream continues when the node's store is replaced. */
 export function resumingChanges(stores: StoreSwitch, onError: OnError, options: () => object): Observable<unknown> {
   return resuming(stores, onError, () => {
     const relay: Relay = {};
@@ -22,7 +22,7 @@ export function resumingChanges(stores: StoreSwitch, onError: OnError, options: 
   });
 }
 
-/** `live` across stores. The first result of a new store is dropped if it equals the previous result. */
+/** Implements `live` across store replacements. Drops a new store's first result if it equals the previous one. */
 export function resumingLive(
   stores: StoreSwitch,
   onError: OnError,

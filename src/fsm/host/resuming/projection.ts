@@ -5,7 +5,7 @@ import { isInterrupted, StoreSwitch, type Generation } from './store-switch.js';
 
 type Projected = ProjectedStore<Tables>;
 
-/** `project` across stores: each new store rebuilds the projection, since it may read the rows differently. */
+/** Implements `project` across store replacements. Each new store rebuilds it, since it may read rows differently. */
 export async function resumingProjection(
   sources: StoreSwitch,
   given: Projection,
@@ -69,8 +69,8 @@ export async function resumingProjection(
 }
 
 /**
- * While a projection is rebuilt, or after it has failed, its lag refers to the current source, which lists it.
- * Returns a function to call when it fails.
+ * Keeps a rebuilding or failed projection in the statistics of the current source, and measures its lag against that
+ * source. Returns a function to call when the projection fails.
  */
 function keepInStats(sources: StoreSwitch, stores: StoreSwitch<Projected>, closing: AbortSignal): () => void {
   let setup: StoreSetup | undefined;

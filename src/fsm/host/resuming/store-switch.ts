@@ -74,7 +74,7 @@ export class StoreSwitch<Store extends ReadableStore<Tables> = ReadableStore<Tab
     for (const stop of stops) stop();
   }
 
-  /** Moves a position of an empty store to its successor, since every log continues an empty one. */
+  /** Translates a position in a replaced, empty store to its successor's lineage: any log continues an empty one. */
   adopt<A>(point: A): A {
     const lineage = this.#successors.get((point as Partial<Position> | null | undefined)?.lineage);
     return lineage === undefined ? point : { ...point, lineage };

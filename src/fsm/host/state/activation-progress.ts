@@ -9,7 +9,7 @@ export type ActivationStatus = NonNullable<NodeStatus['activation']>;
 export class ActivationProgress {
   /** The release whose activation this node is applying. */
   applying: number | undefined;
-  /** The last trial of this node as a leader. It is empty once its attempt has ended. */
+  /** This node's last trial conversion as the leader. It holds no state once the activation attempt has ended. */
   trial: Trial | undefined;
   readonly #runtime: Runtime;
   #ofLeader: ActivationStatus | undefined;

@@ -29,7 +29,7 @@ export class Freshness {
     return (this.#pausedAt ?? this.#runtime.elapsed()) - this.#currentAt;
   }
 
-  /** The state does not age during the work: the other nodes pause for an activation or a restore, too. */
+  /** Runs work with `ageMs` frozen, since the other nodes also pause for an activation or a restore. */
   async pause<A>(work: () => Promise<A>): Promise<A> {
     this.#pausedAt = this.#runtime.elapsed();
     const { ageMs } = this;

@@ -46,7 +46,7 @@ export class NodeState {
   isRestoring = false;
   /** The history for the snapshot of this node's last restore, which may be committed after the call has failed. */
   backup: { readonly lineage: string; readonly offset: number; readonly history: BackupHistory } | undefined;
-  /** The work on the subfolders of erasures. */
+  /** Serializes the operations on the subfolders that erasures create. */
   readonly erasures = new SerialQueue();
   /** The erased history that this node, as the leader, offers to the members. */
   erasedCopy: { readonly end: Position; readonly history: HistorySource } | undefined;

@@ -84,7 +84,7 @@ export class ClusterSubscriptions implements Replication {
     const { fsm } = this.#host.machines.current;
     const oldest = Math.max(0, fsm.setup.hosted.deletedOffset);
     const rows = this.#active.map((name) => rowOf(fsm, name));
-    // The first subscriber of a new name may ask for all batches.
+    // A new subscription counts from the oldest offset, since its first subscriber may ask for all batches.
     const positions = rows.map((row) => positionOf(fsm, row.isNew ? { ...row, offset: oldest } : row));
     return offsetsOf(positions, oldest + 1);
   }

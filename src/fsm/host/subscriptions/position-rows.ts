@@ -50,7 +50,7 @@ export interface PositionChange {
 
 export interface PositionChanges {
   readonly kind: 'positions';
-  /** The entry changes nothing in another lineage. */
+  /** The entry has no effect unless the store has this lineage. */
   readonly lineage: string;
   readonly changes: readonly PositionChange[];
 }
@@ -70,7 +70,7 @@ function digestName(name: string): string {
   return `subscription.${name}`;
 }
 
-/** What an activation records for the names that it adds. */
+/** The sequences with which an activation records the start positions of the subscriptions that it adds. */
 export function startSequences(
   { store, setup }: ReplicatedFsm,
   names: readonly string[],
@@ -128,7 +128,7 @@ export function rowsInLineage(fsm: ReplicatedFsm, names: readonly string[], line
   return { rows: { [SUBSCRIPTIONS_TABLE]: rows } };
 }
 
-/** A position continues after a recovery of the cluster, but not after a restore. */
+/** Converts a row to a position. It stays valid after a recovery of the cluster, but not after a restore. */
 export function positionOf({ store, setup }: ReplicatedFsm, row: PositionRow): StoredPosition {
   const { subscription: name, offset, hasAfter } = row;
   const isValid = row.lineage === store.lineage || setup.hosted.endOf(row.lineage) !== undefined;

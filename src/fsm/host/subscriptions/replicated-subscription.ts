@@ -209,7 +209,7 @@ export class ReplicatedSubscription {
   #isStored({ token }: Ownership, from: Progress, to: Progress): boolean {
     const { state, machines } = this.#host;
     if (!state.isSettled || from.checkpoint === undefined || to.checkpoint === undefined) return false;
-    // The subscriber can pass such a batch before `refresh` runs.
+    // Reread the row, since the subscriber can pass a position-only batch before `refresh` runs.
     const row = rowOf(machines.current.fsm, this.#name);
     if (row.token !== token || to.offset < from.offset || to.offset > row.offset) return false;
     return movedTo(from.checkpoint, row.offset + 1) === movedTo(to.checkpoint, row.offset + 1);

@@ -61,7 +61,7 @@ export class ClusterRebuilds {
     this.#keeper?.setActive(false);
   }
 
-  /** Appends the batch with the rebuilt rows, and returns its offset. Nothing folds them: all readers are stale. */
+  /** Appends the batch with the rebuilt rows, and returns its offset. No folds run: dependent projections are stale. */
   swap(prepared: PreparedBatch, id: string, meta: Meta): number {
     const { transactions, projector } = this.#parts;
     const name = prepared.rebuilds!;

@@ -3,7 +3,7 @@ import type { Meta } from '../../../log/batch.js';
 /** Runs work on the leader, after it has applied all entries, and while it accepts none that would make a batch. */
 export type Hold = <A>(work: (turn: Turn) => Promise<A>) => Promise<A>;
 
-/** What the work of a `Hold` gets to propose one batch. */
+/** The argument of a `Hold`'s work, with which it can propose one batch. */
 export interface Turn {
   /** The time of the entry, in ms since 1970. */
   readonly at: number;

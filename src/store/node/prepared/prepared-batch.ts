@@ -20,7 +20,7 @@ import type { FullParts } from '../../full-parts.js';
 import type { Steps } from '../../../platform/async/steps.js';
 import type { Pacer } from '../../../platform/scheduling/pacer.js';
 
-/** Nodes apply a prepared batch without a pause, and raftd replaces a leader that blocks for 5 s. */
+/** Limits a prepared batch: nodes apply it without yielding, and raftd replaces a leader that blocks for 5 s. */
 const ROWS_MAX = 200_000;
 const BYTES_MAX = 2 ** 25;
 

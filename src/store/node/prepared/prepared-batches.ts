@@ -85,7 +85,7 @@ export class PreparedBatches {
     const labels = transactions.prepare({ meta, expect });
     const { prepared, result } = this.#dryRun(body, turn.at, { ...labels.meta, ...turn.meta });
     let applied: AnyBatch | undefined;
-    // With a small `keep`, the batch may have left the memory when the proposal resolves.
+    // Capture the batch from the feed: with a small `keep`, it may be evicted before the proposal resolves.
     const stopListening = feed.add({ deliver: (batch) => void (applied ??= batch), reset() {}, end() {} });
     try {
       await turn.propose(await encodePrepared(this.#parts, prepared));
@@ -106,7 +106,7 @@ export class PreparedBatches {
         prepared = captureWrites(tx, savepoint);
         return result;
       } finally {
-        // A dry run would also report the errors that the body has caught, and swallow the one that it throws.
+        // Clear the violations, or the dry run would report errors that the body caught, and swallow one it throws.
         tx.violations.length = 0;
       }
     };
