@@ -5,7 +5,7 @@ import { MemoirError } from '../../core/facade.js';
 import type { ControlAnswer, ControlRequest, Reply } from './messages.js';
 import { systemEndpoint } from './system-endpoint.js';
 
-/** No program listens: there is no socket, or the program that made it has ended. */
+/** The error codes that mean no program is listening: there is no socket, or its program has ended. */
 const NOBODY: readonly unknown[] = ['ENOENT', 'ENOTDIR', 'ECONNREFUSED'];
 
 /**

@@ -91,7 +91,7 @@ export async function actOnCluster(
 }
 
 async function statusOf(node: ControlledNode, waitMs: number): Promise<ClusterStatus> {
-  // The node's own status explains a raftd that has ended.
+  // Ignore a failure to reach raftd: if it has exited, the node's own status says why.
   const asked = isRaft(node.consensus) ? node.consensus.status().catch(() => undefined) : undefined;
   const raft = asked !== undefined && (await settlesWithin(waitMs, asked)) ? await asked : undefined;
   const status = node.status();
@@ -121,7 +121,7 @@ async function transfer(node: ControlledNode, to: string | undefined, timeoutMs:
   }
 }
 
-/** Serves the preview, and libraries whose leader does not check the majority itself. */
+/** Checks that a member can be removed safely: for dry runs, and for libraries that do not check the quorum. */
 async function checkRemoval(node: ControlledNode, removed: string, isForced = false): Promise<void> {
   if (!('remove' in node.consensus))
     throw invalid("this node's consensus library has no `remove`: remove the member with that library's tools");
@@ -146,7 +146,7 @@ function checkLeader(node: ControlledNode, what: string): void {
 
 async function backupAt(path: string): Promise<Uint8Array | LogPlan> {
   if (!(await stat(path)).isDirectory()) return readFile(path);
-  // Programs with another kind of log should not have to load Avro.
+  // Import lazily, so that programs with another kind of log do not load Avro.
   const { fileLog } = await import('../../log/file/file-log.js');
   return fileLog({ dir: path });
 }

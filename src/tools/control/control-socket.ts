@@ -99,7 +99,7 @@ export async function openControlSocket(
   server.unref();
   const end = async (): Promise<void> => {
     await withdraw();
-    // Ends when the requests that run have been answered.
+    // Resolves when the running requests have been answered.
     await new Promise<void>((done) => {
       server.close(() => done());
       for (const socket of unasked) socket.destroy();
@@ -153,7 +153,7 @@ async function readAll(request: IncomingMessage): Promise<Buffer> {
   let bytes = 0;
   for await (const chunk of request as AsyncIterable<Buffer>) {
     bytes += chunk.length;
-    // The rest is read, too, because the other side takes no answer before it has sent all.
+    // Drain an oversized request, because the client reads no answer until it has sent everything.
     if (bytes <= REQUEST_BYTES_MAX) chunks.push(chunk);
   }
   if (bytes > REQUEST_BYTES_MAX)

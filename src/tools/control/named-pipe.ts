@@ -11,7 +11,7 @@ const TOKEN_FILE = 'control.pipe';
  * it: see "Named Pipe Security and Access Rights" in Microsoft's documentation.
  *
  * Pipes have no folder, so the name comes from a random token in the data folder, and from the path of that folder.
- * Others cannot take the name first, and a copy of the folder does not lead to the program of the original.
+ * So no other user can claim the name first, and a copy of the folder gets another pipe name.
  */
 export const namedPipe: Endpoint = {
   async open(server, dir) {

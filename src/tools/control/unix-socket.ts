@@ -23,7 +23,7 @@ export const unixSocket: Endpoint = {
     };
   },
   async find(dir) {
-    // A path that is too long here is an error only if a program has made the socket, from a folder nearer to it.
+    // Check that the socket exists first, so that a too long path is an error only if there is a socket to reach.
     await stat(join(dir, SOCKET_NAME));
     return socketPath(dir);
   },
@@ -31,7 +31,8 @@ export const unixSocket: Endpoint = {
 
 /** Returns the inode of the socket. */
 async function createSocket(server: Server, dir: string, path: string): Promise<number> {
-  // Nobody else can open it before its permissions are set. The new name replaces the socket of a crashed program.
+  // Create the socket in a private folder, so that nobody can connect before its permissions are set. Renaming it then
+  // replaces any socket left by a crashed program.
   const hidden = await mkdtemp(join(dir, 'control-'));
   try {
     const first = socketPath(dir, join(basename(hidden), 's'));

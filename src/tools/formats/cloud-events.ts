@@ -17,7 +17,7 @@ export type CloudEvent = {
   /** The time of the batch, in ISO 8601. */
   readonly time: string;
   readonly lineage: string;
-  /** Sorts the events of one lineage as strings. It has gaps. */
+  /** A string that sorts the events of one lineage in log order. The values have gaps. */
   readonly sequence: string;
   /** The name of the event's stream, if it has one. */
   readonly subject?: string;
@@ -57,8 +57,7 @@ export function toCloudEvents(batch: FormatInput, options: FormatOptions = {}): 
   const { offset, at } = batch;
   const countOfType = new Map<string, number>();
   return batch.events.map(({ type, data, stream, position }, index) => {
-    // Filters select whole types, and an erasure changes data and streams but removes no event. So neither changes
-    // the number of an event among those of its type.
+    // Number the events per type, to get stable ids: filters select whole types, and an erasure removes no event.
     const number = (countOfType.get(type) ?? 0) + 1;
     countOfType.set(type, number);
     return {

@@ -64,8 +64,8 @@ export function toDebezium(batch: FormatInput, options: FormatOptions = {}): Deb
   const { offset, at, load } = batch;
   const isLoad = load !== undefined;
   const envelope = (op: DebeziumChange['op'], table: string, change?: AnyChange): DebeziumChange => ({
-    // A batch has one change per row. Its place in the list is no identity: filters and erasures remove others.
-    // `op` is part of it because the same update is a deletion for a filter that the row leaves.
+    // Identify a change by its row, not its list index, which filters and erasures can shift. Include `op`, because the
+    // same update is a deletion for a filter that the row leaves.
     id: messageId(lineage, offset, ['change', load ?? null, op, table, change?.key ?? null]),
     key: toJson(change?.key),
     op,

@@ -8,7 +8,7 @@ const DIGEST_BYTES = 16;
  *
  * Brokers remember ids across releases of memoir, so the result for the same arguments must never change.
  *
- * @param identity plain data that tell the message from all others at this offset
+ * @param identity plain data that distinguish the message from all others at this offset
  */
 export function messageId(lineage: string, offset: number, identity: readonly unknown[]): string {
   const digest = sha256(new TextEncoder().encode(plainToJson([lineage, ...identity])));

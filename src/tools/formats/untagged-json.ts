@@ -17,7 +17,7 @@ export function fieldsToJson(fields: Fields): Fields {
   return Object.fromEntries(present.map(([name, value]) => [name, toJson(value)]));
 }
 
-/** With the standard alphabet and padding, as both formats write bytes. */
+/** Encodes as standard, padded base64, which both Debezium and CloudEvents use for bytes. */
 function toBase64(bytes: Uint8Array): string {
   const text = toBase64Url(bytes).replaceAll('-', '+').replaceAll('_', '/');
   return text.padEnd(Math.ceil(text.length / 4) * 4, '=');

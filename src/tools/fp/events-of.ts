@@ -23,7 +23,7 @@ type Identifies<A, K extends keyof A, Member extends A = A> = Member extends unk
     : false
   : never;
 
-/** A record has a required property only if its key is a literal, as opposed to `string` or a branded string. */
+/** True if `V` is a single string literal. Only a literal key gives `Record<V, true>` a required property. */
 type IsLiteral<V, All = V> = V extends string
   ? Record<never, never> extends Record<V, true>
     ? false
@@ -72,7 +72,7 @@ export function eventsOf<C extends t.Mixed, K extends keyof t.TypeOf<C> & string
   return Object.fromEntries(Array.from(byType, ([type, codecs]) => [type, unite(codecs)])) as never;
 }
 
-/** A refined union stays whole, because its members would lose the predicate. */
+/** Flattens a union into its members. A refined union stays whole, because its members would lose the predicate. */
 function membersOf(codec: Codec): readonly Codec[] {
   const node = tagged(codec);
   if (node?._tag === 'UnionType') return node.types.flatMap(membersOf);
@@ -89,7 +89,7 @@ function membersOf(codec: Codec): readonly Codec[] {
 /** The fields that have the same string in every value of a codec, with that string. */
 function literalsOf(member: Codec): ReadonlyMap<string, string> {
   const node = tagged(member);
-  // An envelope may declare the tag, too, with a wider type.
+  // Check each part of an intersection separately: a common part may also declare the tag, with a wider type.
   if (node?._tag === 'IntersectionType') return new Map(node.types.flatMap((part) => Array.from(literalsOf(part))));
   const { byName, branches } = dataFields(member, 't.strict, t.type or an intersection of objects');
   const literals = new Map<string, string>();

@@ -41,7 +41,7 @@ export function taskOf<L, A>(
   };
 }
 
-/** An adapter always returns a function, so it has to check the one that it wraps. @throws `DefinitionInvalid` */
+/** Checks that a handler is a function, which nothing can check once it is wrapped. @throws `DefinitionInvalid` */
 export function checkHandler(handler: unknown): void {
   if (typeof handler !== 'function') throw invalidDefinition('handler', `must be a function, got ${show(handler)}`);
 }

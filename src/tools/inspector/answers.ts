@@ -1,8 +1,8 @@
 // The answers of the inspector, in JSON. Its page is their only reader, and comes with the same version of memoir.
 
 /**
- * A stored value, cut to a limited size. A list or object has its whole length, and as many of its items as fit. JSON
- * has no dates, bytes and bigints, and an object with a field `__proto__` is better a list of pairs.
+ * A stored value, truncated for display. A list or object has its full length, and as many items as fit. Dates, bytes
+ * and bigints are tagged, since JSON lacks them. Objects are lists of pairs, so that a field `__proto__` is safe.
  */
 export type Shown =
   | string
@@ -52,12 +52,12 @@ export interface Bounds {
   readonly isClosed?: boolean;
 }
 
-/** The state after a batch, in short. */
+/** A summary of the state after a batch. */
 export interface MomentInfo extends Bounds, Pick<Schema, 'schemaId'> {
   readonly offset: number;
   /** Absent for the state before the oldest readable batch. */
   readonly batch?: BatchLine;
-  /** The number of rows by table. Of a state that is not in memory, only that of the table that was asked for. */
+  /** The number of rows by table. For a state that is not in memory, only the requested table is counted. */
   readonly sizes: readonly (readonly [table: string, rows: number])[];
 }
 
@@ -65,12 +65,12 @@ export interface MomentInfo extends Bounds, Pick<Schema, 'schemaId'> {
 export interface BatchLine {
   readonly offset: number;
   readonly at: number;
-  /** Absent if memoir made it. */
+  /** The transaction id. Absent if memoir generated it. */
   readonly id?: string;
   readonly meta: Fields;
   /** How many rows it changed. */
   readonly changes: number;
-  /** The first of them. */
+  /** The batch's first few changes. */
   readonly first: readonly ShownChange[];
   /** The types of its first events. */
   readonly events: readonly string[];
@@ -87,7 +87,7 @@ export interface ShownChange {
 
 export interface FieldChange {
   readonly name: string;
-  /** Absent if the field was. */
+  /** The old value. Absent if the row did not have the field. */
   readonly before?: Shown;
   readonly after?: Shown;
 }
@@ -95,7 +95,7 @@ export interface FieldChange {
 /** A part of the rows of a table. */
 export interface RowsAnswer {
   readonly offset: number;
-  /** All rows of the table. */
+  /** The total number of rows in the table. */
   readonly size: number;
   readonly rows: readonly ShownRow[];
   /** Where the next rows begin. If there are fewer rows than asked for, the search goes on from there. */
@@ -111,7 +111,7 @@ export interface ShownRow {
   readonly changed?: 'new' | readonly string[];
   /** The position of the row when sorted by a field; the order of these strings is that of the rows. */
   readonly position?: string;
-  /** Absent if it refers to no row. */
+  /** The rows that this row refers to. Absent if there are none. */
   readonly links?: readonly RowLink[];
 }
 
@@ -130,7 +130,7 @@ export interface RowAnswer extends Pick<ShownRow, 'links'> {
   readonly fields?: Fields;
   /** Newest first. */
   readonly history: readonly RowEvent[];
-  /** True if there are more changes than these, which are those around this offset. */
+  /** True if `history` is truncated to the changes around this offset. */
   readonly isCut: boolean;
 }
 
@@ -145,7 +145,7 @@ export interface TextAnswer {
 /** A part of the log, newest first. */
 export interface BatchesAnswer {
   readonly batches: readonly BatchLine[];
-  /** Where the search goes on: before this offset. */
+  /** The cursor for the next page, which has the batches before this offset. */
   readonly next?: number;
 }
 
@@ -176,7 +176,7 @@ export interface QueryAnswer {
   readonly length: number;
 }
 
-/** The first rows of the result of a statement, or why there is none. */
+/** The first rows of an SQL statement's result, or an error message. */
 export type SqlAnswer =
   | {
       readonly offset: number;
@@ -186,7 +186,7 @@ export type SqlAnswer =
     }
   | { readonly problem: string };
 
-/** A part of a chart, oldest first, or why there is none. */
+/** A page of chart points, oldest first, or an error message. */
 export type SeriesAnswer =
   | {
       /** The time between two points, in ms. */

@@ -23,7 +23,7 @@ export function conditionOf(text: string, zone = 'UTC'): RowTest {
 
 interface Search {
   readonly pattern: RegExp;
-  /** Whether the text can be within a time, which takes long to write out. */
+  /** Whether the search text could match a formatted Date. If not, Dates are skipped, since formatting is slow. */
   readonly fitsTimes: boolean;
 }
 
@@ -39,22 +39,22 @@ function contains(value: Stored, search: Search, depth: number): boolean {
   return false;
 }
 
-/** The milliseconds since 1970 of a time as clocks in a time zone show it; NaN for other text. */
+/** Parses a local time in a time zone to milliseconds since 1970. Returns NaN for invalid text. */
 function timeIn(zone: string, text: string): number {
   if (!/^\d{4}-\d\d-\d\d/.test(text)) return NaN;
-  // `Date.parse` takes 31 April for 1 May.
+  // Reject impossible dates: `Date.parse` reads 31 April as 1 May.
   if (new Date(text.slice(0, 10)).getUTCDate() !== Number(text.slice(8, 10))) return NaN;
   const iso = text.replace(' ', 'T');
   if (/(Z|[+-]\d\d:?\d\d)$/i.test(iso.slice(10))) return Date.parse(iso);
   const asUtc = Date.parse(`${iso.length === 10 ? `${iso}T00:00` : iso}Z`);
   if (Number.isNaN(asUtc)) return NaN;
-  // Clocks in the zone differ from UTC by this, but for the hours around a change to or from daylight saving time.
+  // Subtract the zone's UTC offset. This can be wrong in the hours around a daylight saving change.
   return asUtc - (clockIn(zone, asUtc) - asUtc);
 }
 
 /** What clocks in a zone show at a time, read as if it were UTC. */
 function clockIn(zone: string, time: number): number {
-  // Sweden writes dates as ISO 8601 does.
+  // The Swedish locale formats dates like ISO 8601.
   const format = new Intl.DateTimeFormat('sv-SE', { timeZone: zone, dateStyle: 'short', timeStyle: 'medium' });
   return Date.parse(`${format.format(time).replace(' ', 'T')}Z`) + (time % 1000);
 }

@@ -20,7 +20,7 @@ export interface PageFile {
 export async function pageFile(name: string): Promise<PageFile | undefined> {
   const type = TYPES.get(name);
   if (type === undefined) return undefined;
-  // A module, not files, so that a bundler takes the page along.
+  // Import the page as a module instead of reading files, so that bundlers include it.
   const { contents } = await import('#inspector-page').catch((error: unknown) => {
     throw new RequestProblem(500, `cannot load the page: ${messageOf(error)}. In a checkout, run "npm run build"`);
   });

@@ -34,12 +34,14 @@ const ANSWERS: { readonly [N in keyof Answers]: Answer<N> } = {
   undo: undoAnswer,
 };
 
-/** Scripts of other sites cannot send this header without asking first, and the inspector never allows it. */
+/**
+ * Required for writes, against CSRF: other sites need a CORS preflight to send it, which the inspector never grants.
+ */
 export const WRITE_HEADER = 'x-memoir-inspector';
 
 /**
- * The page runs no script but its own, and cannot turn text into HTML (Trusted Types), whatever the rows hold. Nobody
- * else may show it in a frame, where a click could be stolen.
+ * Security headers. The page runs only its own script, and cannot turn row contents into HTML (Trusted Types). It
+ * cannot be framed, which prevents clickjacking.
  */
 const HEADERS = {
   'content-security-policy':
@@ -61,7 +63,7 @@ export async function handleRequest(
     for (const [name, value] of Object.entries(HEADERS)) response.setHeader(name, value);
     await answer(inspection, request, response);
   } catch (error) {
-    // The program has answered itself, for example after a time limit.
+    // The host program has already sent a response, for example after a timeout.
     if (response.headersSent) return;
     const { status, message } = problemOf(error);
     sendJson(response, status, { error: message });
@@ -71,7 +73,7 @@ export async function handleRequest(
 async function answer(inspection: Inspection, request: IncomingMessage, response: ServerResponse): Promise<void> {
   const { name, search } = targetOf(request);
   if (isMountPoint(request, name)) {
-    // The page is in a folder, because its URLs are relative.
+    // Redirect to the path with a trailing slash, because the page's URLs are relative.
     response.writeHead(302, { location: `./${name}/${search === '' ? '' : `?${search}`}` });
     return void response.end();
   }
@@ -79,7 +81,7 @@ async function answer(inspection: Inspection, request: IncomingMessage, response
   if (Object.hasOwn(ANSWERS, name)) {
     const closed = new AbortController();
     response.once('close', () => closed.abort());
-    // On an open connection, the page could ask for ever after `server.close()`, which would never end.
+    // Disable keep-alive for long polls, or the page could keep polling, and `server.close()` would never finish.
     if (name === 'news') response.shouldKeepAlive = false;
     const held = await inspection.access(request);
     try {
@@ -99,8 +101,8 @@ async function answer(inspection: Inspection, request: IncomingMessage, response
 }
 
 /**
- * True if a browser opens the path of the mount without its last slash. The path can end in any name, also in that of
- * an answer, but the page never asks for HTML.
+ * True if a browser opens the mount path without its trailing slash. That path may end in the name of an API request,
+ * so this checks the header Accept: the page's own requests never ask for HTML.
  */
 function isMountPoint({ method, headers }: IncomingMessage, name: string): boolean {
   const isReading = method === 'GET' || method === 'HEAD';

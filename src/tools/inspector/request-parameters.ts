@@ -8,7 +8,7 @@ export class RequestProblem extends Error {
   }
 }
 
-/** Longer texts in a URL are refused. Keys can be long, and Node takes 16 KiB with all headers. */
+/** The maximum length of a URL parameter. Keys can be long, but Node limits the URL and headers to 16 KiB. */
 const TEXT_LENGTH_MAX = 12_000;
 
 /** Reads the parameters of a request, which may hold anything. All methods throw `RequestProblem`. */

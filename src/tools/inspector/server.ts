@@ -49,7 +49,7 @@ export async function serveInspector(
   if (!Number.isInteger(wanted) || wanted < 0 || wanted > 65_535)
     throw new MemoirError('OptionInvalid', `port must be a whole number from 0 to 65535, got ${wanted}`);
   const token = randomBytes(24).toString('base64url');
-  // Cookies are shared by all ports of a host.
+  // The cookie's name will include the port, since cookies are shared by all ports of a host.
   let cookie = '';
   const server = createServer((request, response) => {
     const refuse = (status: number, message: string): void => {
@@ -66,7 +66,7 @@ export async function serveInspector(
   });
   await new Promise<void>((resolve, reject) => {
     server.once('error', reject);
-    // Otherwise, the workers of `node:cluster` would share one port, though each has its own store and token.
+    // Without `exclusive`, `node:cluster` workers would share one port, though each has its own store and token.
     server.listen({ port: wanted, host: '127.0.0.1', exclusive: true }, resolve);
   });
   const { port } = server.address() as AddressInfo;
@@ -89,7 +89,7 @@ function cookieOf({ headers }: IncomingMessage, name: string): string {
   return pairs.find(([found]) => found === name)?.[1] ?? '';
 }
 
-/** Takes the same time for all texts, so that a token cannot be guessed letter by letter. */
+/** Compares in constant time, so that a token cannot be guessed by timing. */
 function isEqual(given: string, token: string): boolean {
   const hash = (text: string): Buffer => createHash('sha256').update(text).digest();
   return timingSafeEqual(hash(given), hash(token));

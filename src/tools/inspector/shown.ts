@@ -16,12 +16,12 @@ export const CELL: Limits = { text: 120, items: 12, depth: 3 };
 /** The limits for a row or value that is shown by itself. */
 export const DETAIL: Limits = { text: 2000, items: 100, depth: 8 };
 
-/** Values in one result, however deep; those of a row may nest lists in lists. */
+/** The maximum number of values in one result, including nested ones. */
 const VALUES_MAX = 2000;
-/** Characters of all texts in one result. */
+/** The maximum total length of the strings in one result. */
 const LENGTH_MAX = 100_000;
 const NAME_LENGTH = 200;
-/** Fields of a row that are shown. */
+/** The maximum number of fields shown for a row. */
 const FIELDS_MAX = 100;
 const BYTES_MAX = 32;
 
@@ -96,7 +96,7 @@ class Cutter {
   }
 }
 
-/** The beginning of a text, without half a character at its end. */
+/** Truncates a string without splitting a surrogate pair. */
 export function cutText(text: string, length: number): string {
   const cut = text.slice(0, length);
   return length < text.length && /[\ud800-\udbff]$/.test(cut) ? cut.slice(0, -1) : cut;
@@ -145,7 +145,7 @@ export function differentNames(before: Row | undefined, after: Row | undefined):
   return [...names].filter((name) => !equalPlain(valueOf(before, name), valueOf(after, name)));
 }
 
-/** A row need not have a field `constructor`. */
+/** Reads an own field of a row, and ignores inherited properties such as `constructor`. */
 function valueOf(row: Row | undefined, name: string): unknown {
   return row !== undefined && Object.hasOwn(row, name) ? row[name] : undefined;
 }

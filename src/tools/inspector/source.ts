@@ -1,7 +1,7 @@
 import { runSteps, settled, type ChangeKind, type Explanation, type Meta } from '../../core/facade.js';
 import { internalsOf, PAST, workOnPast, type StoreStats } from '../../store/facade.js';
 
-/** Batches that a search reads between two looks at its limit of work. */
+/** How many batches a search reads between two checks of its time limit. */
 export const BATCHES_AT_ONCE = 64;
 
 export type Row = Readonly<Record<string, unknown>>;
@@ -57,7 +57,7 @@ export interface AnyEvent {
   readonly stream?: string | undefined;
 }
 
-/** What a batch says about itself. */
+/** The metadata of a batch. */
 export interface BatchHead {
   readonly offset: number;
   readonly at: number;
@@ -79,16 +79,16 @@ export interface AnyRowChange extends BatchHead {
 }
 
 /**
- * Calls `read` with the state after a batch, or at a time. It is ended by an exception and called again whenever a part
- * of the state has to be loaded, so it must keep nothing but its result. It must not wait for another `readAt`, since
- * reads that load take turns.
+ * Calls `read` with the state at an offset or a time. Whenever a part of the state has to be loaded, an exception
+ * interrupts `read`, and it runs again, so it must have no side effects. It must not await another `readAt`, since
+ * reads that load state wait for each other.
  */
 export function readAt<A>(source: Source, point: number | Date, read: (moment: Moment) => A | Promise<A>): Promise<A> {
   const work = (view: object) => settled(read(view as Moment));
   return runSteps(workOnPast(source as never, point, work, { label: 'inspector' }));
 }
 
-/** The oldest batch that `batchesIn` can read. A user's wrapper of a store has only `batch` for that. */
+/** The oldest offset that `batchesIn` can read. For a wrapped store, that is limited to what `batch` can return. */
 export function oldestBatch(source: Source): number {
   return PAST in source ? source.retainedFrom : source.floor;
 }

@@ -5,7 +5,7 @@ import type { Stores } from '../../tenants/stores-types.js';
 import { HOSTING } from '../../tenants/hosting.js';
 import type { Source } from './source.js';
 
-/** Gets the store of a request, and keeps it open until `release`. The signal asks to do that soon. */
+/** Gets the store of a request, and keeps it open until `release`. When `signal` aborts, release it soon. */
 export type StoreAccess = (request: IncomingMessage) => Promise<{
   readonly store: Source;
   readonly name?: string;

@@ -1,5 +1,5 @@
-// The comparisons of `parseWhere` as conditions of `memoir/query`. Its values have no type of their own: each is read
-// as every type that it can be, and the value in a row decides which reading counts.
+// Converts the comparisons of `parseWhere` to conditions of `memoir/query`. Literals are untyped: each is parsed as
+// every type that it could be, and the type of the row's value selects the one to compare with.
 import { Buffer } from 'node:buffer';
 
 import { MemoirError } from '../../core/facade.js';
@@ -33,13 +33,13 @@ export function onField(name: string, conditionAt: (path: Path) => Condition): C
   const path = name.split('.');
   if (path.length === 1) return conditionAt(path);
   const isMissing: Condition = { kind: 'in', path: [name], values: [undefined] };
-  // The paths of queries do not lead into lists, as `tags.0` and `tags.length` do.
+  // Query paths cannot index into lists, so paths such as `tags.0` and `tags.length` are resolved here.
   const mayEnterList = path.some((part) => /^(\d+|length)$/.test(part));
   const nested = mayEnterList ? onValue((row) => path.reduce(propertyOf, row), conditionAt([])) : conditionAt(path);
   return anyOf(allOf({ kind: 'not', of: isMissing }, conditionAt([name])), allOf(isMissing, nested));
 }
 
-/** The condition throws `OptionInvalid` for a value whose type the text cannot be read as. */
+/** Builds a comparison. It throws `OptionInvalid` if the literal cannot be parsed as the type of a row's value. */
 export function comparison(path: Path, operator: Operator, given: Given): Condition {
   if (operator === '!=') return { kind: 'not', of: comparison(path, '=', given) };
   if (operator === 'contains')

@@ -7,9 +7,7 @@ const TURN_MS = 5;
 /** How long a request searches before it answers with what it has found, in ms. */
 const REQUEST_MS = 60;
 
-/**
- * Ends long searches in time: the page asks again for the rest. In between, the program that embeds the inspector runs.
- */
+/** Limits the time of a search per request; the page requests the rest. Also yields to the event loop regularly. */
 export class WorkLimit {
   readonly #elapsed: () => number;
   readonly #end: number;

@@ -368,7 +368,7 @@ export const NUMBERS: readonly NumberMetric[] = [
         Object.entries(indexes).map(([index, one]) => ({ value: metric.read(one), labels: { table, index } })),
       ),
   })),
-  // Before other readers use up the labels.
+  // Consumers come first, so that other readers do not use up the limited number of labels.
   ...OF_CONSUMERS,
   ...OF_PROJECTIONS,
   ...LABELLED,

@@ -6,7 +6,7 @@ interface Labelled {
   readonly label: string;
 }
 
-/** Labels with time series of their own, for each store. */
+/** The maximum number of labels per store that get a time series of their own. */
 const LABELS_MAX = 100;
 
 /**

@@ -74,9 +74,9 @@ class ObservedMetric {
       ended.delete(key);
       observer.observe(this.instrument, value, attributes);
     }
-    // The last value of a counter stays true.
+    // An ended counter needs no reset: its last value is still correct.
     if (kind === 'counter') return;
-    // Alerts compare a timestamp with the present time, so 0 would be the worst value of all.
+    // Report the current time for an ended timestamp: 0 would look very old, and trigger alerts.
     const none = isTimestamp ? Date.now() / 1000 : 0;
     for (const attributes of ended.values()) observer.observe(this.instrument, none, attributes);
   }
@@ -89,7 +89,7 @@ function createInstrument(meter: Meter, { kind, openTelemetry, unit, help: descr
   return meter.createObservableGauge(openTelemetry, options);
 }
 
-/** OpenTelemetry has no histogram that can be observed from time to time, so it gets each duration. */
+/** Records each duration as it occurs, since OpenTelemetry has no observable (asynchronous) histogram. */
 function recordDurations(meter: Meter, stores: readonly NamedStore[]): () => void {
   const ends: (() => void)[] = [];
   const { buckets } = stores[0]!.store.stats().writes.durations;
@@ -110,7 +110,7 @@ function recordDurations(meter: Meter, stores: readonly NamedStore[]): () => voi
 }
 
 /**
- * Attributes of a program begin with its name (https://opentelemetry.io/docs/specs/semconv/general/naming/), except for
+ * Prefixes attribute names with `memoir.` (https://opentelemetry.io/docs/specs/semconv/general/naming/), except for
  * common ones (https://opentelemetry.io/docs/specs/semconv/registry/attributes/error/).
  */
 function attributesOf(labels: Labels): Labels {

@@ -90,7 +90,7 @@ export function sumCounted(all: readonly Counted[]): Counted {
 function sumDurations(all: readonly DurationStats[]): DurationStats {
   return {
     count: total(all, (one) => one.count),
-    // In whole microseconds: a sum of fractions depends on their order, and could fall when a store closes.
+    // Sum whole microseconds: a floating-point sum depends on the order, and could decrease when a store closes.
     seconds: total(all, (one) => Math.round(one.seconds * 1e6)) / 1e6,
     buckets: DURATION_LIMITS.map((limit, i) => ({ limit, count: total(all, (one) => one.buckets[i]!.count) })),
   };

@@ -9,7 +9,7 @@ export interface ManyStores extends HasHosting {
   stats(): StoresStats;
 }
 
-/** A program may call `metrics` for each request. Its counters must go on, and its listeners must not pile up. */
+/** Cached per set of stores, so that calling `metrics` for each request neither resets counters nor adds listeners. */
 const known = new WeakMap<ManyStores, SummedStores>();
 
 /** The result of `openStores`, measured like one store. */

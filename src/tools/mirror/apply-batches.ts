@@ -14,7 +14,7 @@ const BYTES_MAX = 4 * 2 ** 20;
  * Writes the net changes and the events of some batches after a state, and returns the new state. It deletes all old
  * rows before it inserts the new ones, since updates in any order can violate a unique index that a user has added.
  *
- * @returns undefined, without having written, if a batch calls for a comparison
+ * @returns undefined, without having written, if a batch requires a full `Comparison` instead
  */
 export async function applyBatches(
   session: Session,

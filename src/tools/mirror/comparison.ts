@@ -14,7 +14,7 @@ import { columnDefinition } from './table-changes.js';
 /** The state of the store that was read. */
 export type Staged = Pick<State, 'lineage' | 'offset' | 'at' | 'lastErasure'>;
 
-/** Call its methods once each, in their order. */
+/** A full comparison of the store with its mirror. Call each method once, in the order of declaration. */
 export class Comparison {
   readonly #session: Session;
   readonly #settings: MirrorSettings;
@@ -50,7 +50,7 @@ export class Comparison {
     const floor = Math.min(store.retainedFrom, last.offset + 1);
     for await (const batch of readBatches(store, floor, last)) {
       for (const [target, values] of eventValues(layout, batch)) await this.#writers.get(target)!.add(values);
-      // PostgreSQL ends a transaction that is idle for long, and a mirror that is closed notices it at a statement.
+      // Send a no-op query, to avoid PostgreSQL's idle transaction timeout, and to notice if the mirror was closed.
       if (batch.offset % 1000 === 0) await this.#session.query("select ''");
     }
     return floor;

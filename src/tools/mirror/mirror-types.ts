@@ -28,7 +28,7 @@ export interface MirrorOptions<S extends Tables, E extends EventSchemas = NoEven
   readonly expireEvents?: boolean;
   /** Tells apart several mirrors in one schema or SQLite file. Default: `default`. */
   readonly name?: string;
-  /** Is put before the name of each table. Default: none. */
+  /** A prefix for the name of each table. Default: none. */
   readonly prefix?: string;
   /** The PostgreSQL schema of the tables, which is created if it is missing. Default: `public`. */
   readonly schema?: string;

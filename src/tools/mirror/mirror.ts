@@ -8,8 +8,9 @@ import { mirrorSettings } from './settings.js';
  * Keeps a copy of tables and events in ordinary tables of PostgreSQL or SQLite. It runs in the background until it or
  * the store is closed, and continues after a restart from the position that the database has.
  *
- * If processes disagree, the one that started last takes the mirror over. One with other definitions or options takes
- * it back when the other has left it behind for `timeoutMs`; one with another log, only if its store has new batches.
+ * If processes disagree, the one that started last takes the mirror over. A displaced process with other definitions or
+ * options takes it back once the mirror has lagged for `timeoutMs`. A displaced process with another log takes it back
+ * only if its own store has new batches.
  * A new process reports `Conflict` and writes nothing if its store is an older copy while the original's mirror runs,
  * if it has none of the mirror's tables, or if its `environment` is not that of the log or of the tables. To hand the
  * tables over all the same, stop the other process and delete the mirror's row in `memoir_mirrors`. Delete it also

@@ -13,7 +13,7 @@ export function originOf(
   return { name, source, aliases, ids: trace?.ids };
 }
 
-/** Gives each wanted table or column the one that has its values, or else the one that has its name. */
+/** Pairs each wanted table or column with the existing one that holds its data, or else with one of the same name. */
 export function pair<A extends Made>(before: readonly A[], wanted: readonly Made[], hasSameName: Match): Map<Made, A> {
   const hasValues: Match = (made, one) => isFormer(made, one) && !isReplaced(made, one);
   const isUnchanged: Match = (made, one) => hasSameName(made, one) && hasValues(made, one);

@@ -38,7 +38,7 @@ export class RowWriter {
     this.#tuples.push(`(${parameters.join()})`);
     if (this.#values.length < STATEMENT_VALUES && this.#bytes < STATEMENT_BYTES) return;
     await this.flush();
-    // SQLite answers without a turn of the event loop.
+    // Yield to the event loop, since SQLite's drivers are synchronous.
     await platform.pause();
   }
 

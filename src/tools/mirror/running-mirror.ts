@@ -15,7 +15,7 @@ const DELAY_MS_MAX = 5000;
 /** An idle mirror looks at the database at least this often, since a failover can lose the last commits. */
 const IDLE_MS = 30_000;
 
-/** Ends an update during which the state machine of a node was replaced. The next update follows that. */
+/** Aborts an update during which a node's state machine was replaced. The next update uses the new one. */
 const REPLACED = new Error('the store of the mirror was replaced');
 
 /** A call of `sync`. */
@@ -44,7 +44,7 @@ export class RunningMirror implements Mirror {
   constructor(settings: MirrorSettings) {
     this.#settings = settings;
     this.#updater = new Updater(settings);
-    // Only markers: the batches are read from the log, at the pace of the database.
+    // Subscribe only to markers: the batches are read from the log, at the pace of the database.
     const markers = settings.store.changes({ tables: [], markers: true, progressEvery: 1, label: LABEL });
     this.#subscription = markers.subscribe({
       next: (item) => {
@@ -113,7 +113,7 @@ export class RunningMirror implements Mirror {
     this.#cancelTimer = startTimer(ms, () => this.#start());
   }
 
-  /** This timer does not keep the process alive. */
+  /** Goes idle, and schedules the next check with a timer that does not keep the process alive. */
   #rest(): void {
     this.#isIdle = true;
     const renewalMs = Math.max(DELAY_MS, this.#settings.timeoutMs / RENEWALS);
@@ -134,13 +134,13 @@ export class RunningMirror implements Mirror {
       this.#retryMs = DELAY_MS;
       for (const warning of warnings) void this.#report(warning);
       for (const waiter of waiters) {
-        // A restore can take the head back.
+        // Wait at most for the current head, which a restore can move back.
         if (state.offset < Math.min(waiter.offset, this.#settings.store.head)) continue;
         this.#waiters.delete(waiter);
         waiter.resolve();
       }
     } catch (error) {
-      // A restore interrupts the reading of batches, and the next update follows it.
+      // Do not report an error after closing, or after a restore, which the next update handles.
       if (this.#closing !== undefined || this.#resets > resets) return;
       if (error === REPLACED) return;
       if (error instanceof MemoirError && error.code === 'StoreClosed') void this.close();
@@ -148,7 +148,7 @@ export class RunningMirror implements Mirror {
     }
   }
 
-  /** Goes on as after a restart with the present definitions. */
+  /** Reinitializes the mirror with the store's current definitions, as after a restart. */
   #renew(): void {
     this.#settings = this.#settings.renew();
     this.#updater = new Updater(this.#settings);

@@ -22,7 +22,7 @@ export type Source = ReadableStore<Tables, EventSchemas> & { sync?(): Promise<vo
 
 export interface MirrorSettings extends Pick<StoreSetup, 'onError' | 'whenErased' | 'findFloor' | 'environment'> {
   readonly environmentMismatch: () => string | undefined;
-  /** A digest of what the rows of the mirrored tables are read with. */
+  /** A digest of the versions of the mirrored tables, which determine how the store reads their rows. */
   readonly versions: () => string;
   /** True if a batch changes mirrored rows in ways that its changes do not show. */
   readonly isOutdatedBy: (batch: AnyBatch) => boolean;
@@ -38,7 +38,7 @@ export interface MirrorSettings extends Pick<StoreSetup, 'onError' | 'whenErased
   /** The name of the constraint by which the mirror recognises its tables. */
   readonly mark: string;
   readonly timeoutMs: number;
-  /** Undefined for a store without a schema history. */
+  /** Looks up a table or field in the store's schema history. Undefined if the store has none. */
   readonly trace: (target: Target, field?: string) => NameTrace | undefined;
 }
 
@@ -125,7 +125,7 @@ function chosen<A extends { readonly name: string }>(option: string, all: readon
   return all.filter(({ name }) => names.includes(name));
 }
 
-/** The errors do not show the value, which may be a URL with a password. */
+/** Creates the database adapter. Its errors omit the option's value, which may be a URL with a password. */
 function databaseOf({ postgres, sqlite, schema }: AnyOptions, timeoutMs: number): Database {
   if ((postgres === undefined) === (sqlite === undefined)) throw invalid('give either `postgres` or `sqlite`');
   if (postgres !== undefined) {

@@ -28,13 +28,13 @@ export interface State extends Position {
   readonly lastErasure: number;
   /** The tables have the events of the batches from this offset on. */
   readonly floor: number;
-  /** A digest of the traces. It reveals releases that came and went while the mirror was stopped. */
+  /** A digest of the schema history's traces. It reveals releases that came and went while the mirror was stopped. */
   readonly releases: string;
   /** `MirrorSettings.versions`. Undefined if version 0.4 has written it. */
   readonly versions?: string;
   /** The digest of the layout. */
   readonly digest: string;
-  /** Counts the comparisons. It tells a takeover by another process from a database that went back to a backup. */
+  /** The number of full comparisons. It distinguishes a takeover by another process from a database restore. */
   readonly generation: number;
   readonly tables: readonly MadeTable[];
   /** Whether dates with signed years have a sort key in SQLite. A mirror keeps the form that it was made with. */
@@ -82,7 +82,7 @@ export async function writeState({ database, query }: Session, name: string, sta
   );
 }
 
-/** Marks a table as made by a mirror. It survives a dump, but not a user's table that takes over the name. */
+/** The constraint that marks a mirror's table. It survives a dump, and a user's table of the same name lacks it. */
 export function markConstraint(mark: string): string {
   return `constraint ${quote(mark)} check (1 = 1)`;
 }

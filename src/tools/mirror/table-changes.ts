@@ -50,7 +50,7 @@ export class TableChanges {
       const { columns } = (await this.#inspect(name))!;
       const source = name.startsWith(prefix) ? name.slice(prefix.length) : name;
       const target = layout.targets.find((one) => isFormer({ name, source }, one));
-      // Other columns may be the user's.
+      // Claim only the columns with a field's former name: others may be the user's.
       const aliases = new Set(target?.fields.flatMap((field) => field.aliases));
       const fields = [...aliases].map((alias) => ({ name: alias, source: alias }));
       tables.push({ name, source, isEvent: columns.has('_offset'), fields });
@@ -92,7 +92,7 @@ export class TableChanges {
     const { database, query } = this.#session;
     const parts = [
       ...target.columns.map((column) => columnDefinition(database, column)),
-      // PostgreSQL would name the index `users_pkey`, which another table may need.
+      // Name the constraint explicitly: PostgreSQL's default, such as `users_pkey`, may clash with another table.
       `constraint memoir_key_${platform.lineage()} primary key (_key)`,
       // The index of this constraint finds the events that the log has dropped.
       ...(target.isEvent ? [`constraint memoir_order_${platform.lineage()} unique (_offset, _index)`] : []),
@@ -125,7 +125,7 @@ export class TableChanges {
     return [...fields, ...unused];
   }
 
-  /** Gives tables or columns their wanted names. It frees those first, since one can take the name of another. */
+  /** Renames tables or columns. First moves aside those whose names are wanted by others. */
   async #rename<A extends Made>(
     before: readonly A[],
     wanted: readonly Made[],

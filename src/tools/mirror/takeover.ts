@@ -1,9 +1,9 @@
 // Decides whether a process may write to a mirror that another one has written.
 //
 // Invariants:
-// - A mirror stays in its environment, and only its own log gives it the first name.
-// - It is never taken over for tables that are all different, and only its own log changes its prefix.
-// - Otherwise, the process that began last has it, unless its store is an older copy of one whose lease still runs.
+// - A mirror's `environment` never changes. If it has none, only a store with the same log can set it.
+// - A process that shares no table with the mirror never takes it over. Only the same log can change its prefix.
+// - Otherwise, the process that started last owns it, unless its store is an older copy of one that holds the lease.
 // - Closing does not end the lease, which all processes of a log share.
 // - A process that a store with another log has displaced comes back once it has new batches and the lease has ended.
 // - The lease is compared with the clock of another machine. A wrong clock only brings a takeover earlier or later: the
@@ -70,7 +70,7 @@ export class Takeover {
    */
   mustWait(state: State, own: State | undefined): boolean {
     const { store } = this.#settings;
-    // Version 0.4 has no lease, so it may be running even if it is silent. It would not come back.
+    // Treat a state of memoir 0.4, which has no lease, as held: its writer may be running, and would not retake it.
     const isHeld = state.heldUntil === undefined || state.heldUntil > platform.clock();
     if (own?.lineage === store.lineage && state.generation > own.generation) {
       if (!isHeld && store.head > own.offset) return false;
@@ -101,7 +101,7 @@ export class Takeover {
     return { ...state, environment, heldUntil };
   }
 
-  /** A point-in-time recovery gives a lineage like a crash does, and other restores give that of a copy. */
+  /** True if this store is an older copy of the mirrored log: from a point-in-time recovery, or another restore. */
   #wouldRewind({ lineage, offset }: State): boolean {
     const own = this.#settings.store.lineage;
     return offset > this.#firstHead && (isCopiedLog(own) || isSameLog(own, lineage));

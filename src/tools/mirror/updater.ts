@@ -31,7 +31,7 @@ export class Updater {
   readonly #takeover: Takeover;
   /** The newest committed state that this process has written or confirmed. */
   #own: State | undefined;
-  /** Since when a process with another layout has left the mirror behind the store, at this offset. */
+  /** The offset at which a process with another layout has stopped updating the mirror, and since when. */
   #stalled: { readonly offset: number; readonly since: number } | undefined;
   /** The generation of the last takeover that was reported. */
   #reported = 0;
@@ -50,7 +50,7 @@ export class Updater {
     const state = await readState(database, query, name);
     this.#takeover.checkEnvironment(state);
     if (state !== undefined) {
-      // Another process may know more of a shared log.
+      // If the mirror seems ahead, sync first: another process may have seen more of a shared log.
       if (state.lineage !== store.lineage || state.offset > store.head || state.floor > store.retainedFrom)
         await store.sync?.();
       if (state.lineage !== store.lineage && this.#takeover.mustWait(state, this.#own)) return undefined;
@@ -69,7 +69,7 @@ export class Updater {
     if (!standsBy) this.#own = state;
   }
 
-  /** If processes of one log disagree, the one that started last owns the mirror. */
+  /** True if this process must leave the mirror to another one on the same log. The one that started last owns it. */
   #leavesToOther(state: State): boolean {
     const { store, layout, timeoutMs } = this.#settings;
     if (state.lineage !== store.lineage) return false;
@@ -102,12 +102,12 @@ export class Updater {
       !wasReset &&
       state.digest === layout.digest &&
       (await new TableChanges(session, this.#settings).isIntact()) &&
-      // A restore may have put other rows at this offset. Only a mirror that was running would have been told.
+      // If the history cannot confirm the state, trust it only if this mirror was running, and so saw any restore.
       ((await isInHistory(store, state)) ?? this.#own !== undefined) &&
       state.lastErasure === store.lastErasure &&
       state.releases === this.#releases() &&
       (state.versions ?? versions()) === versions() &&
-      // Only at the start: processes whose floors differ would delete and copy the same events in turns.
+      // Check the floor only at startup, or processes with different floors would keep deleting and recopying events.
       (this.#own !== undefined || state.floor <= store.retainedFrom);
     if (!canContinue) return this.#compare(session, state);
     const applied = state.offset === store.head ? state : await applyBatches(session, this.#settings, state);
@@ -132,7 +132,7 @@ export class Updater {
   async #compare(session: Session, before: State | undefined): Promise<Update> {
     const { layout } = this.#settings;
     const changes = new TableChanges(session, this.#settings);
-    // First, so that a release that arrives meanwhile causes another comparison.
+    // Read these first, so that a release that arrives meanwhile causes another comparison.
     const releases = this.#releases();
     const versions = this.#settings.versions();
     const made = await changes.apply(before?.tables ?? (await changes.reclaim()));

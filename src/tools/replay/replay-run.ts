@@ -45,7 +45,7 @@ export class ReplayRun {
     const tellProgress = () => onProgress?.({ from, to, offset: link.base, counts: this.#tally.counts });
     const pacer = new TimeSlice(platform, { check: tellProgress });
     const batches = link.parentBatches(pacer);
-    // The memory budget shrinks the windows of other forks.
+    // Only a fork that keeps all batches needs a limit: the memory budget shrinks the windows of other forks.
     const limit = this.#target.parts.settings.keep === 'all' ? new ResultLimit('replay') : undefined;
     for (let offset = from; offset <= to; offset++) {
       if (pacer.isDue()) yield pacer.pause();

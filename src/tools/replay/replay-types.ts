@@ -25,7 +25,7 @@ export interface ReplayOptions<S extends Tables, E extends EventSchemas = NoEven
   readonly ignore?: readonly string[];
   /** Returns true for the batch of a command that must not run again. Its original changes are merged. */
   readonly exclude?: (batch: Batch<S, E>) => boolean;
-  /** How many `nextId` values to leave free for the store, below any extra ids of the replay; 0 by default. */
+  /** How many `nextId` values to skip before the replay's extra ids, so that the store can use them; 0 by default. */
   readonly idGap?: number;
   /**
    * Decides a conflict between the fork (`ours`) and a batch that is merged (`theirs`), as in `merge`. Without a

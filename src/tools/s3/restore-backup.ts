@@ -12,7 +12,7 @@ import { BUCKET_OPTIONS, checkS3Options, folderOf, type BucketOptions, type Fold
 
 /** Options of `restoreBackup`. */
 export interface DownloadOptions extends BucketOptions, FolderOptions, RestoreBackupOptions {
-  /** Does nothing if the folder has data, without a request, or if there is no backup. Default: false. */
+  /** If true, does nothing if the folder has data (without contacting S3), or if there is no backup. Default: false. */
   readonly ifEmpty?: boolean | undefined;
   /** An earlier generation, as `memoir info` lists them. Default: the current one. */
   readonly generation?: number | undefined;

@@ -32,15 +32,15 @@ export interface BackupRetentionOptions {
    * a deploy, apart from the batches that named consumers still need. Default: forever.
    */
   readonly retainMs?: number | undefined;
-  /** Ends the backup if replacing it after an erasure would lose batches that only it has. Default: false. */
+  /** Stops the backup if rewriting it after an erasure would lose batches that the folder lacks. Default: false. */
   readonly keepHistory?: boolean | undefined;
 }
 
 /** When a backup uploads, and how it ends. */
 export interface BackupScheduleOptions {
-  /** The time from the start of one round to the next. Default: 1000. */
+  /** The time from the start of one upload round to the next, in ms. Default: 1000. */
   readonly everyMs?: number | undefined;
-  /** How long a failing last round is retried. Default: 20,000. */
+  /** How long the final upload is retried if it fails, in ms. Default: 20,000. */
   readonly lastRoundMs?: number | undefined;
   /** Called if the backup ends by itself, because no retry can help. `onError` gets the error, too. Default: none. */
   readonly onEnd?: ((error: MemoirError) => void) | undefined;
@@ -50,7 +50,7 @@ export interface BackupScheduleOptions {
 export interface UploadOptions extends BucketOptions, FolderOptions, BackupRetentionOptions {
   /** The `environment` of the store. Once a backup has one, it refuses writers with another or none. Default: none. */
   readonly environment?: string | undefined;
-  /** Lets any log take over the backup, with a whole copy. Pass it only once. Default: false. */
+  /** Starts a new generation with a full copy, even from an unrelated log. Pass it only once. Default: false. */
   readonly newGeneration?: boolean | undefined;
   /** Gets warnings, and the failures of rounds in the background. Default: `console.error`. */
   readonly onError?: ((error: MemoirError) => void) | undefined;

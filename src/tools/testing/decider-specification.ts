@@ -74,7 +74,7 @@ export function specificationOf<S, C, F extends AnyFact>(by: Decider<S, C, F>): 
 }
 
 class CommandOutcome<S, F extends AnyFact> implements Outcome<S, F> {
-  /** Both throw what the command threw. */
+  /** `#events` and `#state` both rethrow the command's error, if it has failed. */
   readonly #events: () => readonly F[];
   readonly #state: () => S;
 

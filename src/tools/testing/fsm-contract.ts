@@ -122,7 +122,7 @@ function checkHasStateHash(machine: { stateHash(): string }): void {
   }
 }
 
-/** A wrapper around a machine does not have the names. */
+/** The commands that have no arbitrary. Empty for a wrapped machine, which does not expose its command names. */
 function untestedCommands(machine: object, inputs: object): readonly Skipped[] {
   const names = (machine as { readonly [COMMAND_NAMES]?: readonly string[] })[COMMAND_NAMES] ?? [];
   return names

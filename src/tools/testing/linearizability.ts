@@ -236,7 +236,7 @@ interface VisitedState<S> {
   readonly open: bigint[];
 }
 
-/** Visited states. One need not be visited again with the same, or more, operations without a response used up. */
+/** The visited states. A state is skipped if it was already reached with a subset of the unanswered operations. */
 class VisitedStates<S> {
   readonly #states = new Map<string, VisitedState<S>[]>();
   #count = 0;

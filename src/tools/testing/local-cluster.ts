@@ -18,9 +18,9 @@ interface Snapshot {
 /** What a member has stored, and its node while that runs. */
 interface Server {
   snapshot: Snapshot | undefined;
-  /** The index up to which it has deleted the entries. */
+  /** The index up to which the member has deleted its entries. */
   deleted: number;
-  /** The index up to which it has got the log. */
+  /** The index up to which the member has received the log. */
   stored: number;
   node: { readonly listener: ConsensusListener; readonly calls: SerialQueue; delivered: number } | undefined;
 }
@@ -61,7 +61,7 @@ export class LocalCluster {
   elect(id: string | undefined): void {
     this.#leader = id;
     this.#term++;
-    // As Raft's empty entry at the start of a term.
+    // Skip one index, as Raft's empty entry at the start of a term does.
     this.#index++;
     for (const { node } of this.#servers.values()) node?.listener.onLeader(id);
   }
@@ -114,7 +114,7 @@ export class LocalCluster {
   }
 
   #deliverToAll(): void {
-    // A node that refuses a snapshot reports that itself.
+    // Ignore failures: a node that refuses a snapshot reports that itself.
     for (const server of this.#servers.values()) this.#deliver(server).catch(() => undefined);
   }
 

@@ -21,7 +21,7 @@ export interface CurrentStoreParts {
   readonly queue: CommandQueue;
   readonly replica: Pick<ClientReplica, 'state'>;
   readonly warn: Warn;
-  /** Called when commands have got their store. */
+  /** Called after queued commands were assigned to a store. */
   readonly onAssigned: () => void;
   /** Called when commands can be sent that could not before, or the stored rows can be shown. */
   readonly onChange: () => void;
@@ -37,7 +37,7 @@ export class CurrentStore {
   #known: Origin | undefined;
   /** The origin of the last state from the server. */
   #last: Origin | undefined;
-  /** The names and lineages whose commands the server has refused since it has last told the store. */
+  /** The store names and lineages for which the server has refused commands since it last named the user's store. */
   readonly #refused = new Set<string | undefined>();
   #hidingTimer: ReturnType<typeof setTimeout> | undefined;
 
@@ -62,12 +62,12 @@ export class CurrentStore {
     return this.#parts.queue.unanswered.filter(({ madeIn }) => !this.#isHeld(madeIn));
   }
 
-  /** What a request has to say about the store of its commands. */
+  /** The store name or lineage to send with a command. Empty if the option `store` already names it. */
   targetOf({ madeIn }: QueuedCommand): Origin {
     return this.#isFixed ? {} : (madeIn ?? this.origin ?? {});
   }
 
-  /** Call with the stored state, whether or not its rows fit. */
+  /** Call with the state loaded from IndexedDB, even if its rows do not match the client's tables. */
   restore(stored: ServerState): void {
     const origin = originOf(stored);
     // Memoir 0.4 has stored its commands without an origin.
@@ -76,7 +76,7 @@ export class CurrentStore {
     this.#known ??= origin;
   }
 
-  /** Call for each answer that tells the name of its store. @param hasState true if a state follows in it */
+  /** Call for each response that names its store. @param hasState true if the response also carries a sync state */
   noteAnswer(store: string, hasState: boolean): void {
     const { state } = this.#parts.replica;
     if (hasState && state !== undefined) return;
@@ -99,14 +99,17 @@ export class CurrentStore {
     if (held !== undefined) warn('CommandsHeld', {}, () => heldMessage(held, state.store!));
   }
 
-  /** Call when no state has come. The user then goes on in the last known store. */
+  /** Call when syncing fails or times out. The client then continues with the last known store. */
   noteFailure(): void {
     const wasHiding = this.#hidingTimer !== undefined;
     this.#settle();
     if (wasHiding) this.#parts.onChange();
   }
 
-  /** Call when the server has refused a target, since the user is elsewhere. False if the client cannot follow. */
+  /**
+   * Call when the server refuses commands because the user has switched stores. Returns false if the target is empty,
+   * as with the option `store`: the client then cannot switch.
+   */
   noteRefusal({ store, lineage }: Origin): boolean {
     if ((store ?? lineage) === undefined) return false;
     this.#refused.add(store ?? lineage);
@@ -132,7 +135,7 @@ export class CurrentStore {
     this.#settle();
   }
 
-  /** Shows the rows, and gives their store to the commands that lack one. Other open tabs do that for their own. */
+  /** Stops hiding the stored rows, and assigns the current store to own and inherited commands that have none. */
   #settle(): void {
     const { queue } = this.#parts;
     this.stopHiding();

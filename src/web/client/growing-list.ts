@@ -67,7 +67,7 @@ export function growingList<V, R>(
   from: ListSource<V>,
   query: Query<readonly R[], NoInfer<V>>,
 ): Observable<GrowingList<readonly R[]>> {
-  // What is derived from a query of the source reports the errors of subscribers to the source's `onError`.
+  // Derive the observable from one of the source's, so that subscribers' errors go to the source's `onError`.
   return new ListPager(from, query as Query).firstPage().pipe(
     take(1),
     switchMap(() => new ListPager(from, query as Query).live()),

@@ -2,7 +2,7 @@ import { detached } from '../../core/facade.js';
 
 import type { Observer } from 'rxjs';
 
-/** A value with its observers, as a `BehaviorSubject` of RxJS is, which would add a kilobyte to a page. */
+/** A minimal `BehaviorSubject`. The one from RxJS would add a kilobyte to the browser bundle. */
 export class LiveValue<A> {
   readonly #observers = new Set<Observer<A>>();
   #end: ((observer: Observer<A>) => void) | undefined;
@@ -21,11 +21,11 @@ export class LiveValue<A> {
 
   next(value: A): void {
     this.value = value;
-    // An observer that is added meanwhile has the value already.
+    // Iterate over a copy: an observer that subscribes during the loop gets the value from `subscribe`.
     for (const observer of Array.from(this.#observers)) detached(() => observer.next(value));
   }
 
-  /** @param end tells an observer why no value follows */
+  /** Ends all subscriptions. @param end signals completion or an error to each observer */
   end(end: (observer: Observer<A>) => void = (observer) => observer.complete()): void {
     this.#end ??= end;
     const observers = Array.from(this.#observers);

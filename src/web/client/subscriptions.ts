@@ -13,7 +13,7 @@ interface Entry extends Subscribed {
   users: number;
   /** Set while the query has no users. */
   timer?: ReturnType<typeof setTimeout> | undefined;
-  /** Absent for a query that only the storage has named. */
+  /** Absent for a query that was restored from the storage, and has had no subscriber yet. */
   live?: LiveResult;
   /** The split query that is sent instead of the whole one, until the server refuses it. */
   split?: SplitQuery | undefined;
@@ -34,7 +34,7 @@ interface LiveResult {
 
 export interface SubscriptionsParts {
   readonly lingerMs: number;
-  /** Makes a query of its data. @throws if it is invalid */
+  /** Builds a query from its serialized form. @throws if it is invalid */
   readonly parse: (data: unknown) => Query;
   /** Called when a query is added or removed. */
   readonly onChange: () => void;
@@ -95,12 +95,12 @@ export class Subscriptions {
     return equalPlain(live.peeked, result) ? live.peeked! : (live.peeked = copyOf(result));
   }
 
-  /** Keeps the rows from the storage until the program has had the time to ask for them. */
+  /** Keeps the restored queries synced for `lingerMs`, so that their rows remain until the program subscribes. */
   keep(stored: readonly Subscribed[]): void {
     for (const one of stored) if (!this.#entries.has(one.key)) this.#linger(this.#entryFor(one));
   }
 
-  /** A query whose part has failed is asked for as a whole. That may fit the limits, or else has the right error. */
+  /** Fails a query. If it is part of a split query, retries that unsplit, to succeed or get the proper error. */
   fail(key: string, error: unknown): void {
     for (const entry of this.#entries.values())
       if (entry.split?.rows.key === key || entry.split?.groups.key === key) this.#join(entry);
@@ -108,9 +108,9 @@ export class Subscriptions {
   }
 
   /**
-   * Call if the server cannot take all queries at once. Those without subscribers end. If there are none, split ones
-   * are asked for as a whole, until half of all have ended. After that, the newest ones past a limit on their number
-   * fail, or else the largest one. Returns false if there is none to end.
+   * Sheds load when the server cannot take all queries. Takes the first step that applies: end the queries without
+   * subscribers; send split queries unsplit until the number of queries has halved; fail the newest queries beyond
+   * `countMax`; fail the largest query. Returns false if there is no query to end.
    */
   shed(error: unknown, countMax: number | undefined): boolean {
     const entries = [...this.#entries.values()];
@@ -124,7 +124,7 @@ export class Subscriptions {
     return unused.length + excess.length > 0;
   }
 
-  /** Emits the results that have changed. Call it when rows, commands and state fit together. */
+  /** Emits the results that have changed. Call it only when rows, commands and state are consistent. */
   publish(local: LocalStore, state: ServerState | undefined): void {
     const isNewStore = local !== this.#local;
     if (!isNewStore && state === this.#state && local.store.head === this.#head) return;
@@ -159,7 +159,7 @@ export class Subscriptions {
     const index = this.#indexes.get(query.key) ?? -1;
     const served = this.#state?.served[index];
     const groups = this.#groupsOf(query);
-    // The query for the groups can equal the whole one.
+    // Check `groups`, too: the `groups` part of a split query can have the same key as the whole query.
     if (served === 'result' && groups === undefined) return { value: this.#state!.results[index], isLoading: false };
     if (served !== 'rows' && groups === undefined) return { value: local(), isLoading: true };
     const selection = selectionOf(query)!;

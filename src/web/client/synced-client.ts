@@ -34,7 +34,7 @@ import { isRelativeOnServer, needOf, poster, ServerError, URL_INVALID, type Post
 
 type AnyOptions = ConnectOptions<Tables, Readonly<Record<string, object>>>;
 
-/** Implements `Client`: it connects the parts, and tells subscribers when they fit together. */
+/** Implements `Client`: wires up its components, and notifies subscribers once their state is consistent. */
 export class SyncedClient {
   readonly #tables: Tables;
   readonly #onError: (error: unknown) => void;
@@ -96,7 +96,7 @@ export class SyncedClient {
     });
     this.#sender = this.#createSender(post);
     this.#reads = new ServerReads(definitions);
-    // Server-side rendering has to know this before the first request has failed.
+    // Report the invalid URL now: server-side rendering cannot wait for the first request to fail.
     if (isRelativeOnServer(options)) this.#receiver.loop.problem = URL_INVALID;
     this.#statuses = new LiveValue(this.#currentStatus());
     this.#stopListening = this.#listenToPage();
@@ -183,7 +183,7 @@ export class SyncedClient {
 
   close({ forget = false } = {}): Promise<void> {
     const closed = this.#closed;
-    // A logout is often followed at once by a navigation, so it does not wait for an earlier call.
+    // `forget` does not wait for an earlier `close`, since a navigation often follows a logout at once.
     const closing = forget ? this.#storage?.forget() : (closed ?? this.#storage?.close());
     this.#closed = Promise.resolve(closing);
     if (closed !== undefined) return this.#closed;
@@ -228,7 +228,7 @@ export class SyncedClient {
       position: () => this.#replica.state?.position,
       onAnswer: (position, isRewound) => this.#onAnswer(position, isRewound),
       onProblem: () => {
-        // Nobody would learn otherwise why a command waits for ever.
+        // Report an invalid URL, or commands would wait for ever without explanation.
         if (this.#sender.loop.problem === URL_INVALID) this.#onError(new ServerError(URL_INVALID));
         this.#publish();
       },
@@ -281,7 +281,7 @@ export class SyncedClient {
   #restore(state: ServerState, rows: ServerRows): void {
     if (this.#closed !== undefined) return;
     this.#current.restore(state);
-    // The server may have been faster.
+    // Ignore the stored state if one from the server has already arrived.
     if (this.#replica.state !== undefined) return;
     try {
       this.#definitions.checkStored(state, rows);
@@ -320,7 +320,7 @@ export class SyncedClient {
     this.#publish();
   }
 
-  /** Tells the subscribers. What they do in response is published after all have been told. */
+  /** Notifies the subscribers. Changes that they make in response are published in a further round. */
   #publish(): void {
     this.#isPublishDue = true;
     if (this.#isPublishing) return;
@@ -329,11 +329,11 @@ export class SyncedClient {
       while (this.#isPublishDue) {
         this.#isPublishDue = false;
         const status = this.#currentStatus();
-        // The subscriber of a query may read the position of its result.
+        // Set the status first, since a query's subscriber may read `status.position`.
         this.#statuses.value = status;
         if (this.#current.hidesRows) this.#subscriptions.publish(this.#replica.blank, undefined);
         else this.#subscriptions.publish(this.#replica.local, this.#replica.state);
-        // No further state arrives before the reload.
+        // Resolve accepted commands now: no state that includes them will arrive before the reload.
         if (status.needs === 'reload') this.#queue.resolveAccepted();
         this.#statuses.next(status);
       }
@@ -369,7 +369,7 @@ export class SyncedClient {
   }
 }
 
-/** An error of `onError` itself must not end the work that has called it. */
+/** Calls `onError`, and logs anything that it throws, so that the caller can continue. */
 async function report(error: unknown, onError: (error: unknown) => unknown = console.error): Promise<void> {
   try {
     await onError(error);

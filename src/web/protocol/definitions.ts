@@ -27,7 +27,7 @@ export type Described = Pick<TableDefinition, 'primaryKey' | 'shape'> & {
   readonly references: readonly { readonly name: string; readonly fields: readonly string[] }[];
 };
 
-/** The properties that count, in a fixed order. Defaults are left out: they are values, and may be hidden. */
+/** The properties that go into a digest, in a fixed order. Defaults are omitted, since their values may be hidden. */
 const PROPERTIES = 'primaryKey references kind name fields shape optional item items branches values bigint'.split(' ');
 
 /** 96 bits of SHA-256. */
@@ -39,7 +39,7 @@ export function digestOfTable({ primaryKey, references, shape }: Described): str
   return digestOfText(JSON.stringify({ primaryKey, references, shape }, PROPERTIES));
 }
 
-/** All that a client can say about a table before a server has answered. */
+/** Describes a client's table for a request, without the `version`, which only a server can supply. */
 export function describeTable(name: string, table: Table): WireTable {
   const definition = definitionOf(name, table);
   const { primaryKey, references, shape, aliases } = definition;
@@ -50,7 +50,7 @@ export function describeTable(name: string, table: Table): WireTable {
   };
 }
 
-/** Stands for the fields and types of a command's input. */
+/** A digest of the fields and types of a command's input. */
 export function digestOfInput({ codec }: { readonly codec: Codec }): string {
   try {
     return digestOfText(JSON.stringify(shapeOf(codec), PROPERTIES));

@@ -4,11 +4,11 @@ export type Names = ReadonlyMap<string, readonly string[]>;
 export interface Matched {
   /** The server's name for each name of the client that has exactly one. */
   readonly serverNames: Map<string, string>;
-  /** Names of the client that could stand for several of the server, or share one with another. */
+  /** The client's names that match several server names, or match the same one as another client name. */
   readonly ambiguous: readonly string[];
 }
 
-/** Finds which names mean the same. Either side can be the older one. */
+/** Matches the client's names to the server's, across renames. Either side can be the older release. */
 export function matchNames(client: Names, server: Names): Matched {
   const pairs: { readonly ofClient: string; readonly ofServer: string }[] = [];
   // A side that has the new name knows of the rename, so the old name means something else there.

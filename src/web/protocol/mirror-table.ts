@@ -62,7 +62,7 @@ export function mirrorTable(
     if (found === undefined) return index === undefined || index === 'primaryKey' ? primaryKey : [];
     return found.kind === 'on' && !found.lower ? found.named : [];
   };
-  // Code that is generated for a shape relies on its fields, and these rows may be from another release of the server.
+  // Use the generic shape: generated code assumes exact fields, but rows may come from another server release.
   const shape = { kind: 'plain' } as const;
   return {
     // Development mode validates twice unless both functions are the same.
@@ -99,8 +99,8 @@ function indexesOf(definition: TableDefinition, hidden: readonly string[]): read
 }
 
 /**
- * Validates a row and removes its hidden fields. Placeholders stand for those that it lacks, as a copy of a row does.
- * The result counts only if it is the same with low and with high placeholders. Otherwise the row is taken as it is.
+ * Validates a row and removes its hidden fields. Missing hidden fields are filled with placeholders, once with low and
+ * once with high values. If the two validations disagree, the row is accepted without validation.
  */
 function visibleFieldsCheck({ validate, shape }: TableDefinition, hidden: readonly string[]): Normalize {
   const only = (row: unknown, isHidden: boolean): Row =>
@@ -124,7 +124,7 @@ function visibleFieldsCheck({ validate, shape }: TableDefinition, hidden: readon
   };
 }
 
-/** A Standard Schema lists all its issues, and a codec stops at the first. An issue of the whole row has no name. */
+/** The top-level fields that failed validation, with '' for the whole row. A codec reports only the first. */
 function fieldsAtFault({ path, cause }: ValueError): readonly string[] {
   const steps = Array.isArray(cause) ? (cause as StandardIssue[]).map((issue) => issue.path?.[0]) : [path[0]];
   return steps.map((step = '') => String(typeof step === 'object' ? step.key : step));

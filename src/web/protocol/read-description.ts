@@ -2,7 +2,7 @@ import { readShape } from '../../codecs/schema/parse-shape.js';
 import type { FieldShape, Shape } from '../../codecs/shapes/shape.js';
 import type { Described } from './definitions.js';
 
-/** This length limits by how much a row can grow when its fields are renamed. */
+/** The maximum length of a name. It bounds how much a row can grow when its fields are renamed. */
 const NAME_LENGTH_MAX = 256;
 
 type Json = Readonly<Record<string, unknown>>;
@@ -24,7 +24,7 @@ export function readDescription(text: string): Described | undefined {
   }
 }
 
-/** `readShape` leaves out the aliases, since files have none. @param json what it has read the shape from */
+/** Adds the aliases, which `readShape` omits. @param json the JSON from which the shape was read */
 function withAliases(shape: Shape, json: unknown): Shape {
   const { item, items, branches, fields } = json as Json;
   const each = (shapes: readonly Shape[], list: unknown): Shape[] =>

@@ -19,7 +19,7 @@ function hashOf(pad: Uint8Array, message: Uint8Array): Uint8Array {
   return sha256(concatBytes([pad, message]));
 }
 
-/** Compares in a time that does not tell how much of a signature is right. */
+/** Compares two signatures in constant time. */
 export function isSameSignature(given: string, expected: string): boolean {
   let difference = given.length ^ expected.length;
   for (let i = 0; i < expected.length; i++) difference |= given.charCodeAt(i) ^ expected.charCodeAt(i);

@@ -12,7 +12,7 @@ export const HAS_ROWS = 2;
 /** The most entries in the `clients` of a request. */
 export const CLIENTS_MAX = 256;
 
-/** In the `clients` of a request, it stands for each queue of the user that has advanced lately, or does so later. */
+/** A wildcard in `clients`: all the user's command queues that have advanced recently, or advance later. */
 export const ANY_CLIENT = '*';
 
 /** The body of `POST sync`. The response is a stream with one `SyncMessage` on each line. */

@@ -10,18 +10,18 @@ type Fields = Readonly<Record<string, unknown>>;
 type Path = readonly string[];
 
 export interface TranslationParts {
-  /** @param path the server's names of a field and of those around it */
+  /** Returns the former names of a field. @param path the field's path, in the server's names */
   readonly formerNamesOf: (path: Path) => readonly string[];
-  /** The error for something that the client cannot get. @param path in the client's names */
+  /** Builds the error for a value or field that does not fit the client's table. @param path in the client's names */
   readonly misfit: (path: Path) => Error;
 }
 
 interface Parts extends TranslationParts {
-  /** The client's options of fields within others, by their paths. */
+  /** The client's options for nested fields, by path. */
   readonly nested: ReadonlyMap<string, { readonly aliases?: readonly string[] }>;
 }
 
-/** The values that one side has at some place in its rows. */
+/** The types that the client or the server allows at one path in a row. */
 interface Side extends Scope {
   readonly path: Path;
 }
@@ -102,7 +102,7 @@ export class ValueTranslation {
     return element;
   }
 
-  /** Orders and groups depend on rows that are not sent, so the server must have no type that the client lacks. */
+  /** Throws if the server allows a type here that the client lacks. Sorting and grouping depend on unsent rows, too. */
   checkTypes(): void {
     const known = ['null', ...typesOf(this.#client)];
     if (!typesOf(this.#server).every((type) => known.includes(type))) throw this.#misfit();
@@ -167,7 +167,7 @@ export class ValueTranslation {
     return this.#names;
   }
 
-  /** @param name of a field of the client that the server has, too */
+  /** The translation of one field. @param name the client's name for a field that the server also has */
   #field(name: string): ValueTranslation {
     let field = this.#fields.get(name);
     if (field === undefined) {
@@ -198,7 +198,7 @@ function fieldsOf({ shapes }: Side): readonly FieldShape[] {
   return shapes.flatMap((shape) => (shape.kind === 'record' ? shape.fields : []));
 }
 
-/** Plain data contain plain data. */
+/** Descends to the child shapes that `partsOf` selects. The child of a `plain` (untyped) shape is `plain`, too. */
 function within({ shapes, named, path }: Side, partsOf: (shape: Shape) => readonly Shape[]): Side {
   const parts = shapes.flatMap((shape) => (shape.kind === 'plain' ? [shape] : partsOf(shape)));
   return { ...scopeOf(parts, named), path };

@@ -26,7 +26,7 @@ export function readWire(json: unknown): unknown {
   return plainFromJson(json, new TraversalLimits('RowInvalid', 'RowInvalid', Infinity));
 }
 
-/** As `readWire`, for what anybody may have written. @throws `RowInvalid` with the path of the fault */
+/** Like `readWire`, for untrusted input. @throws `RowInvalid` with the path of the fault */
 export function fromWire(json: unknown): unknown {
   try {
     return readWire(json);

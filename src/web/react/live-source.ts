@@ -32,7 +32,7 @@ export function liveSource(source: unknown, query: Query): LiveSource {
   return onStore(source as CoreStore<Tables>, query);
 }
 
-/** Marks a client's results as loading until it has connected: its stored rows may be older than those of a page. */
+/** Marks a client's results as loading until it connects: stored rows may be older than server-rendered ones. */
 export function untilConnected<R extends Synced<unknown>>(source: LiveSource<R>, from: object): LiveSource<R> {
   const client = from as Client<Tables, unknown>;
   let isConnecting = source.isSynced;

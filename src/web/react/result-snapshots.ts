@@ -24,7 +24,7 @@ export class ResultSnapshots<R extends Synced<unknown>> {
     this.#reuse = reuse;
   }
 
-  /** React asks again before it commits a concurrent render, to notice a write in between. @throws the query's error */
+  /** Returns the current result. React calls it again before committing, to detect writes. @throws the query's error */
   readonly get = (): R => {
     if (this.#failure !== undefined) throw this.#failure.error;
     if (this.#result === undefined || (!this.#isSubscribed && !this.#isUpToDate()))
@@ -35,7 +35,8 @@ export class ResultSnapshots<R extends Synced<unknown>> {
   readonly subscribe = (onChange: () => void): (() => void) => {
     const subscription = this.#source.live().subscribe({
       next: (result) => {
-        // A store's first emission usually repeats what was rendered, and a function's result cannot be compared.
+        // Skip a store's first emission if nothing was written since the render. A function's results cannot be
+        // compared.
         if (!this.#isSubscribed && !this.#source.isSynced && this.#isUpToDate()) return;
         this.#set(result, undefined);
         onChange();

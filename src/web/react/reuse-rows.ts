@@ -42,7 +42,7 @@ function hasFields(value: unknown): value is Fields {
   return typeof value === 'object' && value !== null && Object.getPrototypeOf(value) === Object.prototype;
 }
 
-/** Finds a row that is probably equal. */
+/** Serializes a row, as a lookup key for rows that are probably equal. */
 function textOf(row: unknown): string {
   return JSON.stringify(row, (_, value: unknown) => (typeof value === 'bigint' ? String(value) : value));
 }

@@ -10,12 +10,12 @@ const CHANGES_PER_TEST = 5;
 const REPEATS = 3;
 
 /**
- * The retries in a row that must ask for a new key. On a busy machine, a burst of input gets ahead of many retries in a
- * row. But a burst ends, whereas a key that changes at each render misses for ever.
+ * How many consecutive Suspense retries must use a new key to trigger the warning. Fast input on a busy machine can
+ * also change the key for many retries, but only an unstable key does so for ever.
  */
 const MISSES_MAX = 50;
 
-/** Ends the wait for a clock that stands still, as under fake timers. */
+/** Bounds the busy wait for a clock tick, in case the clock stands still, as under fake timers. */
 const CLOCK_READS_MAX = 100_000;
 
 /** The clients and stores that have had their warning. */
@@ -58,8 +58,8 @@ export function retryCheckOf(client: object): RetryCheck | undefined {
 }
 
 /**
- * A component that suspends keeps no state, but React renders it again when a query has loaded. That retry has to ask
- * for a key on which a render has suspended before.
+ * Detects unstable keys in suspended components, which keep no state. React retries the render when a query has loaded.
+ * If the key is stable, the retry uses a key on which an earlier render suspended.
  */
 class RetryCheck {
   readonly #client: object;
@@ -97,7 +97,7 @@ function warn(from: object, before: unknown, after: unknown): void {
   );
 }
 
-/** Takes up to 1 ms. Two renders within one millisecond would agree on `Date.now()`. */
+/** Busy-waits for the next millisecond, so that a key built from `Date.now()` differs between two renders. */
 function awaitClockTick(): void {
   const start = Date.now();
   let reads = 0;

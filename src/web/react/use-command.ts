@@ -84,7 +84,7 @@ export function useCommand(target: object, command: unknown): CommandState<reado
       });
     return result;
   }, []);
-  // Another client may be that of another user.
+  // Hide the error if the client has changed, since the new one may belong to another user.
   return { run, isPending: pending > 0, error: failure?.target === target ? failure.error : undefined };
 }
 

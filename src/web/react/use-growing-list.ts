@@ -3,7 +3,7 @@ import type { Query } from '../../query/facade.js';
 import { liveSource, skippedSource, type LiveSource } from './live-source.js';
 import { useResult, type UseLiveOptions } from './use-result.js';
 
-/** A server cannot know more of a list that it renders from `initial`, or as loading. */
+/** The list's flags during server-side rendering, when it shows `initial` or is loading. */
 const WHILE_LOADING = { hasMore: false, isLoadingMore: false };
 
 const SKIPPED: GrowingList<undefined> = {
@@ -53,7 +53,7 @@ export function useGrowingList(
   query: Query<unknown, never> | undefined,
   options: UseLiveOptions<unknown> = {},
 ): GrowingList<unknown> {
-  // A `useLive` with the same query subscribes to another limit, so the two cannot share a suspension.
+  // Use a key of its own: `useLive` subscribes to the same query with another limit, so they must suspend separately.
   const key = query && `the pages of ${query.key}`;
   const createSource = () => (query === undefined ? skippedSource(SKIPPED) : listSource(from, query as Query));
   return useResult<GrowingList<unknown>>(from, key, createSource, query === undefined ? {} : options, WHILE_LOADING);

@@ -37,7 +37,7 @@ export function useResult<R extends Synced<unknown>>(
     () => (initial === undefined ? createSource() : untilConnected(createSource(), from)),
     [from, key],
   );
-  // A function may return anything, such as a graph with cycles, which a copy of some objects would break.
+  // Do not reuse rows for a function query: it may return anything, such as a cyclic graph, which copying would break.
   const snapshots = useMemo(
     () => new ResultSnapshots(source, typeof key === 'string' ? rowReuser() : (_, next) => next),
     [source],

@@ -13,7 +13,7 @@ import { startBackgroundTimer } from './timer.js';
 
 const REAUTHENTICATE_MS = 60_000;
 
-/** A probe costs a call of `authenticate`. One would not do, since a program can have several kinds of login. */
+/** How many streams `#probe` checks, at one extra `authenticate` call each. Several, as kinds of login can differ. */
 const PROBES_MAX = 10;
 
 /** Calls the program's `authenticate`: for each request, and again while a stream is open. */
@@ -23,7 +23,7 @@ export class Authenticator {
   /** Undefined if the program has not stated it. */
   readonly #reconnectMs: number | undefined;
   readonly #parts: ServerParts;
-  /** Each rejects a call that has yet to return. */
+  /** The reject functions of the calls that are still pending. */
   readonly #pending = new Set<(error: unknown) => void>();
   #probes = 0;
 
@@ -48,7 +48,7 @@ export class Authenticator {
     return checkLogin(isPromiseLike(found) ? await this.withinLimit('authenticate', found) : found);
   }
 
-  /** The login of a user for whom the program itself acts. @param _store the one that it asks for, of many */
+  /** The login for an in-process call on behalf of a user. @param _store the requested store, if there are many */
   loginAs(user: User, _head: RequestHead, _store: string | undefined): Promise<CheckedLogin> {
     return Promise.resolve({ user, expires: Infinity });
   }
@@ -80,7 +80,9 @@ export class Authenticator {
     context.onAbort(() => cancel());
   }
 
-  /** Looks for a user that `authenticate` cannot check again, if a stream has no end. */
+  /**
+   * For a stream that never expires, warns if `authenticate` takes the user from a middleware, and so misses logouts.
+   */
   #probe(context: RequestContext): void {
     if (this.#reconnectMs !== undefined || context.expires !== Infinity) return;
     // With one parameter, `authenticate` does not read the source.
@@ -134,7 +136,7 @@ function snapshotOf(user: User): User {
   try {
     return structuredClone(user);
   } catch {
-    // The user object has a function, which is compared by identity.
+    // The user cannot be cloned, as when it contains a function. Keep the original.
     return user;
   }
 }

@@ -56,7 +56,7 @@ export class Delivery {
     return next.value;
   }
 
-  /** Gives the client time to take the bytes that the transport holds now. */
+  /** Restarts the timeout for the client to read the unsent bytes, and charges them to the user. */
   wait(unsentBytes: number): void {
     this.#unsentBytes = unsentBytes;
     if (this.#isStreaming || this.#hasEnded) return;
@@ -89,7 +89,7 @@ export class Delivery {
     this.#parts.users.disconnect(this.#context.userId);
   }
 
-  /** The charge is not one of the request, whose charges are released when its work ends. */
+  /** Charges unsent bytes to the user. Uses its own charge, since the request's are released when its work ends. */
   #count(bytes: number): void {
     if (this.#context === undefined || (bytes === 0 && this.#charge === undefined)) return;
     const { userId } = this.#context;

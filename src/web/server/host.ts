@@ -1,6 +1,6 @@
 import { knownHeapLimit, platform } from '../../core/facade.js';
 
-/** Taken once, so that the fake timers of a test do not stop the server. Jest may have installed its own before. */
+/** Captured at load time, so that a test's fake timers do not stop the server. Unused if Jest has already faked it. */
 const immediate = typeof setImmediate === 'function' && !('clock' in setImmediate) ? setImmediate : undefined;
 
 /** What a server takes from its runtime besides the clocks and timers of `platform`. */
@@ -15,7 +15,7 @@ export const host = {
   randomBytes: (length: number): Uint8Array => crypto.getRandomValues(new Uint8Array(length)),
   randomId: (): string => crypto.randomUUID(),
   fetch: (url: URL, init: RequestInit): Promise<Response> => fetch(url, init),
-  /** Unlike `fetch`, these can pass on the header Host. Every runtime that can open many stores has them. */
+  /** node:http or node:https, which unlike `fetch` can set the header Host. Any runtime with `openStores` has them. */
   http: (protocol: string) =>
     protocol === 'https:' ? process.getBuiltinModule('node:https') : process.getBuiltinModule('node:http'),
   logError: (error: unknown): void => console.error(error),

@@ -58,7 +58,10 @@ export interface ServerLimits {
    * new commands of the users who hold most. Default: a quarter of the heap's limit.
    */
   readonly outcomeBytesPerStore?: number;
-  /** The maximum part of those per user, over all processes. Default: a quarter of `outcomeBytesPerStore`. */
+  /**
+   * The maximum size of one user's outcomes and sessions, over all processes.
+   * Default: a quarter of `outcomeBytesPerStore`.
+   */
   readonly outcomeBytesPerUser?: number;
 }
 

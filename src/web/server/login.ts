@@ -63,7 +63,7 @@ export function loginExpired(): ProblemError {
   return loginEnded('the login has expired: log in again');
 }
 
-/** `memoir/client` answers this by connecting again at once, and needs a login only if that is refused, too. */
+/** The 401 for an ended login. `memoir/client` reconnects at once, and asks for a login only if that fails, too. */
 export function loginEnded(detail: string): ProblemError {
   return new ProblemError(401, { code: 'TokenInvalid', reason: 'LoginExpired', detail }, CHALLENGE);
 }

@@ -1,5 +1,5 @@
-// A middleware runs only once for a request. If `authenticate` takes the user from what that has left on the source,
-// each later call finds the same one. One that takes only a cookie from there, and looks up its session, sees a logout.
+// Middleware runs only once per request. If `authenticate` reads the user that middleware has put on `source`, later
+// calls for a stream never notice a logout. If it reads only a cookie there, and looks up the session, they do.
 
 import type { Warn } from '../../core/facade.js';
 import type { Authenticate } from './login.js';
@@ -26,7 +26,9 @@ export async function warnOfFixedUser(authenticate: Authenticate, context: Reque
   );
 }
 
-/** A value that notes the strings and numbers that are read from it. The results of its methods may be look-ups. */
+/**
+ * Proxies a value to record the strings and numbers read from it. Ignores method results, which may be fresh lookups.
+ */
 function observed(value: unknown, read: Set<string>): unknown {
   if (typeof value === 'string' || typeof value === 'number') read.add(String(value));
   if (typeof value !== 'object' || value === null) return value;

@@ -27,7 +27,7 @@ export class OpenRequests {
     return this.#mark;
   }
 
-  /** Aborts the request if it was ended since the mark: `authenticate` may have read its session before a logout. */
+  /** Adds a request. Aborts it if a `disconnect` after `since` selects it: `authenticate` may have raced a logout. */
   add(context: RequestContext, since: Mark): void {
     if (this.#closed.aborted) context.abort(closedError());
     for (let call = since.next; call !== undefined; call = call.mark.next) endIfSelected(context, call.selects);

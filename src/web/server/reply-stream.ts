@@ -47,7 +47,7 @@ export class ReplyStream implements AsyncIterator<Chunk> {
     this.#hasEnded = true;
     this.#last = last;
     if (this.#waiting !== undefined) this.#deliver(this.#takeLast());
-    // A route that waits for data may fail because of the abort. Nobody is left to tell.
+    // Ignore errors: a route that waits for data may fail because of the abort, after the answer has ended.
     this.#source.return?.().catch(() => undefined);
   }
 

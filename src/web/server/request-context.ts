@@ -19,7 +19,7 @@ export interface RequestParts {
 /** An authenticated request, as a route gets it. */
 export class RequestContext {
   readonly user: User;
-  /** Limits count by this. With many stores, it can differ from the id under which a store knows the user. */
+  /** The key for per-user limits. With many stores, it can differ from the user's id within a store. */
   readonly userId: string;
   /** Undefined unless the handler serves many stores. */
   readonly storeName: string | undefined;
@@ -33,7 +33,7 @@ export class RequestContext {
   #cancelTimer: (() => void) | undefined;
   /** Set when the request aborts. */
   #end: { readonly reason: unknown } | undefined;
-  /** Created on first use, which a small command never makes: it takes a large part of that command's time. */
+  /** Created lazily: a small command never needs it, and creating it would take much of that command's time. */
   #controller: AbortController | undefined;
   #listeners: readonly ((reason: unknown) => void)[] = [];
   #charges: readonly Charge[] = [];
@@ -88,7 +88,7 @@ export class RequestContext {
 
   /** Call after a wait, before anything runs for the user. @throws the reason if the request has aborted */
   check(): void {
-    // The timer can be late.
+    // Check the login's expiry here, too, since its timer can fire late.
     if (this.#expires !== Infinity && this.#expires <= platform.clock()) this.abort(loginExpired());
     if (this.isAborted) this.signal.throwIfAborted();
   }
@@ -117,7 +117,9 @@ export class RequestContext {
     return this.#parts.scheduler.run(this.userId, steps, this.signal);
   }
 
-  /** An empty charge, held until it is released or the request aborts. A refusal aborts the request. */
+  /**
+   * Creates an empty memory charge, held until released or the request aborts. Exceeding a limit aborts the request.
+   */
   charge(): Charge {
     const charge = this.#parts.memory.charge();
     if (this.isAborted) return charge;

@@ -62,7 +62,7 @@ export class Responder {
     const { status, body } = answer;
     const headers: Record<string, string> = Object.assign({}, origins.headersFor(incoming), answer.headers);
     Object.assign(headers, this.#parts.headersFor?.(incoming));
-    // A client that retries on the same connection would keep the HTTP server from closing.
+    // Close the connection: a client that retries on it would keep the HTTP server from closing.
     if (closed.aborted) Object.assign(headers, CLOSE_CONNECTION);
     if (incoming.head.method !== 'HEAD') return { status, headers, body, delivery };
     if (typeof body === 'string' && body !== '') headers['content-length'] = String(byteLengthOf(body));
@@ -108,7 +108,8 @@ export class Responder {
     this.#parts.requests.setAnswered(context);
     context.onAbort((reason) => {
       body.drop(context.signal.reason);
-      // Without a reason, the client has gone, and a host would only log the failure.
+      // An abort without a reason means that the client has gone. Failing the body would only make the host log an
+      // error.
       if (reason !== undefined) delivery.fail(reason);
     });
     delivery.wait(0);

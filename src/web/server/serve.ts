@@ -97,7 +97,7 @@ export function serve<
   node: { readonly store: ReadableStore<S, E>; readonly consensus: object; readonly previous: P | undefined },
   options: ServeNodeOptions<NoInfer<S>, NoInfer<E>, U, X, NoInfer<P>, C>,
 ): ServedHandler<U, C>;
-// The last overload covers this one. With four, TypeScript 5 reports only the last, which names the mistake.
+// This overload is redundant. But with four overloads, TypeScript 5 reports only the last one's error, which is clear.
 /** Makes a state machine available over HTTP. It takes commands if you pass `propose`. */
 export function serve<
   S extends Tables,

@@ -4,10 +4,10 @@ import type { Limits } from './limits.js';
 
 type Rate = 'requestsPerSecond' | 'commandsPerSecond';
 
-/** For each rate, the time at which the user has paid for all that was allowed (the generic cell rate algorithm). */
+/** For each rate limit, the user's theoretical arrival time, as in the generic cell rate algorithm (GCRA). */
 type Usage = Record<Rate, number> & { connections: number };
 
-/** A user may be ahead of a rate by this time. */
+/** The burst allowance: a user may consume this many ms of a rate limit in advance. */
 const BURST_MS = 5000;
 
 const SWEEP_MIN = 1024;
@@ -36,7 +36,9 @@ export class UserLimits {
     this.#users.get(user)!.connections--;
   }
 
-  /** Allows any count while the user is within the burst, so that a large request is not refused for ever. */
+  /**
+   * Counts towards a rate limit. Any `count` passes while some burst allowance is left, so large requests can succeed.
+   */
   charge(user: string, rate: Rate, count: number): void {
     const usage = this.#users.get(user)!;
     const now = platform.elapsed();

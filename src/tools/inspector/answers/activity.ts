@@ -6,13 +6,13 @@ import { readAt, sizesIn, type Source } from '../source.js';
 
 /** How long a request waits for a new batch, in ms. Proxies end silent connections, often after 30 or 60 seconds. */
 const WAIT_MS = 25_000;
-/** Moments for which the number of rows is given. */
+/** The number of offsets at which row counts are sampled. */
 const POINTS = 48;
-/** Parked batches in an answer. */
+/** The maximum number of parked batches in an answer. */
 const PARKED_MAX = 20;
 const LABEL_LENGTH = 200;
 
-/** Answers as soon as there is another batch than the one that the page knows. */
+/** Long poll: answers as soon as the store's head differs from the one that the page knows. */
 export const newsAnswer: Answer<'news'> = async ({ source }, parameters, { signal }) => {
   const known = parameters.count('head', source.head);
   if (known !== source.head) return boundsOf(source);
@@ -29,7 +29,7 @@ export const newsAnswer: Answer<'news'> = async ({ source }, parameters, { signa
 export const activityAnswer: Answer<'activity'> = async ({ source, projections }) => {
   const stats = source.stats();
   const names = Object.keys(stats.tables);
-  // Older states would have to be reconstructed.
+  // Sample only the states in memory: older ones would have to be reconstructed.
   const rowCounts = await countRows(source, names, Math.max(stats.history.from, source.floor - 1));
   const tables = names.map((name): TableSize => {
     const { rows, past, bytes, indexes } = stats.tables[name]!;

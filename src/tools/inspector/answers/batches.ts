@@ -6,11 +6,11 @@ import { CELL, cutText, DETAIL, shown, shownChange, shownFields } from '../shown
 import { batchAt, BATCHES_AT_ONCE, batchesIn, oldestBatch, type AnyBatch, type AnyChange } from '../source.js';
 import { WorkLimit } from '../work-limit.js';
 
-/** Batches in an answer. */
+/** The maximum number of batches in an answer. */
 const BATCHES_MAX = 200;
-/** Changes and types of events in the line of a batch. */
+/** How many changes and event types the summary line of a batch shows. */
 const FIRST = 3;
-/** Changes and events of a single batch in an answer. */
+/** The maximum number of changes, and of events, in the answer for one batch. */
 const CHANGES_MAX = 100;
 
 /** The newest batches before an offset that concern a table, an actor or an event type. */

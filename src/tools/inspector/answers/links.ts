@@ -9,11 +9,11 @@ export function linkFinder(source: Source, name: string): Promise<(row: Row) => 
   return readAt(source, source.head, (moment) => {
     // The view of a user's wrapper of a store may have no definitions.
     const definitionOf = (table: string) => (moment as Partial<HasDefinitions>)[DEFINITION_OF]?.(table);
-    // A table and all definitions that a store derives from it have the same list as their primary key.
+    // Identify a table by its `primaryKey` array, which all definitions derived from it share.
     const nameOf = ({ primaryKey }: Table) => names.find((other) => definitionOf(other)?.primaryKey === primaryKey);
     const references = (definitionOf(name)?.references ?? [])
       .map(({ fields, to }) => ({ fields, table: to === undefined ? name : nameOf(to() as Table) }))
-      // A field that is a reference by itself, and also part of a longer one, leads to its own row.
+      // Shortest first, so that a field links to its own reference rather than to a composite one that includes it.
       .sort((a, b) => a.fields.length - b.fields.length);
     return (row) => {
       const links = references.flatMap(({ fields, table }) => {

@@ -39,7 +39,7 @@ export const momentAnswer: Answer<'moment'> = async (inspected, parameters) => {
   const time = parameters.count('time', undefined);
   const offset = time === undefined ? offsetAsked(inspected, parameters) : await offsetAt(source, time);
   const { tables, history } = source.stats();
-  // In a state that is not in memory, a table has to be loaded for its size. The open one is loaded anyway.
+  // For a state that is not in memory, count only the table being viewed: each other one would have to be loaded.
   const counted = Object.keys(tables).filter((name) => offset >= history.from || name === parameters.text('table'));
   const sizes = await readAt(source, offset, (moment) => sizesIn(moment, counted));
   return {
@@ -51,7 +51,7 @@ export const momentAnswer: Answer<'moment'> = async (inspected, parameters) => {
   };
 };
 
-/** Tables and indexes can be added and dropped while the page is open. */
+/** A hash of all table and index names, by which an open page notices that some were added or dropped. */
 function schemaId(tables: StoreStats['tables']): string {
   const names = Object.entries(tables).map(([name, { indexes }]) => [name, ...Object.keys(indexes)]);
   return createHash('sha256').update(JSON.stringify(names)).digest('base64url');

@@ -4,7 +4,7 @@ import { RequestProblem } from '../request-parameters.js';
 import { CELL, DETAIL, shown, shownFields } from '../shown.js';
 import { readAt } from '../source.js';
 
-/** Rows in an answer. */
+/** The maximum number of rows in an answer. */
 const ROWS_MAX = 200;
 
 /** The result of one of the program's queries at a moment. */
@@ -15,7 +15,7 @@ export const queryAnswer: Answer<'query'> = async (inspected, parameters): Promi
   return readAt(inspected.source, offsetAsked(inspected, parameters), (moment) => {
     const { offset } = moment;
     const result = query(moment);
-    // A scan is read while the view is open.
+    // Read a lazy scan now, while the view is still open.
     const value = isIterable(result) ? [...result] : result;
     if (!Array.isArray(value)) return { offset, value: shown(value ?? null, DETAIL), length: 1 };
     const items: readonly unknown[] = value.slice(0, ROWS_MAX);

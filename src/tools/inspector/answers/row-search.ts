@@ -11,7 +11,7 @@ export interface Search {
   readonly reverse: boolean;
   readonly condition: RowTest | undefined;
   readonly limit: number;
-  /** Where the search begins: `next` of the answer before. */
+  /** The cursor at which the search starts: `next` of the previous answer. */
   readonly after: string | undefined;
 }
 
@@ -54,6 +54,6 @@ export function readPage(
   { index, reverse, after }: Pick<Search, 'index' | 'reverse' | 'after'>,
   limit: number,
 ): ReturnType<AnyTable['page']> {
-  // A key is as good at another moment, so that the page stays where it is when the time changes.
+  // Reuse the cursor's key at any offset, so that the user stays on the same page when moving through time.
   return table.page(index, { limit, reverse, ...(after !== undefined && { after: { lineage, offset, key: after } }) });
 }

@@ -10,14 +10,14 @@ import { linkFinder } from './links.js';
 import { keyArgument } from './rows.js';
 import { ignoreStale } from './up-to-date.js';
 
-/** Changes of a row in an answer. */
+/** The maximum number of changes of a row in an answer. */
 const CHANGES_MAX = 100;
 /** How many of these changes may be later than the selected moment. */
 const LATER_MAX = 20;
-/** Batches that are searched for recent changes, and changes in them. */
+/** The maximum numbers of batches, and of changes, to search for a row's recent changes. */
 const BATCHES_MAX = 1000;
 const SEARCHED_MAX = 10_000;
-/** Characters of a long value in an answer. */
+/** The maximum number of characters of a long value in an answer. */
 const TEXT_MAX = 100_000;
 
 /** A row at a moment, and who changed it when. */
@@ -79,8 +79,8 @@ function eventOf({ offset, at, meta, kind, before, after }: AnyRowChange): RowEv
 }
 
 /**
- * A long value as text, from a character on. `path` leads to it: the position of a field in the row, then positions in
- * lists and objects, with points between them.
+ * A long value as text, starting at the character `from`. `path` locates the value by dot-separated indexes: that of
+ * the field in the row, then those within nested lists and objects.
  */
 export const valueAnswer: Answer<'value'> = async (inspected, parameters): Promise<TextAnswer> => {
   const name = tableName(inspected, parameters);
@@ -100,7 +100,7 @@ export const valueAnswer: Answer<'value'> = async (inspected, parameters): Promi
   });
 };
 
-/** A value as text: much like JSON, but for values that JSON lacks. */
+/** Formats a value as JSON-like text, with support for bytes and bigints. */
 function textOf(value: unknown): string {
   if (typeof value === 'string') return value;
   if (value instanceof Uint8Array) return Buffer.from(value).toString('hex');

@@ -10,7 +10,7 @@ import { findRows, type Search } from './row-search.js';
 import { sortedRows } from './sorted-rows.js';
 import { ignoreStale } from './up-to-date.js';
 
-/** Rows in an answer. */
+/** The maximum number of rows in an answer. */
 const ROWS_MAX = 200;
 
 /** Rows of a table, filtered and sorted, with what has changed since another moment. */
@@ -30,7 +30,7 @@ export const rowsAnswer: Answer<'rows'> = async (inspected, parameters) => {
   const offset = offsetAsked(inspected, parameters);
   const { rows, next, searched, size, keyFields } = await readAt(source, offset, async (moment) => {
     const table = tableIn(moment, name);
-    // This loads the table, which does not count as searching.
+    // Reading the size loads the table. Do that before the search's time limit starts.
     const facts = { size: table.size, keyFields: table.explain('primaryKey').order };
     const work = new WorkLimit();
     const found = await (sort === undefined
@@ -69,7 +69,7 @@ function shownRow(row: Row, keyFields: readonly string[], earlier: AnyTable | un
   return changed.length === 0 ? shown : { ...shown, changed };
 }
 
-/** The key in the form that the table takes. One whose key is defined as a single field refuses lists. */
+/** Converts key parts to the argument of `get`. A table whose key is defined as a single field refuses lists. */
 export function keyArgument(table: AnyTable, parts: readonly unknown[]): unknown {
   if (parts.length !== 1) return parts;
   try {

@@ -10,7 +10,7 @@ import type { Span } from './series-span.js';
 import { sqlSeries } from './sql-series.js';
 import { firstReadable } from './up-to-date.js';
 
-/** Intervals in a chart. */
+/** The maximum number of intervals in a chart. */
 const INTERVALS_MAX = 200;
 
 const SECOND = 1000;
@@ -52,7 +52,7 @@ export const seriesAnswer: Answer<'series'> = async (inspected, parameters, { si
   }
   if (sql === undefined) throw new RequestProblem(404, 'this inspector has no SQL: use memoir studio or memoir sql');
   const run = (view: object) => sql(text, view);
-  // Rows are calculated on demand.
+  // Rows are computed lazily, so read one to find out whether the statement can run on this view.
   const readFirstRow = async (view: object) => {
     const [row] = (await run(view)).rows;
     return row;
@@ -63,7 +63,7 @@ export const seriesAnswer: Answer<'series'> = async (inspected, parameters, { si
   });
 };
 
-/** With a short interval, the chart has only the newest batches. */
+/** The time span that a request asks for. With a short interval, it covers only the newest batches. */
 async function spanAsked(source: Source, parameters: RequestParameters, first: number, to: number): Promise<Span> {
   const { at: start } = await batchAt(source, first);
   const { at: end } = await batchAt(source, to);

@@ -6,7 +6,7 @@ import type { AnyTable, Moment, Row } from '../source.js';
 import type { WorkLimit } from '../work-limit.js';
 import { CHUNK, readPage, type Found, type Search } from './row-search.js';
 
-/** Texts are sorted by so many of their characters. */
+/** Strings are sorted by a prefix of this many characters. */
 const TEXT_LENGTH = 100;
 
 export interface SortedSearch extends Search {
@@ -63,7 +63,7 @@ function insert(first: Candidate[], added: Candidate, limit: number, order: (a: 
   if (first.length > limit) first.pop();
 }
 
-/** A value as a part of a key. What keys cannot hold comes first, with null. */
+/** Converts a value to a sort key. Values that keys cannot hold become null, and so sort first. */
 function sortable(value: unknown): KeyPart {
   if (typeof value === 'string') return cutText(value, TEXT_LENGTH).toWellFormed();
   if (typeof value === 'number') return Number.isNaN(value) ? null : value;

@@ -9,7 +9,7 @@ import { WorkLimit } from '../work-limit.js';
 import type { Span } from './series-span.js';
 import { ignoreStale } from './up-to-date.js';
 
-/** Rows of a result, and numbers in it. */
+/** The maximum number of rows, and of numeric values, in a charted result. */
 const VALUES_MAX = 50;
 
 /** The numbers in the result of a statement through time. */
@@ -41,7 +41,7 @@ export async function sqlSeries(
   return { every, points: [...points, { offset: to, at: end, values: await readAt(source, to, query) }] };
 }
 
-/** Each number is on a line of its own, which is named by the other values of its row, and by its column. */
+/** Makes each number in a result a chart series, named after its column and the other values of its row. */
 function valuesOf(columns: readonly string[], rows: Iterable<readonly unknown[]>): SeriesPoint['values'] {
   const values = new Map<string, number>();
   let count = 0;

@@ -6,7 +6,7 @@ import { CELL, shown } from '../shown.js';
 import { readAt } from '../source.js';
 import type { SqlResult } from '../sql-runner.js';
 
-/** Rows and columns in an answer. */
+/** The maximum numbers of rows and of columns in an answer. */
 const ROWS_MAX = 200;
 const COLUMNS_MAX = 40;
 

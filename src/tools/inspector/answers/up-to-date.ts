@@ -3,13 +3,13 @@ import { projectionsIn } from '../../../store/facade.js';
 import { batchesFrom, oldestBatch, readAt, type AnyBatch, type Moment, type Source } from '../source.js';
 import { WorkLimit } from '../work-limit.js';
 
-/** For `catch`: a read of a projection that is missing or out of date has no result. */
+/** A `catch` handler that turns `ProjectionStale` into undefined, and rethrows other errors. */
 export function ignoreStale(error: unknown): undefined {
   if (error instanceof MemoirError && error.code === 'ProjectionStale') return undefined;
   throw error;
 }
 
-/** True if a batch builds a projection, or is the first that one has missed. */
+/** True if a batch builds a projection, or is the first batch that a projection has missed. */
 export function affectsProjections({ sequences }: AnyBatch): boolean {
   return sequences !== undefined && projectionsIn(sequences).length > 0;
 }

@@ -2,7 +2,7 @@ import type { Answers } from '../answers.js';
 
 export type RequestValues = Readonly<Record<string, string | number | boolean | undefined>>;
 
-/** Asks the inspector. Undefined, empty and false parameters are left out. */
+/** Sends a request to the inspector's server. Undefined, empty and false parameters are left out. */
 export async function ask<N extends keyof Answers>(
   name: N,
   values: RequestValues = {},
@@ -15,7 +15,7 @@ export async function ask<N extends keyof Answers>(
   const response = await fetch(`./${name}?${search}`, name === 'undo' ? writes : { signal });
   const type = response.headers.get('content-type') ?? '';
   if (type.startsWith('text/plain')) throw new Error(await response.text());
-  // Such as the page to sign in, from what protects a mounted inspector.
+  // A response that is not JSON comes from something in front of the inspector, such as a login page.
   if (type !== 'application/json') throw new Error('Something else has answered. Load the page again.');
   const answer = (await response.json()) as Answers[N] | { readonly error: string };
   if (!response.ok) throw new Error((answer as { readonly error: string }).error);

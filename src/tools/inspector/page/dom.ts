@@ -11,7 +11,7 @@ export function h<N extends keyof HTMLElementTagNameMap>(
 
 type Children = string | readonly (Node | string)[];
 
-/** A button with a text. `title` says what the text does not. */
+/** A button with a label, and `title` as its tooltip. */
 export function button(label: Children, title: string, onclick: () => void): HTMLButtonElement {
   return h('button', { type: 'button', title, onclick }, ...(typeof label === 'string' ? [label] : label));
 }

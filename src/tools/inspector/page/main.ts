@@ -19,7 +19,7 @@ import { textNodes } from './values.js';
 const UPDATE_MS = 250;
 /** How long a message stays, in ms. */
 const MESSAGE_MS = 6000;
-/** Moves of the slider within this time, in ms, are one: what has changed since the first is highlighted. */
+/** Slider moves within this many ms count as one gesture. Changes since the start of the gesture are highlighted. */
 const GESTURE_MS = 400;
 
 class Page implements Screen {
@@ -63,7 +63,7 @@ class Page implements Screen {
     void this.#follow();
   }
 
-  /** By default, the first table. */
+  /** Reads the place from the URL's hash. Defaults to the first table. */
   #placeInAddress(): Place {
     const place = placeIn(location.hash);
     const first = this.schema.tables.find(({ isSystem }) => !isSystem);
@@ -83,7 +83,7 @@ class Page implements Screen {
     const place = { ...this.place, ...change };
     const hash = hashOf(place);
     if (hash === location.hash) return;
-    // The back button goes to another table or row, not through each moment.
+    // Moving in time adds no history entry, so the back button returns to the previous table or row.
     if ('at' in change) history.replaceState(null, '', hash);
     else history.pushState(null, '', hash);
     this.#move(place);
@@ -166,7 +166,7 @@ class Page implements Screen {
     const { offset, bounds: known } = this;
     this.bounds = bounds;
     if (bounds.lineage !== known.lineage) {
-      // The offsets belong to other batches.
+      // After a restore, the remembered offsets refer to different batches, so reset them.
       this.since = undefined;
       this.tell('The store has been restored. This is its new state.');
       this.go({ at: undefined, row: '', batch: undefined });
@@ -198,7 +198,7 @@ async function pause(ms: number): Promise<void> {
   await new Promise((resolve) => setTimeout(resolve, ms));
 }
 
-// The cookie has the token from here on, and the address can be shared.
+// Remove the token from the URL, so that the URL can be shared. The cookie has the token from now on.
 if (new URLSearchParams(location.search).has('token'))
   history.replaceState(null, '', location.pathname + location.hash);
 try {

@@ -15,9 +15,9 @@ export interface Screen {
   readonly at: number | undefined;
   /** The offset that was shown before, to highlight what has changed. */
   readonly since: number | undefined;
-  /** Shows something else. */
+  /** Navigates, by changing some properties of the current place. */
   go(change: Partial<Place>): void;
-  /** Shows a message for a moment; an error until the next message. */
+  /** Shows a message briefly. An error stays until the next message. */
   tell(message: string, isError?: boolean): void;
   fail(error: unknown): void;
   /** Marks moments on the time slider. */

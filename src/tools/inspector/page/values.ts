@@ -7,7 +7,7 @@ import { dim, formatNumber, h, link } from './dom.js';
  */
 const HIDDEN = /([\p{Cc}\p{Cs}\u061c\u200b\u200e\u200f\u2028-\u202e\u2060-\u2069\ufeff])/u;
 
-/** Text as it was stored. What could not be seen in it is shown as an escape. */
+/** Renders stored text, with invisible characters shown as escape sequences. */
 export function textNodes(text: string, keepsLines = false): readonly Node[] {
   return text.split(HIDDEN).flatMap((part, i): readonly Node[] => {
     if (part === '') return [];
@@ -69,7 +69,7 @@ function manyNode(
 
 const pad = (value: number, length = 2): string => String(value).padStart(length, '0');
 
-/** A time on the clocks here, with the same in UTC as its title. */
+/** Renders a time in the browser's time zone, with UTC as its tooltip. */
 export function timeNode(time: number): HTMLElement {
   const date = new Date(time);
   const day = `${pad(date.getFullYear(), 4)}-${pad(date.getMonth() + 1)}-${pad(date.getDate())}`;
@@ -81,7 +81,7 @@ export function timeNode(time: number): HTMLElement {
   );
 }
 
-/** The fields that a change gave other values. */
+/** Renders the old and new values of the changed fields. */
 export function changeNodes(fields: readonly FieldChange[], kind: string): readonly Node[] {
   return fields.map(({ name, before, after }) =>
     h(
@@ -95,7 +95,7 @@ export function changeNodes(fields: readonly FieldChange[], kind: string): reado
   );
 }
 
-/** The actor is second because it is often a UUID, which would leave no room for the command. */
+/** The `meta` properties shown first. The actor is second: it is often a UUID, which would crowd out the command. */
 const LEADING_META = ['command', 'actor'];
 
 /** The command and the actor of a batch, and then what else its `meta` says. */

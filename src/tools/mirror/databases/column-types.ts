@@ -1,4 +1,4 @@
-// Each value of the store has a form that the database accepts. A refused one would stop the mirror for good.
+// Every stored value must be encoded in a form that the database accepts, or the mirror would be stuck for good.
 
 import { toHex } from '../../../core/facade.js';
 import type { Database } from './database.js';
@@ -22,11 +22,11 @@ export const SQLITE_TYPES: Database['types'] = {
   boolean: { sql: 'boolean', encode: Number },
   int: { sql: 'integer', encode: (value) => value },
   number: { sql: 'real', encode: (value) => value },
-  // A column with a numeric type would round long digits (https://sqlite.org/datatype3.html#type_affinity).
+  // No declared type: a numeric one would round large values (https://sqlite.org/datatype3.html#type_affinity).
   bigint: { sql: '', encode: (value: bigint) => int64(value) ?? String(value) },
   date: { sql: 'text', encode: sortableDate },
   string: { sql: 'text', encode: withoutNul },
-  // node:sqlite binds an empty array that has no memory as null.
+  // Give an empty array a backing buffer, or node:sqlite binds it as null.
   bytes: { sql: 'blob', encode: (value: Uint8Array) => (value.length > 0 ? value : new Uint8Array(1).subarray(1)) },
   json: { sql: 'text', encode: jsonText },
 };
@@ -47,7 +47,7 @@ function numeric(value: bigint): string | null {
   return text.replace('-', '').length > NUMERIC_DIGITS_MAX ? null : text;
 }
 
-/** PostgreSQL has no year 0, and does not read the signed years of ISO 8601. */
+/** Formats a Date for PostgreSQL, which has no year 0, and does not parse the signed years of ISO 8601. */
 function timestamp(date: Date): string | null {
   const year = date.getUTCFullYear();
   if (Number.isNaN(year)) return null;
@@ -65,12 +65,12 @@ function sortableDate(date: Date): string | null {
   return date.toJSON();
 }
 
-/** PostgreSQL refuses NUL in `text` and `jsonb`, and the functions of SQLite take it for the end of a text. */
+/** Replaces NUL with U+FFFD. PostgreSQL refuses NUL in `text` and `jsonb`, and SQLite's functions stop at it. */
 function withoutNul(text: string): string {
   return text.toWellFormed().replaceAll('\0', '\uFFFD');
 }
 
-/** Names are sorted, so that equal values have equal texts. What JSON lacks becomes a string. */
+/** Encodes canonical JSON, with sorted keys. Values that JSON cannot represent become strings. */
 function jsonText(value: unknown): string {
   if (typeof value === 'string') return JSON.stringify(withoutNul(value));
   if (typeof value === 'bigint' || (typeof value === 'number' && !Number.isFinite(value))) return `"${value}"`;

@@ -4,7 +4,7 @@ import type { ColumnKind } from '../layout/columns.js';
 export type Query = (text: string, values?: readonly unknown[]) => Promise<readonly Readonly<Record<string, string>>[]>;
 
 export interface ColumnType {
-  /** As the catalog of the database spells it, in lower case. */
+  /** The type's name as the database's catalog spells it, in lower case. */
   readonly sql: string;
   /** Converts a value other than null to a parameter that the database accepts. It never throws. */
   encode(value: never): unknown;
@@ -19,7 +19,7 @@ export interface Relation {
 }
 
 export interface TypeChange {
-  /** Both are quoted. */
+  /** `table` and `column` are quoted identifiers. */
   readonly table: string;
   readonly column: string;
   readonly from: string;
@@ -39,7 +39,7 @@ export interface Database {
   parameter(index: number): string;
   /** The quoted name of a table, with its schema. */
   table(name: string): string;
-  /** Gives the same for two names that the database does not tell apart. */
+  /** Normalizes a name, so that names which the database treats as the same are equal. */
   fold(name: string): string;
   /** Commits if the work resolves. Transactions with the same lock run one at a time, across all processes. */
   transaction<A>(lock: string, work: (query: Query) => Promise<A>): Promise<A>;

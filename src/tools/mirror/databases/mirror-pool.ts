@@ -2,7 +2,7 @@
 //
 // Invariant: a mirror takes no connection from a pool that a log uses. Its transaction waits for the store, which needs
 // a connection to read old batches, to sync or to finish an erasure. It also waits for the locks of other mirrors that
-// do so. Those mirrors get their connections from a second pool, which differs from the first only in its limits.
+// do so. So such a mirror gets its connections from a second pool, which differs from the first only in its limits.
 
 import { isLogPool, settlesWithin } from '../../../core/facade.js';
 import type { Query } from './database.js';
@@ -33,7 +33,7 @@ export interface Pool {
 
 type PoolClass = new (options: object) => Pool;
 
-/** By these events of a pool, a program sets up its sessions, counts them, and logs their loss. */
+/** The events that are forwarded to the program's pool, whose listeners may set up, count or log connections. */
 const EVENTS = ['connect', 'acquire', 'release', 'remove', 'error'];
 
 /** The size of the second pool, unless the first one is smaller. */
@@ -44,7 +44,7 @@ const CLOSING_MS = 1000;
 
 const pools = new WeakMap<Pool, MirrorPool>();
 
-/** Without a listener, a lost connection ends the process. The next statement finds out. */
+/** A no-op error listener, without which a lost connection crashes the process. The next statement fails instead. */
 export function ignore(): void {}
 
 export class MirrorPool {
@@ -60,20 +60,20 @@ export class MirrorPool {
     pools.set(given, this);
   }
 
-  /** Call `leave` once for each call. */
+  /** Registers a mirror as a user of the pool. Match each call with one of `leave`. */
   static join(given: Pool): MirrorPool {
     const pool = pools.get(given) ?? new MirrorPool(given);
     pool.#mirrors++;
     return pool;
   }
 
-  /** The client has the listener `ignore` for errors. */
+  /** Checks out a client, with `ignore` attached as its error listener. */
   connect(timeoutMs: number): Promise<Client> {
     this.#timeoutMs = Math.max(this.#timeoutMs, timeoutMs);
-    // A pool that the program has ended refuses the call.
+    // If the program has ended its pool, use that one, so that the call fails.
     const pool = isLogPool(this.#given) && !this.#given.ending ? this.#updatedSecond() : this.#given;
     return new Promise((resolve, reject) => {
-      // With a callback, the listener is there before the connection can report an error.
+      // Use the callback form, so that the error listener is attached before the connection can emit an error.
       pool.connect((error, client) => {
         client?.on('error', ignore);
         return client === undefined ? reject(error!) : resolve(client);
@@ -94,7 +94,7 @@ export class MirrorPool {
       min: 0,
       max: Math.min(options.max, CONNECTIONS_MAX),
       allowExitOnIdle: true,
-      // pg counts the time in the queue, too. The program's limit applies in the client, which only counts connecting.
+      // A pool's timeout includes queueing, so use the mirror's. The program's own still limits each client's connect.
       connectionTimeoutMillis: this.#timeoutMs,
     };
     this.#second ??= secondPool(this.#given);
@@ -110,7 +110,7 @@ function secondPool(given: Pool): Pool {
   }
   const PgPool = baseClassOf(given);
   const pool = new PgPool({ ...given.options, Client: createClient });
-  // Without a listener, `emit` throws an error.
+  // Forward only the events that have listeners: an unhandled `error` event would throw.
   for (const event of EVENTS)
     pool.on(event, (...values) => given.listenerCount(event) > 0 && given.emit(event, ...values));
   return pool;

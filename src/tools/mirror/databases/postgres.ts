@@ -5,13 +5,13 @@ import { POSTGRES_TYPES } from './column-types.js';
 import { attempt, type Database, type Query, type Relation, type TypeChange } from './database.js';
 import { ignore, MirrorPool, type Client, type Pool } from './mirror-pool.js';
 
-/** A program may have set parsers of its own, or binary results, for all queries. */
+/** Reads all results as text, overriding any type parsers or binary mode that the program has configured. */
 const AS_TEXT = { getTypeParser: () => String };
 
 /** The time limit of statements doubles when one exceeds it, up to this factor: a large table takes long. */
 const TIMEOUT_FACTOR_MAX = 64;
 
-/** The server's limits free the lock of a process that hangs or is cut off. They end with the transaction. */
+/** Sets transaction-local timeouts, so that PostgreSQL frees the lock of a process that hangs or is cut off. */
 const SET_LIMITS =
   "select set_config('statement_timeout', $1, true), set_config('idle_in_transaction_session_timeout', $1, true)";
 
@@ -22,7 +22,7 @@ const INSPECT = `
   left join pg_catalog.pg_attribute a on a.attrelid = c.oid and a.attnum > 0 and not a.attisdropped
   where c.oid = to_regclass($1)`;
 
-/** A user's copy by `like … including all` has the mark, too, but its key has another name. */
+/** Finds a mirror's tables. Also checks the primary key's name, since `like … including all` copies the mark. */
 const MARKED_TABLES = `
   select c.relname::text as name from pg_catalog.pg_class c
   join pg_catalog.pg_namespace n on n.oid = c.relnamespace and n.nspname = $1
@@ -31,7 +31,7 @@ const MARKED_TABLES = `
 
 const INDEXES = 'select indexname::text as name from pg_catalog.pg_indexes where schemaname = $1 and tablename = $2';
 
-/** Keeps no state in a session, so a pooler may give each transaction another one. */
+/** The PostgreSQL adapter. It keeps no session state, so it works behind a pooler in transaction mode. */
 export class Postgres implements Database {
   readonly types = POSTGRES_TYPES;
   readonly same = 'is not distinct from';
@@ -75,7 +75,7 @@ export class Postgres implements Database {
       this.#timeoutFactor = 1;
       return result;
     } finally {
-      // Closing the connection rolls back, and the next one may reach a new primary.
+      // After a failure, close the connection: that rolls back, and the next connection may reach a new primary.
       client.release(!isCommitted);
       client.off('error', ignore);
     }

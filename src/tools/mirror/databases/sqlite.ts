@@ -20,7 +20,7 @@ export class Sqlite implements Database {
   readonly same = 'is';
   readonly temporary = 'temp';
   readonly #connection: SqliteDatabase;
-  /** The drivers free a statement only when it is collected, and the collector does not see its size. */
+  /** Caches prepared statements. The drivers free them only on garbage collection, which ignores their native size. */
   readonly #statements = new Map<string, ReturnType<SqliteDatabase['prepare']>>();
 
   constructor(connection: SqliteDatabase) {
@@ -46,7 +46,7 @@ export class Sqlite implements Database {
     return result;
   }
 
-  /** A file has one schema, and one writer at a time. */
+  /** Nothing to do: an SQLite file has one schema, and one writer at a time. */
   async prepareSchema(): Promise<void> {}
 
   async inspect(query: Query, name: string, mark: string): Promise<Relation | undefined> {
@@ -70,7 +70,7 @@ export class Sqlite implements Database {
     return rows.map((row) => row['name']!);
   }
 
-  /** SQLite cannot change a type, but both types of numbers hold any number. */
+  /** SQLite cannot change a column's type, but `integer` and `real` columns both hold any number. */
   changeType(_query: Query, { from, to }: TypeChange): Promise<boolean> {
     return Promise.resolve([from, to].every((type) => type === 'integer' || type === 'real'));
   }
@@ -96,7 +96,7 @@ export class Sqlite implements Database {
   readonly #query: Query = async (text, values = []) => {
     if (this.#statements.size === STATEMENTS_MAX) this.#statements.clear();
     const statement = this.#statements.get(text) ?? this.#connection.prepare(text);
-    // Only these are repeated often.
+    // Cache only statements with parameters: the others are rarely repeated.
     if (values.length > 0) this.#statements.set(text, statement);
     // better-sqlite3 refuses `all` for a statement without results.
     if (text.startsWith('select')) return statement.all(...(values as never[])) as Awaited<ReturnType<Query>>;

@@ -15,7 +15,7 @@ export interface FieldColumn extends Column {
   readonly aliases: readonly string[];
 }
 
-/** The primary key of every table. The fields of a key can be null, too long for an index, or contain NUL. */
+/** The surrogate primary key of every table. A row's own key can have nulls or NUL, or be too long for an index. */
 export const KEY_COLUMN: Column = { name: '_key', kind: 'string' };
 
 export const EVENT_COLUMNS: readonly Column[] = [

@@ -23,7 +23,7 @@ export interface Layout {
   /** The target tables, by their names in the store. */
   readonly tables: ReadonlyMap<string, Target>;
   readonly events: ReadonlyMap<string, Target>;
-  /** Changes with all that changes columns or values without a batch: names, types, defaults, migration steps. */
+  /** A digest of everything that can change columns or values without a batch: names, types, defaults, migrations. */
   readonly digest: string;
 }
 
@@ -34,7 +34,7 @@ export type Values = readonly unknown[];
 
 const RESERVED = /^(sqlite_|memoir_)/i;
 
-/** An entry of a B-tree in PostgreSQL has at most about 2,700 bytes. */
+/** Longer keys are hashed, since a B-tree entry in PostgreSQL has at most about 2,700 bytes. */
 const KEY_LENGTH_MAX = 200;
 
 export function layoutOf(

@@ -18,7 +18,7 @@ export function sqlNames(wanted: readonly string[], reserved: RegExp): string[] 
   const lowerCase = new Set(wanted.filter((name) => name === name.toLowerCase()));
   const taken = new Set<string>();
   return wanted.map((name) => {
-    // SQLite ignores case. Of names that differ only so, that in lower case stays, since it needs no quotes.
+    // SQLite ignores case. Of names that differ only in case, keep the lower-case one, which needs no quotes.
     const yields = !lowerCase.has(name) && lowerCase.has(name.toLowerCase());
     let free = yields || reserved.test(name) || !isValidName(name) ? substitute(name) : name;
     while (taken.has(free.toLowerCase())) free = substitute(free);

@@ -19,13 +19,13 @@ import { DifferentRows } from './different-rows.js';
 /** The number of batches that may be left for `finish`, which blocks the process. */
 const REST_MAX = 100;
 
-/** The warnings kept without `catchUp`. `later` covers every differing command, and the merge detects conflicts. */
+/** The kinds of warning kept without `catchUp`. The others are covered by `later`, or by the merge's conflict check. */
 const KINDS_WITHOUT_CATCH_UP = new Set<ReplayWarning['kind']>(['later', 'skipped', 'id', 'upgrade', 'undo']);
 
 /** Lets a merge replay the batches committed since the replay, with the same options. */
 export function replayLaterWith(target: ReplayTarget, settings: ReplaySettings): ReplayLater {
   return async (theirs, { catchUp, signal }) => {
-    // Manual edits are hidden from later commands, which would otherwise count both a refund and the corrected events.
+    // Hide manual edits from later commands, which could otherwise count both a manual refund and the corrected events.
     const edits = catchUp ? await editsOf(target, signal) : undefined;
     const copy = await target.copy(signal);
     const { signal: _, ...rest } = settings;

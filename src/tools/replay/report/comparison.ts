@@ -92,7 +92,7 @@ export function sameOutcome(original: RecordedOutcome, replayed: RecordedOutcome
   if (original.status === 'accepted')
     return replayed.status === 'accepted' && (!hasAnswer || sameCommonParts(original.value, replayed.value));
   if (replayed.status === 'accepted' || original.code !== replayed.code) return false;
-  // A server adds the names of the fields, which a replay does not.
+  // Ignore the `data` of a `UniqueViolation`: a server adds the field names, and a replay does not.
   if (replayed.code === 'UniqueViolation' && replayed.data === undefined) return true;
   // A server leaves out data that it cannot store.
   return original.data === undefined || sameCommonParts(original.data, replayed.data);

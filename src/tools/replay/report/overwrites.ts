@@ -11,7 +11,7 @@ import { programChanges } from '../running/program-changes.js';
 import type { ReplayTarget } from '../running/replay-target.js';
 import { pairByRow, type ChangePair, type Comparison } from './comparison.js';
 
-/** Call it for every repeated batch, in order, because it also updates the `differentRows` of the target. */
+/** Finds the corrections that a batch overwrites. Call it for every batch, in order: it updates `differentRows`. */
 export function findOverwrites(
   { parts, differentRows, firstDifference }: ReplayTarget,
   comparison: Comparison,
@@ -26,7 +26,7 @@ export function findOverwrites(
   function overwritesOfRow({ original, replayed: change }: ChangePair, name: string): readonly ReplayOverwrite[] {
     if (change?.kind !== 'update') return [];
     const { table, key } = change;
-    // A batch lacks a row that its command has saved without any change.
+    // If the original command saved the row unchanged, its batch has no change for it, so use `differentRows`.
     const stored = (original ?? differentRows.find(change))?.before;
     if (stored === undefined || original?.kind === 'delete') return [];
     const versions = [change.before!, change.after!, stored, original?.after ?? stored];

@@ -26,7 +26,7 @@ export class Tally {
   readonly #overwrites: ReplayOverwrite[] = [];
   #overwriteCount = 0;
   readonly #skipped: SkippedCommands;
-  /** True if a handler read an unrecorded user field. Recording it would fix that, so the verdict is not `same`. */
+  /** True if a handler read a user field that was not recorded. The verdict then cannot be `same`. */
   #lacksUserField = false;
 
   constructor(listMax: number, commands: readonly string[]) {

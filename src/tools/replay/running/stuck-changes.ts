@@ -7,7 +7,7 @@ import { rowId } from '../../../log/streams/net-changes.js';
 import type { FullParts } from '../../../store/full-parts.js';
 import { programChanges, programTableChanges } from './program-changes.js';
 
-/** Like `programChanges`, but includes stuck rows. Call it after the transaction's expiry, before any other write. */
+/** Like `programChanges`, plus rows that expiry cannot delete. Call it after expiry, before any other write. */
 export function changesAfterExpiry(parts: FullParts, batch: AnyBatch): readonly AnyChange[] {
   const ofBody = programChanges(parts, batch);
   if (!parts.expirer.hasStuckRows) return ofBody;
@@ -15,7 +15,7 @@ export function changesAfterExpiry(parts: FullParts, batch: AnyBatch): readonly 
     equalRows(before, parts.engine.tables.get(table)!.rowByKey(tupleOf(key))),
   );
   const written = new Set(ofBody.map(idOf));
-  // The store has cleared a reference, so the row is stuck only in the fork.
+  // The store's expiry has cleared a reference, so it succeeded there, and fails only in the fork.
   if (untouched.some((one) => one.after !== undefined && !written.has(idOf(one)))) return ofBody;
   const taken = new Set(untouched.map(idOf));
   return [...untouched, ...ofBody.filter((one) => !taken.has(idOf(one)))];

@@ -46,7 +46,7 @@ export class RecordSource implements CommandSource {
   }
 
   #unrecordedCommand(batch: AnyBatch): FoundCommand {
-    // The erasure of a cluster names a command, and can change the rows of sessions.
+    // An erasure is not a command, although in a cluster its batch names one, and can change session rows.
     if (erasesOf(batch) !== undefined) return undefined;
     const entry = entryOf(batch);
     const name = entry === undefined ? servedCommand(batch) : commandOfEntry(entry, this.#commands);
@@ -54,7 +54,7 @@ export class RecordSource implements CommandSource {
   }
 }
 
-/** A server without the option `record` leaves only the name of a command, and a row for its session or its id. */
+/** The name of a served command without a record. Such a batch is recognized by its session or command id row. */
 function servedCommand({ meta, changes }: AnyBatch): string | undefined {
   const name = meta['command'];
   const isServed = changes.some(({ table, after }) => after && (table === SESSIONS || table === COMMAND_IDS));

@@ -29,7 +29,9 @@ export interface PersistentState {
   /** The entries after the snapshot, and possibly a few before. */
   readonly log: readonly LogEntry[];
   readonly snapshot: StoredSnapshot | undefined;
-  /** The newest entry of a disk that this one has replaced. The node has promised it, so it votes as if it had it. */
+  /**
+   * The last entry on the disk that this one replaced. The node may have acknowledged it, so it votes as if it had it.
+   */
   readonly lost?: Position;
 }
 

@@ -19,7 +19,7 @@ const TIMEOUT_MS = 1000;
 /** The pause before a new leader is asked again for a read, in ms. */
 const RETRY_MS = 10;
 
-/** Gives a node of `openNode` the log of a simulated node of Raft, and is its consensus library. */
+/** The consensus library for a node of `openNode`, backed by a simulated Raft node. */
 export class HostRunner implements Runner, Consensus {
   readonly id: string;
   applied = 0;
@@ -28,7 +28,7 @@ export class HostRunner implements Runner, Consensus {
   /** The calls of the listener. They can take virtual time, so Raft does not wait for them. */
   readonly #calls = new SerialQueue();
   readonly #snapshots = new SerialQueue();
-  /** End the calls that wait while this node leads. */
+  /** Callbacks that reject the pending calls when this node loses its leadership. */
   readonly #leading = new Set<(error: Error) => void>();
   readonly #proposed = new Map<number, () => void>();
   #listener: ConsensusListener | undefined;
@@ -105,7 +105,7 @@ export class HostRunner implements Runner, Consensus {
       this.applied = last.index;
       this.#term = last.term;
       const isDue = this.applied - this.#snapshotIndex >= this.#parts.snapshotEvery;
-      // A node that has halted takes no snapshots, and has reported why.
+      // Ignore failures: a node that has halted takes no snapshots, and has already reported why.
       if (isDue && this.#snapshots.size === 0) this.compact(0).catch(() => undefined);
     });
   }
@@ -123,7 +123,7 @@ export class HostRunner implements Runner, Consensus {
   }
 
   #call(work: () => Promise<void>): void {
-    // A node that refuses a snapshot reports that itself.
+    // Ignore failures: a node that refuses a snapshot reports that itself.
     this.#calls.run(async () => (this.stopped.aborted ? undefined : work())).catch(() => undefined);
   }
 
@@ -224,7 +224,7 @@ export class HostRunner implements Runner, Consensus {
     return this.#parts.disk.state.snapshot?.index ?? 0;
   }
 
-  /** Also resolves after a crash, so that the node can end. */
+  /** Waits for a disk sync. Times out after a crash, so that the node can shut down. */
   #synced(): Promise<void> {
     return Promise.race([new Promise<void>((resolve) => this.#parts.disk.sync(resolve)), this.#sleep(TIMEOUT_MS)]);
   }

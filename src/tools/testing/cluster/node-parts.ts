@@ -26,7 +26,7 @@ export interface NodeParts {
   readonly committed: (entry: LogEntry) => void;
 }
 
-/** What a node of Raft passes its log to, from its start until it stops. */
+/** Applies the log of a Raft node, from the node's start until it stops. */
 export interface Runner {
   /** The index of the newest applied entry, including entries without data. */
   readonly applied: number;

@@ -9,9 +9,9 @@ const ENTRIES_MAX = 8;
 interface Follower {
   /** The index of the next entry to send. */
   next: number;
-  /** The newest index known to be replicated to it. */
+  /** The newest index known to be replicated to the follower. */
   match: number;
-  /** The newest round of heartbeats that it has answered. */
+  /** The newest round of heartbeats that the follower has answered. */
   round: number;
 }
 
@@ -322,7 +322,7 @@ export class RaftNode<R extends Runner = Runner> {
     return { index: this.#lastIndex, term: this.#termAt(this.#lastIndex) };
   }
 
-  /** The newest entry of the disk that was replaced, until the log is as recent again. */
+  /** The last entry lost with a replaced disk. Undefined once the log has caught up with it. */
   get #lost(): Position | undefined {
     const { lost } = this.#parts.disk.state;
     return lost !== undefined && isBefore(this.#last, lost) ? lost : undefined;

@@ -101,7 +101,7 @@ export class SimulatedNodes<N extends AsyncDisposable> extends Simulation<HostRu
   }
 
   protected override async step(until: number): Promise<boolean> {
-    // The nodes get as far as they can before the time goes on.
+    // Let the nodes' pending promises run before virtual time advances.
     await pause();
     if (this.#failure !== undefined) throw this.#failure;
     return super.step(until);

@@ -38,7 +38,7 @@ interface Server<R extends Runner> {
   node: RaftNode<R> | undefined;
 }
 
-/** A message, as what happens at the node that it reaches. */
+/** A message, represented as a function to run on the receiving node. */
 type Delivery<R extends Runner> = (receiver: RaftNode<R>) => void | Promise<void>;
 
 /** Servers that run Raft in virtual time, their network, and the faults of both. */

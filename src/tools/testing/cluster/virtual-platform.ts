@@ -3,8 +3,8 @@ import type { SeededRandom } from './seeded-random.js';
 import type { VirtualTimeScheduler } from './virtual-time-scheduler.js';
 
 /**
- * Runs work while the pauses and waits of all stores are in virtual time. Snapshots, folders and effects have them, and
- * in real time they would make each run of a seed another one.
+ * Runs `work` with the pauses and waits of all stores in virtual time. Snapshots, folders and effects use such waits,
+ * and in real time they would make runs with the same seed differ.
  */
 export async function inVirtualTime<A>(
   scheduler: VirtualTimeScheduler,

@@ -48,7 +48,7 @@ export function byteLogContract({ create, secondWriter }: ByteLogContractOptions
       try {
         await check(log, place);
       } finally {
-        // The check may have closed it, or made it fail.
+        // Ignore errors: the check may have closed the log, or made it fail.
         await log.close().catch(() => undefined);
         await place.remove?.();
       }

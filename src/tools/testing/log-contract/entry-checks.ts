@@ -2,7 +2,7 @@ import type { LogEntry, MemoirError } from '../../../core/facade.js';
 import { expectEqual, expectRejection } from './expectations.js';
 import { bodiesAfter, bodiesOf, SCHEMA, schemaOf, type LogCheck, type SecondWriter } from './log-check.js';
 
-/** Longer than a name, so that a log with small files has several. */
+/** Entry text that is long enough to make a log with small files span several of them. */
 const LONG = 'a text that is long enough for several files';
 
 export function entryChecks(secondWriter: SecondWriter): Readonly<Record<string, LogCheck>> {

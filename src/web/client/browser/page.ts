@@ -19,7 +19,7 @@ export interface PageListeners {
   readonly online: () => void;
   /** The page ends, or enters the back/forward cache. */
   readonly pagehide: () => void;
-  /** The page has loaded, or is back from that cache. */
+  /** The page has loaded, or was restored from the back/forward cache. */
   readonly pageshow: () => void;
   readonly visibilitychange: () => void;
 }
@@ -28,7 +28,7 @@ export interface PageListeners {
 export class LeaveGuard {
   readonly #ask = (event: Event): void => event.preventDefault();
 
-  /** There is no listener while it is off, since one can keep a page out of the back/forward cache. */
+  /** Adds or removes the `beforeunload` listener. An idle one could keep the page out of the back/forward cache. */
   set(isOn: boolean): void {
     if (isOn) page.addEventListener?.('beforeunload', this.#ask);
     else page.removeEventListener?.('beforeunload', this.#ask);

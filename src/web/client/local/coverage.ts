@@ -1,8 +1,8 @@
-// Tells which rows a client is sure to hold.
+// Determines for which ranges a client is certain to hold every row.
 //
-// The server sends, for each part of a query, the first `limit` rows in its order. So a client that runs that part on
-// the server's rows finds either fewer, and holds all that meet its condition, or the last one up to which it does.
-// Waiting commands change only rows that the client holds, so both remain true with their effects.
+// For each part of a query, the server sends the first `limit` rows in order. If it has sent fewer, the client holds
+// all rows that meet the condition. Otherwise it holds all of them up to the last row sent. This stays true after
+// optimistic updates, because waiting commands change only rows that the client holds.
 
 import {
   compileCondition,
@@ -27,15 +27,15 @@ import type { MirrorReference, MirrorTable, Row } from '../../protocol/mirror-ta
 /** Some rows of a table. */
 export interface Range {
   readonly table: string;
-  /** The values that these fields have in all of them. */
+  /** The field values that all rows of the range share. */
   readonly fixed: Row;
-  /** Further conditions that all of them meet. */
+  /** Further conditions that all rows of the range meet. */
   readonly conditions?: readonly Condition[];
   readonly order?: readonly OrderTerm[] | undefined;
   readonly after?: Selection['after'];
 }
 
-/** How much of a range the client holds: all, the rows up to one in the order of the range, or none for sure. */
+/** How much of a range the client is certain to hold: all rows, those up to the given row, or none (undefined). */
 export type Reach = 'all' | Row | undefined;
 
 export const compiledRows = cached((selection: Selection) => withoutPauses(compileRows(selection)));
@@ -97,7 +97,11 @@ class Part {
     return found;
   }
 
-  /** @param open those of the conditions with a `$has` that the client can decide only for rows of a part with them */
+  /**
+   * Returns how much of a range this part covers.
+   *
+   * @param open the `$has` conditions that the client cannot evaluate locally. The part must have them, too.
+   */
   reach({ fixed, conditions = [], order, after }: Range, open: readonly Condition[]): Reach {
     const { key, limit, after: ownAfter, order: ownOrder } = this.selection;
     const isImplied = (condition: Condition): boolean =>
@@ -114,7 +118,7 @@ class Part {
     if (rows === undefined || rows.length < limit) return rows && 'all';
     const isFixedHere = (field: string): boolean =>
       key.includes(field) || equalPlain(rows.at(-1)?.[field], fixed[field]);
-    // A last row outside of the range would say nothing about it.
+    // The part's last row bounds the range only if both fix the same fields and have the same order.
     const isComparable = Object.keys(fixed).every(isFixedHere) && equalPlain(varying(order), varying(ownOrder));
     return order !== undefined && isComparable ? rows.at(-1) : undefined;
   }
@@ -167,7 +171,7 @@ export class Coverage {
     return references.find(({ to, fields }) => equalPlain([to, fields, this.#tables.get(to)!.primaryKey], target));
   }
 
-  /** @param view has the effects of the commands that have run so far */
+  /** How much of a range the client holds. @param view includes the effects of the commands run so far */
   reach(range: Range, view: object): Reach {
     const isWhole = (table: string): boolean => this.reach({ table, fixed: {} }, view) === 'all';
     const open = (range.conditions ?? []).filter((one) => !linksOf(one).flatMap(tablesOf).every(isWhole));
@@ -182,7 +186,7 @@ export class Coverage {
     return furthest;
   }
 
-  /** True if the range is one row that the client has, or only has rows that refer to one which a command has made. */
+  /** True if the range is a single known row, or if all its rows refer to a row that a waiting command inserted. */
   #isKnownByKey({ table, fixed }: Range, view: object): boolean {
     const { primaryKey, references } = this.#tables.get(table)!;
     const key = compileKey(primaryKey)(fixed);

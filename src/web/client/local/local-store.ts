@@ -21,7 +21,7 @@ export interface ServerRow {
   readonly table: string;
   /** The values of its primary key. */
   readonly key: readonly unknown[];
-  /** Undefined if the client is not to hold it. */
+  /** Undefined if the client must delete the row. */
   readonly row: Row | undefined;
 }
 
@@ -49,7 +49,7 @@ interface Overlay {
   /** The state before these commands. */
   readonly view: View<Tables>;
   readonly coverage: Coverage;
-  /** The rows that they have changed, by table and `idOfRow`. */
+  /** The rows that the waiting commands have changed, by table and `idOfRow`. */
   readonly changes: Map<string, Map<string, ServerRow & { after: Row | undefined }>>;
 }
 
@@ -75,7 +75,7 @@ export class LocalStore {
       ...options,
       tables: Object.fromEntries(tables.map(({ name, table }) => [name, table])),
       constraints: 'external',
-      // Without history, a row that the server has erased is gone here, too.
+      // Keep no history, so that a row which the server erases leaves no trace on the client.
       keep: { batches: 0 },
       rowBytesMax: Infinity,
       // Next.js refuses to prerender a page that calls `Date.now`, and nothing here depends on the time.
@@ -122,7 +122,7 @@ export class LocalStore {
     }
   }
 
-  /** What is certain of a synced query's result on the local rows. */
+  /** Returns a synced query's local result, truncated or marked as loading where it may depend on unsynced rows. */
   resultOf(selection: Selection, local: unknown, groups?: RelatedGroups): Synced<unknown> {
     const fill = (run: Run): unknown => groups!.fill(selection, local, run, this.#overlay?.coverage.server ?? run);
     const value = groups ? this.store.read((view) => fill(new Run(view))) : local;

@@ -14,7 +14,7 @@ const IGNORED_TIMERS: TimerStatements = { schedule() {}, unschedule() {}, retry(
 export class NeedsServer extends Error {}
 
 /**
- * Runs a command with a `tx` that allows only what gives the server's answer here, too.
+ * Runs a command optimistically. Its `tx` allows only operations that give the same result as on the server.
  *
  * @param at when the command was made
  * @throws `NeedsServer`, even if the command catches that error
@@ -75,9 +75,9 @@ class GuardedTable {
       get: (writer, member) => {
         if (typeof member === 'string' && Object.hasOwn(methods, member)) return methods[member];
         const value: unknown = Reflect.get(writer, member);
-        // A query reads through the methods. A large table makes it choose an index, whose range may be synced.
+        // Report a huge table, so that the query planner picks an index range, which may be synced, over a full scan.
         if (member === 'statistics') return { ...(value as object), rows: 2 ** 30 };
-        // Anything else may read any row, and all but `size` any field.
+        // Other members may read any row, so the whole table must be synced. All but `size` may read hidden fields.
         const { name, hidden } = this.#table;
         if (member !== 'size' && hidden.length > 0) this.#giveUp(`it may read hidden fields of ${name}`);
         this.#needAll(this.#rangeOf());
@@ -120,7 +120,7 @@ class GuardedTable {
     return (Reflect.get(this.#writer, method) as Method).apply(this.#writer, [...args]);
   }
 
-  /** A row that the client lacks is missing only if the range of its key is synced. */
+  /** Checks the result of a lookup. "Not found" is reliable only if the range of the key is fully synced. */
   #found(row: unknown, index: unknown, key: unknown): unknown {
     if (row === undefined) this.#needAll(this.#rangeOf(index, key));
     return this.#guard(row);
@@ -132,7 +132,7 @@ class GuardedTable {
     return this.#call(method, ...args);
   }
 
-  /** The row at one end of a range needs only the rows up to it, as a list with a limit has them. */
+  /** Runs `first` or `last`. The range need only be synced up to the row found, as by a query with a limit. */
   #atEnd(method: 'first' | 'last', given: readonly unknown[]): unknown {
     const { index, reverse, range, args } = this.#readArguments(given);
     const order = this.#table.orderOf(index, (method === 'last') !== reverse);
@@ -165,7 +165,7 @@ class GuardedTable {
     return this.#giveUp(`it reads rows of ${this.#table.name} that are not synced`);
   }
 
-  /** A copy of a row that notices reads of its hidden fields. A spread leaves them out. */
+  /** Copies a row, with getters that abort the local run if a hidden field is read. Spreading skips them. */
   readonly #guard = (row: unknown): unknown => {
     const { name, hidden } = this.#table;
     if (row === undefined || hidden.length === 0) return row;

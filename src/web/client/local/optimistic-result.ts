@@ -1,8 +1,8 @@
-// On the server's rows, a synced query gives the server's result. With the effects of commands, it may need rows that
-// the client lacks: the one that moves up into a limit, or the related rows of one that enters the result. Rows of
-// other queries would take their place. So a list ends where the client's knowledge ends, and a result that lacks
-// anything else is marked as incomplete. So is one in which commands have left a reference without its row, unless
-// their delete cascades: then the rows that refer to it are left out.
+// On the server's rows, a synced query gives the server's result. After optimistic updates, it may need rows that the
+// client lacks: the next row beyond a limit, or the related rows of a row that enters the result. Rows synced for other
+// queries must not fill such gaps. So a list is truncated after its last certain row, and a result that lacks anything
+// else is marked as incomplete. A dangling reference left by a command also makes the result incomplete, unless the
+// delete cascades: then the referring rows are omitted.
 
 import {
   ALWAYS,
@@ -38,7 +38,7 @@ const compiledExists = cached(({ table, where, key }: Source) => compileRead({ t
 const unfiltered = cached(({ table, key }: Source): Source => ({ table, key, where: ALWAYS }));
 const referrers = cached(({ table, fields }: MirrorReference): Source => ({ table, key: fields, where: ALWAYS }));
 
-/** The check of one result. */
+/** Determines which part of one query result is certain after optimistic updates. */
 export class OptimisticResult {
   isComplete = true;
   readonly value: unknown;
@@ -63,11 +63,11 @@ export class OptimisticResult {
     this.value = this.#mayBeUncertain(selection) ? this.#cut(selection, [], value) : value;
   }
 
-  /** Looks only at the changed rows, so that most commands cost nothing for the other rows of a long result. */
+  /** True if commands may have made the result uncertain. Checks only changed rows, to stay fast for long results. */
   #mayBeUncertain(selection: Selection): boolean {
     if (selection.group !== undefined) return false;
     const rows = this.#movedRows(selection);
-    // All parts are looked at, since each can make the result incomplete.
+    // Do not short-circuit: each call may clear `isComplete`.
     const isRelatedUncertain = selection.with.map((included) => this.#mayBeUncertain(included)).includes(true);
     const lacksRelated = (row: Row): boolean =>
       selection.with.some((included) => {
@@ -80,7 +80,7 @@ export class OptimisticResult {
     return isRelatedUncertain || (selection.limit < Infinity ? rows.length > 0 : rows.some(lacksRelated));
   }
 
-  /** Ends each list at the last row that is certain. What needs no change keeps its identity. */
+  /** Truncates each list after its last certain row. Unchanged values keep their object identity. */
   #cut(selection: Selection, key: Key, value: unknown): unknown {
     const { order, after, one, limit } = selection;
     if (limit === 0) return value;
@@ -96,7 +96,7 @@ export class OptimisticResult {
     return kept.length === results.length && kept.every((result, i) => result === results[i]) ? value : kept;
   }
 
-  /** Undefined if the server will delete the row, together with one that it refers to. */
+  /** Truncates the related lists of a row. Returns undefined if the server will delete the row by cascade. */
   #cutRelated({ table, with: included }: Selection, row: Row, result: Row): Row | undefined {
     const wasComplete = this.isComplete;
     let kept = result;
@@ -110,7 +110,7 @@ export class OptimisticResult {
       const related = this.#cut(one, key, result[one.name]);
       const isCut = related !== result[one.name];
       if (related === null && this.#cascades(table, one, key, isCut)) {
-        // What a row lacks does not matter if it is not shown.
+        // The row is omitted, so its missing related rows do not make the result incomplete.
         this.isComplete = wasComplete;
         return undefined;
       }
@@ -120,8 +120,8 @@ export class OptimisticResult {
   }
 
   /**
-   * For a relation that gives null: true if commands have deleted its row, and the server will delete those that refer
-   * to it. If they break the reference in another way, the result is incomplete.
+   * Called for a relation whose value is null. Returns true if commands have deleted the related row, and that delete
+   * will cascade on the server. If they break the reference in another way, marks the result as incomplete.
    */
   #cascades(table: string, link: Link, key: Key, isLeftOut: boolean): boolean {
     const reference = this.#coverage.referenceOf(table, link);
@@ -131,12 +131,12 @@ export class OptimisticResult {
       if (reference.onDelete === 'restrict') this.isComplete = false;
       return reference.onDelete === 'cascade';
     }
-    // The server has null, too, for a row that fails a `where`, or that a rule hides from a reference of its own.
+    // Null is also the server's result if the related row fails a `where`, or an access rule hides it.
     this.isComplete &&= conjunctsOf(link.where).length > 0 || exists(referrers(reference), key, server);
     return false;
   }
 
-  /** True if the server has sent the groups of a row, or if the client holds all that they are made of. */
+  /** True if the server has sent a row's related groups, or the client holds all rows needed to compute them. */
   #knowsGroups(included: Included, row: Row, key: Key): boolean {
     if (this.#groups?.of(included, row) !== undefined) return true;
     const { where, group } = included;
@@ -147,7 +147,7 @@ export class OptimisticResult {
     return !readsOtherRows || !exists(unfiltered(included), key, this.#run);
   }
 
-  /** The rows, in both versions, that may have another place in a result than on the server, or other related rows. */
+  /** The old and new versions of rows whose place in the result, or whose related rows, commands may have changed. */
   #movedRows(source: Source & Partial<Selection>): readonly Row[] {
     const { key: own, where, order = [], with: included = [] } = source;
     const fields = [own, fieldsIn(where), ...order.map(({ path }) => path), ...included.map(({ from }) => from)].flat();
@@ -158,7 +158,7 @@ export class OptimisticResult {
       ...changes.flatMap(({ after }) => (after ? [after] : [])),
       ...linksOf(where).flatMap((link) => this.#rowsWithOtherHas(source, link)),
     ];
-    // A `$has` is true if the client holds such a row, but false only if it holds all that could be one.
+    // Treat a `$has` as possibly true unless no local row matches and the client holds all candidate rows.
     const mayMatch = compileCondition(where, (link) => (row) => {
       const key = compileKey(link.from)(row);
       return key !== undefined && (exists(link, key, this.#run) || !this.#holdsAll(rangeOf(link, key)));

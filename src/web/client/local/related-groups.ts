@@ -13,12 +13,12 @@ export class RelatedGroups {
   /** The groups, by their part of the query, and by the id of the key that relates them. */
   readonly #values = new Map<Included, Map<unknown, unknown>>();
 
-  /** @param result that of the query for the groups */
+  /** @param result the server's result for the `groups` part of the split query */
   constructor(selection: Selection, result: unknown) {
     this.#collect(selection, result);
   }
 
-  /** Undefined unless the row has this key in the server's result. */
+  /** The groups related to a row. Undefined if the server's result has none for the row's join key. */
   of(included: Included, row: Row): unknown {
     return this.#values.get(included)?.get(idOfAll(keyOf(included)(row) ?? []));
   }
@@ -26,12 +26,13 @@ export class RelatedGroups {
   /**
    * Puts the server's groups into a result on the local rows, replacing groups computed from partial data.
    *
-   * @param server gives the groups of other keys. With waiting commands, a count would go back when the server sends it
+   * @param server computes the groups of keys that the server has not sent. It ignores waiting commands, since a count
+   * that included them would jump back when the server's count arrives.
    */
   fill(selection: Selection, value: unknown, run: Run, server: Run, key: Key = []): unknown {
     const results = listOf(selection, value);
     if (results.length === 0) return value;
-    // A result may lack the fields of the keys.
+    // Read the full rows again, since `select` may have omitted the join keys from the result.
     const filled = compiledRows(selection)(run, key, selection.after).map((row, i) => {
       const result = results[i]!;
       const related = selection.with.filter(hasGroups).map((one) => {

@@ -27,7 +27,7 @@ export interface ReplicaParts {
 /** What a client shows: a state of the server, and on top of it the commands that this state lacks. */
 export class ClientReplica {
   state: ServerState | undefined;
-  /** How often the server has replaced all rows, as it does for other rights or another lineage. */
+  /** How many times the server has replaced all rows, as after a change of access rights or of lineage. */
   wholeStates = 0;
   /** The local store is replaced when other fields become hidden. */
   local: LocalStore;
@@ -84,7 +84,7 @@ export class ClientReplica {
       changed = new Map([...local.serverRows(), ...changed]);
       local = new LocalStore(this.#parts.options, state.hidden);
     }
-    // Commands can read other rows when other queries are synced.
+    // Also rerun the commands if the synced queries have changed, since that changes which rows they can read.
     const isRerun = local !== this.local || changed.size > 0 || state.served !== this.state?.served;
     local.store.together(() => {
       if (isRerun) local.rewind(changed);
@@ -98,13 +98,13 @@ export class ClientReplica {
     });
   }
 
-  /** Call for the command that was added last. */
+  /** Applies the most recently queued command optimistically. */
   showNew(command: QueuedCommand): void {
     this.#shown.push(command);
     this.#applyOptimistic(command);
   }
 
-  /** Runs a handler with another `tx` and input, and keeps none of its effects. Returns what has ended the run. */
+  /** Dry-runs a handler with an adapted `tx` and input, and rolls it back. Returns the error that ended the run. */
   tryOut(command: QueuedCommand, adaptTx: (tx: object) => object, adaptInput: (input: unknown) => unknown): unknown {
     const body = (tx: object): never => {
       this.#parts.commands.run(command, adaptTx(tx), adaptInput);
@@ -121,7 +121,7 @@ export class ClientReplica {
   showCommands(): void {
     const { queue } = this.#parts;
     queue.settle((command) => isForeign(command.madeIn, this.state) || includes(this.state, command) === true);
-    // A state that says nothing about this tab is older than it.
+    // A state that does not mention this tab predates it, and so cannot include this tab's commands.
     const isIncluded = (command: QueuedCommand) => includes(this.state, command) ?? !queue.isOwn(command);
     const due = queue.all.filter((command) => this.#belongsHere(command) && !isIncluded(command));
     const canContinue = this.#shown.every((command, i) => command === due[i]);
@@ -132,7 +132,7 @@ export class ClientReplica {
     this.#shown = due;
   }
 
-  /** Another tab that has yet to learn its store may be in another one. */
+  /** True if a command is for the current store. One without an origin, from another open tab, may not be. */
   #belongsHere(command: QueuedCommand): boolean {
     const { queue } = this.#parts;
     if (command.madeIn !== undefined) return !isForeign(command.madeIn, this.state);
@@ -148,7 +148,7 @@ export class ClientReplica {
     } catch (error) {
       const reason = error instanceof NeedsServer ? error.message : `it fails on the client: ${messageOf(error)}`;
       const isExpected = error instanceof NeedsServer || error instanceof Rejection || error instanceof MemoirError;
-      // Later, since the program may call the client, which is in the middle of an update.
+      // Defer `onError`: it may call the client, which is in the middle of an update.
       if (!isExpected && reason !== this.#reasons.get(command)) queueMicrotask(() => options.onError(error));
       this.#reasons.set(command, reason);
     }

@@ -12,7 +12,7 @@ type Named = Pick<ServerState, 'store'>;
 export interface ServerState extends SyncStart {
   /** The subscriptions of the stream that sent this state. */
   readonly subscriptions: readonly Subscribed[];
-  /** The digest of the tables of the client that has received it. */
+  /** The digest of the table definitions of the client that received this state. */
   readonly tables?: string;
   /** The name of its store, if the server has chosen that among many. */
   readonly store?: string | undefined;
@@ -47,7 +47,7 @@ export function stateAfter(
   };
 }
 
-/** The results of a state, by their indexes among other subscriptions. */
+/** Re-indexes the results of a state to match another list of subscriptions. */
 function resultsFor(subscriptions: readonly Subscribed[], state: ServerState | undefined): ServerState['results'] {
   const byKey = new Map(Object.entries(state?.results ?? {}).map(([i, one]) => [state!.subscriptions[+i]!.key, one]));
   return Object.fromEntries(subscriptions.flatMap(({ key }, i) => (byKey.has(key) ? [[i, byKey.get(key)]] : [])));
@@ -93,7 +93,7 @@ export function includes(state: ServerState | undefined, command: QueuedCommand)
   if (state === undefined) return false;
   const applied = state.applied[client];
   if (applied !== undefined && applied >= sequence) return true;
-  // A server forgets the tabs that have been silent for long.
+  // Also compare positions, since the server drops long-inactive tabs from `applied`.
   if (acceptedAt !== undefined && hasReached(state.position, acceptedAt)) return true;
   if (applied !== undefined || sentAt === undefined || (ANY_CLIENT in state.applied && state.stream !== undefined))
     return false;

@@ -72,7 +72,7 @@ function keyFields({ with: included }: Selection): string[] {
   return [...new Set(included.flatMap((one) => (isRows(one) ? [] : one.from)))];
 }
 
-/** True if a relation in the query for the groups has the name of such a field, which the result would then lack. */
+/** True if a relation with groups has the same name as a join field, and so would overwrite it in the result. */
 function replacesKey(selection: Selection): boolean {
   const fields = keyFields(selection);
   return selection.with.filter(hasGroups).some((one) => fields.includes(one.name) || replacesKey(one));

@@ -7,9 +7,9 @@ import type { ServerRows } from '../local/local-store.js';
 import type { ServerState } from '../local/server-state.js';
 import { ServerError, type Post } from './transport.js';
 
-/** Tells a server which tables the client has, and checks the rows of one that does not read that. */
+/** Sends the client's table definitions to the server, and validates rows from servers that ignore them. */
 export class ClientDefinitions {
-  /** Stands for all tables. */
+  /** One digest of all table definitions. */
   readonly digest: string;
   readonly #tables: ReadonlyMap<string, WireTable>;
   readonly #checks: ReadonlyMap<string, CheckRow>;
@@ -46,7 +46,7 @@ export class ClientDefinitions {
 
   /** Call for each update, with the state after it. @throws `ServerError` if it has a row that does not fit */
   receive({ start, put = {}, results = {} }: SyncUpdate, { versions, hidden, subscriptions }: ServerState): void {
-    // A client cannot see `migrate` steps. It takes the first version that it gets of a table for its own.
+    // A client cannot see `migrate` steps, so it adopts the first version that a server reports for each table.
     if (start !== undefined) this.#versions = new Map([...Object.entries(versions ?? {}), ...this.#versions]);
     // A server that reports versions has checked the rows.
     if (versions !== undefined) return;

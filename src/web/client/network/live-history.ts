@@ -13,7 +13,7 @@ export interface HistoryParts {
   readonly statuses: Observable<ClientStatus>;
   /** Plain data that changes when a batch may have added to the history. */
   readonly version: () => unknown;
-  /** Plain data that changes when any part of the history may have, such as after an erasure or with other rights. */
+  /** A value that changes when existing history may have changed, as after an erasure or new access rights. */
   readonly epoch: () => unknown;
   readonly read: (signal: AbortSignal) => Promise<HistoryResponse>;
   readonly onError: (error: unknown) => void;
@@ -25,7 +25,7 @@ export function liveHistory(parts: HistoryParts): Observable<SyncedHistory<unkno
     let last: HistoryResponse | undefined;
     /** Undefined while the client is not online. */
     let seen: { readonly epoch: unknown; readonly version: unknown } | undefined;
-    /** The states of the last answer in this epoch, and of the last change that the stream has shown. */
+    /** The positions of the last history response in this epoch, and of the last change seen on the sync stream. */
     let answered: Position | undefined;
     let needed: Position | undefined;
     const loop = new RetryLoop(async ({ signal }) => {

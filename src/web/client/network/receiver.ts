@@ -47,7 +47,7 @@ export class Receiver {
   #isOnline = false;
   /** False if the resume data, which repeat the queries of the last stream, have made a request too large. */
   #sendsResume = true;
-  /** True if the server's log has lost its end, but has kept its lineage. */
+  /** True if the server's log has lost its newest batches, but has kept its lineage. */
   #isRewound = false;
   /** How often in succession the server has refused a query with `ProjectionStale`. */
   #staleAnswers = 0;
@@ -85,7 +85,7 @@ export class Receiver {
     if (isDue && !this.#knowsTabs()) this.loop.wake();
   }
 
-  /** Sends a request, unless the stream is as it should be. Returns true if another one is needed at once. */
+  /** Sends a sync request, unless the open stream is up to date. Returns true if another is needed at once. */
   async #request(attempt: Attempt): Promise<boolean> {
     const { signal } = attempt;
     const { replica, storage, definitions, tables } = this.#parts;
@@ -141,7 +141,7 @@ export class Receiver {
     return state.stream !== undefined || this.#clients().every((client) => client in state.applied);
   }
 
-  /** The tabs on which a stream has to report. If there are too many, the later ones have not been sent yet. */
+  /** The ids of the tabs whose progress the stream must report. Tabs beyond the limit have only unsent commands. */
   #clients(): readonly string[] {
     const { queue, storage } = this.#parts;
     const others = storage ? [ANY_CLIENT, ...queue.all.map(({ client }) => client)] : [];

@@ -8,12 +8,12 @@ const BACKOFF: Backoff = { firstMs: 100, maxMs: 10_000, jitter: 'equal' };
 /** A connection that is silent for this long counts as lost: after a sleep, nothing else reports that. */
 export const SILENCE_MS_MAX = 2.5 * HEARTBEAT_MS;
 
-/** One use of the network. */
+/** One attempt at a request. */
 export interface Attempt {
   readonly signal: AbortSignal;
   /** Call when bytes have arrived. */
   readonly heard: () => void;
-  /** Call when an answer of the server was of use. */
+  /** Call after a successful response, to reset the backoff. */
   readonly succeeded: () => void;
 }
 
@@ -87,7 +87,7 @@ export class RetryLoop {
       this.problem = undefined;
     };
     try {
-      // Calls of the same turn share a request.
+      // Wait one microtask, so that calls in the same tick share a request.
       await Promise.resolve();
       while (isCurrent() && this.#hasWork) {
         this.#hasWork = false;

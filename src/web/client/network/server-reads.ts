@@ -7,7 +7,7 @@ import type { ServerQueryOptions } from '../client-types.js';
 import { isOlder } from '../local/server-state.js';
 import { serverIsBehind } from './transport.js';
 
-/** The waits before a request is repeated that a lagging process has answered, in ms. */
+/** The delays before retrying a request that a lagging server process has answered with an old state, in ms. */
 const WAITS_MS = [50, 150, 400, 1400];
 
 interface QueryResponse {
@@ -19,7 +19,7 @@ interface QueryResponse {
   readonly versions?: object;
 }
 
-/** The requests that read once. None of them returns an older state than the client has seen. */
+/** One-off reads from the server. They never return an older state than the client has already seen. */
 export class ServerReads {
   readonly #definitions: ClientDefinitions;
   #newest: Position | undefined;
@@ -28,7 +28,7 @@ export class ServerReads {
     this.#definitions = definitions;
   }
 
-  /** Call with each position of the present that the server reports. */
+  /** Records a position that the server has reported for its current state. */
   see(position: Position, isRewound = false): void {
     if (isRewound || !isOlder(position, this.#newest)) this.#newest = position;
   }

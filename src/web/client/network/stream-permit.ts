@@ -16,7 +16,7 @@ export class StreamPermit {
   isHeld = false;
   readonly #url: string | URL;
   readonly #lock = new LockHolder();
-  /** The visibility for which it was asked for last. */
+  /** The tab's visibility when it last requested a permit. */
   #kind: keyof typeof PERMITS | undefined;
 
   constructor(url: string | URL) {

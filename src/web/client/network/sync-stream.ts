@@ -20,7 +20,7 @@ export interface Update {
 
 /** The answer to one request to `sync`. */
 export class SyncStream {
-  /** True if the answer says that another stream was changed instead. */
+  /** True if the server has updated the subscriptions of an open stream, instead of opening this one. */
   isChange = false;
   /** The state after all messages that were read. */
   state: ServerState | undefined;
@@ -92,7 +92,7 @@ export class SyncStream {
     else if (message.type === 'state' || message.type === 'delta') this.#add(message);
     else if (message.type === 'heartbeat' && this.state !== undefined) this.#add({ ...message, type: 'delta' });
     else if (message.type === 'error') {
-      // The rows stay as they are. The next update would drop those of the query.
+      // Fail the whole stream, so that the client keeps its rows. The next update would delete this query's rows.
       if (needOf(message.problem) === 'reload') throw new ServerError(message.problem);
       if (message.subscription === undefined) this.#end = new ServerError(message.problem);
       else this.#errors.set(message.subscription, message.problem);

@@ -27,7 +27,7 @@ export class ServerError extends Error {
   }
 }
 
-/** True if a request can never pass as it is. The 400 of a proxy does not say that: it may be about a cookie. */
+/** True if retrying the same request can never succeed. A proxy's 400 does not count: a cookie may cause it. */
 export function isUnreadable({ status, reason }: Problem): boolean {
   return status === 413 || reason === 'RequestInvalid';
 }
@@ -41,7 +41,7 @@ export function needOf(problem: Problem | undefined): ClientStatus['needs'] {
     : undefined;
 }
 
-/** A page's module with a relative `url` also runs in server-side rendering, where `fetch` cannot resolve it. */
+/** True during server-side rendering with a relative `url`, which `fetch` cannot resolve there. */
 export function isRelativeOnServer({ url, fetch: send }: ConnectOptions<Tables, unknown>): boolean {
   return send === undefined && !('location' in globalThis) && !/^[a-z][\w+.-]*:/i.test(String(url));
 }
@@ -54,13 +54,13 @@ export const URL_INVALID: Problem = {
   detail: 'the url of the client is invalid here: a relative one works only in a browser',
 };
 
-/** Node's `fetch` fails with the error of `new URL` as its cause. */
+/** Rethrows an error of `fetch`, as `URL_INVALID` if the URL is at fault. Node reports that in `cause`. */
 function explainFailure(error: unknown): never {
   const { code } = ((error as Error | undefined)?.cause ?? error ?? {}) as { readonly code?: unknown };
   throw code === 'ERR_INVALID_URL' ? new ServerError(URL_INVALID) : error;
 }
 
-/** The error for an answer that is of an older state than the client has seen. */
+/** The error for a response that reflects an older state than the client has already seen. */
 export function serverIsBehind(): ServerError {
   const detail = 'the server has yet to reach the state that this client has seen';
   return new ServerError({ title: 'Service Unavailable', status: 503, code: 'OffsetInFuture', detail });
@@ -117,16 +117,16 @@ export function poster(
     if (response.status === 200) return response;
     const problem = await problemIn(response);
     const { [problem.path ?? '']: refused, ...rest } = body as Readonly<Record<string, unknown>>;
-    // Only for this request: the next one may reach another server.
+    // Retry without the refused member, but only this request: the next one may reach a newer server.
     if (problem.status === 400 && refused !== undefined && OPTIONAL_MEMBERS.includes(problem.path!))
       return post(path, rest, signal, store);
     throw new ServerError(problem);
   };
-  // A cookie is shared, so somebody else may be logged in by now.
+  // Send the expected user id: tabs share cookies, so another user may be logged in by now.
   return (path, body, signal, store) => post(path, { ...body, user: user.id }, signal, store);
 }
 
-/** A proxy can answer in the server's place, with a page. */
+/** Reads the problem details of an error response, or builds them if it has none, such as a proxy's error page. */
 async function problemIn(response: Response): Promise<Problem> {
   const { status, statusText, headers } = response;
   const text = await response.text();

@@ -20,7 +20,7 @@ export function isUndo(name: string): boolean {
 export class ClientCommands {
   readonly #definitions: ReadonlyMap<string, Definition>;
   readonly #user: User;
-  /** The commands whose input was the same at two readings. */
+  /** The commands whose input has been parsed twice with equal results. */
   readonly #stable = new WeakSet<QueuedCommand>();
 
   constructor(commands: Commands<Tables>, user: User) {

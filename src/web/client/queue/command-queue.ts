@@ -20,8 +20,8 @@ import { readWire } from '../../protocol/wire-values.js';
 import type { WaitingCommand } from '../client-types.js';
 
 /**
- * Identifies the store of a state or a command. The name counts, since a restore gives a store another lineage. A
- * server with one store, or with memoir 0.4, tells no name, and then only the lineage is known.
+ * Identifies the store of a state or a command. The name takes precedence, since a restore changes the lineage. A
+ * server with one store, or with memoir 0.4, sends no name, and then only the lineage is known.
  */
 export interface Origin {
   readonly store?: string;
@@ -45,7 +45,7 @@ export interface QueuedCommand {
   sentAt?: number | undefined;
   /** The position of the sender's state when the command was first sent. That state lacks the command. */
   sentAfter?: Position | undefined;
-  /** A state that includes it, once the server has accepted it. */
+  /** A log position that includes the command, once the server has accepted it. */
   acceptedAt?: Position | undefined;
   refusal?: Refusal | undefined;
 }
@@ -105,10 +105,10 @@ export class CommandQueue {
     return command.acceptedAt === undefined && (this.isOwn(command) || !this.#removedAt.has(command));
   }
 
-  /** Call when a state arrives. It ends the answered commands that no later one will include. */
+  /** Call when a state arrives. Settles the answered commands that no later state will include. */
   dropLost({ lineage }: Position): void {
     this.settle((command) => {
-      // A restore can take commands back. Only a state that arrives after their outcome shows that.
+      // A restore can lose accepted commands. A state from another lineage, received after the outcome, reveals it.
       if (command.acceptedAt !== undefined) return command.acceptedAt.lineage !== lineage;
       return performance.now() - this.#removedAt.get(command)! > REMOVED_MS;
     });
@@ -128,7 +128,7 @@ export class CommandQueue {
   }
 
   /**
-   * Takes over the order of the storage. Commands that it has yet to get come last.
+   * Reorders the queue to match the storage. Commands that are not stored yet come last.
    *
    * @param removed the commands that have left the storage since the last call
    */
@@ -147,7 +147,7 @@ export class CommandQueue {
   answer(commands: readonly QueuedCommand[], outcomes: readonly CommandOutcome[]): void {
     for (const [i, command] of commands.entries()) {
       const outcome = outcomes[i]!;
-      // The tab that has made it has the outcome, which the server has forgotten since.
+      // The command's own tab has already confirmed the outcome, so the server has deleted it.
       const isConfirmed = outcome.status === 'rejected' && outcome.repeated && outcome.reason === 'CommandExpired';
       if (outcome.status === 'accepted' || (isConfirmed && !this.isOwn(command))) {
         command.acceptedAt ??= outcome.position;

@@ -1,5 +1,5 @@
-// In a patch, `undefined` removes a field. In an input, it counts as missing, and programs rely on that (ADR 064). So
-// the client warns if that makes a difference: it tries the handler with and without those properties.
+// In a patch, `undefined` removes a field. In a command's input, it counts as missing, and programs rely on that (ADR
+// 064). So the client dry-runs the handler with and without the undefined properties, and warns if the writes differ.
 
 import { equalPlain, getOwn, isPlainObject, type Warn } from '../../../core/facade.js';
 import { NeedsServer } from '../local/local-transaction.js';
@@ -9,7 +9,7 @@ import { valueAt, withValue, type Path } from './input-defaults.js';
 
 type Method = (...args: readonly unknown[]) => unknown;
 
-/** What a trial gets in place of the values that only the server has. The id is one that no row is likely to have. */
+/** Dry-run substitutes for values that only the server can generate. The id is unlikely to match any row. */
 const STAND_INS: Readonly<Record<string, Method>> = { nextId: () => 2 ** 31 - 1, random: () => 0.5 };
 
 /** Call before a new command is shown. @param given its input as its schema returns it */
@@ -38,7 +38,7 @@ function undefinedPaths(input: unknown): readonly Path[] {
   );
 }
 
-/** What a handler asks to write until it ends or fails. The rows would not tell: they lack their hidden fields. */
+/** Dry-runs a handler, and records its writes. Comparing the resulting rows instead would miss hidden fields. */
 function tryOut(command: QueuedCommand, replica: ClientReplica, adapt: (input: unknown) => unknown) {
   const writes: unknown[] = [];
   const get = (tx: object, name: string | symbol): unknown => {
@@ -50,7 +50,7 @@ function tryOut(command: QueuedCommand, replica: ClientReplica, adapt: (input: u
   return { writes, needsServer: failure instanceof NeedsServer };
 }
 
-/** A table that adds its writes to a list. Only in a patch does the name of an undefined property count. */
+/** Wraps a table to record its writes. Undefined properties are recorded only for patches. */
 function recording(table: object, writes: unknown[]): object {
   const noteRow = (row: unknown): unknown => {
     writes.push(defined(row));

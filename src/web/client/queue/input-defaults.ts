@@ -4,8 +4,8 @@ import type { ReadInput } from '../../protocol/command-input.js';
 export type Path = readonly string[];
 
 /**
- * An input with the defaults that its schema has drawn, so that a random id is the same in each run. The server parses
- * what it receives, so a default that would then be transformed a second time is left out.
+ * Fills in the defaults that the schema generates, so that a random id is the same in each run. The server parses the
+ * input again, so a default that would then be transformed a second time is left out.
  *
  * @throws `RowInvalid`, `UnknownField`
  */
@@ -19,7 +19,7 @@ export function withDefaults(given: unknown, read: ReadInput): unknown {
   const filled = paths.reduce(fill, given);
   if (keeps(filled, [])) return filled;
   const input = paths.reduce((some, path) => (keeps(fill(some, path), path) ? fill(some, path) : some), given);
-  // The server takes a missing input for null, if the schema allows that.
+  // The server treats a missing input as null, if the schema allows that.
   if (input === undefined && succeeds(() => read(null) !== undefined))
     throw new MemoirError('RowInvalid', 'input: its default cannot be sent: pass a value', { path: '' });
   return input;

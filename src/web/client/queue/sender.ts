@@ -1,7 +1,7 @@
 // Sends the queue of commands, one request at a time.
 //
 // Invariants:
-// - The storage knows that a command may have run, and has given it its place, before it is sent.
+// - Before a command is sent, it is stored with its place in the queue, and marked as sent.
 // - A command is given up only if the server cannot read it, and no reload of the page would change that.
 
 import { equalPlain, type Position } from '../../../core/facade.js';
@@ -82,7 +82,7 @@ export class Sender {
     for (const command of marked) this.#markAsSent(command);
     await storage?.syncQueue();
     signal.throwIfAborted();
-    // The storage may have put commands of other tabs before them.
+    // Syncing with the storage may have put other tabs' commands ahead of the marked ones.
     const commands = leading(this.#next(), (command) => marked.has(command));
     if (commands.length === 0) return true;
     const target = current.targetOf(commands[0]!);
@@ -100,7 +100,7 @@ export class Sender {
       );
     } catch (error) {
       if (signal.aborted || !(error instanceof ServerError)) throw error;
-      // Only a `ServerError` becomes the client's `problem`, and this one needs nothing from the user.
+      // Throw a plain Error: a `ServerError` would appear in `status.problem`, but the user need not act.
       if (error.problem.reason === 'StoreChanged' && current.noteRefusal(target))
         throw new Error(error.message, { cause: error });
       if (!this.#avoid(error, commands)) throw error;
@@ -111,7 +111,7 @@ export class Sender {
     return true;
   }
 
-  /** The first commands without an outcome, as far as one request can have them. */
+  /** The next sendable commands that fit in one request: consecutive, from one tab, and for one store. */
   #next(): readonly QueuedCommand[] {
     const due = this.#parts.current.sendable.slice(0, this.#requestCommandsMax);
     const first = due[0]!;
@@ -132,7 +132,7 @@ export class Sender {
     const { queue, post } = this.#parts;
     const first = commands[0]!;
     const { store, lineage } = target;
-    // A tab that is open beside this one may be of a newer release. If its input does not fit, it has to wait.
+    // Another open tab may run a newer release, so this tab's input digests do not apply to its commands.
     const isComparable = queue.isOwn(first) || queue.inherited.has(first);
     const digestOf = (name: string): string =>
       (isComparable ? this.#parts.commands.digestOf(name) : undefined) ?? 'unknown';
@@ -160,7 +160,10 @@ export class Sender {
     }
   }
 
-  /** Makes the next request another one. Returns false if the same may pass later, as after a login or a reload. */
+  /**
+   * Handles a refusal by halving the next request, or by giving up its only command. Returns false if the same request
+   * may succeed later, as after a login or a reload.
+   */
   #avoid({ problem, message }: ServerError, commands: readonly QueuedCommand[]): boolean {
     const { queue } = this.#parts;
     const { code, reason, path = '' } = problem;
@@ -172,7 +175,7 @@ export class Sender {
     if (isUnreadable(problem)) return halve({ code, message });
     const command = commands[Number(path.split('.')[1])];
     if (command === undefined || (needOf(problem) !== 'reload' && reason !== 'ClientTooNew')) return false;
-    // The commands before it can run, in a smaller request.
+    // The commands before the refused one can run, in a smaller request.
     if (command !== commands[0]) return halve({ code, message });
     return this.#isObsolete(command, reason) && halve({ code, message, data: describe(command) });
   }

@@ -1,4 +1,4 @@
-/** Runs a job one time after the other. The calls that come while it runs share the next run. */
+/** Runs a job serially. All calls made during a run are coalesced into one further run. */
 export class RepeatedJob {
   readonly #job: () => Promise<void>;
   #last: Promise<void> = Promise.resolve();

@@ -31,7 +31,7 @@ export interface QueueChanges {
 export class SharedQueue {
   readonly #database: IndexedDb<StoredContent>;
   readonly #queue: CommandQueue;
-  /** This tab's versions of the stored commands, by key. They are the objects of its queue, until they end there. */
+  /** This tab's copies of the stored commands, by key. The queue shares these objects until they are settled. */
   readonly #known = new Map<string, QueuedCommand>();
   /** This tab's commands whose first write has failed. */
   readonly #unwritten = new Set<QueuedCommand>();
@@ -67,7 +67,7 @@ export class SharedQueue {
     this.#added = Promise.all([this.#added, written.catch(failed)]);
   }
 
-  /** Gives the queue what another transaction has read. */
+  /** Loads stored commands into the queue, and marks those of other tabs as inherited. */
   restore(records: readonly StoredCommand[]): void {
     this.#receive(inOrder(records, this.#queue.client), new Map());
     this.#queue.inherited = new WeakSet(this.#queue.all.filter((command) => !this.#queue.isOwn(command)));
@@ -149,7 +149,7 @@ function keyOf({ client, sequence }: QueuedCommand): string {
   return `${client}:${String(sequence).padStart(16, '0')}`;
 }
 
-/** A command with the facts that only another version of it has. It is the same object if there are none. */
+/** Copies the origin, send time and outcome from another copy of a command. Returns `command` if none is new. */
 function withFactsOf<C extends QueuedCommand>(
   { madeIn, sentAt, sentAfter, acceptedAt, refusal }: QueuedCommand,
   command: C,
@@ -166,8 +166,8 @@ function numbered(record: StoredCommand, previous: number): StoredCommand {
 }
 
 /**
- * Sorts records by their numbers. Among those without one, a tab's own come last: it runs, so the others were left by
- * tabs that have stopped before. Only the times tell the places of the commands of memoir 0.3.
+ * Sorts stored commands by `order`. Among those not yet numbered, this tab's come last, since the others were left by
+ * tabs that stopped earlier. Commands of memoir 0.3 have no `order`, and are merged in by timestamp.
  */
 function inOrder(records: readonly StoredCommand[], ownClient: string): readonly StoredCommand[] {
   const byTime = records.toSorted((a, b) => a.at - b.at);

@@ -28,7 +28,7 @@ export interface StorageParts {
 
 const WAIT_MS = 2000;
 
-/** A tab can close without a message. While others have commands, they are read this often, in ms. */
+/** How often to reread the storage while it has other tabs' commands, in ms. A tab can close without notice. */
 const POLL_MS = 5000;
 
 export class ClientStorage {
@@ -75,7 +75,7 @@ export class ClientStorage {
     });
   }
 
-  /** Resolves after a comparison of the queue with the stored commands that has begun after this call. */
+  /** Syncs the queue with the stored commands. Resolves after a sync that started after this call. */
   syncQueue(): Promise<void> {
     return this.#waitFor(this.#queueJob.run());
   }
@@ -110,7 +110,7 @@ export class ClientStorage {
    * @throws (rejects) `LogRefused` if the data are not gone in time
    */
   async forget(): Promise<void> {
-    // A tab can delay the deletion for long. If the database were only emptied, the other tabs would fill it again.
+    // Clear, then delete: another tab can block the deletion for long, but would refill a merely cleared database.
     const clear = (stores: ObjectStores<StoredContent>) => NAMES.map((name) => stores[name].clear());
     const cleared = this.#database?.transact('readwrite', clear);
     this.#stop();
@@ -149,7 +149,7 @@ export class ClientStorage {
     const [state, rows, commands] = await reading;
     if (!database.isOpen) return;
     shared.restore(commands);
-    // Without a token, the server replaces the rows.
+    // Drop the resume token of an unchecked state, so that the server resends all rows.
     const usable = state?.isChecked ? state : state && { ...state, token: '' };
     if (usable !== undefined) restore(usable, new Map(rows.map((row) => [idOfRow(row), row])));
     this.#rows = new StoredRows(database, `${this.#name}.${STATE}`, source, () => void this.#rowsJob.run());
@@ -178,7 +178,7 @@ export class ClientStorage {
       for (const command of refused) this.#parts.onError(rejectionOf(command));
       this.#isFailing = false;
     } catch (error) {
-      // After a logout in another tab, this matters only if the user goes on in this one.
+      // If a logout in another tab has closed the database, warn only if this tab has commands to store.
       const matters = this.#database!.isOpen || shared.hasUnwritten;
       if (matters && !this.#isFailing) this.#warn(messageOf(error));
       this.#isFailing = matters;
@@ -193,7 +193,7 @@ export class ClientStorage {
   readonly #isInStoredRows = (command: QueuedCommand): boolean => {
     const stored = this.#rows?.stored;
     if (stored === undefined || includes(stored, command) === true) return true;
-    // A restore of the server has taken the command back.
+    // If the lineage has changed, the server was restored from a backup, and has lost the command.
     const { lineage } = stored.position;
     return lineage !== command.acceptedAt?.lineage && lineage === this.#parts.source.state?.position.lineage;
   };
@@ -215,7 +215,7 @@ export class ClientStorage {
   }
 
   #report(error: unknown): void {
-    // A logout in another tab has deleted the database.
+    // Ignore the error if a logout in another tab has deleted the database.
     if (this.#database?.isOpen === true) this.#parts.onError(error);
   }
 
@@ -227,14 +227,14 @@ export class ClientStorage {
     await this.#queueJob.run();
   }
 
-  /** A tab of memoir 0.3 takes the message for the name of a tab whose commands it may have to take over. */
+  /** Notifies the other tabs. Sends this tab's id, which memoir 0.3 uses to decide whose commands to take over. */
   #announce(): void {
     // oxlint-disable-next-line unicorn/require-post-message-target-origin -- a channel has no such parameter
     this.#channel?.postMessage(this.#parts.queue.client);
   }
 
   async #waitFor(work: Promise<void>): Promise<void> {
-    // With a single timer, a tab that was frozen would find the time over.
+    // Wait in four steps: a single timer would expire as soon as a frozen tab resumes.
     for (let i = 0; i < 4; i++) if (this.#isStalled || (await settlesWithin(WAIT_MS / 4, work))) return;
     if (this.#isStalled) return;
     this.#isStalled = true;

@@ -16,8 +16,8 @@ import { STATE, type StoredContent, type StoredState } from './stored-content.js
 import { tryLock } from '../browser/web-locks.js';
 
 /**
- * How long the stored state may lack a change before a tab replaces it, in ms. The tab that has written it goes on at
- * less cost, at the latest with each heartbeat. So another one takes over only if that one has stopped.
+ * How long the stored state may lag before another tab replaces it, in ms. The tab that wrote it can update it
+ * incrementally, and does so at least with each heartbeat. So others take over only if that tab has stopped.
  */
 const TAKEOVER_MS = 1.5 * HEARTBEAT_MS;
 
@@ -46,7 +46,7 @@ export class StoredRows {
   /** The `#needed` state that the timer was started for, once the timer has fired. */
   #overdue: ServerState | undefined;
   #timer: ReturnType<typeof setTimeout> | undefined;
-  /** True if the user has turned to this tab, or to other queries in it. A reload must then find their rows. */
+  /** True if the user has switched to this tab, or its queries have changed. A reload must then find its rows. */
   #isInUse = false;
   #isRewound = false;
 
@@ -78,7 +78,7 @@ export class StoredRows {
     for (const [id, row] of changed ?? []) this.#changed?.set(id, row);
     if (changed?.size !== 0 || CONTENT.some(differs)) this.#needed = state;
     if (differs('subscriptions')) this.markAsInUse();
-    // The next page must find the effects of a confirmed command, even if it cannot run that one itself.
+    // Store the effects of a confirmed command at once: after a reload, the page may be unable to rerun it.
     if ((state.applied[client] ?? 0) > (this.#last?.applied[client] ?? 0)) this.stopWaiting();
     this.#replaceableLineage = this.stored?.position.lineage;
     this.#isRewound ||= isRewound;
@@ -89,7 +89,7 @@ export class StoredRows {
     this.#isInUse = !isHidden();
   }
 
-  /** Lets the next write store all that the stored state lacks. */
+  /** Ends the takeover delay, so that the next write brings the stored state up to date. */
   stopWaiting(): void {
     clearTimeout(this.#timer);
     this.#timer = undefined;
@@ -126,7 +126,10 @@ export class StoredRows {
     this.stored = undefined;
   }
 
-  /** Returns the state that is stored afterwards. If the transaction fails, the next one finds another than `#base`. */
+  /**
+   * Writes this tab's state if needed, and returns the state that is stored afterwards. If the transaction fails, the
+   * stored state will not match `#base`, so the next write is not incremental.
+   */
   #writeOver(stored: StoredState | undefined, stores: ObjectStores<StoredContent>): StoredState | undefined {
     const state = this.#source.state!;
     const isBase = stored?.isChecked && stored.token === this.#base?.token && stored.tables === state.tables;

@@ -36,10 +36,11 @@ export interface AccessOptions<S extends Tables, E extends EventSchemas, U exten
   /** Which rows and fields a user may read, by table. A table without a rule is hidden. Default: all hidden. */
   readonly access?: AccessRules<S, U, NoInfer<X>>;
   /**
-   * True removes the fields that `hide` names from the rows in a command's result and in the data of its rejection.
-   * False states that users may get them there. An object counts as a row if a table has its value under its key.
-   * Otherwise it does if it has three fields of a table, or two that are all the required ones or stand beside only
-   * objects, lists and null. So a mere look-alike loses the field too. Default: false, with a warning.
+   * If true, the fields that `hide` names are removed from rows in a command's result and in its rejection's data.
+   * False states that users may see them there. An object counts as a row if a table stores its value under its key. It
+   * also counts if it has three fields of a table. Two suffice if they are all the required fields, or if the other
+   * properties are only objects, lists and null. So an object that merely resembles a row loses the field too.
+   * Default: false, with a warning.
    */
   readonly hideInResults?: boolean;
   /**

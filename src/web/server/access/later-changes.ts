@@ -18,7 +18,7 @@ import { TableNeeds, TableTimeline } from './table-timeline.js';
 /** The estimated time that a scan takes for a batch, in ms. */
 const SCAN_MS = 0.004;
 
-/** A scan of so few batches is cheaper than any history. */
+/** Scanning up to this many batches is always cheaper than reading the history of a key. */
 const SCAN_MIN = 16;
 
 /** The memory of a `Reading` without its entries. */
@@ -43,7 +43,7 @@ export class LaterChanges {
   readonly #needs = new Map<string, TableNeeds>();
   /** By the id of a table and a key. */
   readonly #histories = new Map<unknown, Reading<TableTimeline>>();
-  /** The time that histories have taken, less that of the scans which they have justified. */
+  /** The time spent reading key histories, minus the estimated cost of the scans chosen instead, in ms. */
   #historiesMs = 0;
   #scan: Reading<Scanned> | undefined;
   #head = 0;
@@ -59,14 +59,14 @@ export class LaterChanges {
     this.#charge = context.charge();
   }
 
-  /** Add to the result, and then call `update`. */
+  /** What the access rules need to know about a table. Call `update` after adding to it. */
   needsOf(table: string): TableNeeds {
     const needs = this.#needs.get(table) ?? new TableNeeds(this.#parts.policy.allTables.get(table)!);
     this.#needs.set(table, needs);
     return needs;
   }
 
-  /** Sets the offset of the present state. Forgets what an erasure, a restore or further needs have outdated. */
+  /** Sets the offset of the current state. Clears the cache after an erasure, a restore, or a change in `needsOf`. */
   update(head: number): void {
     const needCounts = Array.from(this.#needs.values(), ({ size }) => size).join();
     if (this.#stamp?.isValid !== true || needCounts !== this.#needCounts) this.#forget();
@@ -75,7 +75,7 @@ export class LaterChanges {
     this.#head = head;
   }
 
-  /** Call when no state before an offset will be asked for, so that a stream does not keep all that it has passed. */
+  /** Call when no state before `offset` will be requested again, so that a long stream's cache can be freed. */
   advance(offset: number): void {
     if (offset >= this.#firstHead) this.#forget();
   }
@@ -124,7 +124,7 @@ export class LaterChanges {
       if (after < reading.after) yield* read(after + 1, reading.after);
       if (reading.last < this.#head) yield* read(reading.last + 1, this.#head);
     } catch (error) {
-      // Some of the changes have been added, and would be added again.
+      // Discard the partial results, or a retry would add the same changes twice.
       this.#forget();
       throw error;
     }

@@ -40,7 +40,7 @@ export function linkKeys({ allTables }: Policy, source: string, link: Link): Lin
   };
 }
 
-/** A table and all definitions that a store derives from it have the same list as their primary key. */
+/** Finds the name of a table by the identity of its `primaryKey` array, which derived definitions share. */
 function nameOf(tables: Policy['allTables'], target: unknown): string | undefined {
   return [...tables].find(
     ([, { primaryKey }]) => primaryKey === (target as TableDefinition | undefined)?.primaryKey,

@@ -1,7 +1,7 @@
 import type { AnyServeOptions } from '../options.js';
 import type { ReadParts } from '../reads/read-parts.js';
 
-/** Warns of each table that all users can read, although it refers to one of which they see only some rows. */
+/** Warns about each table that all users can read, but that refers to a table with a restrictive access rule. */
 export function warnOfOpenChildren({ definitions, warn }: ReadParts, { access = {} }: AnyServeOptions): void {
   const isGuarded = (table: string | undefined): boolean => table !== undefined && !isOpen(access[table]!.read);
   for (const { name: table, references } of definitions.values()) {
@@ -18,7 +18,7 @@ export function warnOfOpenChildren({ definitions, warn }: ReadParts, { access = 
   }
 }
 
-/** The rule `() => true`, which ends the warning for a table, must not cause one for the tables that refer to it. */
+/** True for the rules `true` and `() => true`. The latter silences the warning, and is not restrictive either. */
 function isOpen(read: unknown): boolean {
   try {
     return (typeof read === 'function' && read.length === 0 ? (read as () => unknown)() : read) === true;

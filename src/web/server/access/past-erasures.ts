@@ -14,7 +14,7 @@ export interface Erasure {
   readonly tables: readonly string[];
 }
 
-/** The erasure that has made a batch, if any. The batch has the names of its own release, and the result today's. */
+/** Describes the erasure that wrote a batch, if any. Maps the batch's table names to the current ones. */
 export function erasureIn(batch: AnyBatch, { allTables }: Policy, needs: ReadonlyMap<string, TableNeeds>): Erasure[] {
   const erases = erasesOf(batch);
   if (erases === undefined) return rebuildIn(batch, allTables);
@@ -23,26 +23,26 @@ export function erasureIn(batch: AnyBatch, { allTables }: Policy, needs: Readonl
   const changed = targets.filter(
     (name) => fields === undefined || mayRead(allTables.get(name)!, needs.get(name), fields),
   );
-  // Among the others are the tables of projections, which are folded again.
+  // `others` includes the tables of projections, which an erasure recomputes.
   const tables = [...changed, ...Object.keys(others).flatMap((name) => tablesNamed(name, allTables))];
   const target = targets.length === 1 ? targets[0] : undefined;
   return [{ offset: batch.offset, isOfRow: fields === undefined, target, tables }];
 }
 
-/** A projection is rebuilt if its earlier rows are missing or out of date, which counts like an erasure of them. */
+/** Treats a projection rebuild as an erasure in all derived tables, whose earlier rows may be missing or stale. */
 function rebuildIn({ offset, sequences }: AnyBatch, all: Policy['allTables']): Erasure[] {
   if (projectionsIn(sequences).length === 0) return [];
   const tables = [...all].flatMap(([name, { isDerived }]) => (isDerived === true ? name : []));
   return [{ offset, isOfRow: false, target: undefined, tables }];
 }
 
-/** The tables that have or had a name. One that a newer release has given may be that of any table. */
+/** The tables with this current or former name. An unknown name, as from a newer release, matches all tables. */
 function tablesNamed(name: string, tables: Policy['allTables']): string[] {
   const found = [...tables].filter(([own, table]) => own === name || historyOf(table).formerNames.includes(name));
   return (found.length > 0 ? found : [...tables]).map(([own]) => own);
 }
 
-/** False only if rules read none of the fields, and those are still what they were. */
+/** True if access rules may read an erased field. Assumes so if the table was migrated, or the field is gone. */
 function mayRead(table: TableDefinition, needs: TableNeeds | undefined, erased: readonly string[]): boolean {
   const { version, formerNamesOf } = historyOf(table);
   const present = table.shape.kind === 'record' ? table.shape.fields.map(({ name }) => name) : [];

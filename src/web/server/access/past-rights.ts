@@ -3,7 +3,7 @@
 // rows count.
 //
 // Invariants:
-// - No delete makes a version visible, and no insert of a key that another row has had.
+// - Neither a delete nor an insert that reuses a key can make a hidden version visible.
 // - In the present state, the visible rows are those that meet the rule.
 
 import { equalPlain, type Steps, type Tables, type View } from '../../../core/facade.js';
@@ -23,7 +23,7 @@ export interface VisibleChange extends Versions {
 }
 
 interface Rule {
-  /** With the related rows of the present state. */
+  /** Tests a row against the rule, using the related rows of the current state. */
   readonly plain: ReturnType<typeof compileTest>;
   /** Undefined if the rule allows all rows. */
   readonly past: PastTest | undefined;
@@ -49,7 +49,7 @@ export class PastRights {
     this.#later.update(present.offset);
   }
 
-  /** The rule of a table for a query of a past state. Its parts that read no other row are there for the planner. */
+  /** A table's access rule for querying a past state. Repeats its row-local conditions, so the planner can use them. */
   ruleOf(table: string, offset: number): Condition {
     if (this.#rule(table).past === undefined) return ALWAYS;
     const test = this.#tests.create((row) => this.#isVisible(table, row, offset));
@@ -58,7 +58,7 @@ export class PastRights {
 
   /** A change of the batch at an offset. Undefined if the user sees no difference. */
   *changeOf(table: string, { before, after }: Versions, offset: number): Steps<VisibleChange | undefined> {
-    // An erasure leaves such changes in its own batch.
+    // Skip no-op changes, which an erasure leaves in its own batch.
     if (equalPlain(before, after)) return undefined;
     return visibleChange(this.#rights.of(table).hidden, {
       before: before !== undefined && (yield* this.#isVisible(table, before, offset - 1)) ? before : undefined,
@@ -96,15 +96,15 @@ export class PastRights {
     if (now === version || offset === this.#present.offset) return true;
     const deleted = (yield* this.#later.ofKey(table, key, offset)).of(key).deleteAfter(offset);
     if (deleted !== undefined) return yield* this.#meets(table, deleted.row, deleted.offset - 1);
-    // A row that is gone without a delete has lost its last version, as in the gap of a projection.
+    // Hide a row that vanished without a logged delete, as in a projection's gap: its last version is unknown.
     return now !== undefined && (yield* this.#meets(table, now, this.#present.offset));
   }
 
-  /** @param offset that of a state with this version */
+  /** True if a row version meets the access rule. @param offset the offset of a state that has this version */
   *#meets(table: string, version: Row, offset: number): Steps<boolean> {
     const { plain, past } = this.#rule(table);
     const run = this.#run!;
-    // This spares reading the log for what the user cannot see anyway.
+    // Try the cheap test first, to avoid reading the log for rows that the user cannot see anyway.
     if (!(yield* retried(() => plain(version, run)))) return false;
     if (past === undefined || offset === this.#present.offset) return true;
     return yield* past(version, { run, offset, isPresentRow: false });

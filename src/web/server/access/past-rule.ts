@@ -5,7 +5,7 @@
 // - A link that denies access, under an odd number of negations, also finds the rows that have been deleted since the
 //   version, as they last were. If an erasure may have removed such a row or the link to it, it counts as found.
 //
-// Both only ever hide. So a version that fails the plain rule fails this test, and no delete makes a version pass it.
+// Both exceptions only hide rows: a version that fails the plain rule fails here too, and no delete makes one pass.
 
 import type { Steps, Tables, View } from '../../../core/facade.js';
 import {
@@ -40,14 +40,14 @@ export type PastTest = (row: Row, context: TestContext) => Steps<boolean>;
 /** Tests whether a link leads to a row. @param since when the link was made, or `context.offset` if later */
 type LinkTest = (values: readonly unknown[], since: number, context: TestContext) => Steps<boolean>;
 
-/** The memory of a link's result. */
+/** The estimated memory for one cached result of a link test, in bytes. */
 const RESULT_BYTES = 100;
 
 export class PastRuleCompiler {
   readonly #parts: ReadParts;
   readonly #later: LaterChanges;
 
-  /** @param later is told what the tests need */
+  /** @param later the tests register the tables and fields that they need with it */
   constructor(parts: ReadParts, later: LaterChanges) {
     this.#parts = parts;
     this.#later = later;
@@ -141,7 +141,7 @@ export class PastRuleCompiler {
     };
   }
 
-  /** An erasure leaves no trace of a row, but its batch names the tables that have lost rows. */
+  /** Tests whether a link's target may have been erased. Only the erasure's batch, which names tables, shows that. */
   #mayBeErased(source: string, link: Link, { target, leadsToChildren }: LinkKeys): LinkTest {
     const later = this.#later;
     const { store, policy } = this.#parts;
@@ -153,14 +153,14 @@ export class PastRuleCompiler {
         const existsNow = (run.view as View<Tables>)[link.table]!.get(bare ? key[0] : key) !== undefined;
         if ((yield* later.ofKey(link.table, key, offset)).of(key).existedAt(since, existsNow)) return false;
       }
-      // Children that were erased with their parent have hidden only that parent.
+      // Ignore children that were erased with their parent: they could deny access only to that parent.
       const isHarmless = (one: Erasure): boolean => leadsToChildren && one.isOfRow && one.target === source;
       const { erasures } = yield* later.ofAll(offset);
       return erasures.some((one) => one.offset > offset && one.tables.includes(link.table) && !isHarmless(one));
     };
   }
 
-  /** An erasure sets the references to its rows to null, if they have `setNull`, in old versions too. */
+  /** Tests whether an erasure may have cleared a link. It nulls `setNull` references in old row versions, too. */
   #mayBeUnlinked(source: string, link: Link): ((offset: number) => Steps<boolean>) | undefined {
     const later = this.#later;
     const { store } = this.#parts;

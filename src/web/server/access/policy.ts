@@ -57,9 +57,9 @@ export class Policy {
   readonly #options: AnyServeOptions;
   readonly #warn: Warn;
   readonly #eventRules: ReadonlyMap<string, unknown>;
-  /** On all tables, for rules. */
+  /** The query builder for access rules, which may read all tables. */
   readonly #all: UntypedQueryBuilder;
-  /** On the tables with rules, so that not even an error names the others. */
+  /** The query builder for clients. It knows only the tables with rules, so that no error can name the others. */
   readonly #served: UntypedQueryBuilder;
   /** The hidden fields that are known to exist, as `table.field`. */
   readonly #checkedFields = new Set<string>();
@@ -97,12 +97,12 @@ export class Policy {
       this.tables.set(name, tableOf(view, name));
     }
     this.allTables = new Map(names.map((name) => [name, tableOf(view, name)]));
-    // The readers of the view itself throw for a projection that is not built yet.
+    // Use stub readers: the view's own readers throw for a projection that is not built yet.
     const readers = Object.fromEntries(names.map((name) => [name, readerWith(tableOf(view, name))]));
     this.#all = queryOnView(readers, names, relations);
     this.servedRelations = this.#between(relations as Relations);
     this.#served = queryOnView(readers, [...this.tables.keys()], this.servedRelations);
-    // What is the same for all users can be checked now.
+    // Validate now the parts of each rule that do not depend on the user.
     for (const [name, rule] of Object.entries(access))
       this.#compile(name, isFunction(rule!.read) || rule!.read, isFunction(rule!.hide) ? [] : (rule!.hide ?? []));
   }
@@ -150,7 +150,7 @@ export class Policy {
     return blaming(`events.${event.type}`, () => (isFunction(rule) ? rule(user, event, view) : rule) === true);
   }
 
-  /** `erases` has the values that replicas must erase, so it is never among them. */
+  /** The `meta` properties that a user may see. Never the command record, or `erases`, which holds erased values. */
   metaNames(user: User): readonly string[] {
     const { meta = [] } = this.#options;
     return blaming('meta', () =>
@@ -233,7 +233,7 @@ function valueFor(option: unknown, user: User): unknown {
   return isFunction(option) ? option(user) : option;
 }
 
-/** Turns any error into one of the server's definition, so that the operator gets it and the client does not. */
+/** Runs `work`, and rethrows any error as `DefinitionInvalid`, so that the operator sees it and the client does not. */
 function blaming<A>(path: string, work: () => A): A {
   try {
     return work();

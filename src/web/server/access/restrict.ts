@@ -1,6 +1,6 @@
 import type { Column, Condition, Link, Selection, Source } from '../../../query/facade.js';
 
-/** Returns the condition under which a query may read rows of a table, given its own. */
+/** Combines a query's own condition on a table with the restrictions that apply to that table. */
 export type Guard = (table: string, where: Condition) => Condition;
 
 /** Guards every read of a table: of rows, of related rows, for a `has`, and for a column of a group or an order. */

@@ -10,7 +10,7 @@ export class Rights {
     readonly user: User,
   ) {}
 
-  /** @param table one that has a rule */
+  /** The user's grant for a table. @param table must have an access rule */
   of(table: string): Grant {
     let grant = this.#grants.get(table);
     if (grant === undefined) this.#grants.set(table, (grant = this.policy.grant(table, this.user)));

@@ -1,5 +1,5 @@
-// Tells whose row an object is. Its identity would not do: handlers spread rows, queries select from them, and a stored
-// outcome is a copy. A table that has its value under its key decides, and otherwise the names of its fields do.
+// Guesses which table an object is a row of. Object identity does not work: handlers spread rows, queries select from
+// them, and a stored outcome is a copy. So the object is looked up by primary key, or else matched by field names.
 
 import { equalPlain, getOwn, isPlainObject, type Shape, type TableDefinition } from '../../../core/facade.js';
 import type { Row } from './policy.js';
@@ -15,7 +15,7 @@ export interface RowForm {
 /** Finds the versions of a row that a command can have seen. */
 export type FindRows = (table: string, key: unknown) => readonly (Row | undefined)[];
 
-/** An object with this many fields of a table is like its rows, whatever else it has. */
+/** An object with this many fields of a table counts as one of its rows, whatever else it has. */
 const ENOUGH_FIELDS = 3;
 
 export function formsOf(tables: ReadonlyMap<string, TableDefinition>): readonly RowForm[] {
@@ -36,8 +36,8 @@ export function formsOf(tables: ReadonlyMap<string, TableDefinition>): readonly 
 }
 
 /**
- * Of the tables that have a field of an object, those whose rows it is most like; none if it is like no row. Tables
- * that have its value under its key come first, and then those with the most of its fields.
+ * The tables with `field` that an object most likely comes from; empty if it resembles no row. Prefers tables whose row
+ * with the object's key has the same value in `field`, and then those that share the most fields with the object.
  */
 export function likeliestTables(
   object: Row,

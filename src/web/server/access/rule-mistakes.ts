@@ -12,7 +12,7 @@ export function warnOfMissingRule(warn: Warn, table: string): void {
   );
 }
 
-/** Restates the error of the query that a rule is checked as, in the terms of the rule. */
+/** Rules are validated as queries. Rewrites such a query's error to name `read` and `hide` of the rule. */
 export function invalidRule(table: string, cause: unknown): unknown {
   if (!(cause instanceof MemoirError) || cause.reason !== 'QueryInvalid') return cause;
   const part = cause.message
@@ -23,7 +23,7 @@ export function invalidRule(table: string, cause: unknown): unknown {
   return new MemoirError('DefinitionInvalid', `${path}.${part}`, { reason: 'RuleInvalid', table, path, cause });
 }
 
-/** A rule that is a function fails in every request. This passes on the first such error of each table. */
+/** Wraps `onError` to report only the first `RuleInvalid` per table: a faulty rule function fails in every request. */
 export function withoutRepeatedRuleErrors(onError: (error: unknown) => void): (error: unknown) => void {
   const reported = new Set<string | undefined>();
   return (error) => {

@@ -9,8 +9,8 @@ interface Started {
 }
 
 /**
- * Turns steps into the tests of custom conditions. After a pause, the engine repeats the tests of the outer rows before
- * it reaches the one that has paused. So each call first finishes that one, and no two are ever under way.
+ * Adapts generators, which can pause, to the tests of custom conditions. After a pause, the query engine retests the
+ * outer rows before it reaches the paused test. So each call first finishes that test, and only one is ever running.
  */
 export class SuspendingTests {
   #paused: Started | undefined;

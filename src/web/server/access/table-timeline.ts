@@ -7,11 +7,11 @@ import type { Row } from './policy.js';
 export class TableNeeds {
   /** The fields that the rules read. */
   readonly fields = new Set<string>();
-  /** The fields by which they link its rows. Without any, only deletes matter. */
+  /** The fields on which the rules join this table. If there are none, only deletes matter. */
   readonly linked = new Set<string>();
-  /** The lists of fields by which they look for removed rows, by their JSON. */
+  /** The field lists by which the rules look up removed rows, keyed by their JSON. */
   readonly lookups = new Map<string, readonly string[]>();
-  /** The fields of the unique keys among those. A row that gives up such a key counts as removed, too. */
+  /** The fields of those `lookups` that are unique keys. A row whose unique key changes counts as removed, too. */
   readonly naming = new Set<string>();
   /** The fields that become null when the row that they refer to is deleted. */
   readonly unlinkable: readonly string[];
@@ -51,7 +51,7 @@ export class TableTimeline {
     for (const name of needs.lookups.keys()) this.#removals.set(name, new Map());
   }
 
-  /** Returns the memory that this takes, in bytes. */
+  /** Records a change, and returns the memory that it takes, in bytes. */
   add({ offset, at }: Pick<AnyBatch, 'offset' | 'at'>, key: unknown, versions: Versions): number {
     const { before, after } = versions;
     const { expires } = this.#needs;
@@ -77,7 +77,7 @@ export class TableTimeline {
     }
     const changed = [...linked].filter((field) => !equalPlain(before[field], after[field]));
     if (changed.length > 0) this.#timelineFor(key).addUpdate(offset, changed);
-    // The row has hidden others through the reference or the key that it loses, so this version stays.
+    // Keep the old version: the reference or unique key that it loses may have denied access to other rows.
     const isUnlinked = lookups.size > 0 && unlinkable.some((field) => !isNull(before[field]) && isNull(after[field]));
     if (isUnlinked || changed.some((field) => naming.has(field)))
       return ENTRY_BYTES + (1 + lookups.size) * sizeOf(this.#addRemoval(offset, before));

@@ -27,14 +27,14 @@ export interface ResultPart {
 
 /** The query of a client, checked against the rights of its user. */
 export class UserQuery {
-  /** As the client has asked, in the server's names. It must run only through `guarded`. */
+  /** The client's query, in the server's names. It must run only through `guarded`. */
   readonly selection: Selection;
   readonly #tables: readonly string[];
   /** Equal for queries that have the same result in every state: it covers the rules of all their tables. */
   readonly key: string;
   /** The number of characters of the query without its rules. */
   readonly length: number;
-  /** As the client has asked, in its own names. */
+  /** The client's query, in the client's names. */
   readonly #asked: Selection;
   /** Undefined if the client has the server's definitions of all tables that the query reads. */
   readonly #translation: QueryTranslation | undefined;
@@ -69,7 +69,7 @@ export class UserQuery {
     });
   }
 
-  /** Undefined if the client has the table as the server has it. */
+  /** The translation for a table. Undefined if the client and the server define it alike. */
   translationOf(table: string): TableTranslation | undefined {
     return this.#translated.get(table);
   }
@@ -89,7 +89,7 @@ export class UserQuery {
     const { selection = this.selection, ruleOf = (table) => this.rights.of(table).where } = options;
     // One row more than is allowed shows that there are too many.
     const limited = { ...selection, limit: Math.min(selection.limit, this.limits.rowsPerQuery + 1) };
-    // After the rule: if hidden rows counted, a query close to the limit could find out how many there are.
+    // Count rows after the rule: if hidden rows counted, a query close to the limit could reveal their number.
     return restrict(limited, (table, where) => ({ kind: 'and', of: [ruleOf(table), COUNT_ROW, where] }));
   }
 
@@ -110,7 +110,7 @@ export class UserQuery {
   }
 
   #translate(asked: Selection, client: ClientTables): QueryTranslation | undefined {
-    // This comes first, so that a refusal has the client's names, and tells nothing about the types of hidden fields.
+    // Check hidden fields first, so that a refusal uses the client's names, and reveals nothing about their types.
     const names = checkFields(asked, (name) => client.get(name).hidden(this.rights));
     for (const name of [...names].sort()) {
       const table = client.get(name);

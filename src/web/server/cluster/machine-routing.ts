@@ -11,7 +11,7 @@ import type { Route } from '../route.js';
 import { Router } from '../router.js';
 import { startBackgroundTimer } from '../timer.js';
 
-/** The interval at which open requests look for an outage, in ms. A listener would slow down every entry. */
+/** How often to poll for an outage while requests are open, in ms. A listener would slow down every log entry. */
 const CHECK_MS = 500;
 
 /** Why a machine cannot be served at the moment. */
@@ -82,7 +82,7 @@ class Gate {
     context.onAbort(() => this.#open.delete(context));
     this.#checkLater();
     const reply = await route.handle(context);
-    // A long answer is complete, and only waits to be read.
+    // A long answer is already complete, so an outage need not abort it.
     if (reply.body instanceof LongAnswer) this.#open.delete(context);
     return reply;
   }

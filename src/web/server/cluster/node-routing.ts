@@ -3,7 +3,7 @@
 // Invariants:
 // - Each machine has routes of its own, with the options of its release. Logins, limits and open requests belong to the
 //   handler, so they outlast a machine.
-// - A request uses one machine. It ends with 503 when that one is retired, and its client comes again.
+// - A request uses one machine. If that machine is retired, the request ends with 503, and the client retries.
 // - The options of both releases are checked on empty machines at the start, so that no activation fails on them.
 
 import { equalPlain, MemoirError, messageOf, onAbort, type Warn } from '../../../core/facade.js';
@@ -25,7 +25,7 @@ import { halted, machineRouting, type MachineRouting, type Outage } from './mach
 import type { AnyNodeOptions } from './node-options.js';
 import { previousOptions } from './previous-options.js';
 
-/** @param parts those of an empty machine of the newest release @throws `DefinitionInvalid` */
+/** @param parts the server parts for an empty machine of the newest release @throws `DefinitionInvalid` */
 export function nodeRouting(node: NodeInternals, parts: ReadParts, options: AnyNodeOptions): Routing {
   const { newest, previous, machines } = node;
   const next = { policy: parts.policy, commands: options.commands };
@@ -56,7 +56,7 @@ export function nodeRouting(node: NodeInternals, parts: ReadParts, options: AnyN
     served = machine;
     return routing;
   };
-  // The routes refuse a node that has halted or closed, or that does not start in time.
+  // Ignore failures here: the routes answer 503 if the node has halted or closed, or does not start in time.
   const whenReady = (): Promise<void> => node.whenStarted().catch(() => undefined);
   return {
     authenticator: new Authenticator(options, parts),
@@ -70,7 +70,7 @@ export function nodeRouting(node: NodeInternals, parts: ReadParts, options: AnyN
   };
 }
 
-/** A machine stores whole outcomes, and a command can be repeated after a release has renamed a hidden field. */
+/** Adds the previous release's result filter: an outcome stored unfiltered may have a hidden field's former name. */
 function withPreviousFilter(
   parts: ReadParts,
   { encoder: { store } }: GivenRelease,
@@ -80,7 +80,7 @@ function withPreviousFilter(
   return filters ? { ...parts, previousFilter: (command, user) => filters(command, user, store) } : parts;
 }
 
-/** All nodes must store the same records, so the release decides what is recorded. */
+/** Warns if the option `record` of `serve` differs from the release's, which decides so that all nodes agree. */
 function warnOfIgnoredRecord({ number, options }: GivenRelease, { record = false }: AnyNodeOptions, warn: Warn): void {
   const { record: ofRelease = false } = options;
   if (record === false || (record === true ? ofRelease !== false : equalPlain(record, ofRelease))) return;
@@ -131,7 +131,7 @@ function outageOf(node: NodeInternals, { retired }: RunningMachine): Outage | un
   return { problem: new ProblemError(503, { code: 'LogRefused', detail, retryAfter: 1 }) };
 }
 
-/** Elections and activations are part of a cluster's life, so `onError` does not hear of what they refuse. */
+/** Proposes through a node. Refusals during elections and activations are routine, and do not go to `onError`. */
 function proposer(node: NodeInternals, machine: RunningMachine): Propose {
   return async (data) => {
     const answer = await node.propose(machine, data).catch((error: unknown) => {
@@ -140,7 +140,7 @@ function proposer(node: NodeInternals, machine: RunningMachine): Propose {
       const detail = 'the cluster takes no commands at the moment: send them again';
       throw new ProblemError(503, { code, detail, retryAfter: 1 }).causedBy(error);
     });
-    // The offset may be of another lineage. A repetition gets the stored outcome from the next machine.
+    // A retired machine's offset may be from another lineage. A retry gets the stored outcome from the next machine.
     if (machine.retired.aborted) throw unknownOutcome();
     return answer;
   };

@@ -50,7 +50,7 @@ function needed(option: string, reason: string): Error {
   return invalidOption(`previous.${option}`, `must say what to serve until the new release is active: ${reason}`);
 }
 
-/** A command that is not listed stays private, also if only the previous release has it. */
+/** The previous release's definitions of the listed commands. Its other commands are not served. */
 function sameCommands(listed: NonNullable<AnyServeOptions['commands']>, { commands }: GivenRelease) {
   const allowOf = ({ options }: Pick<AnyCommand, 'options'>): unknown =>
     (options as { readonly allow?: unknown }).allow;
@@ -71,7 +71,7 @@ function sameEvents({ events = {} }: AnyServeOptions, upgrade: Upgrade) {
   return events;
 }
 
-/** The rules of the tables that both releases have. Those that are no functions are checked when they are compiled. */
+/** The access rules of the tables that both releases have. Static rules are validated later, when compiled. */
 function sameAccess({ access = {}, relations = {} }: AnyServeOptions, upgrade: Upgrade) {
   const { before, after } = upgrade;
   const gone = [...before.keys()].find((name) => !after.has(name));

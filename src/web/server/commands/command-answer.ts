@@ -9,7 +9,7 @@ import { Output } from '../resources/output.js';
 import type { NoRoom } from './outcome-bound.js';
 import { commandPath, type CheckedRequest } from './read-request.js';
 
-/** Text of up to this length is not charged: a charge takes longer than a small command. */
+/** Text up to this length is not charged to the user's memory: the accounting would cost more than a small command. */
 const UNCHARGED_LENGTH = 2 ** 14;
 
 /** The answer to `POST commands`. Each outcome is encoded when it is known, and then counts as the user's memory. */
@@ -22,7 +22,7 @@ export class CommandAnswer {
   /** The error of the first command that was refused. */
   #refusal: ProblemError | undefined;
   #refusedPath: string | undefined;
-  /** If the body is one command, and that is rejected. */
+  /** Set if the request has a single command, and that command is rejected. */
   #rejection: ProblemError | undefined;
 
   constructor(context: RequestContext, request: CheckedRequest) {
@@ -44,10 +44,10 @@ export class CommandAnswer {
     this.#count++;
   }
 
-  /** Adds a command that has not run, because its outcome has no room. */
+  /** Adds a command that was not run, because the quota for stored outcomes is full. */
   refuse({ limit, retryAfter }: NoRoom): void {
-    // A queue makes room by confirming the outcomes before this one. After a 413, `memoir/client` sends fewer commands,
-    // and so gets those outcomes. After a 429, it would send the same request for ever.
+    // A client frees quota by confirming earlier outcomes, so answer 413 if there are any: `memoir/client` then sends
+    // fewer commands, and gets those outcomes. After a 429, it would send the same request for ever.
     const canConfirm = this.#request.client !== undefined && this.#count > 0;
     this.#refusal ??= limitExceeded(this.#context.limits, limit, canConfirm ? undefined : retryAfter);
     this.#refusedPath ??= commandPath(this.#count);

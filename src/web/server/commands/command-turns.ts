@@ -8,7 +8,7 @@ const SLICE_MS = 5;
 const WAIT_FACTOR = 20;
 const WAIT_MAX_MS = 5000;
 
-/** With more users than this, all begin a new slice. */
+/** If more users than this are tracked, all their time slices are reset. */
 const USERS_MAX = 10_000;
 
 interface Slice {
@@ -23,14 +23,14 @@ interface Slice {
 export class CommandTurns {
   readonly #slices = new Map<string, Slice>();
 
-  /** Undefined if the user may go on. Otherwise ask again afterwards: an earlier request may use up the next slice. */
+  /** The pause that a user must wait for, if any. Call again after it: another request may use up the next slice. */
   pauseOf(user: string): Promise<void> | undefined {
     const slice = this.#slices.get(user);
     if (slice === undefined || slice.usedMs < SLICE_MS) return undefined;
     return (slice.pause ??= host.pause().then(() => void this.#slices.delete(user)));
   }
 
-  /** A schema cannot pause, and is slowest when it finds many faults. This keeps such blocks rare. */
+  /** Throttles a user whose invalid input took long to validate, since validation blocks the event loop. */
   delayAfterInvalid(user: string, ms: number, closed: AbortSignal): void {
     if (ms < 4 * SLICE_MS) return;
     const waiting = platform.wait(Math.min(WAIT_FACTOR * ms, WAIT_MAX_MS), closed);

@@ -33,7 +33,7 @@ import { uniqueFieldNamer } from './unique-fields.js';
 const DAY_MS = 86_400_000;
 const RETENTION: CommandRetention = { sessionMs: 30 * DAY_MS, idMs: DAY_MS };
 
-/** Inputs of up to this size are not charged: a charge takes longer than a small command. */
+/** Inputs up to this size are not charged to the user's memory: the accounting would cost more than a small command. */
 const UNCHARGED_BYTES = 2 ** 16;
 
 export interface CommandsRoute extends Route {
@@ -135,7 +135,7 @@ function recordersOf(
   return createRecorders(described, record, { definitionOf, onError });
 }
 
-/** Undefined if what is served can never write. */
+/** The executor for a store or state machine. Undefined if that is read-only. */
 function executorOf(
   served: object,
   commands: readonly ServedCommand[],

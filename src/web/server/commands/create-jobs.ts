@@ -18,12 +18,12 @@ import type { ResultFilters } from './result-filter.js';
 import { findCommand, type CheckedInput, type ServedCommand } from './served-command.js';
 import { traceOf } from './trace-context.js';
 
-/** The check of a smaller input is slow only by accident, as during a garbage collection. */
+/** Inputs with fewer values never cause throttling: they validate slowly only by accident, as during a GC pause. */
 const MANY_VALUES = 1000;
 
 /**
- * How long an outcome is kept that no caller can ask for again, in ms. It is stored nevertheless: undo and replay find
- * it in the batch, and a `propose` that retries must not run the command twice.
+ * How long the outcome of a command without an id is kept, in ms. No caller can ask for it again, but undo and replay
+ * find it in the batch, and a `propose` that retries must not run the command twice.
  */
 const WITHOUT_ID_MS = 10_000;
 
@@ -99,12 +99,12 @@ function retentionOf({ client }: CheckedRequest, { context }: CommandRequest, re
   return context.incoming.direct?.hasId === false ? Math.min(WITHOUT_ID_MS, retention.idMs) : retention.idMs;
 }
 
-/** The digest is stored. Even its 16 bits would give away a short secret, such as a PIN. */
+/** A digest of a call. Omits an input with secrets: even 16 stored bits would give away a short one, such as a PIN. */
 function digestOfCall({ hasSecrets }: ServedCommand, { name, input = null }: WireCommand): number {
   return digestOf([name, hasSecrets ? null : input]);
 }
 
-/** Why the input of a command is not read, if so. A schema cannot pause, and may report several issues per value. */
+/** Refuses an expired or oversized command before validation, which cannot pause. Otherwise returns undefined. */
 function refusalUnread(wire: WireCommand, values: number, retentionMs: number, limits: Limits): Refusal | undefined {
   if ((wire.age ?? 0) >= retentionMs) return expiredRefusal(`it was first sent more than ${retentionMs} ms ago`);
   if (values <= limits.valuesPerInput) return undefined;
@@ -131,7 +131,7 @@ function refused(refusal: Refusal): InputOrRefusal {
   return { sent: undefined, input: undefined, refusal };
 }
 
-/** A missing input is null. If the schema refuses that, it may have a default. */
+/** Reads a missing input as null or, if the schema refuses that, as undefined, so that a default can apply. */
 function readMissing(command: ServedCommand, version: number): CheckedInput {
   try {
     return command.read(version, null);
@@ -146,11 +146,11 @@ function readMissing(command: ServedCommand, version: number): CheckedInput {
 
 const TEXT_MAX = 1000;
 
-/** The error is about the caller's own data, so all of it can go out. But it is stored, and may quote a value. */
+/** The refusal for an invalid input. It is stored, so it omits details if the command has secret or personal fields. */
 function invalidInput({ code, message, path = '' }: MemoirError, command: ServedCommand): Refusal {
   const hidesValues = command.hasSecrets || command.hasPersonalFields;
   const shorten = (text: string): string => text.slice(0, TEXT_MAX).toWellFormed();
-  // Deeper parts of the path can be the names in a secret map.
+  // Keep only the top-level field: deeper parts of the path can be the keys of a secret map.
   const field = hidesValues ? path.split(/[.[]/)[0] : path;
   const place = field === '' ? 'input' : shorten(`input.${field}`);
   return { code, message: hidesValues ? `${place} is invalid` : shorten(message), path: place };

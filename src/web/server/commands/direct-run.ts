@@ -22,7 +22,7 @@ import { checkId } from './read-request.js';
 
 const OPTION_NAMES = ['user', 'id', 'store', 'request'];
 
-/** The only headers of a given request that steer the command. The others describe that request and its body. */
+/** The only headers of the caller's `request` that apply to the command. */
 const TRACE_HEADERS = ['traceparent', 'tracestate'];
 
 /** Implements `run` of a handler. */
@@ -70,7 +70,7 @@ function bodyOf({ commands = {} }: AnyServeOptions, name: string, input: unknown
     throw new MemoirError('OptionInvalid', `there is no command ${show(name)} in the option commands of serve`);
   checkId(id, 'id');
   const { version } = commands[name]!.options;
-  // A writer to which the command is forwarded refuses it if it finds another user.
+  // Include the user's id, so that after forwarding, the writer refuses the command if it authenticates another user.
   return JSON.stringify({ user: user.id, commands: [{ id, name, version, input: toWire(input) }] });
 }
 
@@ -79,7 +79,7 @@ function headOf(request: RunOptions['request'] = {}): RequestHead {
   return { method, url, headers };
 }
 
-/** Has the query string of the head, from which the `authenticate` of a writer may read a login. */
+/** Builds the internal request. Keeps the caller's query string, from which `authenticate` may read a login. */
 function incomingOf(head: RequestHead, path: string, body: string): Incoming {
   return {
     head,

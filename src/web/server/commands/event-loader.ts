@@ -18,7 +18,7 @@ import type { Executed, Work } from './executor.js';
 type Commit = (work: Work) => Promise<Executed>;
 
 interface Attempt {
-  /** The streams of which it has missed events so far. */
+  /** The event streams that the handler has tried to read, but whose events were not loaded. */
   readonly missing: ReadonlySet<string>;
   readonly executed: Promise<Executed>;
 }
@@ -91,7 +91,7 @@ export class EventLoader {
       context.check();
       if (error instanceof ProblemError) throw error;
       const code = error instanceof MemoirError ? error.code : 'LogRefused';
-      // The next run finds out what it needs of the restored store.
+      // The store was restored. Let the handler run again, to find out which events it needs now.
       if (code === 'LineageChanged') return;
       if (code !== 'StoreClosed') this.#onError(error);
       const detail = 'the events that a command needs could not be loaded: send it again';
@@ -115,7 +115,7 @@ function startAttempt(events: OldEvents, work: Work, commit: Commit): Attempt {
     throw new MemoirError('Aborted', 'the command needs events that are not in memory');
   };
   const executed = commit({ ...work, run });
-  // Nothing awaits an attempt that has missed events at once.
+  // Avoid an unhandled rejection: nothing awaits an attempt that is already known to lack events.
   executed.catch(() => undefined);
   return { missing, executed };
 }

@@ -8,7 +8,7 @@ import type { ServedCommand } from './served-command.js';
 /** A command that is ready to run. */
 export interface Job {
   readonly command: ServedCommand;
-  /** Checked, and of the current version; undefined if the call has a refusal. */
+  /** The validated input, upcast to the current version; undefined if the call has a refusal. */
   readonly input: unknown;
   /** The checked input as the client has sent it, if that was in an older version. */
   readonly older: { readonly version: number; readonly input: unknown } | undefined;
@@ -37,7 +37,7 @@ export interface Work {
 export interface Executed {
   readonly result: CallResult;
   readonly position: Position;
-  /** True if the job's filter has seen the value in its transaction, where it knows the most about its rows. */
+  /** True if the job's filter was already applied inside the transaction, where it identifies rows best. */
   readonly isFiltered?: boolean;
 }
 

@@ -1,7 +1,7 @@
 import { watchPurity, type Warn } from '../../../core/facade.js';
 import type { ServedCommand } from './served-command.js';
 
-/** Other globals, such as `performance.now` and timers, do not put their values into rows. */
+/** The replacement to suggest for each impure global. Others, such as timers, do not put values into rows. */
 const INSTEAD: Readonly<Record<string, string>> = {
   'Date.now': '`at`',
   'Date()': '`at`',
@@ -11,7 +11,7 @@ const INSTEAD: Readonly<Record<string, string>> = {
   'crypto.getRandomValues': 'a value from the input',
 };
 
-/** Runs a handler, and passes on each global by which it reads the clock or draws a random value. */
+/** Runs a handler, and calls `listener` with the name of each clock or random global that it uses. */
 export function watchValues<A>(handler: () => A, listener: (global: string) => void): A {
   return watchPurity(handler, (global) => {
     if (global in INSTEAD) listener(global);

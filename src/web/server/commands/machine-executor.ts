@@ -38,7 +38,7 @@ export function machineExecutor(
       onError(Object.assign(new Error(message), { code: answer.code }));
     }
     const value = answer.status === 'accepted' ? answer.value : undefined;
-    // Only in this answer: the stored outcome is hashed, and must be the same on nodes of all versions.
+    // Add the field names only to this answer: the stored outcome is hashed, and must match on nodes of all versions.
     const named = refusal && nameFields(refusal, violated, job.call.user);
     return { result: { kind, value, refusal: named }, position: { lineage: fsm.store.lineage, offset: answer.offset } };
   };
@@ -56,7 +56,7 @@ function entryOf(fsm: ReplicatedFsm, { command, input, older, call }: Job): Uint
   return fsm[ENCODE_CALL](SETTINGS, undefined, { ...call, refusal: call.refusal ?? refusalOf(undoUnavailable()) });
 }
 
-/** The input was checked before, so a failure is not the caller's fault. */
+/** Encodes a call. Its input is already validated, so a failure is reported as `DefinitionInvalid`. */
 function encode(encodeCall: () => Uint8Array): Uint8Array {
   try {
     return encodeCall();

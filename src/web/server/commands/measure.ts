@@ -1,5 +1,5 @@
 export interface Size {
-  /** Each object, array and scalar is one. */
+  /** The number of objects, arrays and scalars. */
   readonly values: number;
   /** An estimate for the heap of V8, on 64 bits. */
   readonly bytes: number;

@@ -20,8 +20,8 @@ import type { ServerParts } from '../route.js';
 const FORWARDED = 'memoir-forwarded';
 
 /**
- * Headers of one connection (RFC 9110, section 7.6.1), of the body's encoding, and of the check of origins. The writer
- * is called by its own host, because a proxy before it may route by that.
+ * Headers that are not forwarded: hop-by-hop (RFC 9110, section 7.6.1), body encoding, and origin checks. Host is
+ * replaced by the writer's own, because a proxy in front of the writer may route by it.
  */
 const NOT_FORWARDED = [
   /^(connection|keep-alive|proxy-.*|te|trailer|transfer-encoding|upgrade|expect)$/,
@@ -29,10 +29,12 @@ const NOT_FORWARDED = [
   ADDRESSING_HEADERS,
 ];
 
-/** Limits of middleware before the writer. They concern one request, and the client sends less or waits. */
+/**
+ * Size and rate limit statuses from middleware in front of the writer. The client gets them, and they are not reported.
+ */
 const LIMITS = [413, 429];
 
-/** Refusals of such middleware, which the client must see. A wrong URL can cause them, too. */
+/** Authentication statuses from such middleware. The client gets them, and they are reported: the URL may be wrong. */
 const DENIALS = [401, 403];
 
 /** Passes a request on to the process that writes, which authenticates it again, or names that process. */
@@ -81,7 +83,7 @@ async function post(url: URL, init: RequestInit): Promise<ShortReply> {
   return { status: response.status, headers, body: await response.text() };
 }
 
-/** What to report about an answer that the client gets. @throws if the client must not get it */
+/** The error to report for the writer's reply, if any. @throws if the reply must not be passed to the client */
 function failureIn(reply: ShortReply): Error | undefined {
   const { status, headers, body } = reply;
   if (!isFromHandler(status, headers, body)) {

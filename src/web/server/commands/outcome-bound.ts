@@ -4,7 +4,7 @@
 // - Outcomes are replicated state, so none is evicted, and no transaction or entry checks the bound. A command is
 //   refused before it starts, and nothing of it is stored. A repetition is never refused.
 // - A user has room below `outcomeBytesPerUser`, and while holding less than the store has free. So those who hold most
-//   are refused first, and leave room for the others. Switches share their buffers by this rule, a dynamic threshold.
+//   are refused first, and leave room for the others. This is the "dynamic threshold" rule of network switch buffers.
 // - The size of an outcome is unknown until its command has run, so a command in flight counts with a guess. A guess
 //   only makes later commands wait: refusals depend on stored rows alone.
 // - Only a command deletes confirmed outcomes, and on a state machine expired ones. So a user without room may run one
@@ -18,13 +18,13 @@ import type { Job } from './executor.js';
 import { OutcomeCounter } from './outcome-counter.js';
 import { bytesOfRow, type OutcomeTally } from './outcome-tally.js';
 
-/** The guess for an outcome, in addition to the size of the input. */
+/** The estimated size of a running command's outcome, in addition to the size of its input. */
 const IN_FLIGHT_BYTES = 2 ** 14;
 
 /** In a full store, a user may still hold this part of an equal share. */
 const SMALL_SHARE = 1 / 16;
 
-/** The longest wait in seconds, if something else than expiry can make room. */
+/** The maximum `retryAfter` in seconds, if something other than expiry can free quota. */
 const RECHECK_SECONDS = 60;
 
 /** Why a command is refused. */
@@ -34,7 +34,7 @@ export interface NoRoom {
   readonly retryAfter: number;
 }
 
-/** A promise says when to ask again. */
+/** Whether a command may run. For a promise, wait for it and ask again. */
 export type Admission = 'new' | 'repeated' | NoRoom | Promise<unknown>;
 
 interface InFlight {
@@ -57,7 +57,7 @@ export class OutcomeBound {
     this.#now = now;
   }
 
-  /** With `new`, start the command at once, and pass it to `track`. A repetition can be `new` if there is room. */
+  /** Decides whether a call may run. On `new`, start it at once and `track` it. Retries are `new` if there is room. */
   admit(call: Call): Admission {
     const tally = this.#counter.current();
     if (tally instanceof Promise) return tally;
@@ -149,7 +149,7 @@ export class OutcomeBound {
 
     const isOwnLimit = held >= this.#parts.limits.outcomeBytesPerUser;
     const seconds = Math.max(1, Math.ceil((holding.timeToFree(held - allowance) - now) / 1000));
-    // A client sleeps for all of this time, although another tab can confirm outcomes, and other users can leave.
+    // Cap the wait if quota may be freed sooner, by another tab or other users: a client sleeps for all of it.
     const retryAfter = isOwnLimit && !('client' in call) ? seconds : Math.min(seconds, RECHECK_SECONDS);
     return { limit: isOwnLimit ? 'outcomeBytesPerUser' : 'outcomeBytesPerStore', retryAfter };
   }

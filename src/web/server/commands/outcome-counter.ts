@@ -5,7 +5,7 @@ import type { StateListener } from '../resources/store-states.js';
 import type { ServerParts } from '../route.js';
 import { OutcomeTally } from './outcome-tally.js';
 
-/** Times of expiry are kept to this part of the retention of ids. */
+/** Expiry times are rounded to the retention period of ids divided by this number. */
 const EXPIRY_STEPS = 256;
 
 /**
@@ -29,7 +29,7 @@ export class OutcomeCounter {
     });
   }
 
-  /** The tally of the present state. If reading it takes several steps, a promise that says when to ask again. */
+  /** The tally of the current state. While it is still being counted, returns a promise: await it and call again. */
   current(): OutcomeTally | Promise<void> {
     const { reader, scheduler, memory, closed } = this.#parts;
     if (this.#counting !== undefined) return this.#counting;

@@ -17,7 +17,7 @@ const STEP_BYTES = 2 ** 18;
 
 interface Row {
   readonly user: string;
-  /** The outcomes of a queue have none: they go with its session. */
+  /** Absent for the outcomes of a client's queue, which are deleted with its session. */
   readonly expires?: number;
 }
 
@@ -58,7 +58,7 @@ export class Holding {
     return sum;
   }
 
-  /** The time by which more than this many bytes have expired, or else all rows. */
+  /** The time by which more than `bytes` will have expired, or the last expiry time if there are not that many. */
   timeToFree(bytes: number): number {
     const times = [...this.#expiring.keys()].sort((a, b) => a - b);
     let freed = 0;
@@ -73,7 +73,7 @@ export class OutcomeTally {
   readonly #stepMs: number;
 
   /**
-   * @param offset that of the state which `addState` gets
+   * @param offset the offset of the state which `addState` gets
    * @param stepMs times of expiry are rounded up to this
    */
   constructor(offset: number, stepMs: number) {
@@ -96,7 +96,7 @@ export class OutcomeTally {
     if (offset <= this.#offset) return;
     for (const { table, before, after } of changes) {
       if (table !== SESSIONS && table !== OUTCOMES && table !== COMMAND_IDS) continue;
-      // Most commands only change the numbers in their session.
+      // Skip session updates that keep the expiry time: they change only counters, and not the row's size.
       if (table === SESSIONS && (before as Row | undefined)?.expires === (after as Row | undefined)?.expires) continue;
       if (after !== undefined) this.#add(after as Row, 1);
       if (before !== undefined) this.#add(before as Row, -1);

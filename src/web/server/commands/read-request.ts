@@ -12,7 +12,7 @@ const COMMAND_FIELDS = ['id', 'sequence', 'name', 'version', 'input', 'age'] as 
 
 /** Inputs are still as `JSON.parse` has returned them. */
 export interface CheckedRequest extends Omit<CommandsRequest, 'definitions'> {
-  /** The `definitions`. */
+  /** The request's `definitions`: the input digest for each command name. */
   readonly digests?: ReadonlyMap<string, unknown>;
   /** True if the body is one command, not a list. */
   readonly isSingle: boolean;

@@ -10,13 +10,13 @@ import type { ServedStore } from '../resources/store-states.js';
 /**
  * Returns what the caller gets of a command's result, or of the data of its rejection. It does not modify them.
  *
- * @param tx that of the command, while it is open
+ * @param tx the command's transaction, if it is still open
  */
 export type FilterResult = (value: unknown, tx?: object) => unknown;
 
 export type ResultFilters = (command: string, user: User, store: ServedStore) => FilterResult;
 
-/** Implements `hideInResults`. Undefined if results need no look. */
+/** Implements `hideInResults`. Undefined if results need neither filtering nor checking. */
 export function resultFilters(policy: Policy, options: AnyServeOptions, warn: Warn): ResultFilters | undefined {
   const { hideInResults, access = {} } = options;
   if (hideInResults === false || Object.values(access).every((rule) => rule!.hide === undefined)) return undefined;
@@ -40,13 +40,13 @@ export function resultFilters(policy: Policy, options: AnyServeOptions, warn: Wa
         warn('HiddenFieldReturned', { table: found.table, path }, () => messageOf(command, found)),
       );
     } catch {
-      // A rule that fails is reported when its table is read. It must not cost a command its answer.
+      // Ignore a failing rule, so that the command still gets its answer. Reading the table reports the error.
     }
     return value;
   };
 }
 
-/** While a transaction is open, the store has the state before it. */
+/** Looks up a row both before the open transaction (in the store) and within it (in `tx`). */
 function finder(store: ServedStore, tx: object | undefined): FindRows {
   return (table, key) => {
     const rowIn = (view: object) => (Reflect.get(view, table) as { get(key: unknown): Row | undefined }).get(key);
@@ -72,7 +72,7 @@ function withoutFields(data: unknown, fieldsOf: (object: Row) => readonly string
   const copy = (value: unknown): unknown => {
     if (!Array.isArray(value) && !isPlainObject(value)) return value;
     if (copies.has(value)) return copies.get(value);
-    // A cycle stays, so the store refuses the result as it does without a filter.
+    // Preserve cycles, so that the store refuses a cyclic result as it does without a filter.
     copies.set(value, value);
     copies.set(value, Array.isArray(value) ? value.map(copy) : copyObject(value));
     return copies.get(value);

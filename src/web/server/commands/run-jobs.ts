@@ -83,7 +83,7 @@ function* startGroup(
 
 function start(job: Job, admission: 'new' | 'repeated', { executor, bound }: JobRunner): Promise<Executed> {
   const running = executor.execute(job);
-  // The job may fail while later jobs wait for their turn, before anything awaits it.
+  // Avoid an unhandled rejection: the job may fail before anything awaits it.
   running.catch(() => undefined);
   job.request.context.onCommand?.(running);
   if (admission === 'new') bound.track(job, running);
@@ -98,7 +98,9 @@ function withoutPredecessor(job: Job): Job {
   return 'after' in job.call ? { ...job, call: { ...job.call, after: undefined } } : job;
 }
 
-/** An outcome was stored unfiltered if a state machine has run the command, or a server without `hideInResults`. */
+/**
+ * Builds the outcome to send. Filters it if needed: state machines, or servers without `hideInResults`, store it whole.
+ */
 function outcomeOf({ result, position, isFiltered }: Executed, job: Job): CommandOutcome {
   const { kind, value, refusal } = result;
   const previous = kind === 'repeated' ? job.previousFilter : undefined;

@@ -17,7 +17,7 @@ export interface CheckedInput {
 /** A command with the readers for the versions of its input. */
 export class ServedCommand {
   readonly version: number;
-  /** The versions before this one have no upcasts. */
+  /** The oldest input version that can be upcast to the current one. */
   readonly oldest: number;
   /** The digest of the input definition of the current version. */
   readonly digest: string;
@@ -25,7 +25,7 @@ export class ServedCommand {
   readonly undo: AnyUndoOptions | undefined;
   /** True if the command has the option `omit`. Its stored outcome must then say nothing about its input. */
   readonly hasSecrets: boolean;
-  /** True if the command declares personal fields. No erasure can tell whom an invalid input is about. */
+  /** True if the command declares personal fields. Refusals then omit input values, which erasure could not find. */
   readonly hasPersonalFields: boolean;
   readonly recorded: RecordedPaths;
   readonly #readers = new Map<number, ReadInput>();

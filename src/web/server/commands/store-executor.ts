@@ -32,7 +32,7 @@ export interface WritableStore {
   transact(body: (tx: Transaction<Tables>) => CallResult, options: { meta: Meta }): Committed | Promise<Committed>;
 }
 
-/** These errors say nothing about a command. Its outcome stays open, and the client sends it again. */
+/** Failures of the store, not of the command. No outcome is stored, and the client sends the command again. */
 const STORE_FAILURES: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
   'Aborted',
   'Defect',
@@ -64,7 +64,7 @@ export class StoreExecutor {
     this.#warn = internalsOf(store)[DEVELOPMENT_WARN]?.();
   }
 
-  /** A store does not show its `clock`, so this asks a dry run. */
+  /** The time that the next transaction gets. Uses a dry run, since a store does not expose its `clock`. */
   now(): number {
     return this.#store.with((tx) => tx.at).result;
   }
@@ -74,7 +74,7 @@ export class StoreExecutor {
     return this.#loader.execute(job.request, work, (withEvents) => this.#commit(job, withEvents));
   }
 
-  /** @param record that of the job, or less if the log had no room for that */
+  /** Runs a job in a transaction. @param record the job's command record, or a smaller one if that was too large */
   async #commit(job: Job, work: Work, { record }: Pick<Job, 'record'> = job): Promise<Executed> {
     const { call, filter, request } = job;
     const { hasSynced } = request;
@@ -106,7 +106,7 @@ export class StoreExecutor {
         throw thrown;
       }
       if (this.#store.sync !== undefined && !hasSynced && call.refusal === undefined) {
-        // A transaction that throws is not compared with the log, so it may have missed another process's writes.
+        // Sync and retry: a transaction that throws is not checked against the log, so it may have read stale rows.
         await this.#store.sync();
         request.hasSynced = true;
         request.context.check();
@@ -126,7 +126,9 @@ export class StoreExecutor {
     }
   }
 
-  /** Once, until a command succeeds again. A shared log is left out: it refuses writes in each ordinary takeover. */
+  /**
+   * Reports an outage once, until a command succeeds again. Skips shared logs, which refuse writes in each takeover.
+   */
   #reportOutage(error: unknown): void {
     const isOutage = error instanceof MemoirError && OUTAGES.has(error.code) && this.#store.sync === undefined;
     if (!isOutage || this.#isOutageReported) return;
@@ -147,14 +149,14 @@ function mayBeDueToMeta(error: unknown): boolean {
 
 /** @param warn undefined in production */
 function handlerWork({ command, input, call, record }: Job, warn: Warn | undefined): Work {
-  // A handler can run again after it has changed its input. Each run must get what is recorded.
+  // Clone a recorded input for each run, since a handler may mutate it and then run again.
   const inputOfRun = () => (record === undefined ? input : cloneData(input));
   const run: Work['run'] = (tx) =>
     noteCommandResult(tx, command.name, command.definition.handler(tx, inputOfRun() as never, infoOfCall(call, tx.at)));
   return { run: warn === undefined ? run : (tx) => warnIfImpure(warn, command, () => run(tx)) };
 }
 
-/** The outcome stays open, and the client sends the command again. */
+/** A 503 error. No outcome is stored, so the client sends the command again. */
 function needsNewerRelease(): ProblemError {
   const detail = 'only a newer release of the server can run this command: send it again later';
   return new ProblemError(503, { code: 'SchemaIncompatible', detail });

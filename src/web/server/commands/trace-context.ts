@@ -13,7 +13,9 @@ const ZEROS = /^0+$/;
 const MEMBER = /^[a-z\d][a-z\d_*/@-]{0,255}=[ -+\--<>-~]{1,256}$/;
 const MEMBERS_MAX = 32;
 
-/** The length that the standard asks everyone to pass on. Callers must not add more than this to each batch. */
+/**
+ * The maximum length of `tracestate` stored per batch. It is the length that the standard asks vendors to propagate.
+ */
 const TRACESTATE_MAX = 512;
 
 /** The trace that the commands of a request record, by the option `trace`. */
@@ -44,7 +46,9 @@ function validTrace(parent: unknown, state: unknown): TraceContext | undefined {
   return tracestate === undefined ? { traceparent } : { traceparent, tracestate };
 }
 
-/** The value in version 00. Of a later version, only the ids and the flag `sampled` are known. */
+/**
+ * Validates a `traceparent`, and converts it to version 00. Later versions keep only the ids and the flag `sampled`.
+ */
 function validTraceparent(value: unknown): string | undefined {
   const match = typeof value === 'string' ? TRACEPARENT.exec(value) : null;
   if (match === null) return undefined;

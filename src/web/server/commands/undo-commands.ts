@@ -18,7 +18,7 @@ const REFUSING: AnyCommand = {
   options: {},
 };
 
-/** Every server knows them, even if it can undo nothing: an unknown command would block its client's queue. */
+/** The undo and redo commands. Every server has them, since an unknown command would block its client's queue. */
 export function undoCommands(): readonly ServedCommand[] {
   return [new ServedCommand(UNDO, REFUSING, 'undo'), new ServedCommand(REDO, REFUSING, 'redo')];
 }

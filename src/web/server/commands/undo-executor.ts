@@ -48,7 +48,7 @@ export class UndoExecutor {
     this.#executor = executor;
   }
 
-  /** @param job one whose command has a `stack` */
+  /** Runs an undo or redo, and retries if the stack changes meanwhile. @param job its command must have a `stack` */
   async execute(job: Job): Promise<Executed> {
     if (job.call.refusal !== undefined) return this.#executor.execute(job);
     for (let attempt = 1; ; attempt++) {
@@ -69,7 +69,7 @@ export class UndoExecutor {
     const started = new Promise<Work>((resolve) => (begin = resolve)).then((work) => {
       context.check();
       const executed = this.#executor.execute(job, work);
-      // If the request is aborted from here on, nothing awaits it.
+      // Avoid an unhandled rejection: if the request aborts from here on, nothing awaits `executed`.
       executed.catch(() => undefined);
       return { executed };
     });
@@ -108,7 +108,7 @@ export class UndoExecutor {
   }
 }
 
-/** If the log cannot be read, the executor decides as for an error of a handler whether that is the outcome. */
+/** Work that rethrows an error from reading the log, so that the executor treats it like an error of a handler. */
 function failingWork(error: unknown): Work {
   const run = (): never => {
     throw error;
@@ -118,14 +118,14 @@ function failingWork(error: unknown): Work {
 
 function checkSynchronous(result: unknown): void {
   if (!(result instanceof Promise)) return;
-  // The rest of the async function fails, because its transaction has ended by then.
+  // Avoid an unhandled rejection: the async function will fail, because its transaction has ended by then.
   result.catch(() => undefined);
   throw new MemoirError('AsyncBody', 'compensate must be synchronous, but returned a promise');
 }
 
 function explain(error: unknown, command?: string): unknown {
   if (isRefusedWrite(error)) return new Rejection('Conflict', 'later writes are in the way', command && { command });
-  // A command waits for a newer release. After a rollback none comes, and an undo is not worth a blocked queue.
+  // Reject the undo instead of waiting for a newer release: after a rollback, that would block the client's queue.
   if (error instanceof MemoirError && error.reason === 'ReleaseTooOld') return new Rejection(error.code, error.message);
   return error;
 }

@@ -1,7 +1,7 @@
 import type { Warn } from '../../../core/facade.js';
 import type { ServedCommand } from './served-command.js';
 
-/** Where some commands declare who may run them, it has probably been forgotten for the others. */
+/** Warns if some commands have `allow` and others lack it, which is probably an oversight. */
 export function warnOfUnguarded(commands: readonly ServedCommand[], warn: Warn): void {
   const lacksAllow = ({ definition }: ServedCommand): boolean =>
     (definition.options as { readonly allow?: unknown }).allow === undefined;

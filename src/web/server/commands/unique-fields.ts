@@ -18,13 +18,13 @@ export function uniqueFieldNamer(store: ServedStore, policy: Policy): NameFields
       const { hidden } = policy.grant(data.table, user);
       return data.fields.some((field) => hidden.includes(field)) ? refusal : { ...refusal, data };
     } catch {
-      // A rule that fails is reported when its table is read. It must not cost a command its answer.
+      // Ignore a failing rule, so that the command still gets its answer. Reading the table reports the error.
       return refusal;
     }
   };
 }
 
-/** Undefined for a table without a rule, and for a key that a function computes. */
+/** The table and fields of a violated index. Undefined for a table without an access rule, or a computed key. */
 function violatedKey(view: object, policy: Policy, { table, index }: ViolatedIndex): UniqueViolationData | undefined {
   if (!policy.tables.has(table)) return undefined;
   // The definition of the table lacks the indexes that were added later.

@@ -1,7 +1,7 @@
-// When the owner of a store has answered.
+// Checks the answer to a request that was forwarded to the owner of a store.
 //
-// Invariant: an answer counts only if it shows that it is from a handler. Its status and type show nothing: a gateway
-// or another program can send any. Every other answer is a failure to forward.
+// Invariant: an answer counts only if it identifies itself as coming from a memoir handler. Status and content type
+// prove nothing, since a gateway or another program can send any. Every other answer is a failure to forward.
 
 import type { Problem } from '../../protocol/problem.js';
 import type { Reply } from '../http/exchange.js';

@@ -20,7 +20,7 @@ const HEAD = 'memoir-original-head';
 export const ADDRESSING_HEADERS = /^(host|origin|sec-fetch-.*)$/;
 
 interface Original {
-  /** Without the query string, which is forwarded as it is. */
+  /** The original URL without its query string, which is forwarded unchanged. */
   readonly url: string;
   readonly headers: readonly [name: string, value: string][];
 }
@@ -90,7 +90,7 @@ function withoutQuery(url: string): string {
   return url.split('?', 1)[0]!;
 }
 
-/** A `Request` stays one, because programs pass it to login libraries. */
+/** Builds a request head. It is a real `Request` if the received one is, since programs pass it to login libraries. */
 function headLike(received: RequestHead, url: string, entries: [string, string][]): RequestHead {
   const init = { method: received.method, headers: new Headers(entries) };
   return received instanceof Request ? new Request(url, { ...init, signal: received.signal }) : { ...init, url };

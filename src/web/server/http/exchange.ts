@@ -1,8 +1,8 @@
 import type { Problem } from '../../protocol/problem.js';
 import { toWire } from '../../protocol/wire-values.js';
 
-// Requests and answers apart from their transport. Creating a `Request` and a `Response` takes longer in Node than a
-// command does, so the adapter for node:http uses these directly.
+// Transport-independent requests and answers. In Node, creating a `Request` and a `Response` takes longer than running
+// a command, so the adapter for node:http uses these types directly.
 
 /** The method, URL and headers of a request. A standard `Request` satisfies this type. */
 export interface RequestHead {
@@ -16,7 +16,7 @@ export interface ParsedBody {
   readonly parsed: unknown;
 }
 
-/** What the caller of `run` has given. */
+/** Which options the caller of `run` has passed. */
 export interface DirectCall {
   readonly hasId: boolean;
   readonly hasRequest: boolean;
@@ -45,7 +45,7 @@ export interface Reply {
   readonly status: number;
   /** With names in lower case. */
   readonly headers: Readonly<Record<string, string>>;
-  /** Of a stream, the next chunk is read only when the connection has room for it. */
+  /** For a stream, the next chunk is read only when the connection has room for it. */
   readonly body: string | AsyncIterable<Chunk>;
   /**
    * Formats the last chunk of a stream that ends by an error, the end of its login, or the closing of the server.

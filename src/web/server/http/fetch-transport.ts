@@ -48,7 +48,7 @@ async function readBody({ body }: Request, take: (chunk: Uint8Array) => boolean)
   if (body === null) return;
   const reader = (body as ReadableStream<Uint8Array>).getReader();
   for (let read = await reader.read(); !read.done; read = await reader.read()) {
-    // Cancelling makes some hosts close the connection before the answer is sent.
+    // Stop without cancelling the reader: some hosts would close the connection before the answer is sent.
     if (!take(read.value)) return;
   }
 }

@@ -13,7 +13,7 @@ const decoder = new TextDecoder('utf-8', { fatal: true });
 /** Reads the body of a request as JSON, within the limits. A large one counts as memory until the request ends. */
 export async function readJson(context: BodyContext): Promise<unknown> {
   const { incoming, limits } = context;
-  // A page of another site cannot send this type without asking first, in a preflight request.
+  // Require the JSON content type against CSRF: a cross-site page cannot send it without a preflight request.
   if (!/^application\/json\s*(;|$)/i.test(incoming.header('content-type') ?? ''))
     throw unsupported('the body must be JSON: send the header Content-Type: application/json');
   if (Number(incoming.header('content-length')) > limits.bodyBytes) throw limitExceeded(limits, 'bodyBytes');
@@ -23,7 +23,7 @@ export async function readJson(context: BodyContext): Promise<unknown> {
   return json;
 }
 
-/** A body that the host has parsed may have come without a length, or compressed. */
+/** True if a body is known to be small. One that the host has parsed must be uncompressed, with a Content-Length. */
 function isSmall({ content }: ReceivedBody, incoming: Incoming): boolean {
   if (!('parsed' in content)) return content.length <= SMALL_BYTES;
   return Number(incoming.header('content-length')) <= SMALL_BYTES && !isCompressed(incoming);

@@ -9,7 +9,7 @@ export function outputReply(output: Output): Reply {
   return { status: 200, headers: { ...JSON_HEADERS, 'content-length': String(length) }, body: new LongAnswer(output) };
 }
 
-/** The chunks of a complete answer. Each leaves the output's charge when the `Delivery` takes it over. */
+/** The chunks of a complete answer. As each is read, its memory charge moves from the output to the `Delivery`. */
 export class LongAnswer implements AsyncIterableIterator<Uint8Array> {
   readonly #output: Output;
   #failure: { readonly reason: unknown } | undefined;

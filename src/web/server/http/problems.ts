@@ -28,7 +28,7 @@ export type ErrorStatus = keyof typeof TITLES;
 /** A `detail` or a `path` can repeat text of the request, so it is cut to about this many characters. */
 const TEXT_LENGTH_MAX = 1000;
 
-/** An error whose details are all meant for the caller. Of any other error, only the code leaves the server. */
+/** An error whose details are all sent to the caller. For any other error, only the code is sent. */
 export class ProblemError extends Error {
   override readonly name = 'ProblemError';
   readonly problem: Problem;
@@ -40,7 +40,7 @@ export class ProblemError extends Error {
   ) {
     const { code, detail, path } = details;
     super(shortened(detail ?? code));
-    // Until the stack is text, V8 keeps the receivers of its calls, such as a result whose memory was refused.
+    // Format the stack now. Until then, V8 retains each frame's `this`, which may be an oversized result.
     this.stack = String(this.stack);
     this.problem = {
       title: TITLES[status],
@@ -58,7 +58,7 @@ export class ProblemError extends Error {
   }
 }
 
-/** Keeps both ends: the end says what is wrong. A cut can split a surrogate pair, which clients refuse to read. */
+/** Shortens a text in the middle, since its end says what is wrong. Repairs split surrogates, which clients refuse. */
 function shortened(text: string): string {
   const half = TEXT_LENGTH_MAX / 2;
   return (text.length > TEXT_LENGTH_MAX ? `${text.slice(0, half)}…${text.slice(-half)}` : text).toWellFormed();
@@ -70,14 +70,14 @@ export function badRequest(path: string, problem: string): ProblemError {
   return new ProblemError(400, { code: 'OptionInvalid', reason: 'RequestInvalid', detail, path });
 }
 
-/** 429 if waiting helps, which `retryAfter` says in seconds; otherwise 413. */
+/** The error for an exceeded limit: 429 with `retryAfter` (in seconds) if waiting helps, otherwise 413. */
 export function limitExceeded(limits: Limits, name: keyof Limits, retryAfter?: number): ProblemError {
   const details = limitDetails(limits, name);
   if (retryAfter === undefined) return new ProblemError(413, { code: 'BatchTooLarge', ...details });
   return new ProblemError(429, { code: 'PendingFull', ...details, retryAfter });
 }
 
-/** 408 if the client is too slow, after which its connection is of no use; 503 if the server is. */
+/** A timeout error: 408, which closes the connection, if the client is too slow; 503 if the server is. */
 export function timedOut(status: 408 | 503, limits: Limits, name: keyof Limits): ProblemError {
   const details = { code: 'WaitAborted', ...limitDetails(limits, name), retryAfter: 1 };
   return new ProblemError(status, details, status === 408 ? CLOSE_CONNECTION : {});
@@ -94,13 +94,13 @@ export function definitionsDiffer(what: string, path = what): ProblemError {
   return new ProblemError(409, { code: 'SchemaIncompatible', reason: 'DefinitionsDiffer', detail, path });
 }
 
-/** Refuses what only the next release of a cluster has. Its reason makes a client send the commands before it. */
+/** The error for a request that needs the cluster's next release. The client still sends its earlier commands. */
 export function releaseInactive(path: string): ProblemError {
   const detail = 'the release that the request needs is not active yet: send it again';
   return new ProblemError(503, { code: 'SchemaIncompatible', reason: 'ClientTooNew', detail, path, retryAfter: 1 });
 }
 
-/** Ends a stream whose client has yet to take data that may have erased values. */
+/** The error that ends a stream whose unsent data may contain erased values. */
 export function erasedError(): ProblemError {
   const detail = 'values were erased while a message was being sent: resume the stream';
   return new ProblemError(503, { code: 'Aborted', detail, retryAfter: 1 });

@@ -4,7 +4,10 @@ import type { Charge } from '../resources/memory-account.js';
 import type { Incoming, ParsedBody } from './exchange.js';
 import { badRequest, limitExceeded, timedOut } from './problems.js';
 
-/** A body or an answer of up to this size costs about as much as its connection, so only that is counted. */
+/**
+ * A body or answer up to this size is not charged as memory: it costs about as much as its connection, which is
+ * limited.
+ */
 export const SMALL_BYTES = 2 ** 14;
 
 /** The part of a `RequestContext` that reading a body needs. */
@@ -59,7 +62,7 @@ export async function receiveBody(context: BodyContext): Promise<ReceivedBody> {
   } finally {
     cancelTimer();
     stopListening();
-    // The transport keeps `take` for as long as the connection is open.
+    // Free the chunks: the transport retains `take`, and so this array, while the connection is open.
     chunks.length = 0;
   }
 }

@@ -22,7 +22,7 @@ export function fetchListener(handler: FetchHandler) {
     void respond(request, response, next).catch(() => response.destroy(new Error('the answer is incomplete')));
 }
 
-/** A handler of `serve` also answers 404 for an unknown table or store, which is not for the next middleware. */
+/** True for a 404 that the next middleware should handle. That excludes the 404 for an unknown table or store. */
 async function isUnrouted(answer: Response): Promise<boolean> {
   if (answer.status !== 404) return false;
   if (answer.headers.get('content-type')?.startsWith('application/problem+json') !== true) return true;
@@ -38,7 +38,7 @@ async function answerOf(handler: FetchHandler, source: IncomingMessage, connecti
   } catch {
     return errorResponse(badRequest('the request', 'has an invalid method, host or target'));
   }
-  // The listener also keeps the request in memory: Node's signal of a request stops following when that is collected.
+  // The listener also keeps `request` alive: once Node garbage-collects a request, its signal stops firing.
   connection.onClose(() => request.signal.aborted || gone.abort());
   try {
     return await handler(request, source);
@@ -56,9 +56,9 @@ function errorResponse(error: unknown): Response {
 function requestOf(source: IncomingMessage, signal: AbortSignal): Request {
   const method = source.method!;
   const body = method === 'GET' || method === 'HEAD' ? null : bodyOf(source, signal);
-  // Parsed apart, so that the header Host cannot add to the path.
+  // Parse the origin separately, so that the header Host cannot inject a path.
   const url = new URL(originOf(source)).origin + targetOf(source);
-  // Not a literal argument, because the declarations of the DOM lack `duplex`.
+  // Use a variable to avoid the excess property check: the DOM types lack `duplex`.
   const init = { method, headers: headersOf(source), body, signal, duplex: 'half' } as const;
   return new Request(url, init);
 }

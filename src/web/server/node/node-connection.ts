@@ -7,15 +7,15 @@ import type { Chunk } from '../http/exchange.js';
 /** node:http2 adds `stream`, and the middleware `compression` of Express adds `flush`. */
 type HostResponse = ServerResponse & { readonly stream?: ServerHttp2Stream; flush?(): void };
 
-/** What the pipelined requests of each socket do when it closes. A listener for each would make Node warn of a leak. */
+/** The close callbacks of each socket's pipelined requests. A listener for each would make Node warn of a leak. */
 const pipelined = new WeakMap<Socket, Set<() => void>>();
 
-/** The way to the client for one answer, alike for HTTP/1.1 and HTTP/2. */
+/** The connection to the client for one response, with the same interface for HTTP/1.1 and HTTP/2. */
 export class NodeConnection {
   readonly #request: IncomingMessage;
   readonly #response: HostResponse;
   readonly #stream: ServerHttp2Stream | undefined;
-  /** Undefined once it is closed. */
+  /** The close listeners. Undefined once the connection is closed. */
   #listeners: (() => void)[] | undefined = [];
   #resume: (() => void) | undefined;
 
@@ -44,7 +44,7 @@ export class NodeConnection {
 
   writeHead(status: number, headers: Readonly<Record<string, string | string[]>>): void {
     if (this.#stream === undefined) return void this.#response.writeHead(status, headers);
-    // HTTP/2 forbids this header (RFC 9113, section 8.2.2). Closing a session sends GOAWAY, and lets its streams end.
+    // HTTP/2 forbids the header Connection (RFC 9113, section 8.2.2). Close the session instead, which sends GOAWAY.
     const { connection, ...others } = headers;
     this.#response.writeHead(status, others);
     if (connection === 'close') this.#stream.session?.close();
@@ -58,7 +58,9 @@ export class NodeConnection {
     while (await this.#writeNext(next));
   }
 
-  /** Returns false at the end. A loop would hold the chunks that it has written for as long as a stream is open. */
+  /**
+   * Writes one chunk; returns false at the end. Inlined in the loop, it would retain chunks while the stream is open.
+   */
   async #writeNext(next: () => Promise<Chunk | undefined>): Promise<boolean> {
     const chunk = await next();
     if (chunk === undefined || this.isClosed) return false;
@@ -73,7 +75,7 @@ export class NodeConnection {
     const response = this.#response;
     if (this.#stream === undefined) return void response.end(text);
     if (text !== undefined && text !== '') response.write(text);
-    // A stream of node:http2 emits `aborted` only until it is ended.
+    // Flush before ending: a node:http2 stream does not emit `aborted` after `end` was called.
     if (response.writableLength > 0) response.write('', () => response.end());
     else response.end();
   }
@@ -86,7 +88,7 @@ export class NodeConnection {
     else this.#response.destroy();
   }
 
-  /** A pipelined response of node:http has no socket until those before it are sent, and is not told if that closes. */
+  /** True for a pipelined response that waits for earlier ones. It has no socket yet, and so gets no `close` event. */
   get #isQueued(): boolean {
     return this.#stream === undefined && this.#response.socket === null && !this.#response.writableFinished;
   }

@@ -19,7 +19,7 @@ interface Converter {
   readonly jsonSchema?: { readonly input: (options: { readonly target: string }) => JsonObject };
 }
 
-/** The JSON Schema for the input of a command. The schema's library also knows its defaults and conditions. */
+/** The JSON Schema for a command's input. Prefers the schema library's own, which has defaults and constraints. */
 export function inputSchemaOf(
   { codec, schema }: { readonly codec: Codec; readonly schema?: StandardSchema },
   schemas: Schemas,
@@ -49,7 +49,7 @@ export function addSchema(wanted: string, schema: JsonObject, schemas: Schemas):
   return refTo(name);
 }
 
-/** OpenAPI allows only these characters in the name of a component. */
+/** Reserves an unused component name, with only the characters that OpenAPI allows. */
 function reserve(wanted: string, schemas: Schemas): string {
   const base = wanted.replaceAll(/[^\w.-]/g, '_');
   let name = base;

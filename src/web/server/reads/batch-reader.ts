@@ -56,7 +56,7 @@ export class BatchReader {
     for (const { changes, events } of batches) {
       for (const item of [changes, events].flat()) {
         if (scheduler.isDue()) yield;
-        // The rows of a state in memory are the store's own.
+        // Rows of an in-memory state are shared with the store, so count only the overhead of the change.
         bytes += isInMemory && 'table' in item ? CHANGE_BYTES : sizeOf(item);
       }
     }

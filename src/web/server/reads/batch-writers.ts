@@ -95,7 +95,7 @@ export class ChangeWriter implements BatchWriter {
     message.end();
   }
 
-  /** Only now does the batch have the erased rows, and is the state before it in memory. Just the keys are kept. */
+  /** Records the keys of erased rows during the commit, while the batch and the state before it still have them. */
   async noteErasure(batch: AnyBatch): Promise<void> {
     const { states } = this.#parts.reader;
     const before = states.viewAt(batch.offset - 1);

@@ -37,7 +37,7 @@ export interface BatchWriter {
   beginGroup?(present: View<Tables>, meter: RunMeter): void;
   /** @param last the offset of the last batch that has been written */
   endGroup?(last: number): void;
-  /** Is called within the commit of an erasure, if the stream is live. The stream goes on when the promise resolves. */
+  /** Called within the commit of an erasure, if the stream is live. The stream resumes when the promise resolves. */
   noteErasure?(batch: AnyBatch): Promise<void>;
 }
 
@@ -87,7 +87,7 @@ export class LogStream implements Watcher, AsyncIterable<Chunk> {
     this.#wake?.();
   }
 
-  /** A state machine keeps its lineage, also if it goes back. Its next batches then have offsets that were sent. */
+  /** Ends the stream if a restore has rewound the store. A state machine keeps its lineage, and would reuse offsets. */
   noteRestore(): void {
     if (this.#parts.store.head >= this.#position.offset) return;
     const detail = 'the store was restored to an earlier state';
@@ -96,14 +96,14 @@ export class LogStream implements Watcher, AsyncIterable<Chunk> {
 
   noteErasure(batch: AnyBatch): void {
     if (!this.#isLive) return;
-    // The jobs of a user run in order, so the newest promise stands for all.
+    // A user's jobs run in order, so it is enough to await the newest promise.
     const noted = this.#options.writer.noteErasure?.(batch);
     if (noted !== undefined) this.#erasuresNoted = noted.catch((error: unknown) => this.#context.abort(error));
   }
 
   /**
-   * The newest position from which the client can resume. A node without a folder begins its history after the batch
-   * that activates a release, which the stream has had no turn to read, and which has nothing to show.
+   * The newest position from which the client can resume. Skips a last unread batch that has nothing to show, such as
+   * the one that activates a release, because the history of a node without a folder begins after that batch.
    */
   lastPosition(): Position {
     const { store, policy } = this.#parts;
@@ -140,7 +140,7 @@ export class LogStream implements Watcher, AsyncIterable<Chunk> {
     }
   }
 
-  /** Waits for a change of the store. True if the time has come first. */
+  /** Waits for a change of the store, at most until `time`. Returns true on timeout. */
   #hasWaitedUntil(time: number): Promise<boolean> {
     checkLineage(this.#parts.store, this.#position, 'from');
     if (this.#options.watch.isStoreClosed) throw closedError();
@@ -167,7 +167,7 @@ export class LogStream implements Watcher, AsyncIterable<Chunk> {
   *#writeGroup(present: View<Tables>, last: number): Steps<number> {
     const { writer } = this.#options;
     const output = this.#output;
-    // The job begins again after an erasure.
+    // Discard any earlier output, since the job restarts after an erasure.
     output.chunks.length = 0;
     output.rest = '';
     output.charge.resize(0);
@@ -177,7 +177,7 @@ export class LogStream implements Watcher, AsyncIterable<Chunk> {
     for (const batch of yield* this.#batches.group(offset + 1, last)) {
       yield* writer.write(batch, output, present);
       ({ offset } = batch);
-      // The rest of the group is read again when the client has taken this much.
+      // Stop after a full chunk. The rest of the group is read again once the client has received it.
       if (output.chunks.length > 0) break;
     }
     output.flush();

@@ -87,7 +87,7 @@ function readLimit(json: unknown): number | undefined {
   throw badRequest('limit', 'must be a whole number from 1');
 }
 
-/** A text that is not JSON stands for itself. */
+/** Parses a key as JSON. Text that is not valid JSON is used as a string key. */
 function parseKey(text: string | null): unknown {
   try {
     return text === null ? undefined : JSON.parse(text);

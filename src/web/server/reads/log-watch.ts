@@ -6,15 +6,15 @@ import { StoreStates, type ServedStore, type StateListener } from '../resources/
 
 /** A stream that follows the log. */
 export interface Watcher {
-  /** The store has new batches, has been restored, or has closed. */
+  /** Called when the store has new batches, has been restored, or has closed. */
   wake(): void;
-  /** Is called within a restore. */
+  /** Called synchronously during a restore. */
   noteRestore(): void;
-  /** Is called within the commit, with the batch that still has the erased values. */
+  /** Called during the commit of an erasure, with the batch that still has the erased values. */
   noteErasure(batch: AnyBatch): void;
 }
 
-/** Tells streams about writes in a later turn of the event loop, so that a write costs the same for any number. */
+/** Notifies streams of writes in a later event loop turn, so that a write's cost does not grow with their number. */
 export class LogWatch {
   isStoreClosed = false;
   readonly #store: ServedStore;

@@ -101,7 +101,9 @@ function* answer(
   return yield* orGone(inPast);
 }
 
-/** The rows that a projection lacks in a past state never come back, so asking again does not help. */
+/**
+ * Turns `ProjectionStale` into 410 Gone: rows that a projection lacks in a past state never appear, so retries fail.
+ */
 function* orGone(steps: Steps<Reply>): Steps<Reply> {
   try {
     return yield* steps;

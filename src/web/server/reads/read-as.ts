@@ -16,7 +16,7 @@ export type ReadStore = (user: User, request: Partial<StoreRequest>, query: Quer
 export function readAs({ policy, limits }: ReadParts, readStore: ReadStore) {
   const unlimited = { ...limits, rowsPerQuery: Infinity, relationsPerQuery: Infinity };
   return async <A>(user: User, query: Query<A, never>, request: Partial<StoreRequest> = {}): Promise<A> => {
-    // Otherwise, a visitor who is not logged in would get the tables with `read: true`.
+    // Require a user, or a visitor who is not logged in could read the tables with `read: true`.
     if (!isUser(user))
       throw new MemoirError('OptionInvalid', 'readAs needs a user with an id, as `authenticate` returns it');
     if ((query as Partial<Query> | undefined)?.data === undefined)

@@ -11,7 +11,7 @@ export interface ReadParts extends ServerParts {
   readonly definitions: ServedDefinitions;
   /** True for a state machine, whose clients may have been at a node that is ahead. */
   readonly canLag: boolean;
-  /** What a node serves once its newest release is active; undefined if it is, and for anything but a node. */
+  /** What a node will serve once its newest release is active. Undefined after the activation, and for non-nodes. */
   readonly next?: { readonly policy: Policy; readonly commands: AnyServeOptions['commands'] };
   /** Removes from the result of a command what the previous release of a node hides, if results are filtered. */
   readonly previousFilter?: (command: string, user: User) => (value: unknown) => unknown;

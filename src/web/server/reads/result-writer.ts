@@ -37,7 +37,7 @@ export class ResultWriter {
   *#writeWithRelated({ present, related }: ResultPart, row: Row): Steps<void> {
     const own = present(row);
     const names = Object.keys(own).filter((name) => own[name] !== undefined);
-    // `toWire` escapes the only property of an object, which neither part may be taken for.
+    // `toWire` escapes a `$` name only in a single-property object, so count own and related fields together.
     const isAlone = names.length + related.size === 1;
     const members =
       names.length === 1 ? `${JSON.stringify(names[0])}:${jsonOf(own[names[0]!])}` : jsonOf(own).slice(1, -1);

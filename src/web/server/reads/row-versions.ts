@@ -19,19 +19,19 @@ export type StoredChange = Omit<RowChange<Row>, 'id'>;
 /** The changes of one row in a range of batches. */
 export interface RowRange {
   readonly table: string;
-  /** As the store takes it. */
+  /** The primary key, in the form that the store's methods accept. */
   readonly key: unknown;
   /** Undefined for the oldest batch that is retained. */
   readonly from: number | undefined;
   readonly to: number;
 }
 
-/** The lengths of windows, in batches, and the most that one differs from the last. */
+/** The minimum and maximum window length in batches, and the maximum factor between consecutive windows. */
 const WINDOW_MIN = 2 ** 10;
 const WINDOW_MAX = 2 ** 18;
 const GROWTH = 8;
 
-/** A window gets the length at which it is likely to take this much memory or time, whichever is less. */
+/** The target memory and time for one window. Its length is adjusted to stay within both. */
 const WINDOW_BYTES = 2 ** 20;
 const WINDOW_MS = 80;
 
@@ -42,8 +42,8 @@ const HELD_BYTES_MAX = 4 * WINDOW_BYTES;
 const LOOKUP_MS = 200;
 
 /**
- * Each call of `historyAsync` visits all versions of the row in memory, without a pause. A row has too many for that if
- * this number of samples change it, which are batches at a distance that is prime so that few patterns escape them.
+ * `historyAsync` visits all in-memory versions of a row without pausing. It is avoided if `BUSY_SAMPLES` sampled
+ * batches change the row. The sampling distance is prime, so that few periodic write patterns are missed.
  */
 const BUSY_SAMPLES = 16;
 const SAMPLE_DISTANCE = 1021;
@@ -60,7 +60,7 @@ export class RowVersions {
   /** The last batch of the next window. */
   #last: number;
   #length: number;
-  /** Below `WINDOW_MIN` for large rows. */
+  /** The minimum window length. It drops below `WINDOW_MIN` for large rows. */
   #lengthMin: number;
   /** The changes of the window that is being read, and whether older ones were dropped. */
   #held: StoredChange[] = [];
@@ -119,7 +119,7 @@ export class RowVersions {
       return undefined;
     } catch (error) {
       if (this.#range.from === undefined && isOvertaken(error, this.#parts, first)) return undefined;
-      // Without `from`, the client gets the changes that the log has, also of a projection that a release has changed.
+      // Without `from`, fall back to scanning the log, which works even for a projection that a release has changed.
       if (this.#range.from === undefined && error instanceof MemoirError && error.code === 'ProjectionStale')
         return yield* this.#scan(first);
       throw error;
@@ -178,7 +178,9 @@ export class RowVersions {
     return this.#held;
   }
 
-  /** The rows of a state in memory are the store's own. */
+  /**
+   * Keeps a change, and drops the oldest beyond the size limit. Rows shared with an in-memory state are not counted.
+   */
   #hold(change: StoredChange, isInMemory: boolean): void {
     const bytesOf = (one: StoredChange): number => CHANGE_BYTES + sizeOf(isInMemory ? one.meta : one);
     let bytes = this.#charge.bytes + bytesOf(change);

@@ -28,12 +28,12 @@ export const SSE: StreamFormat = {
     `${message.position ? `id: ${positionToText(message.position)}\n` : ''}data: ${NDJSON.write(message)}\n`,
 };
 
-/** The wait of an `EventSource` after an error that names none. */
+/** How long an `EventSource` waits after an error without `retryAfter`. */
 const RETRY_SECONDS = 3;
 
 /**
- * An answer that ends with an error message if it fails, unless a message is sent only in part: a client drops that
- * part, but would misread it with more text after it. `no-transform` keeps proxies from buffering to compress.
+ * A streamed answer. On failure, it ends with an error message, unless the last message was only partly sent: the
+ * client would misread the two together. `no-transform` keeps proxies from buffering to compress.
  *
  * @param lastPosition for a last heartbeat, if a node ends the stream because it has halted or replaces its machine
  */

@@ -20,7 +20,7 @@ import { visibleMeta } from './visible-meta.js';
 export interface AskedRow {
   /** The server's name of a table that has a rule. */
   readonly table: string;
-  /** As the store takes it. */
+  /** The primary key, in the form that the store's methods accept. */
   readonly key: unknown;
   /** Undefined if the client has not sent its definitions. */
   readonly translation?: TableTranslation | undefined;
@@ -29,7 +29,7 @@ export interface AskedRow {
 export interface HistoryRequest extends AskedRow {
   readonly from?: number | Position | undefined;
   readonly to?: number | Position | undefined;
-  /** Only this number of the newest changes. */
+  /** The maximum number of changes. The newest are returned. */
   readonly limit?: number | undefined;
   /** Returns the members of the answer besides `changes`. */
   readonly members?: (position: Position, hasMore: boolean) => object;
@@ -103,7 +103,7 @@ export class VisibleHistory {
     return false;
   }
 
-  /** Oldest first, so that the rules read the later batches once for the whole window. */
+  /** The visible changes in a window. Checks the oldest first, so that the rules read the later batches only once. */
   *#visibleIn(window: readonly StoredChange[], past: PastRights): Steps<(readonly [StoredChange, VisibleChange])[]> {
     const { table, from } = this.#request;
     const found: (readonly [StoredChange, VisibleChange])[] = [];
@@ -114,7 +114,7 @@ export class VisibleHistory {
         if (visible !== undefined) found.push([stored, visible]);
       } catch (error) {
         if (from !== undefined || !isOvertaken(error, this.#parts, stored.offset)) throw error;
-        // The history now begins after this change.
+        // Retention has removed this change meanwhile, so drop the older ones, too.
         found.length = 0;
       }
     }

@@ -32,15 +32,15 @@ export function clientCatalog(tables: ReadonlyMap<string, TableTranslation>, pol
     const builder = queryOnView(Object.fromEntries(readers), [...tables.keys()], Object.fromEntries(relations));
     return { builder, lostRelation };
   } catch (error) {
-    // With the client's types, the fields of a stated relation are no keys.
+    // With the client's field types, an entry of the option `relations` does not join on valid keys.
     throw error instanceof MemoirError ? definitionsDiffer('a relation') : error;
   }
 }
 
-/** References have no aliases, so their fields tell which are the same. */
+/** Finds the server's reference for one of the client. Matches by fields, since references have no aliases. */
 function findReference(table: TableTranslation, name: string, fields: readonly string[]) {
   const found = table.served.references.filter((one) => unlessAmbiguous(() => table.areSameFields(fields, one.fields)));
-  // The name of the opposite relation is made from this one, which needs a first letter.
+  // Do not accept an empty name: the name of the inverse relation is derived from its first letter.
   return found.length === 1 && name !== '' ? found[0] : found.find((one) => one.name === name);
 }
 
@@ -63,7 +63,7 @@ function statedRelations(
   return Object.fromEntries(translated);
 }
 
-/** A table with ambiguous fields must stop only the queries that read it. */
+/** Runs `find`, and returns undefined for ambiguous fields, which must fail only the queries that read their table. */
 function unlessAmbiguous<A>(find: () => A): A | undefined {
   try {
     return find();

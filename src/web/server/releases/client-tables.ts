@@ -15,12 +15,14 @@ export class ClientTables {
   readonly versions: Readonly<Record<string, number>>;
   /** The translation of each table, by the client's name. */
   readonly #tables = new Map<string, TableTranslation>();
-  /** Names that are ambiguous, or that this server lacks although the client has had them, or the next release has. */
+  /**
+   * The client's table names that are ambiguous, were served before but not here, or exist only in the next release.
+   */
   readonly #lost: ReadonlySet<string>;
   readonly #policy: Policy;
   #catalog: ClientCatalog | undefined;
 
-  /** Undefined for a client that says nothing. @throws `ProblemError` */
+  /** Parses a request's `definitions`. Undefined if the client has sent none. @throws `ProblemError` */
   static read(json: unknown, parts: ReadParts): ClientTables | undefined {
     return json === undefined ? undefined : new ClientTables(readTables(json), parts);
   }
@@ -61,7 +63,7 @@ export class ClientTables {
     try {
       return this.#policy.parse(data, builder);
     } catch (error) {
-      // The client has checked its query, so it probably follows a relation that is gone.
+      // The client has validated its query, so an invalid one probably uses a relation that the server lacks.
       const [lost] = lostRelation === undefined ? this.#lost : [lostRelation];
       const isInvalid = error instanceof ProblemError && error.problem.reason === 'RequestInvalid';
       throw isInvalid && lost !== undefined ? definitionsDiffer(lost) : error;

@@ -77,7 +77,7 @@ export class QueryTranslation {
     return { ...this.#translateSource(link), from: fieldNames(parent, link.from) };
   }
 
-  /** @param values those at which the paths of the condition begin */
+  /** @param values the translation at the root of the condition's paths */
   #translateCondition(table: TableTranslation, values: ValueTranslation, where: Condition): Condition {
     switch (where.kind) {
       case 'and':
@@ -113,7 +113,7 @@ export class QueryTranslation {
     return { column: { ...column, via, path: found.path }, values };
   }
 
-  /** Groups have the client's names already, but can have values that it lacks. */
+  /** Checks that group rows have only values which the client's types allow. Their names need no translation. */
   #groupChecker({ table, group }: Selection): (row: Row) => Row {
     const extremes = group!.measures.filter(({ kind }) => kind === 'min' || kind === 'max');
     // A period is a Date, whatever type its field has.
@@ -128,7 +128,7 @@ export class QueryTranslation {
   }
 }
 
-/** The client's name for related rows may be that of another field on the server. */
+/** A collision-free field name for related rows. The client's own name could clash with a field on the server. */
 function includedName(index: number): string {
   return `\0${index}`;
 }

@@ -8,7 +8,7 @@ const DEFINITIONS_MAX = 1000;
 const ALIASES_MAX = 100;
 /** The maximum length of a table name, and of a digest. */
 const TEXT_LENGTH_MAX = 256;
-/** Enough for about 500 fields. The work for each translated row grows with it. */
+/** The maximum length of a table description: about 500 fields. It bounds the work for each translated row. */
 const DESCRIPTION_LENGTH_MAX = 32_768;
 
 /** Checks the `definitions` of `POST sync`, `POST query` and `POST history`. */

@@ -19,9 +19,9 @@ export interface ServedDefinition {
 /** Only the tables with rules, so that no answer depends on the names or definitions of the others. */
 export type ServedDefinitions = ReadonlyMap<string, ServedDefinition>;
 
-/** @param like those of a store with the same definitions */
+/** @param like the result for another store with the same definitions, which is reused */
 export function servedDefinitions({ tables }: Policy, like?: ServedDefinitions): ServedDefinitions {
-  // A table and all definitions that a store derives from it have the same list as their primary key.
+  // Identify a table by its `primaryKey` array, which all definitions derived from it share.
   const nameOf = (target: unknown): string | undefined =>
     [...tables].find(([, { primaryKey }]) => primaryKey === (target as TableDefinition | undefined)?.primaryKey)?.[0];
   const definitions = Array.from(tables, ([name, table]): ServedDefinition => {

@@ -8,7 +8,7 @@ import type { ServedDefinition } from './served-definitions.js';
 
 /** A table of a client, and the server's table that it stands for. */
 export class TableTranslation {
-  /** As the client has it. */
+  /** The client's definition of the table. */
   readonly definition: Described;
   readonly values: ValueTranslation;
   /** Equal for clients that get the same rows. The server computes it, because users share subscriptions by it. */
@@ -37,7 +37,7 @@ export class TableTranslation {
     return this.#hasSameRows && this.name === this.served.name && this.#hasSameVersion;
   }
 
-  /** After a `migrate` step, the same fields can have another meaning. */
+  /** False if a `migrate` step lies between the two versions, after which the same fields can mean something else. */
   get #hasSameVersion(): boolean {
     return this.#version === undefined || this.#version === this.served.history.version;
   }

@@ -22,7 +22,7 @@ interface Usage {
   readonly charges: Set<Charge>;
 }
 
-/** Gets the holders that have been removed. */
+/** Called when a charge is refused, with the holders that were removed from it. */
 type OnRefused = (error: ProblemError, holders: Iterable<Holder>) => void;
 
 export class MemoryAccount {
@@ -58,7 +58,7 @@ export class MemoryAccount {
     }
   }
 
-  /** Waiting does not help a request that exceeds the limit by itself. */
+  /** Refuses a charge to a user. Sets `retryAfter`, unless the request alone exceeds the limit. */
   #refuse(charge: Charge, user: string, limit: 'memoryPerUser' | 'memoryPerProcess'): void {
     const [holder] = charge.holdersOf(user);
     let ownBytes = 0;

@@ -31,7 +31,7 @@ export class Output {
     for (const chunk of chunks) this.#add(chunk);
   }
 
-  /** Makes a chunk of the rest. @throws as `write` */
+  /** Encodes the buffered text in `rest` as a chunk. @throws as `write` */
   flush(): void {
     if (this.rest === '') return;
     const chunk = encoder.encode(this.rest);

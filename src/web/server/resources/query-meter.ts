@@ -8,10 +8,10 @@ import type { Scheduler } from './scheduler.js';
 /** Memory is charged in amounts of at least this many bytes. */
 const CHARGED_BYTES = 2 ** 16;
 
-/** So few items are sorted without a pause. */
+/** Up to this many items are sorted without a pause. */
 const SORTED_AT_ONCE = 32;
 
-/** Counts a row towards `workPerQuery`, and always holds. Its run must have a `QueryMeter` to count anything. */
+/** An always-true condition that counts each row towards `workPerQuery`, if the run has a `QueryMeter`. */
 export const COUNT_ROW: Condition = {
   kind: 'custom',
   alwaysHolds: true,

@@ -17,7 +17,7 @@ import { host } from '../host.js';
 const SLICE_MS = 3;
 const SLICE = { dueMs: SLICE_MS, strideMax: 16, slowMs: 0.05 };
 
-/** While the event loop is busy with other work, jobs get half as much time as that, but not more than this at once. */
+/** The longest turn for jobs, in ms. Below it, they get half as much time as the event loop's other work took. */
 const TURN_MAX_MS = 10;
 
 interface Job {
@@ -86,10 +86,10 @@ export class Scheduler {
       this.#slice = new TimeSlice(platform, SLICE);
       do {
         this.#step(queue);
-        // What a job has resolved, such as a write to a socket, then counts towards its slice.
+        // Let promise callbacks run now, such as socket writes, so that their time counts towards this job's slice.
         await Promise.resolve();
       } while (canGoOn(queue) && platform.elapsed() - this.sliceStart < SLICE_MS);
-      // Before the queue lines up again, so that those which arrive meanwhile are first.
+      // Pause before this queue rejoins the line, so that queues which become ready meanwhile go first.
       if (platform.elapsed() >= this.#turnEnd) await this.#pause();
       this.#ready.delete(queue);
       if (canGoOn(queue)) this.#ready.add(queue);

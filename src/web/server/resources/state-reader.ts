@@ -52,7 +52,7 @@ export class StateReader {
     return (this.#states ??= StoreStates.of(this.#store));
   }
 
-  /** Tells later whether what is read from now on is still true. An erasure counts when its batch commits. */
+  /** Returns a stamp that detects later erasures and restores. An erasure counts when its batch commits. */
   stamp(): HistoryStamp {
     return new HistoryStamp((this.#changes ??= historyChanges(this.#store, this.states)));
   }
@@ -63,8 +63,8 @@ export class StateReader {
   }
 
   /**
-   * Runs work on a past state. An exception also ends the work whenever a part of the state has to be loaded, and it
-   * begins again. So it must not catch what it does not know, and must reset what it has charged.
+   * Runs `work` on a past state. Whenever a part of the state has to be loaded, an exception interrupts `work`, and it
+   * restarts. So it must rethrow unknown errors, and reset its memory charges when it starts.
    *
    * @throws the errors of `asOf`
    */
@@ -73,8 +73,8 @@ export class StateReader {
   }
 
   /**
-   * An erasure commits its batch before it removes the values from the past. This waits for that through
-   * `historyAsync`, which does so even if it then reads nothing.
+   * Waits until the last erasure has removed its values from the history, which happens after its batch commits. Uses
+   * `historyAsync`, which waits for that even if it then reads nothing.
    */
   *awaitErasure(): Steps<void> {
     const { lastErasure } = this.#store;
@@ -146,7 +146,7 @@ export class StateReader {
     using charge = request.charge();
     let heldBytes = (): number => 0;
     const onView: PastWork<A> = (view, bytes) => {
-      // A date can turn out to be recent.
+      // A date can resolve to an offset whose state is still in memory.
       if (this.#isInMemory(view.offset)) return this.#inMemory(request, view.offset, check, work);
       heldBytes = bytes;
       charge.resize(heldBytes());
@@ -160,8 +160,8 @@ export class StateReader {
   }
 
   /**
-   * A user's wrapper of a store, or a store of version 0.4, rebuilds whole states, and here only one at a time. A user
-   * waits with one job at most, so users take turns.
+   * Rebuilds a whole past state: the fallback for a wrapped store, or one of memoir 0.4. Only one rebuild runs at a
+   * time. Each user has at most one waiting job, so users take turns.
    */
   *#rebuilt<A>(request: Requester, point: Point, check: () => void, work: Work<A>): Steps<A> {
     const previous = this.#lastRebuild;
@@ -174,7 +174,7 @@ export class StateReader {
       request.signal.throwIfAborted();
       using charge = request.charge();
       const opening = this.#store.asOfAsync(point, { label: LABEL, signal: ended.signal });
-      // A state that the store has at hand, such as that of a recent date, comes without a turn of the event loop.
+      // Do not charge for a state that opens within one event loop turn: the store already had it in memory.
       const isAtHand = (yield Promise.race([opening, host.pause()])) !== undefined;
       if (!isAtHand) charge.resize(this.#rebuiltBytes());
       using view = yield* settled(opening);
@@ -195,13 +195,13 @@ export class StateReader {
     }
   }
 
-  /** The past is taken to have as many rows as the present. */
+  /** Estimates the memory of a rebuilt state, assuming that it has as many rows as the current one. */
   #rebuiltBytes(): number {
     return REBUILT_ROW_BYTES * Object.values(this.#store.stats().tables).reduce((sum, { rows }) => sum + rows, 0);
   }
 }
 
-/** A served store may be a user's wrapper, or of another copy of memoir, so the counts of its log are out of reach. */
+/** Tracks restores and erasures without the log's counters, which a wrapped store or another copy of memoir hides. */
 function historyChanges(store: ServedStore, states: StoreStates): Readonly<HistoryChanges> {
   return {
     get restores() {

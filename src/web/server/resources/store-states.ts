@@ -18,7 +18,7 @@ export type StateListener = Omit<Maintainer, 'subscribe'>;
 /** Keeps a state and the later ones in memory. Unlike a view, it never makes the store refuse a write. */
 export type StatePin = ReturnType<MaintainerHost['pin']>;
 
-/** Names the server among the holders of history. */
+/** The label under which the store lists the server as retaining history. */
 export const LABEL = 'memoir/server';
 
 /**

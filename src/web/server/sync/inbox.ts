@@ -4,7 +4,7 @@ import type { UserQuery } from '../access/user-query.js';
 import type { Scheduler } from '../resources/scheduler.js';
 import { changesBetween, netChanges, type State } from './timeline.js';
 
-/** The most routed changes kept for one step. Beyond it, the subscription scans the step in its users' time slices. */
+/** The most routed changes kept for one step. Beyond it, the subscription scans the step's changes itself. */
 const ROUTED_MAX = 1000;
 
 interface Entry {
@@ -71,7 +71,7 @@ export class Inbox implements Pick<Router, 'add'> {
   }
 
   /**
-   * To filter on a relation, the router reads related rows, and no user is charged for that time. So it follows any
+   * True if the shared router may apply a filter. Its reads of related rows are charged to no user. So it follows any
    * relation of an access rule, but in a user's conditions only lookups by primary key.
    */
   #isCheap({ field }: Filter): boolean {

@@ -121,7 +121,9 @@ export class LiveQuery {
     return rows === this.#version.rows ? this.#version : { rows };
   }
 
-  /** A change of hidden fields gives other values, but the same text and so the same version. */
+  /**
+   * Encodes the result as JSON. Keeps the old version if the text is equal, as when only hidden fields have changed.
+   */
   *#encodeResult(values: readonly unknown[]): Steps<Version> {
     const output = new Output(this.#charge);
     yield* new ResultWriter(this.#parts, output).write(this.#query.resultPart(), this.#result.resultOf(values));

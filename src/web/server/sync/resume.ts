@@ -34,7 +34,7 @@ export interface HeldRows {
   readonly sets: readonly RowsVersion[];
 }
 
-/** False if a copy of that state must be replaced as a whole. */
+/** True if a client can resume from a position with a delta: the lineage is the same, and no erasure has followed. */
 export function canResumeFrom({ lineage, offset }: Position, store: ReadParts['store']): boolean {
   return lineage === store.lineage && offset >= store.lastErasure;
 }

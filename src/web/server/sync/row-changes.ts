@@ -68,7 +68,7 @@ function candidatesOf(old: readonly TableVersion[], now: readonly TableVersion[]
   return [...candidates, ...Array.from(dropped.values(), (version) => version.ids())];
 }
 
-/** Looks in each set, so that a connection needs no copy of the rows that it shares with others. */
+/** Looks up a row in each version in turn, so that a connection needs no merged copy of shared rows. */
 function find(versions: readonly TableVersion[], id: unknown): HeldRow | undefined {
   for (const version of versions) {
     const row = version.get(id);

@@ -11,7 +11,7 @@ import type { RowsVersion } from './row-set.js';
 import type { StampedPosition } from './timeline.js';
 import type { Tokens } from './tokens.js';
 
-/** Room for the position, the token and `start` of a first message. */
+/** The bytes reserved for the position, the token and `start` of a first message. */
 const HEAD_BYTES = 4096;
 
 /** What the clients of a channel have: a version for each of their subscriptions. */

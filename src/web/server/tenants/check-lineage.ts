@@ -2,7 +2,7 @@ import { STORE_HEADER } from '../../protocol/store-header.js';
 import type { RequestContext } from '../request-context.js';
 import { otherStoreError } from './store-problems.js';
 
-/** Refuses commands that were made in another store. A name counts before a lineage, which a restore changes. */
+/** Refuses commands made in another store, by lineage. A store name, which survives restores, takes precedence. */
 export function checkLineage(
   lineage: string | undefined,
   store: { readonly lineage: string },

@@ -4,10 +4,10 @@ import type { Hosting } from '../../../tenants/hosting.js';
 import { problemOf } from '../http/problems.js';
 import { startBackgroundTimer } from '../timer.js';
 
-/** The time between two looks, in ms. The catalog answers most of them from memory. */
+/** The interval between checks of a store's owner, in ms. The catalog answers most of them from memory. */
 const LOOK_MS = 100;
 
-/** A request is left alone for this long, in ms: its target may have yet to claim the store. */
+/** A forwarded request is not checked for this long, in ms: its target may not have claimed the store yet. */
 const PATIENCE_MS = 400;
 
 /** Replaces `PATIENCE_MS` while the stores are closing, when `reach` names any process instead of the owner. */
@@ -29,8 +29,8 @@ export async function addressOf(hosting: Hosting, name: string, forwarding: Forw
 }
 
 /**
- * Notices that a process which hangs has lost the stores of forwarded requests. A process loses all its stores at once,
- * so this asks only for the oldest request to each address, until that one's store has moved.
+ * Detects that a hung process has lost ownership of the stores for which requests were forwarded to it. A process loses
+ * all its stores at once, so only the oldest request to each address is checked, until its store has moved.
  */
 export class MoveWatch {
   readonly #hosting: Hosting;

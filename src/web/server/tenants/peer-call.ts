@@ -17,7 +17,7 @@ export class PeerCall {
   readonly #request: ReturnType<Http['request']>;
 
   constructor(address: URL, { body, ...head }: PeerRequest) {
-    // The certificate is that of the address, not of the header Host. An IP address has no server name.
+    // Verify the TLS certificate against the address, not the header Host. An IP address has no server name.
     const servername = /^[\d.]+$|:/.test(address.hostname) ? '' : address.hostname;
     const options = { ...head, servername };
     const request = (this.#request = host.http(address.protocol).request(address, options));
@@ -25,14 +25,14 @@ export class PeerCall {
     request.on('socket', (socket) => {
       if (!socket.connecting) return;
       const giveUp = (): void => void (socket.connecting && request.destroy(new Error('connecting has timed out')));
-      // After a block of the event loop, timers run before the connection is noticed.
+      // Wait one more turn before giving up: after a blocked event loop, timers fire before the `connect` event.
       const cancelTimer = startBackgroundTimer(CONNECT_MS, () => void host.pause().then(giveUp));
       socket.once('connect', cancelTimer);
     });
     request.end(body);
   }
 
-  /** If so, a failure may only mean that the other process has closed an idle connection. */
+  /** True if the socket was reused. A failure may then only mean that the peer has closed an idle connection. */
   get hasReusedConnection(): boolean {
     return this.#request.reusedSocket;
   }

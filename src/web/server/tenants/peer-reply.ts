@@ -31,7 +31,7 @@ export function relayStream(response: PeerResponse, format: StreamFormat): Reply
   return format === SSE ? { ...reply, lastChunk: (problem) => reply.lastChunk!(problem, lastTwo !== '\n\n') } : reply;
 }
 
-/** Reads an answer to its end, as memory of the user, so that the request can be repeated if it breaks off. */
+/** Buffers a whole answer, charged to the user, so that the request can be retried if the answer breaks off. */
 export async function readAnswer(response: PeerResponse, context: RequestContext): Promise<Reply> {
   const output = new Output(context.charge());
   try {

@@ -43,9 +43,9 @@ export async function peerRequest(
   const { incoming, received, storeName } = context;
   const [, authority, wholePath] = /^\w+:\/\/([^/]*)(.*)$/s.exec(incoming.head.url) ?? [];
   const host = incoming.header('host') ?? authority ?? '';
-  // The URL is built from the host, which must not add to the path.
+  // Validate the host: the URL is built from it, so it could otherwise inject a path.
   if (wholePath === undefined || !/^[^/\\?#\s]+$/.test(host)) throw badRequest('the request', 'has an invalid host');
-  // Headers that Connection lists stay: a client could otherwise remove those that a proxy has added.
+  // Keep the headers that Connection lists: a client could otherwise strip those that a proxy has added.
   const headers = Object.fromEntries([...incoming.head.headers].filter(([name]) => !NOT_FORWARDED.test(name)));
   Object.assign(headers, originalHeads.headersFor(incoming.head));
   headers['host'] = host;
@@ -54,7 +54,7 @@ export async function peerRequest(
   const path = address.pathname === '/' ? wholePath : prefix.mountOf(address.pathname) + incoming.target;
   // For HEAD, this process drops the body of the answer.
   if (received === undefined) return { method: 'GET', path, headers, body: undefined };
-  // Unless a framework has inflated the body, this refuses it as the owner would.
+  // Parse an encoded body here, which refuses it as the owner would, unless a framework has decompressed it.
   if (incoming.header('content-encoding') !== undefined) await context.json();
   if (!('parsed' in received.content)) return { method: 'POST', path, headers, body: received.content };
   return { method: 'POST', path, headers, body: JSON.stringify(await context.json()) };

@@ -39,7 +39,7 @@ export class Peers {
     return this.#parts.forwardFailures.msSince(address) < Infinity;
   }
 
-  /** Undefined if the request must be tried again. It may have run. */
+  /** Forwards a request. Returns undefined if it must be retried, although it may already have run. */
   async forward(address: string, context: RequestContext): Promise<Reply | undefined> {
     const { forwardFailures, originalHeads } = this.#parts;
     if (forwardFailures.msSince(address) < AVOID_MS) return undefined;
@@ -64,11 +64,11 @@ export class Peers {
     const forwarding = forwardingOf(context.incoming);
     const stopWatching = this.#moves.add(address, { name: context.storeName!, forwarding, onMove: call.cancel });
     const stopListening = context.onAbort(() => {
-      // The answer may be the outcome of a command.
+      // On shutdown, give the answer time to arrive: it may be the outcome of a command.
       if (this.#parts.closed.aborted) startBackgroundTimer(CLOSING_MS, call.cancel);
       else call.cancel();
     });
-    // The owner may be well and keep its stores, while a proxy before it hangs.
+    // Also time out: a proxy in front of the owner may hang, while the owner is healthy and keeps its stores.
     const cancelTimer = startBackgroundTimer(ANSWER_MS, () => {
       this.#parts.forwardFailures.add(address, noAnswerError());
       call.cancel();

@@ -9,7 +9,7 @@ import type { StorePrefix } from './store-prefix.js';
 import { badNameError, noStoreError, otherStoreError } from './store-problems.js';
 import type { AnyStoresOptions, StoreRequest } from './stores-options.js';
 
-/** Finds the store of a request together with its user. Only `storeOf` chooses it: other names can only refuse it. */
+/** Finds a request's user and store. `storeOf` chooses the store; a request that names another one is refused. */
 export class StoreAuthenticator extends Authenticator {
   readonly #options: AnyStoresOptions;
   readonly #prefix: StorePrefix;

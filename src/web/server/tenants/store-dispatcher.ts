@@ -22,10 +22,10 @@ import type { StoreAuthenticator } from './store-authenticator.js';
 import { isStoreMissing, movedError, reachError } from './store-problems.js';
 import type { StoreRoutes } from './store-routes.js';
 
-/** After looking for another process this often, a request is served here. */
+/** After this many attempts to forward a request, this process serves it itself. */
 const ATTEMPTS_MAX = 4;
 
-/** How often the stream of a guest looks for an owner to move to, in ms. */
+/** How often a stream served by a non-owner (a guest) checks whether the store's owner is reachable, in ms. */
 const GUEST_MS = 3000;
 
 export interface DispatcherParts {
@@ -44,7 +44,7 @@ export class StoreDispatcher {
 
   async handle(template: Route, context: RequestContext): Promise<Reply> {
     if (template.method === 'POST') context.received = await receiveBody(context);
-    // Another process could not authenticate a command that the program itself runs.
+    // Never forward an in-process command: another process could not authenticate it.
     const isDirect = context.incoming.direct !== undefined;
     try {
       for (let attempt = 0; ; attempt++) {

@@ -1,7 +1,7 @@
 import { MemoirError } from '../../../core/facade.js';
 import { ProblemError, problemOf } from '../http/problems.js';
 
-// None of these has the reason `RequestInvalid`, for which a client would give up its waiting commands.
+// None of these errors has the reason `RequestInvalid`, which would make a client discard its waiting commands.
 
 export function noStoreError(): ProblemError {
   const detail = 'the user has no store for this request';
@@ -26,7 +26,7 @@ export function isStoreMissing(error: unknown): boolean {
   return error instanceof MemoirError && error.reason === 'StoreNotFound';
 }
 
-/** What the caller is told about an error of `reach`. Except for the name, none is the caller's fault. */
+/** Converts an error of `reach` for the caller. Only an unknown or invalid store name is the caller's fault. */
 export function reachError(name: string, cause: unknown): ProblemError {
   if (isStoreMissing(cause)) {
     const missing = `there is no store ${name}`;

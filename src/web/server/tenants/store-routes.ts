@@ -28,7 +28,7 @@ export class StoreRoutes {
   readonly #tokens: Tokens;
   readonly #states = new WeakMap<HostedStore, StoreState>();
 
-  /** @param parts those of a blank store @throws `DefinitionInvalid` */
+  /** @param parts the server parts for a blank store @throws `DefinitionInvalid` */
   constructor(parts: ReadParts, options: AnyStoresOptions) {
     this.#options = options;
     this.#blank = parts;

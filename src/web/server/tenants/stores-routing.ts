@@ -24,7 +24,7 @@ const STORE_PARAMETER = {
   schema: { type: 'string' },
 };
 
-/** Puts together a handler for many stores. @param parts those of a blank store @throws `DefinitionInvalid` */
+/** Puts together a handler for many stores. @param parts for a blank store @throws `DefinitionInvalid` */
 export function storesRouting(hosting: Hosting, parts: ReadParts, options: AnyStoresOptions): Routing {
   const prefix = new StorePrefix(options.prefix);
   const authenticator = new StoreAuthenticator(options, parts, prefix);

@@ -5,7 +5,7 @@ import type { Part, Screen } from '../screen.js';
 import { textNodes } from '../values.js';
 
 const REFRESH_MS = 2000;
-/** Measurements of a size that are shown. */
+/** The maximum number of size samples that are shown. */
 const SAMPLES_MAX = 150;
 
 type Cell = Node | string | number;

@@ -18,7 +18,7 @@ export class BatchPanel implements Part {
 
   update(): void {
     const { batch } = this.#screen.place;
-    // Batches do not change.
+    // Batches are immutable, so do not reload the one that is shown.
     if (batch === undefined || batch === this.#shown) return;
     this.#loads.run(async () => {
       this.#show(await ask('batch', { at: batch }));

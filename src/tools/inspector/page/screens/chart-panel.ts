@@ -74,7 +74,7 @@ export class ChartPanel implements Part {
     this.#status.replaceChildren(...textNodes(outcome));
   }
 
-  /** Returns what to say about the chart. */
+  /** Loads and draws the points, and returns the chart's status text. */
   async #load(signal: AbortSignal): Promise<string> {
     const asked = { ...this.#subject(), every: this.#every.value };
     const points: SeriesPoint[] = [];

@@ -2,10 +2,10 @@ import type { SeriesPoint } from '../../answers.js';
 import { dim, formatNumber, h, svg } from '../dom.js';
 import { textNodes, timeNode } from '../values.js';
 
-/** As many as the style sheet can tell apart. */
+/** The maximum number of lines: the style sheet has this many distinct line styles. */
 const LINES_MAX = 6;
 
-/** Lines through time, with a cursor at the moment of the page. For the keyboard, it is a slider over its points. */
+/** A time series chart, with a cursor at the selected offset. For keyboard users, it is a slider over its points. */
 export class LineChart {
   readonly #plot = h('div', { className: 'plot', role: 'slider', tabIndex: 0, ariaLabel: 'Point of the chart' });
   readonly #legend = h('p', { className: 'legend' });
@@ -37,7 +37,7 @@ export class LineChart {
     this.moveTo(this.#offset);
   }
 
-  /** Puts the cursor on the last point up to an offset. Of several with that offset, the chosen one keeps it. */
+  /** Moves the cursor to the last point at or before an offset, unless its current point has that offset. */
   moveTo(offset: number): void {
     this.#offset = offset;
     if (this.#points[this.#index]?.offset !== offset)
@@ -126,7 +126,7 @@ export class LineChart {
     const target = targets[event.key];
     if (target === undefined || event.ctrlKey || event.metaKey || event.altKey) return;
     event.preventDefault();
-    // Elsewhere on the page, these keys move by batches.
+    // Keep the event from the page's global handler, where the same keys step through batches.
     event.stopPropagation();
     this.#choose(Math.max(0, Math.min(last, target)));
   }

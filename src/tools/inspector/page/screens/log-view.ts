@@ -6,7 +6,7 @@ import { metaNodes, summaryNodes, timeNode } from '../values.js';
 
 const LIMIT = 100;
 
-/** The batches up to the moment, newest first. */
+/** Lists the batches up to the selected offset, newest first. */
 export class LogView implements Part {
   readonly element: HTMLElement;
   readonly #screen: Screen;

@@ -4,7 +4,7 @@ import { RowGrid } from './row-grid.js';
 import type { Part, Screen } from '../screen.js';
 import { valueNode } from '../values.js';
 
-/** The result of one of the program's queries at the moment. */
+/** Shows the result of one of the program's queries at the selected offset. */
 export class QueryView implements Part {
   readonly element: HTMLElement;
   readonly #screen: Screen;

@@ -2,7 +2,7 @@ import type { Fields, RowLink, Shown, ShownRow } from '../../answers.js';
 import { button, countOf, dim, h } from '../dom.js';
 import { fieldNode, textNodes } from '../values.js';
 
-/** Columns that fit on a page; the others are shown with a single row. */
+/** The maximum number of columns in the grid. Further fields appear only when a row is opened. */
 const COLUMNS_MAX = 40;
 
 interface RowGridOptions {
@@ -25,7 +25,7 @@ interface GridState {
 export class RowGrid {
   readonly element = h('div', { className: 'grid' });
   readonly #options: RowGridOptions;
-  /** All that have been seen, so that they stay where they are when the time changes. */
+  /** All columns seen so far, so that they keep their places when the user moves through time. */
   #columns: readonly string[];
   /** By column: whether all values so far, except null, are numbers. Such a column is aligned right. */
   readonly #isNumeric = new Map<string, boolean>();
@@ -88,7 +88,7 @@ export class RowGrid {
     row.tabIndex = 0;
     row.onclick = ({ target }) => {
       if ((target as Element).closest('.reference') !== null) return;
-      // A text that was just selected is to be copied.
+      // Do not open the row if the user has just selected text, probably to copy it.
       if (getSelection()?.isCollapsed !== false) open(key);
     };
     row.onkeydown = (event) => {
@@ -103,7 +103,7 @@ function isNumber(value: NonNullable<Shown>): boolean {
   return 'special' in value && /^(-?\d+n?|NaN|-?Infinity)$/.test(value.special);
 }
 
-/** Adds the fields of a row that are new, each behind the one before it in the row. */
+/** Adds a row's new fields to the columns, each after the field that precedes it in the row. */
 function withColumns(columns: readonly string[], fields: Fields): readonly string[] {
   if (fields.every(([name]) => columns.includes(name))) return columns;
   const all = [...columns];

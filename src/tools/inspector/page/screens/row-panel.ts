@@ -5,7 +5,7 @@ import { openRow, rowAt, type Part, type Screen } from '../screen.js';
 import { showText } from './text-dialog.js';
 import { changeNodes, fieldNode, keyNodes, metaNodes, textNodes, timeNode } from '../values.js';
 
-/** A row at the moment, with all its changes. */
+/** Shows a row at the selected offset, with its history. */
 export class RowPanel implements Part {
   readonly element = h('aside', { ariaLabel: 'Row' });
   readonly #screen: Screen;
@@ -25,7 +25,7 @@ export class RowPanel implements Part {
       const answer = await ask('row', { ...row, at });
       const { scrollTop } = this.element;
       this.#show(row, answer);
-      // The row is the same when the time changes.
+      // Keep the scroll position if the same row is shown at another time.
       this.element.scrollTop = this.#shown === place.row ? scrollTop : 0;
       this.#shown = place.row;
       this.#screen.mark(answer.history.map((event) => event.offset));
@@ -68,7 +68,7 @@ export class RowPanel implements Part {
   #event({ offset, at, kind, meta, fields }: RowEvent, isCurrent: boolean): HTMLElement {
     const jump = link(`#${formatNumber(offset)}`, 'Go to this moment', () => this.#screen.go({ at: offset }));
     const head = [jump, timeNode(at), h('span', { className: kind }, kind), ...metaNodes(meta)];
-    // The fields of a new row are those above, or those of its next change.
+    // List no fields for an insert: they are visible in the row above, or in its next change.
     const changes = kind === 'insert' ? [] : changeNodes(fields, kind);
     return h('li', { ariaCurrent: String(isCurrent) }, h('div', { className: 'when' }, ...head), ...changes);
   }

@@ -6,7 +6,7 @@ import { textNodes } from '../values.js';
 import { ChartPanel } from './chart-panel.js';
 import { RowGrid } from './row-grid.js';
 
-/** A statement is sent in the URL, and Node takes 16 KiB with all headers. */
+/** The maximum length of a URL-encoded statement. Node limits the URL and all headers together to 16 KiB. */
 const ENCODED_LENGTH_MAX = 12_000;
 
 const WITHOUT_SQL =
@@ -14,7 +14,7 @@ const WITHOUT_SQL =
   'Run "memoir studio ./data" on its data folder to get this page with SQL, or "memoir sql ./data" in a terminal. ' +
   'Both work while the program runs.';
 
-/** A statement, and its result at the moment. */
+/** An SQL editor, with the statement's result at the selected offset. */
 export class SqlView implements Part {
   readonly element = h('section', { className: 'view', ariaLabel: 'SQL' });
   readonly #screen: Screen;
@@ -25,7 +25,7 @@ export class SqlView implements Part {
   #output = note('');
   /** The grid stays while the columns do, so that it keeps its scroll position. */
   #grid: { readonly columns: string; readonly grid: RowGrid } | undefined;
-  /** The statement of the address. What has been typed since stays when the moment changes. */
+  /** The statement in the URL. Edits that have not been run yet are kept when the user moves through time. */
   #statement = '';
 
   constructor(screen: Screen) {

@@ -128,7 +128,7 @@ export class TableView implements Part {
         limit,
       };
       const answer: RowsAnswer = await ask('rows', asked);
-      // Stops only long searches: while the slider is dragged, each answer is shown.
+      // Abandon a stale load only if it needs more requests, so that dragging the slider still shows each result.
       if (isStale() && answer.next !== undefined && answer.rows.length < limit) return;
       searched += answer.searched;
       rows = sort === '' ? [...rows, ...answer.rows] : merge(rows, answer.rows, reverse);
@@ -170,7 +170,7 @@ export class TableView implements Part {
     return isAll ? `${formatNumber(found)} of ${all}` : `${range} of those found in ${all}`;
   }
 
-  /** Sorts by a field, by an index if there is one; the second time in reverse, and the third time no longer. */
+  /** Sorts by a field, using an index if there is one. Repeated calls cycle: ascending, descending, unsorted. */
   #sortBy(field: string): void {
     const { schema, place } = this.#screen;
     const info = schema.tables.find(({ name }) => name === this.#table)!;
