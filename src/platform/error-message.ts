@@ -4,7 +4,7 @@ import { MemoirError, show } from './errors.js';
 const ERRORS_MAX = 4;
 const DEPTH_MAX = 3;
 
-/** Recognised by its fields, because `instanceof` fails for errors of another realm, such as Node's under Jest. */
+/** An error, recognised by its fields: `instanceof` fails for errors of another realm, such as Node's under Jest. */
 interface ErrorLike {
   readonly message?: unknown;
   readonly name?: unknown;
@@ -38,13 +38,13 @@ function describe(thrown: unknown, depth: number): string {
   const error = (thrown ?? {}) as ErrorLike;
   const { message, code, name } = error;
   if (typeof message !== 'string') return show(message ?? thrown);
-  // The message of a MemoirError already says what matters of its cause.
+  // Skip the cause of a MemoirError, whose message already includes the relevant part.
   const reasons = thrown instanceof MemoirError || depth === DEPTH_MAX ? [] : reasonsOf(error, depth + 1);
   const added = reasons.filter((reason) => !message.includes(reason)).join('; ');
   return [message, added].filter(isText).join(': ') || ([code, name].find(isText) ?? 'an error without a message');
 }
 
-/** Node reports a failed connection to a host with several addresses as an `AggregateError` without a message. */
+/** Describes an error's `errors` or `cause`. Node's `AggregateError` for a failed connection has no other message. */
 function reasonsOf({ errors, cause }: ErrorLike, depth: number): readonly string[] {
   const all: readonly unknown[] = Array.isArray(errors) && errors.length > 0 ? errors : cause ? [cause] : [];
   const texts = new Set(all.slice(0, ERRORS_MAX).map((one) => describe(one, depth)));

@@ -174,7 +174,7 @@ export interface ErrorFields {
   readonly event?: string;
   readonly projection?: string;
   readonly effect?: string;
-  /** The `job` of `forEach` of many stores. */
+  /** The `job` name that was passed to `forEach` on a set of stores. */
   readonly job?: string;
   /** The event stream. */
   readonly stream?: string;
@@ -296,7 +296,7 @@ export function show(value: unknown): string {
   return text.length > 80 ? `${text.slice(0, 77).toWellFormed()}...` : text;
 }
 
-/** As `show`, but of an object only the names of its fields: it may be a stored row, and messages are logged. */
+/** Like `show`, but lists only the field names of an object, to keep stored rows out of logged messages. */
 export function showOutline(value: unknown): string {
   try {
     if (typeof value !== 'object' || value === null || value instanceof Date || value instanceof Uint8Array)

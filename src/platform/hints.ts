@@ -1,5 +1,5 @@
-// A parked timer stores the message of its error, and all nodes of a cluster must store the same text, whichever
-// version of memoir they run. So advice that is added to an error which a fold can meet is a hint, and is not stored.
+// Hints are advice that is appended to an error's message, but never stored. A parked timer stores its error message,
+// which must be equal on all nodes, whatever their memoir version. So new advice for errors in folds must be a hint.
 
 import { messageOf } from './error-message.js';
 import { MemoirError, type ErrorCode, type ErrorFields } from './errors.js';
@@ -7,7 +7,7 @@ import { sharedWeakMap } from './runtime/copies.js';
 
 const hints = sharedWeakMap<Error, string>('hints');
 
-/** Causes can form a cycle. */
+/** Limits the walk along `cause`, which can form a cycle. */
 const CAUSES_MAX = 16;
 
 /** An error whose message ends with the hint, if there is one. */

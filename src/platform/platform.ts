@@ -9,7 +9,7 @@ export const TIMER_MS_MAX = 2 ** 31 - 1;
 export interface Platform {
   /** Milliseconds since 1970. */
   readonly clock: () => number;
-  /** Milliseconds since 1970, by the clock when the process started and a timer since. */
+  /** Milliseconds since 1970, unaffected by clock changes: the process's start time plus monotonic time. */
   readonly steadyClock: () => number;
   /** Creates a unique id, for a log or a batch. */
   readonly lineage: () => string;
@@ -89,7 +89,7 @@ const PAIRS = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStar
 /** The two hexadecimal digits of each byte, in the two bytes of an element. */
 const HEX = new Uint16Array(Uint8Array.from(new TextEncoder().encode(PAIRS.join(''))).buffer);
 
-/** The mock timers of node:test have no marker, so they are detected by comparison with this. */
+/** The original `setImmediate`, to detect the mock timers of node:test, which have no marker of their own. */
 const initialImmediate = globalThis.setImmediate;
 
 async function pause(): Promise<void> {
@@ -99,7 +99,7 @@ async function pause(): Promise<void> {
     if (typeof setImmediate !== 'function') return afterMessage(resolve);
     const immediate = setImmediate(resolve);
     // The fake timers of Jest and Vitest (@sinonjs/fake-timers) have a `clock`, and run only when the test advances it.
-    // A pause waits for no time, so a test that awaits a snapshot must not have to do that.
+    // With those, also resolve through a message, so that a test can await a snapshot without advancing the clock.
     if (setImmediate === initialImmediate && !('clock' in setImmediate)) return;
     const clear = clearImmediate;
     afterMessage(() => {

@@ -1,6 +1,6 @@
 import { messageOf } from './error-message.js';
 
-/** The default `onError`. A warning is one paragraph, and any other error has its stack. */
+/** The default `onError`. Prints a warning as one paragraph, and any other error with its stack. */
 export function printError(error: unknown): void {
   if ((error as { readonly isWarning?: unknown } | undefined)?.isWarning !== true)
     return console.error('memoir: unhandled error in a callback or in background work:', error);
@@ -10,7 +10,7 @@ export function printError(error: unknown): void {
   console.error('memoir: warning:', `${message}${why} (${reason}${place === undefined ? '' : `, at ${place}`})`);
 }
 
-/** The innermost place outside memoir, other packages and Node. Background work has none, nor has a single bundle. */
+/** The innermost stack location in the user's own code. Undefined for background work, and in a single bundle. */
 function callerIn(stack: string): string | undefined {
   // This file is two levels below the root of memoir's code, both in `src` and in `dist`.
   const root = placesIn(new Error('here').stack ?? '')[0]?.replace(/[^/\\]*[/\\][^/\\]*$/, '') ?? '';

@@ -83,7 +83,7 @@ const CODES: Readonly<Record<WarningReason, ErrorCode>> = {
 /** The fields that say what a warning is about. Others, such as `key` and `offset`, only give an example. */
 const SUBJECT = ['table', 'path', 'index', 'event', 'projection', 'effect', 'job', 'holder', 'lineage'] as const;
 
-/** Warnings about a lasting problem come again, after pauses that double between these limits, in ms. */
+/** Warnings that repeat while the problem lasts, at intervals that double from `PAUSE_MS_MIN` to `PAUSE_MS_MAX`. */
 const RECURRING: readonly unknown[] = [
   'EffectFailing',
   'EffectHanging',
@@ -99,7 +99,7 @@ const PAUSE_MS_MAX = 3_600_000;
 /** The part of a limit at which `onError` gets `QuotaNearlyReached`. */
 export const QUOTA_WARNING_SHARE = 0.8;
 
-/** Warnings for development that come from code which does not know the mode of its store. */
+/** Warnings that are suppressed here in production, because the code that raises them does not know the mode. */
 const DEVELOPMENT_ONLY: readonly WarningReason[] = ['ScanSerialized'];
 
 /** Reports a warning, unless `warningFilter` holds it back. Can be called within a transaction. */
@@ -107,17 +107,17 @@ export type Warn = (reason: WarningReason, fields: ErrorFields, message: () => s
 
 /** The key by which warnings are deduplicated. */
 export function warningKey(reason: string | undefined, fields: ErrorFields): string {
-  // One oversized transaction must not use up the warning that a table is full.
+  // An oversized transaction gets a separate key, so that it does not suppress the warning for a full table.
   const hasRoom = reason === 'QuotaReached' && fields.actual! < QUOTA_WARNING_SHARE * fields.limit!;
   return [reason, hasRoom, ...SUBJECT.map((name) => fields[name])].join('\n');
 }
 
-/** Returns a function that tells whether to report a warning with this key, and takes note if so. */
+/** Returns a function that tells whether to report a warning with this key, and if so, marks it as reported. */
 export function warningFilter(): (reason: string | undefined, key: string, offset?: number) => boolean {
   const reported = new Set<string>();
   const recurring = new Map<string, { readonly at: number; readonly pauseMs: number; readonly offset: unknown }>();
   return (reason, key, offset) => {
-    // Non-recurring warnings can come from a command, which must not read the clock.
+    // Handle non-recurring warnings without reading the clock, which the purity guard forbids inside a command.
     if (!RECURRING.includes(reason)) return !reported.has(key) && Boolean(reported.add(key));
     const last = recurring.get(key);
     const at = platform.elapsed();
@@ -135,7 +135,7 @@ export function warningFilter(): (reason: string | undefined, key: string, offse
 
 export interface Warnings {
   readonly warn: Warn;
-  /** Call when a transaction has ended, so that a program which never waits gets its warnings, too. */
+  /** Delivers queued warnings. Call after each transaction, so that a fully synchronous program gets them too. */
   readonly deliverWarnings: () => void;
 }
 
@@ -156,7 +156,7 @@ export function warnOnce(onError: (error: unknown) => void, mode?: 'development'
   return { warn, deliverWarnings };
 }
 
-/** V8 records ten frames by default, which can all be memoir's. */
+/** The minimum stack trace depth of a warning. V8's default of ten frames may not reach the user's code. */
 const FRAMES_MIN = 50;
 
 export function createWarning(reason: WarningReason, fields: ErrorFields, message: string): MemoirError {

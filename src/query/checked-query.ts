@@ -52,12 +52,12 @@ export interface HasRelated {
   readonly link: Link;
 }
 
-/** A test that another language brings, such as SQL's arithmetic. The planner cannot use it, and it cannot be sent. */
+/** An opaque predicate, for example for SQL arithmetic. The planner cannot use it, and it cannot be serialized. */
 export interface CustomCondition {
   readonly kind: 'custom';
   /** @param run the `Run`, if the condition is part of a read */
   test(row: unknown, run?: unknown): boolean;
-  /** Set if the test only watches the rows that are read, so that an index may answer without it. */
+  /** Set if the test only observes rows and always passes, so that an index-only plan may skip it. */
   readonly alwaysHolds?: true;
 }
 
@@ -65,7 +65,7 @@ export interface CustomCondition {
 export interface Source {
   readonly table: string;
   readonly where: Condition;
-  /** Fields whose values are given at each lookup; empty if the rows are read once. */
+  /** The join key: fields whose values each lookup supplies. Empty if the rows are read only once. */
   readonly key: readonly string[];
 }
 
@@ -77,11 +77,11 @@ export interface Link extends Source {
 export interface OrderTerm {
   readonly path: Path;
   readonly descending: boolean;
-  /** Set for a value of related rows. `path` is then only its name. */
+  /** Set to sort by a value of related rows. `path` then only names the term. */
   readonly column?: Column;
 }
 
-/** A value of a row, or of the row that links to single rows lead to. Null if there is no such row or value. */
+/** A value of a row, or of a related row reached through to-one links. Null if there is no such row or value. */
 export interface Column {
   /** Where a link finds several rows, the first in its order counts. */
   readonly via: readonly (Link & { readonly order?: readonly OrderTerm[] })[];
@@ -99,7 +99,7 @@ export interface Measure {
   readonly column?: Column;
 }
 
-/** The most measures for work that cannot pause between them: planning on indexes, and the elements of one row. */
+/** The limit on measures where work cannot pause between them: in index-only plans, and when grouping by `each`. */
 export const MEASURES_AT_ONCE = 16;
 
 export type Period = 'day' | 'week' | 'month';
@@ -124,7 +124,7 @@ export interface Selection extends Source {
   readonly group?: Grouping | undefined;
   /** A total order: it includes the primary key, or the keys of the groups. */
   readonly order: readonly OrderTerm[];
-  /** The rows are read after these values of `order`. */
+  /** The cursor: only rows that sort after these values of `order` are read. */
   readonly after?: readonly Value[] | undefined;
   /** The number of rows that are then skipped. */
   readonly offset?: number | undefined;

@@ -1,4 +1,4 @@
-// What the outer folders use of queries.
+// Re-exports the parts of the query layer that outer layers use.
 export {
   ALWAYS,
   type Column,

@@ -46,7 +46,7 @@ type GivenRelations<S extends Tables, X, Inferred> = [X] extends [never]
   ? X
   : X | Suggested<X, StatedRelations<S>, Inferred>;
 
-/** An error about a template in the place of a query begins with this name, and then lists the parameters. */
+/** An alias whose name appears in the type error when a template is passed where a query is expected. */
 type QueryWithUnboundParams<P, A, V> = QueryTemplate<P, A, V>;
 
 type Built<D extends Database, A, P> = unknown extends P
@@ -143,7 +143,7 @@ function builderOf(catalog: Catalog): UntypedQueryBuilder {
     const copied = toData(data, 'query', limits, params);
     assertObject(copied, 'query');
     const { from, ...options } = copied;
-    // The check rewrites some options, so the data are put together after it.
+    // `check` rewrites some options in place, so build the query's `data` afterwards.
     const selection = check(from, options, refuseParam);
     return createQuery(selection, { from, ...options });
   }

@@ -60,7 +60,7 @@ export function dataMembers(checked: unknown): Pick<Query, 'data' | 'key' | 'toJ
 }
 
 /**
- * Makes a query of a checked form, for example of one that you have changed. It is not checked again.
+ * Creates a query from a `Selection`, for example one that you have modified. It is not checked again.
  *
  * @param data what the query shows as its `data`
  */
@@ -100,7 +100,7 @@ export function compileQuery(selection: Selection): ReadPage {
   const sortKeyOf = compileSortKey(order);
 
   function* readPage(run: Run, start: Selection['after']): Steps<QueryPage<unknown>> {
-    // One more row tells whether a page lies ahead. Behind lies the row of the cursor, so no read has to look for one.
+    // Read one extra row to detect a further page. A cursor or an offset implies a page in the other direction.
     const found = yield* find(run, [], start, limit + 1);
     const hasMore = found.length > limit;
     const hasSkipped = found.length > 0 && (start !== undefined || offset > 0);

@@ -74,7 +74,7 @@ function wholeValueWriter(shape: Shape, type: avsc.Type): Write {
   };
 }
 
-/** Adds the field to an error of the encoder, which refuses a valid value only for an integer beyond 64 bits. */
+/** Adds the field's path to an encoding error. Encoding a valid value fails only for an integer beyond 64 bits. */
 function withPath(error: unknown, shape: Shape, value: unknown): unknown {
   if (error instanceof ValueError) error.path.push(...(pathOfOverflow(shape, value, namedShapes(shape)) ?? []));
   return error;
@@ -87,7 +87,7 @@ function writeSeparately(writeRow: Write): WriteWithCanonical {
   };
 }
 
-/** Functions that write the fields of a record by avsc. */
+/** Returns an avsc-based writer for each field of a record. */
 function fieldWriters(type: avsc.Type): readonly Write[] {
   const { fields } = type as avsc.types.RecordType;
   return fields.map((field) => (value, to) => write(field.type, value, to));
@@ -121,7 +121,7 @@ function readerOf(shape: Shape, type: avsc.Type): RowReader {
   };
 }
 
-/** Functions that read the fields of a record by avsc. */
+/** Returns an avsc-based reader for each field of a record. */
 function fieldReaders(type: avsc.Type): readonly RowReader[] {
   return (type as avsc.types.RecordType).fields.map((field) => avscReader(field.type));
 }

@@ -6,7 +6,7 @@ import type { ByteReader } from '../bytes/byte-reader.js';
 import { ValueError } from '../bytes/value-error.js';
 import type { RowReader } from '../schema/byte-codec.js';
 
-/** Decodes by an avsc type, and reports malformed bytes as `Damaged`. */
+/** Returns a reader that decodes with an avsc type, and reports malformed bytes as `Damaged`. */
 export function avscReader(type: avsc.Type): RowReader {
   return (from) => {
     const { byteOffset } = from.bytes;

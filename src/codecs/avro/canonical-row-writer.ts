@@ -9,14 +9,14 @@ import { codeOfRow, ROW_SCOPE, type Write } from './row-writer.js';
 /** Writes the Avro encoding of a row, and its canonical encoding to another writer. */
 export type WriteWithCanonical = (row: unknown, to: ByteWriter, canonical: ByteWriter) => void;
 
-/** The generated function. It does not belong to one table, so it gets the slow writers as an argument. */
+/** The generated function. Tables can share it, so it takes their avsc fallback writers as an argument. */
 type GeneratedWriter = (...args: [...Parameters<WriteWithCanonical>, slow: readonly Write[]]) => void;
 
 /**
  * Compiles a writer that reads each field and encodes each string only once: Avro and the canonical encoding write
  * strings alike. Undefined where code cannot be generated.
  *
- * @param slow the writers of the fields by avsc, for the types that are not written here
+ * @param slow avsc's writer for each field, the fallback for types that the generated code does not handle
  */
 export function canonicalRowWriter({ fields }: RecordShape, slow: readonly Write[]): WriteWithCanonical | undefined {
   const code = `(row, to, canonical, slow) => {

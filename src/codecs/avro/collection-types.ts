@@ -6,7 +6,7 @@ import type { EnumShape } from '../shapes/shape.js';
 import { readText } from './scalar-types.js';
 import { blockCount, types, type Tap, type TapType, type TypeOptions } from './avsc-internals.js';
 
-/** Lists. avsc's own type trusts the count, even if few bytes follow. */
+/** Lists. Unlike avsc's own type, this rejects an item count that exceeds the remaining bytes. */
 export class ListType extends types.ArrayType {
   override _read(tap: Tap): unknown[] {
     const list: unknown[] = [];
@@ -43,7 +43,7 @@ export class StringMapType extends types.MapType {
   }
 }
 
-/** Literals of any type. avsc's own type supports only strings, and none that objects inherit. */
+/** An enum of literals of any type. avsc's own supports only strings, and no inherited names such as `toString`. */
 export function enumType({ values }: EnumShape, schema: unknown, options: TypeOptions): TapType {
   const literals = values.map(fromEnumValue);
   const indexes = new Map(literals.map((value, i) => [value, i]));

@@ -68,7 +68,7 @@ interface AvscType {
   readonly name?: string;
 }
 
-/** Unwraps a branch, and finds its type or that of a record. */
+/** Unwraps a union value. Also returns the Avro type if the value is a union branch or a record. */
 function unwrap(value: unknown): { readonly type?: AvscType; readonly value: unknown } {
   // `instanceof` would not work, because the program has its own copy of avsc.
   const prototype = Object.getPrototypeOf(value ?? {}) as AvscPrototype | null;

@@ -6,7 +6,7 @@ import { matchesShape } from '../shapes/union-branch.js';
 export function pathOfOverflow(given: Shape, value: unknown, names: NamedShapes): readonly string[] | undefined {
   const shape = dereference(given, names);
   if (shape.kind === 'int' || shape.kind === 'bigint') {
-    // An import has yet to validate the value.
+    // The value may not be an integer, because an import calls this before validation.
     if (typeof value !== 'bigint' && !Number.isInteger(value)) return undefined;
     const integer = BigInt(value as number | bigint);
     return BigInt.asIntN(64, integer) === integer ? undefined : [];
@@ -22,7 +22,7 @@ export function pathOfOverflow(given: Shape, value: unknown, names: NamedShapes)
   return undefined;
 }
 
-/** In the order of the encoder, so that the first overflow is the one that it has refused. */
+/** Lists the children of a value in encoding order, so that the first overflow found is the one that failed. */
 function partsOf(shape: Shape, value: object): Iterable<readonly [string | number, Shape]> {
   if (shape.kind === 'record') return shape.fields.map((field) => [field.name, field.shape]);
   if (shape.kind === 'tuple') return shape.items.entries();

@@ -32,7 +32,7 @@ function partialType(fields: readonly FieldShape[], schema: unknown, options: Ty
         inherited: isInherited(name),
         type: this.fields[i]!.type,
       }));
-      // Not compiled: with rows of many forms, V8 is slow at finding that a constant property name is absent.
+      // A loop, not generated code: if rows vary in shape, V8 is slow to find that a constant property is absent.
       return (tap, value) => {
         const record = value as Readonly<Record<string, unknown>>;
         for (const { name, inherited, type } of plan) type._write(tap, inherited ? getOwn(record, name) : record[name]);

@@ -6,17 +6,17 @@ import type { FieldShape, RecordShape, Shape } from '../shapes/shape.js';
 import { isInherited, plainObjectClass, toSmallInteger } from '../values/plain-data.js';
 import { readSharedText } from './shared-text.js';
 
-/** The generated function. It does not belong to one table, so it gets the slow readers as an argument. */
+/** The generated function. Tables can share it, so it takes their avsc fallback readers as an argument. */
 type ReadBySlow = (from: ByteReader, slow: readonly RowReader[]) => unknown;
 
 const SCOPE = { plainObjectClass, readBranch, readDate, readText, readTexts, toSmallInteger };
 
 /**
- * Compiles a reader of rows that returns the same values as avsc, but faster. It throws for all that is unusual,
- * such as an integer beyond 2^53: read that row again with avsc, which also names what is damaged. Undefined where code
- * cannot be generated, and if avsc has to read more than a quarter of the fields.
+ * Compiles a row reader that returns the same values as avsc, but faster. The reader throws on unusual input, such as
+ * an integer beyond 2^53. The caller must then reread the row with avsc, which also reports what is damaged. Returns
+ * undefined if code cannot be generated, or if avsc has to read more than a quarter of the fields.
  *
- * @param slow the readers of the fields by avsc, for the types that are not read here
+ * @param slow avsc's reader for each field, the fallback for types that the generated code does not handle
  */
 export function rowReader({ fields }: RecordShape, slow: readonly RowReader[]): RowReader | undefined {
   const left = fields.filter(({ shape }) => codeOfRequired(shape) === undefined);
@@ -40,7 +40,7 @@ function codeOfRow(fields: readonly FieldShape[]): string {
 
 function codeOfValue({ shape, optional }: FieldShape, i: number): string {
   const required = codeOfRequired(shape);
-  // The slow reader of an optional field reads the branch, too.
+  // For an optional field, the avsc fallback reader also reads the union's branch index.
   if (required === undefined) return `slow[${i}](from)`;
   return optional ? `(readBranch(from, 2) === 0 ? undefined : ${required})` : required;
 }

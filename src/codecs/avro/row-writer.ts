@@ -7,13 +7,13 @@ import { getOwn } from '../values/plain-data.js';
 
 export type Write = RowCoder['write'];
 
-/** The generated function. It does not belong to one table, so it gets the slow writers as an argument. */
+/** The generated function. Tables can share it, so it takes their avsc fallback writers as an argument. */
 type GeneratedWriter = (row: unknown, to: ByteWriter, slow: readonly Write[]) => void;
 
 /** Integers below this are written the same way by `ByteWriter` and avsc. */
 const INT_MAX = 2 ** 52;
 
-/** With more values, avsc is faster, which looks them up in a map. */
+/** Enums with more values are left to avsc, whose map lookup is then faster. */
 const ENUM_VALUES_MAX = 16;
 
 /** The values that `codeOfRow` uses. */
@@ -24,7 +24,7 @@ export const ROW_SCOPE = { get, getOwn, writeShort, writeTexts };
  * generated, and if avsc has to write more than a quarter of the fields: it is faster with a whole row than with single
  * fields.
  *
- * @param slow the writers of the fields by avsc, for the types that are not written here
+ * @param slow avsc's writer for each field, the fallback for types that the generated code does not handle
  */
 export function rowWriter({ fields }: RecordShape, slow: readonly Write[]): Write | undefined {
   const left = fields.filter(({ shape }) => codeOfRequired(shape, 0, '', () => '') === undefined);
@@ -34,11 +34,11 @@ export function rowWriter({ fields }: RecordShape, slow: readonly Write[]): Writ
 }
 
 /**
- * Code that writes `row` to `to`, by `slow` if need be. It reads each field into `item<i>`, and keeps the offsets of a
- * string, with its length, in `from<i>` and `end<i>`.
+ * Generates code that writes `row` to `to`, falling back to `slow`. The code reads field i into `item<i>`. For a
+ * string, it saves the byte range, including the length prefix, in `from<i>` and `end<i>`.
  *
- * The offset, the bytes and their view are variables, and room is reserved for all short fields together: with a call
- * of `ByteWriter` for each value, it takes a third longer.
+ * The code keeps the writer's state in local variables, and reserves space for all short fields together. Calling
+ * `ByteWriter` for each value takes a third longer.
  */
 export function codeOfRow(fields: readonly FieldShape[]): string {
   // The branch of an optional field takes a byte.
@@ -53,7 +53,7 @@ export function codeOfRow(fields: readonly FieldShape[]): string {
 function codeOfAvro(field: FieldShape, i: number, codeOfCall: (call: string) => string): string {
   const item = `item${i}`;
   const slow = codeOfCall(`slow[${i}](${item}, to);`);
-  // The slow writer of an optional field writes the branch, too.
+  // For an optional field, the avsc fallback writes the branch index itself, so `at--` takes ours back.
   const fast = codeOfRequired(field.shape, i, field.optional ? `at--; ${slow}` : slow, codeOfCall);
   const isBranch = field.optional && fast !== undefined;
   return `const ${item} = ${codeOfField(field, 'row')};
@@ -78,7 +78,7 @@ function codeOfRequired(
     case 'boolean':
       return `bytes[at++] = ${item} ? 1 : 0;`;
     case 'number':
-      // The bytes of NaN depend on the platform.
+      // NaN uses the fallback writer, because its bit pattern depends on the platform.
       return `if (${item} === ${item}) { view.setFloat64(at, ${item}, true); at += 8; } else { ${slow} }`;
     case 'int':
       return codeOfInt(item);

@@ -65,7 +65,7 @@ export function schemaReader(schema: unknown): RowReader {
 }
 
 function typeHook(part: unknown, options: TypeOptions): TapType | undefined {
-  // Only writing selects a branch.
+  // The branch selector is a dummy, because it is only used for writing.
   if (Array.isArray(part)) return unionType(() => 0, part, options);
   // For the name of a primitive, avsc calls the hook again with an object.
   const schema = part as SchemaObject;

@@ -1,14 +1,14 @@
 import { readAscii } from '../bytes/ascii.js';
 
-/** Short strings that were read last. Rows then share those that occur often, such as states and categories. */
+/** A cache of recently read short strings, so that rows share frequent values such as states and categories. */
 const recent: string[] = Array.from({ length: 1024 }, () => '');
 
-/** Longer strings are seldom equal. */
+/** The maximum length of a cached string. Longer strings rarely repeat. */
 const SHARED_MAX = 12;
 
 /**
- * Reads the string at an offset, which then takes one byte more than its length. Undefined if it is long, is not ASCII,
- * or does not end before `end`.
+ * Reads a short string at `at` through the cache. Its encoding takes `length + 1` bytes. Returns undefined if the
+ * string is too long, is not ASCII, or extends past `end`.
  */
 export function readSharedText(bytes: Uint8Array, at: number, end: number): string | undefined {
   // The length, doubled by zig-zag encoding. It takes one byte if it is short.

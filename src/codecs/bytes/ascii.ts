@@ -1,7 +1,7 @@
-/** Longer text is decoded faster by `TextDecoder`, whose call alone takes as long as about this many characters. */
+/** The longest text to decode in a loop. Beyond this, `TextDecoder` is faster despite its call overhead. */
 export const ASCII_MAX = 40;
 
-/** By length: the arguments for `String.fromCharCode`, which makes one flat string of them. */
+/** A reusable argument array for each length, from which `String.fromCharCode` builds a flat string. */
 const codes = Array.from({ length: ASCII_MAX + 1 }, (_, length) => Array.from({ length }, () => 0));
 
 /** Decodes up to `ASCII_MAX` bytes; undefined if they are not ASCII. */

@@ -62,7 +62,7 @@ export function containerHead(
   return { bytes: to.since(0), sync };
 }
 
-/** The most bytes of a block beside its objects: two numbers and the sync marker. */
+/** The maximum overhead of a block in bytes: the object count, the size and the sync marker. */
 export const BLOCK_OVERHEAD_BYTES_MAX = 2 * LONG_BYTES_MAX + SYNC_BYTES;
 
 /** Appends the beginning of a block, which the objects and the sync marker must follow. */

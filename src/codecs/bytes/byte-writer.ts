@@ -9,7 +9,7 @@ const TWO_BYTES = 8192;
 /** The most bytes that an encoded integer takes. */
 export const LONG_BYTES_MAX = 10;
 
-/** The room for the length of a string that is written in parts: most need two bytes. */
+/** The bytes reserved for the length prefix of a string that is written in parts. Most lengths need two. */
 const ROOM = 2;
 
 /** A growing buffer of values in Avro's binary encoding. */
@@ -109,7 +109,7 @@ export class ByteWriter {
     this.endString(start);
   }
 
-  /** Writes a string whose UTF-8 is in other bytes, between two offsets. */
+  /** Writes a length-prefixed string, copying its UTF-8 from the range [start, end) of `source`. */
   stringFrom(source: Uint8Array, start: number, end: number): void {
     this.counted(source.subarray(start, end));
   }
@@ -130,7 +130,7 @@ export class ByteWriter {
     return start;
   }
 
-  /** Writes the length of a string before its text, which is moved if the length does not fit the room exactly. */
+  /** Fills in a string's length prefix. Moves the text if the prefix needs more or fewer bytes than were reserved. */
   endString(start: number): void {
     const end = this.at;
     const length = end - start - ROOM;

@@ -1,6 +1,6 @@
 /**
  * Returns code for generated functions that appends constant bytes to the `ByteWriter` in `to`, four at a time. It uses
- * the variables `at` and `view`. Up to three of the free bytes behind are overwritten.
+ * the variables `at` and `view`. The code may overwrite up to three bytes past the end.
  */
 export function codeOfBytes(bytes: Uint8Array): string {
   const reserve = `to.reserve(${(bytes.length + 3) & ~3}); view = to.view; at = to.at;`;

@@ -1,14 +1,14 @@
-/** The most bytes that `copyBytes` reads and writes behind the range. */
+/** The maximum number of bytes that `copyBytes` reads and writes past the end of the range. */
 export const COPY_EXCESS = 15;
 
 /** Longer ranges are copied faster by `set`. */
 const SET_MIN = 1024;
 
 /**
- * Copies bytes between buffers, sixteen at a time: for short texts, faster than one by one or with `set`.
- * May read and overwrite up to `COPY_EXCESS` bytes behind the range.
+ * Copies bytes between buffers, sixteen at a time: for short texts, faster than one by one or with `set`. May read and
+ * overwrite up to `COPY_EXCESS` bytes after the range.
  *
- * @returns the offset behind the copy
+ * @returns the offset after the copy
  */
 export function copyBytes(from: DataView, start: number, end: number, to: DataView, at: number): number {
   const by = at - start;

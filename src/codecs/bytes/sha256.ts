@@ -9,7 +9,7 @@ function rootFractions(count: number, root: (prime: number) => number): Int32Arr
 
 let constants: { readonly initial: Int32Array; readonly rounds: Int32Array } | undefined;
 
-/** The schedule of the present block. Allocating it takes longer than filling it. */
+/** The message schedule of the current block. It is reused, because allocating it takes longer than filling it. */
 const words = /* @__PURE__ */ new Int32Array(64);
 
 const rotate = (word: number, bits: number): number => (word >>> bits) | (word << (32 - bits));

@@ -33,7 +33,7 @@ export function atPath(error: unknown, segment: string | number, code: ErrorCode
   return wrapped;
 }
 
-/** Turns a `ValueError` into a `MemoirError`; `what` names the whole value, e.g. `a row of tasks`. */
+/** Turns a `ValueError` into a `MemoirError`; `subject` names the whole value, e.g. `a row of tasks`. */
 export function toMemoirError(error: unknown, subject: string, fields: { readonly table?: string } = {}): unknown {
   if (!(error instanceof ValueError)) return error;
   const path = error.path.length > 12 ? [...error.path.slice(0, 8), '…'].join('.') : error.path.join('.');

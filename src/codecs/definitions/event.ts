@@ -45,7 +45,7 @@ export interface EventOptions<D> {
 
 export interface EventDefinition extends EventSchema {
   readonly codec: Codec;
-  /** Checks and copies data that are being emitted. It is `normalize`, unless a Standard Schema has to run. */
+  /** Validates and copies the data of a new event. The same as `normalize`, unless a Standard Schema has to run. */
   readonly validate: Normalize;
   /** Undefined if the type does not declare its personal fields. */
   readonly personal: readonly PersonalRule[] | undefined;
@@ -55,7 +55,7 @@ type AnyEventOptions = Omit<EventOptions<unknown>, 'personal'> & { readonly pers
 
 const eventOptions = new OwnDefinitions<{ readonly schema: ReadSchema; readonly options: AnyEventOptions }>('event');
 
-/** By the codec or schema of an event type, for all stores. */
+/** Caches compiled event definitions by their codec or schema. All stores share the cache. */
 const compiled = new WeakMap<object, EventDefinition>();
 
 /**

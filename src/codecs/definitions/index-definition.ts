@@ -17,7 +17,7 @@ export interface IndexDefinition {
   /** True if `where` excludes some rows. */
   readonly partial: boolean;
   readonly unique: boolean;
-  /** The functions `by` and `where`, as far as the definition has them. */
+  /** The index's `by` and `where` functions, if it has any. */
   readonly callbacks?: readonly unknown[];
   /** The fields that form the key, if entries can refer to the row instead of storing a key; else undefined. */
   readonly fields: readonly string[] | undefined;
@@ -32,7 +32,7 @@ export interface IndexDefinition {
   readonly lower: boolean;
   /** Normalises a key part of a query as stored parts are, e.g. by lower-casing. */
   readonly fold: (part: KeyPart) => KeyPart;
-  /** The row's keys without duplicates. Throws `MissingValue` or `KeyInvalid`; `place` is the index, for errors. */
+  /** Returns the row's distinct keys. Throws `MissingValue` or `KeyInvalid`; `index` is for error messages. */
   readonly keysOf: (row: Row, index: IndexName) => readonly Key[];
 }
 

@@ -11,7 +11,7 @@ const KEY_TYPES: Readonly<Record<string, string>> = {
   DateType: 'Date',
 };
 
-/** The types of a field without null. `unknown` stands for codecs that do not tell. */
+/** Returns the names of a field's types, except null and undefined. Unrecognised codecs give `unknown`. */
 export function keyTypesOf(codec: Codec, field: string): ReadonlySet<string> {
   const branches = rowFields(codec)
     .byName.get(field)!

@@ -32,7 +32,7 @@ export interface PersonalRule {
   readonly table: string;
   /** Empty if a function returns the key. */
   readonly keyFields: readonly string[];
-  /** Returns undefined if the data are about nobody. */
+  /** Returns the primary key of the person's row, or undefined if the data do not belong to a person. */
   readonly keyOf: (data: Data, context: unknown) => unknown;
   /** The personal fields, with their replacements. */
   readonly fields: ReadonlyMap<string, unknown>;

@@ -41,7 +41,7 @@ export interface Reference<R, To = Target> {
   readonly existing?: 'refuse' | 'report';
 }
 
-/** A reference whose `to` may be any object, so that `Checked` gets to explain a wrong one. */
+/** A reference whose `to` accepts any object, so that `Checked` can give a readable type error for a wrong `to`. */
 export type GivenReference<R> = Reference<R, Target | object>;
 
 /** The type of `references` for a table without any. */
@@ -59,9 +59,9 @@ export interface ReferenceOptions<R, P, F> {
 }
 
 /**
- * A valid reference gets the constraint that it already meets, so that an editor suggests the remaining options. An
- * invalid one gets a message as the type of its `fields`. An error there names them, whereas one at `to` would begin
- * with the whole type of the table.
+ * Type-checks a reference. A valid one keeps its general type, so that editors suggest the remaining options. For an
+ * invalid one, the type of `fields` becomes an error message. The message goes on `fields` because a compiler error at
+ * `to` would begin with the whole type of the table.
  */
 type Checked<R, P, F> = F extends {
   readonly fields: infer N extends readonly unknown[];
@@ -70,7 +70,7 @@ type Checked<R, P, F> = F extends {
   ? CheckedTarget<KeyIn<R, N>, R, P, T, CheckedAction<R, N, F>>
   : unknown;
 
-/** The key that the fields hold if none is null. */
+/** The tuple type of the foreign key fields `N`, without null and undefined. */
 type KeyIn<R, N extends readonly unknown[]> = {
   readonly [I in keyof N]: N[I] extends keyof R ? Exclude<Input<R[N[I]]>, null | undefined> : never;
 };

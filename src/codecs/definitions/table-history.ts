@@ -1,8 +1,12 @@
 /** What a store knows about earlier releases of a table. */
 export interface TableHistory {
-  /** It changes with each `migrate` step. */
+  /** The table's version, which each `migrate` step increments. */
   readonly version: number;
   readonly formerNames: readonly string[];
-  /** @param path the present names of a field and of those around it; lists, maps and unions have no step in it */
+  /**
+   * Returns a field's former names.
+   *
+   * @param path the current names of the enclosing fields and the field; lists, maps and unions add no segment
+   */
   readonly formerNamesOf: (path: readonly string[]) => readonly string[];
 }

@@ -167,9 +167,9 @@ export interface FieldNotes<T = unknown> {
    */
   readonly aliases?: readonly string[];
   /**
-   * The value that the field gets in stored rows that lack it. They keep the first default that the log has recorded. A
-   * default for an existing optional field fills older rows, too, unless the log has recorded no release yet and the
-   * default is the only change to the table.
+   * The value that the field gets in stored rows that lack it. If you change the default later, those rows keep the
+   * first default that the log recorded. A default for an existing optional field fills older rows, too, unless the log
+   * has recorded no release yet and the default is the only change to the table.
    */
   readonly default?: T;
 }

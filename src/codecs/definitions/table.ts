@@ -18,7 +18,7 @@ import type { ReferenceDefinition } from './reference-types.js';
 import type { Quota, Table, TableOptions } from './table-types.js';
 import type { TableHistory } from './table-history.js';
 
-/** The core checks these options, so that a client can share its tables with a server. Features enforce them. */
+/** A table's constraints. Features enforce them. The core only validates them, so clients can share definitions. */
 export interface TableConstraints {
   readonly references: readonly ReferenceDefinition[];
   readonly limits: Quota | undefined;
@@ -28,9 +28,9 @@ export interface TableConstraints {
 
 export interface TableDefinition extends TableConstraints {
   readonly codec: Codec;
-  /** Checks and copies a row that was written before. */
+  /** Validates and copies an already stored row. */
   readonly normalize: Normalize;
-  /** Checks and copies a row that is being written. It is `normalize`, unless a Standard Schema has to run. */
+  /** Validates and copies a row for a write. The same as `normalize`, unless a Standard Schema has to run. */
   readonly validate: Normalize;
   readonly shape: Shape;
   /** Former names of the table. */
@@ -49,7 +49,7 @@ export interface TableDefinition extends TableConstraints {
   readonly isMeasured?: boolean;
   /** True if older rows are migrated, which may change their keys and so make two rows collide. */
   readonly isMigrated?: boolean;
-  /** Set by a store that converts older data. */
+  /** Returns the table's version and former names. Set only by a store that converts older data. */
   readonly history?: () => TableHistory;
   /** True for the table of a projection. Set only by a store that converts older data. */
   readonly isDerived?: boolean;
@@ -64,7 +64,7 @@ export function plainTable(codec: Schema, options: Pick<AnyOptions, 'primaryKey'
   return defineTable(readSchema(codec, true), options);
 }
 
-/** Implements `table`, for a schema that has been read. */
+/** Implements `table`, given the result of `readSchema`. */
 export function defineTable({ codec, schema, validate }: ReadSchema, options: AnyOptions): Table {
   if (!isCodec(codec)) throw invalid('codec', `must be an io-ts codec or a Standard Schema, got ${show(codec)}`);
   if (!isObject(options)) throw invalid('options', 'must be { primaryKey, indexes }');
@@ -97,7 +97,7 @@ export function defineTable({ codec, schema, validate }: ReadSchema, options: An
   return result;
 }
 
-/** A table like another one, with a definition of its own. */
+/** Returns a copy of `table` with a different compiled definition. */
 export function withDefinition(table: Table, definition: TableDefinition): Table {
   const result = Object.freeze({ ...table });
   definitions.set(result, definition);
@@ -111,7 +111,7 @@ export function definitionOf(name: string, result: Table, path = `tables.${name}
   return definition;
 }
 
-/** The names of the options among its constraints that a table declares. */
+/** Returns which of the options `references`, `limits` and `expires` a table sets. */
 export function declaredConstraints({ references, limits, expires }: TableConstraints): readonly string[] {
   const declared = { references: references[0], limits: limits?.rows ?? limits?.bytes, expires };
   return Object.entries(declared).flatMap(([name, value]) => (value === undefined ? [] : [name]));

@@ -1,21 +1,21 @@
 import { equalPlain } from '../values/equality.js';
 import type { ConvertedRow } from './from-ids.js';
 
-/** A renamed field in the argument of the step to a version, by its old name. */
+/** A renamed field in the input of the migration step to `version`. `name` is the field's old name. */
 interface RenamedField {
   readonly version: number;
   readonly name: string;
 }
 
-/** Whether a step gets the later name of a field, given what its source text suggests. See later-names.ts. */
+/** Decides whether a step gets a field's new name. `byText` is the guess from its source. See later-names.ts. */
 export type ChooseName = (field: RenamedField, byText: boolean) => boolean;
 
 type Migration = (choose: ChooseName) => ConvertedRow;
 
-/** Each trial runs the steps again. */
+/** Limits the number of trials, because each one reruns the migration steps. */
 const TRIALS_MAX = 1024;
 
-/** Finds steps whose source text decides their result, by running them with the other name, too. */
+/** Reports steps whose result depends on whether they get a field's old or new name, by running them with both. */
 export class AmbiguityCheck {
   readonly #report: (field: RenamedField) => void;
   #trials = 0;
@@ -24,7 +24,7 @@ export class AmbiguityCheck {
     this.#report = report;
   }
 
-  /** Returns the result for the names that the source text suggests. */
+  /** Migrates a row with the field names guessed from the steps' source, and reports ambiguous fields. */
   run(migrate: Migration): ConvertedRow {
     const fields: RenamedField[] = [];
     const result = migrate((field, byText) => {

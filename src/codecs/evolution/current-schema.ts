@@ -47,10 +47,10 @@ export interface CurrentSchema {
   readonly tables: readonly CurrentTableSchema[];
   /** Undefined for a store without events. */
   readonly events: readonly CurrentRowSchema[] | undefined;
-  /** The names of the tables, those that were added at run time last. */
+  /** The names of the tables. Tables that were added at run time come last. */
   readonly tableOrder: readonly string[];
   readonly drop?: Drop | undefined;
-  /** Undefined if stored values that the definitions lack are not to be kept. */
+  /** Tracks the tables with stored fields that the definitions lack. If not set, those values are discarded. */
   readonly unknownFields?: TablesWithUnknownFields | undefined;
   /** Undefined if data are converted without a history, as in a bare state machine. */
   readonly releases?: Releases | undefined;
@@ -61,15 +61,15 @@ export interface CurrentSchema {
 
 /** Observes the migration steps that run. */
 export interface StepObserver {
-  /** Steps have converted a stored row or event. */
+  /** Called after migration steps have converted a stored row or event. */
   noteMigrated(now: CurrentRowSchema): void;
-  /** The result of the step to a version depends on which names of a field are in its source text. */
+  /** Called if the result of the step to `version` depends on whether it gets a field's old or new name. */
   noteAmbiguous(now: CurrentRowSchema, version: number, oldName: string): void;
 }
 
 /** What the definition of an event type says about its data. */
 export interface EventSchema {
-  /** Checks and copies data that were emitted before. */
+  /** Validates and copies the data of an already stored event. */
   readonly normalize: Normalize;
   readonly shape: Shape;
   /** Former names of the type. */

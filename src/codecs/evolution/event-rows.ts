@@ -20,10 +20,10 @@ interface EventRow extends Row, EventOrigin {
 
 type Convert = (row: EventRow, unknown: readonly UnknownValue[]) => ConvertedRow;
 
-/** True if the events in rows are the same for their writer and for this release. */
+/** True if the events stored in system tables need no conversion for this release. */
 export function hasSameEvents(mapping: SchemaMapping): boolean {
   const { written, current, history } = mapping;
-  // Versions of memoir without a record saved deliveries as an earlier release had written them.
+  // Versions of memoir without a schema history saved deliveries unconverted, so they can predate the file's schema.
   const mayBeOlder = written.record === undefined && current.releases !== undefined && history.releases.length > 1;
   if (mayBeOlder && written.tables.some((table) => systemTable(table)?.name === DELIVERIES_TABLE)) return false;
   const isSame = (stored: string, i: number): boolean => {
@@ -35,8 +35,8 @@ export function hasSameEvents(mapping: SchemaMapping): boolean {
 }
 
 /**
- * Converts the events in the rows of system tables exactly as those of batches are converted. So a state has the same
- * rows whichever release has written them. An event whose type is not defined is kept with ids in place of its names.
+ * Converts the events stored in system tables exactly like the events in batches, so the resulting rows do not depend
+ * on which release wrote them. An event of an undefined type is kept, with ids in place of its names.
  */
 export function eventRowConverter(mapping: SchemaMapping, table: string): (stored: ConvertedRow) => ConvertedRow {
   const converters = new Map<string, Convert>();
@@ -49,19 +49,19 @@ export function eventRowConverter(mapping: SchemaMapping, table: string): (store
       const { row: converted, unknown } = converters.get(key)!(row, inData);
       return { row: converted, unknown: unknown.map((one) => ({ ...one, path: ['data', ...one.path] })) };
     } catch (error) {
-      // Such a delivery or timer is parked when it is due.
+      // Keep an unconvertible delivery or timer unchanged. It is parked when it is due.
       if (table !== EVENTS_TABLE) return stored;
       throw error;
     }
   };
 }
 
-/** The id of the type of a row whose writer did not define it. */
+/** Returns the id of an event type that a release stored in a row without defining it. */
 export function idOfKeptType(type: string): string {
   return type === numberedId(nameOfId(type), 1) ? nameOfId(type) : type;
 }
 
-/** What the data in a row are, and the id of their type. */
+/** For an event stored in a row, returns the id of its type and the definition that it was written with. */
 export function storedEventOf(mapping: SchemaMapping, { type, version }: Pick<EventRow, 'type' | 'version'>) {
   const defined = mapping.written.events?.find((one) => one.name === type && one.version === version);
   if (defined !== undefined) return { id: mapping.storedId('events', type), writer: mapping.asWritten(defined) };

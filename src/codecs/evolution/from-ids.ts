@@ -13,7 +13,7 @@ import { plainFromJson, plainToJson } from '../values/plain-json.js';
 import { isOmitted, type UnknownValue } from './unknown-values.js';
 
 export interface FromIdsOptions {
-  /** Only drops of releases before this one apply. Default: all. */
+  /** Applies the `drop` options of only the releases before this index. Default: all releases. */
   readonly dropsBefore?: number;
   /** True to leave a value as it is if it does not fit, instead of throwing. */
   readonly isLenient?: boolean;
@@ -21,7 +21,7 @@ export interface FromIdsOptions {
   readonly refusesForeignFields?: boolean;
 }
 
-/** A row under the names of a definition, and the values that the definition lacks. */
+/** A row converted to a definition, plus the stored values for which the definition has no field. */
 export interface ConvertedRow {
   readonly row: Row;
   readonly unknown: readonly UnknownValue[];
@@ -30,7 +30,7 @@ export interface ConvertedRow {
 /** @throws a `ValueError` `SchemaIncompatible` for a row that does not fit */
 export type FromIds = (row: Row) => ConvertedRow;
 
-/** The second half of a conversion: from a row whose fields are named by ids to one of a definition. */
+/** The second half of a conversion, after `toIds`: converts a row keyed by field ids to the reader's definition. */
 export function fromIds(reader: PlacedDefinition, options: FromIdsOptions = {}): FromIds {
   const convert = new Converters(reader, options).of(reader.row, reader.root);
   return (value) => {
@@ -44,7 +44,7 @@ export function fromIds(reader: PlacedDefinition, options: FromIdsOptions = {}):
   };
 }
 
-/** Returned for a value that does not fit. Unions try their branches, for which exceptions would be too slow. */
+/** Returned for a value that does not fit its type. Throwing would be too slow, as unions try each branch. */
 const MISFIT = Symbol('misfit');
 
 /** The state of the conversion of one row. */
@@ -64,7 +64,7 @@ interface FieldPlan extends FieldShape {
   readonly copied: readonly string[];
   /** The default, as JSON, if there is no value to copy either. */
   readonly defaultJson: string | undefined;
-  /** True if the rows of the reader say by themselves that the field was left out on purpose. */
+  /** True if, under the reader's definition, an absent field already means that it was omitted on purpose. */
   readonly keepsOmitted: boolean;
 }
 
@@ -128,7 +128,7 @@ class Converters {
     const Plain = plainObjectClass();
     return (value, run) => {
       if (!isPlainObject(value)) return misfit(value, run);
-      // Most wrong branches of a union fail here, before anything is converted in vain.
+      // Check the discriminator fields first, to reject most wrong union branches before converting anything.
       for (const tag of tags) if (!fitsTag(tag, value, run)) return MISFIT;
       const object = new Plain();
       for (const field of fields) {
@@ -167,7 +167,10 @@ class Converters {
     return true;
   }
 
-  /** False also for a dropped field, and for one that a hotfix has added: the step could not know of them. */
+  /**
+   * True if the field is unknown, or only earlier table versions defined it. False for a dropped field and for one
+   * added by a hotfix, because the migration step could not know of those.
+   */
   #isForeign(field: Identity | undefined): boolean {
     const { version, identity } = this.#reader;
     const since = identity?.versions.find((one) => one.version === version)?.since ?? Infinity;
@@ -175,7 +178,7 @@ class Converters {
     return field.dropped === undefined && field.version < version && (field.last ?? -1) < since;
   }
 
-  /** Prefers a branch that has the value as it is, and then the one that lacks the fewest of its fields. */
+  /** Converts a union. Prefers a branch that fits the value unchanged, then the one that lacks the fewest fields. */
   #union({ branches }: UnionShape, position: Position): Convert {
     const converts = branches.map((branch) => this.of(branch, position));
     const kinds = branches.map((branch) => dereference(branch, position.names).kind);
@@ -215,7 +218,10 @@ export function valueOf(object: Row, ids: readonly string[]): unknown {
   return undefined;
 }
 
-/** A snapshot has defaults as values. They must not hide what was written under the other name of a merged field. */
+/**
+ * Picks the value of a merged field. Snapshots store defaults as ordinary values, so a value that equals the default
+ * gives way to one written under the field's other name.
+ */
 function mergedValueOf(object: Row, { ids, defaultJson }: FieldPlan): unknown {
   const [first, second] = ids.map((id) => getOwn(object, id)).filter((value) => value !== undefined);
   return second !== undefined && !isOmitted(second) && plainToJson(first) === defaultJson ? second : first;

@@ -11,7 +11,7 @@ import { equalPlain } from '../values/equality.js';
 
 type IsIgnored = (table: TableSchema) => boolean;
 
-/** All reasons why data of the stored schema cannot be read under the current one; empty if they may be. */
+/** Lists why data of the stored schema cannot be read under the current one. Empty if they may be readable. */
 export function schemaIncompatibilities(mapping: SchemaMapping, isIgnored?: IsIgnored): readonly string[] {
   const { tables, events = [] } = mapping.written;
   const inTables = tables.flatMap((table) =>
@@ -90,24 +90,24 @@ function rowFaults(mapping: SchemaMapping, written: RowSchema, now: CurrentRowSc
   if (written.version < now.version) return [];
   const writer = mapping.asWritten(written);
   const reader = mapping.asDefined(now);
-  // So are rows that a later definition has written, and those whose type does not say what they have.
-  // Going back to before a drop uses the name again, often without a value.
+  // Also check row by row if a later definition wrote the rows, if they have unknown fields, or if a name was reused. A
+  // rollback to before a `drop` reuses the dropped name, and rows often have no value for it.
   const reusesName = [writer, reader].some(({ ids }) => Object.keys(ids).length > 0);
   const isCheckedByRow = writer.release >= reader.release || hasUnknownField(written.row) || reusesName;
   const isDerived = (now as CurrentTableSchema).isDerived === true;
   if (isCheckedByRow && !isDerived) return [];
-  // A projection that gets a dropped field back has its old shape, but its old rows lack the value.
+  // Compare even equal shapes if a projection redefines a dropped field, because its old rows lack the value.
   const compare = isDerived && !equalPlain(writer.ids, reader.ids) ? fieldIncompatibilities : shapeIncompatibilities;
   const faults = typeFaults({ writer, reader }, 'primaryKey' in now ? 'row' : 'data', compare);
   if (faults.length === 0 || isDerived) return faults;
-  // Only a new definition is refused for its types. One that the log has accepted is checked row by row.
+  // Type mismatches reject only a new definition. If the log has already accepted it, rows are checked one by one.
   const isAccepted = reader.release < (releasesOf(mapping)?.storedCount ?? -1);
   return isAccepted || isInherited(mapping, written, now) ? [] : faults;
 }
 
 /**
- * Undefined for the state that a node converts: all nodes must refuse the same releases, whatever their version of
- * memoir. A node reads the data of earlier releases as a store does.
+ * Returns the release history that relaxes the type checks. Undefined when a node converts its current state, because
+ * all nodes must refuse the same releases, whatever their version of memoir.
  */
 function releasesOf({ written, current: { releases } }: SchemaMapping): Releases | undefined {
   if (releases?.own.nodeRelease === undefined) return releases;
@@ -115,7 +115,10 @@ function releasesOf({ written, current: { releases } }: SchemaMapping): Releases
   return isPast ? releases : undefined;
 }
 
-/** True if a definition is a compatible patch of one that the stored one does not fit either, as after a rollback. */
+/**
+ * True if a mismatch is not new: `now` is compatible with a preceding release that did not fit the stored definition
+ * either. This happens when a release is patched after a rollback.
+ */
 function isInherited(mapping: SchemaMapping, written: RowSchema, now: CurrentRowSchema): boolean {
   const stored = { schema: written, placed: mapping.asWritten(written) };
   const patch = { schema: now, placed: mapping.asDefined(now) };

@@ -1,13 +1,14 @@
-// A log that has skipped the release with a rename learns of it only together with a later step, which expects the new
-// name. The history is the same if one release has both. Then the step expects the old name, and can rely on the new
-// one being absent. So the step is tried first: it gets the new name of a field unless it reads the old one.
+// Decides whether a migration step sees a renamed field under its old or its new name. The history cannot tell two
+// cases apart. If the log skipped the release with the rename, a later release's step expects the new name. If one
+// release has both the rename and the step, the step expects only the old name. So the step gets a trial run first, and
+// then receives the new name unless it read the old one.
 
 import type { Row } from '../definitions/index-definition.js';
 import { findNamed, nameOfId, type Identity } from '../schema-history/schema-history.js';
 import { isPlainObject } from '../values/plain-data.js';
 import { mentions } from './source-reads.js';
 
-/** A value under a name that aliases have replaced since. */
+/** A property of a stored object whose field has since been renamed with `aliases`. */
 interface Renamed {
   readonly object: Record<string, unknown>;
   readonly name: string;
@@ -18,11 +19,11 @@ interface Renamed {
 /** A migration step. */
 interface Step {
   readonly run: (row: Row) => Row;
-  /** True if a copy of its row is to have the later name of a field. */
+  /** True if the field's new name must be enumerable, so that the step's copies of the row include it. */
   readonly expectsLaterName: (name: string, later: string) => boolean;
 }
 
-/** Only if the source text lacks the old name, since a step that copies its row may read that from the copy. */
+/** True if a step's source mentions the new name but not the old one, which it might read from a copy of the row. */
 export function textExpectsLaterName(text: string, name: string, later: string): boolean {
   return mentions(text, later) && !mentions(text, name);
 }
@@ -33,9 +34,9 @@ export function hasRenames(fields: readonly Identity[] = []): boolean {
 }
 
 /**
- * Runs a step on a row that also has the later names of its fields. Only those that it expects are enumerable.
+ * Runs a step after adding the new names of renamed fields to the row. Only names that the step expects are enumerable.
  *
- * @param copy returns an equal argument, on which the step is tried
+ * @param copy returns a copy of `row` for the trial run
  */
 export function runWithLaterNames({ run, expectsLaterName }: Step, row: Row, table: Identity, copy: () => Row): Row {
   const all = lackingLaterNames(row, table);
@@ -53,7 +54,7 @@ export function runWithLaterNames({ run, expectsLaterName }: Step, row: Row, tab
     }
   }
   const result = run(row);
-  // The old name would bring back a value that the step has deleted.
+  // Remove old names from the result. They would restore a value that the step deleted under the new name.
   if (replaced.size > 0)
     for (const { object, name, field } of renamedIn(result, table.fields))
       if (replaced.get(field) === name) Reflect.deleteProperty(object, name);
@@ -64,7 +65,7 @@ function fieldsReadBy(step: (row: Row) => unknown, row: Row, table: Identity): R
   const read = new Set<Identity>();
   for (const { object, name, field } of lackingLaterNames(row, table)) {
     const value = object[name];
-    // A spread does not count as a read.
+    // Record reads with a non-enumerable getter, so that a spread does not count as a read.
     hide(object, name, () => {
       read.add(field);
       return value;

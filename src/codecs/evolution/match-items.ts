@@ -4,7 +4,7 @@ import { plainToJson } from '../values/plain-json.js';
 
 /** The item is gone. */
 const REMOVED = -1;
-/** The item is gone, or it has become one of the new ones. */
+/** It is not known whether the item was removed or changed into one of the new items. */
 export const AMBIGUOUS = -2;
 
 /**
@@ -41,7 +41,7 @@ export function matchItems(before: readonly unknown[], after: readonly unknown[]
   return matches;
 }
 
-/** A migration step can change every field of every item. If the list is as long as before, they keep their places. */
+/** Like `matchItems`, for a step, which may change every field. With equal lengths, it falls back to positions. */
 export function matchMigratedItems(before: readonly unknown[], after: readonly unknown[]): readonly number[] {
   const matches = matchItems(before, after);
   const taken = new Set(matches);

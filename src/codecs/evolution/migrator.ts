@@ -20,11 +20,11 @@ import { isUnchanged } from './is-unchanged.js';
 type Migrate = (row: Row, unknown: readonly UnknownValue[], origin?: EventOrigin) => ConvertedRow;
 
 /**
- * Runs the migration steps from the version of stored rows to the current one. Each step gets a row as the last
- * definition of the version before it shows it. Values that this definition lacks are kept through the step.
+ * Runs the migration steps from the stored version to the current one. The step to version n gets the row converted to
+ * the last definition of version n − 1. Values that this definition lacks are carried over to the step's result.
  *
- * A state machine has no history, so its steps get rows as they are stored. So does a step that fails on data from
- * before the log had a history.
+ * A bare state machine has no schema history, so its steps get rows as they are stored. That is also the fallback if a
+ * step fails on data that predate the log's schema history.
  */
 export function migrator(mapping: SchemaMapping, writer: PlacedDefinition, now: CurrentRowSchema): Migrate {
   const reader = mapping.asDefined(now);
@@ -42,7 +42,7 @@ export function migrator(mapping: SchemaMapping, writer: PlacedDefinition, now: 
     let { row, unknown } = stored;
     for (const { run, text, version, input } of steps) {
       const given = (isAsStored ? asStored : input)({ row, unknown });
-      // The step may change its argument.
+      // Copy the row first, because the step may mutate its argument.
       const before = given.unknown.length === 0 ? undefined : cloneData(given.row);
       const copy = (): Row => input({ row, unknown }).row;
       const expectsLaterName = (name: string, later: string): boolean =>
@@ -74,7 +74,7 @@ function without(row: Row, names: readonly string[] = []): Row {
   return Object.fromEntries(Object.entries(row).filter(([name]) => !names.includes(name)));
 }
 
-/** What the step to a version returns; undefined if no release with this version has opened the log. */
+/** The definition that the step to `version` produces; undefined if no release with that version opened the log. */
 function resultOf(identity: RootIdentity | undefined, version: number): PlacedDefinition | undefined {
   const found = identity?.versions.find((one) => one.version === version);
   return found && new PlacedDefinition({ ...found, identity, ids: found.resultIds, release: found.since });
@@ -93,7 +93,7 @@ function finisher(result: PlacedDefinition, reader: PlacedDefinition, now: Curre
   const keeping = fromIds(reader);
   return ({ row, unknown }: ConvertedRow): ConvertedRow => {
     try {
-      // Without the other names that the argument of the step had, which it may have returned.
+      // The step may return its argument, so copy it to strip the non-enumerable alternative field names.
       const own = isPlainObject(row) ? { ...row } : row;
       const checked = isAsDefined ? { row: own, unknown: [] } : strict(first(own, []));
       const converted = unknown.length === 0 ? checked : keeping(first(own, unknown));
@@ -109,7 +109,7 @@ function finisher(result: PlacedDefinition, reader: PlacedDefinition, now: Curre
   };
 }
 
-/** For a stored field that a step has passed on, as one that was kept for a newer release. */
+/** Returns advice for the error that a step's result has a stored field that the current version does not define. */
 function adviceOn(error: unknown, { identity, version }: PlacedDefinition): string {
   const names = error instanceof ValueError ? error.path.filter((step) => !/^\d+$/.test(String(step))) : [];
   let field: Identity | undefined = identity;
@@ -118,7 +118,7 @@ function adviceOn(error: unknown, { identity, version }: PlacedDefinition): stri
   return `. The log has values of ${field.name}, which are lost if the step leaves it out. To keep them, define it`;
 }
 
-/** Describes a row by its key, if it has one, because error messages are logged. */
+/** Describes a row by its key, or else in outline, to keep its data out of logged error messages. */
 function showRow(row: unknown, { primaryKey = [] }: CurrentRowSchema & { primaryKey?: readonly string[] }): string {
   const key = primaryKey.map((name): unknown => Reflect.get(Object(row), name));
   return key.length === 0 || key.includes(undefined) ? showOutline(row) : `the row ${key.map(showOutline).join(', ')}`;
@@ -127,7 +127,7 @@ function showRow(row: unknown, { primaryKey = [] }: CurrentRowSchema & { primary
 function guarded(step: MigrationStep, now: CurrentRowSchema, version: number) {
   return (row: Row, origin: EventOrigin | undefined): Row => {
     try {
-      // A second parameter with a default is not counted, and keeps its default.
+      // `step.length` ignores a second parameter with a default value, so such a step is not passed the origin.
       if (origin === undefined || step.length === 1) return step(row) as Row;
       return step(row, { at: origin.at, meta: cloneData(origin.meta) }) as Row;
     } catch (error) {

@@ -14,7 +14,7 @@ import type { UnknownValue } from './unknown-values.js';
 /** Converts a stored row, or the data of an event, to the current definition. @throws `SchemaIncompatible` */
 export type ConvertRow = (row: Row, unknown: readonly UnknownValue[], origin?: EventOrigin) => ConvertedRow;
 
-/** @param writer its version is at most that of `now` */
+/** @param writer the stored definition, whose version must not exceed that of `now` */
 export function rowConverter(mapping: SchemaMapping, writer: PlacedDefinition, now: CurrentRowSchema): ConvertRow {
   const reader = mapping.asDefined(now);
   if (writer.version < now.version) return migrator(mapping, writer, now);
@@ -30,12 +30,12 @@ export function rowConverter(mapping: SchemaMapping, writer: PlacedDefinition, n
   };
 }
 
-/** @param row with ids as names @returns undefined for the data of an event */
+/** Returns the primary key. @param row a row keyed by field ids @returns undefined for the data of an event */
 function keyOf(row: Row, reader: PlacedDefinition, { primaryKey }: Partial<CurrentTableSchema>): Key | undefined {
   return primaryKey?.map((name) => valueOf(row, reader.idsAt(reader.root.fields.get(name)!))) as Key | undefined;
 }
 
-/** A snapshot includes its last batch, with the rows that it replaced. So the correction must not be that batch. */
+/** The extra write is needed because a snapshot includes its last batch, with the old rows that the batch replaced. */
 const CORRECT_ROW =
   'To open the log anyway, use the release that wrote the row: correct or delete it if you have not yet, commit one ' +
   'more write, and call `saveSnapshot()`. Erasures, and reads that reach the old value, will still fail';

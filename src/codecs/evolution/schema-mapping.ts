@@ -31,7 +31,7 @@ export class SchemaMapping {
   private constructor(written: StoreSchema, current: CurrentSchema) {
     this.written = written;
     this.current = current;
-    // Without a history of its own, a reader knows two releases: the writer and itself.
+    // If the reader has no schema history, build one from two releases: the writer's and the reader's.
     this.#ofReader =
       current.releases?.of(current) ?? addRelease(inferHistory([written]), { ...current, prefersOwnNames: true });
     this.history = this.#ofReader.history;
@@ -41,7 +41,7 @@ export class SchemaMapping {
       for (const one of recorded[kind]) this.#defined.set(rootIdentityOf(one.name, kind, this.#ofReader), one);
   }
 
-  /** @throws `SchemaIncompatible` if the data have a history with which this release cannot go on */
+  /** @throws `SchemaIncompatible` if this release is incompatible with the schema history of the data */
   static of(written: StoreSchema, current: CurrentSchema): SchemaMapping {
     current.releases?.learn(written);
     const version = current.releases?.version ?? 0;
@@ -53,7 +53,7 @@ export class SchemaMapping {
     return mapping;
   }
 
-  /** The table that has the rows of a stored one now. */
+  /** Returns the current table for the name of a stored table, following renames. */
   tableOf(stored: string): CurrentTableSchema | undefined {
     if (this.written.tables.some((table) => table.name === stored && isTimersTable(table)))
       return this.current.tables.find(({ name }) => name === stored);
@@ -64,7 +64,7 @@ export class SchemaMapping {
     return this.#defined.get(this.identityOf('events', stored));
   }
 
-  /** The stored definition of a table or an event type that is defined now. */
+  /** Returns the stored definition that corresponds to a current table or event type. */
   storedAs(now: CurrentRowSchema): RowSchema | undefined {
     const kind = kindOf(now);
     return this.written[kind]?.find(({ name }) => this.#defined.get(this.identityOf(kind, name)) === now);
@@ -100,7 +100,7 @@ export class SchemaMapping {
     return rootIdOf(stored, kind, this.#ofWriter.ids);
   }
 
-  /** A name for something that is kept without a definition. It differs from all names that are defined. */
+  /** Returns a name for storing an undefined table or event type, which collides with no defined name. */
   spareName(kind: Kind, id: string): string {
     const own = findIdentity(this.history[kind], id);
     const isTaken = id === nameOfId(id) && this.history[kind].some((other) => other !== own && hasName(other, id));

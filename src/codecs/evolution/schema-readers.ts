@@ -107,7 +107,7 @@ function tableReader(codec: ByteCodec, mapping: SchemaMapping, stored: TableSche
   return readingOf(now.name, now, converting, isMerged || now.version !== stored.version);
 }
 
-/** Undefined if the rows stay as they are. */
+/** Returns a function that converts stored rows to the current definition, or undefined if they need no conversion. */
 export function tableConverter(
   mapping: SchemaMapping,
   stored: TableSchema,
@@ -120,11 +120,10 @@ export function tableConverter(
   const convertEvent = hasEvents ? eventRowConverter(mapping, now.name) : undefined;
   const { unknownFields, releases } = mapping.current;
   const keep = ({ row, unknown: all }: ConvertedRow): Row => {
-    // Nodes of a state machine with an older version of memoir keep no other unknown values, and must have the same
-    // state.
+    // Without a history, keep only top-level unknown values, so that the state matches nodes on older memoir versions.
     const unknown =
       releases === undefined ? all.filter(({ path, value }) => path.length === 0 && !isOmitted(value)) : all;
-    // The rows of a projection are made again from their sources.
+    // Projection tables keep no unknown values, because they can be rebuilt from their sources.
     if (unknown.length === 0 || unknownFields === undefined || now.isDerived === true) return row;
     unknownFields.add(now.name);
     return withUnknownValues(row, unknown);

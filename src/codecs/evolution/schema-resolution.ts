@@ -14,7 +14,7 @@ export function shapeIncompatibilities(writer: Shape, reader: Shape, what = 'row
   return isSameShape(writer, reader) ? [] : fieldIncompatibilities(writer, reader, what, match);
 }
 
-/** Also compares equal shapes, for a matcher by which two fields with the same name can be different fields. */
+/** Like `shapeIncompatibilities`, but compares even equal shapes: `match` may treat same-named fields as different. */
 export function fieldIncompatibilities(writer: Shape, reader: Shape, what: string, match: FieldMatcher): string[] {
   return new SchemaResolution(writer, reader).faults(writer, reader, what, match);
 }
@@ -135,7 +135,7 @@ class SchemaResolution {
   }
 }
 
-/** This advice goes before other advice, since a default would hide all stored values of a renamed field. */
+/** Suggests `aliases`. This advice comes first, because a default would hide all stored values of a renamed field. */
 function aliasAdvice(path: string, removed: readonly FieldShape[]): string {
   if (removed.length === 0) return '';
   const names = removed.map(({ name }) => name);
@@ -143,7 +143,7 @@ function aliasAdvice(path: string, removed: readonly FieldShape[]): string {
   return `if it was called ${names.join(' or ')}, say so in the option \`fields\`: ${option}. If it is new, `;
 }
 
-/** The key of a field in the option `fields`, given its path in a reason. */
+/** Converts a field's path in an error message to its key in the option `fields`. */
 function pathInOptions(path: string): string {
   const [, ...names] = path.replaceAll(/\.(item|\d+)(?=\.)/g, '').split('.');
   return names.length === 1 ? names[0]! : `'${names.join('.')}'`;
@@ -168,7 +168,7 @@ function describe(shape: Shape): string {
   return 'name' in shape ? `${shape.kind} ${shape.name}` : shape.kind;
 }
 
-/** A shape for rows of an older and a newer one; undefined if there is none. */
+/** Returns a shape that can hold rows of both shapes, or undefined if they are incompatible. */
 export function joinRows(older: Shape, newer: Shape): Shape | undefined {
   if (older.kind !== 'record' || newer.kind !== 'record')
     return shapeIncompatibilities(older, newer).length === 0 ? newer : undefined;

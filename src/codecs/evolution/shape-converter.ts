@@ -6,7 +6,7 @@ import type { Shape } from '../shapes/shape.js';
 import { fromIds } from './from-ids.js';
 import { isSameShape } from './schema-resolution.js';
 
-/** Converts the rows of a reader from one shape to another, along a history of only these two. */
+/** Wraps `read` to convert rows from the writer's shape to the reader's, treating them as consecutive releases. */
 export function convertingReader(read: RowReader, writer: Shape, reader: Shape): RowReader {
   if (isSameShape(writer, reader)) return read;
   const [stored, now] = [writer, reader].map((row) => ({ name: 'row', version: 1, row }));

@@ -2,7 +2,7 @@
 // out a read. Code that does anything else with a row, such as passing it to a function, may read all of it.
 
 const NAME = String.raw`[\w$]+`;
-/** A variable, or a pattern without nested ones. */
+/** Matches a variable name, or a destructuring pattern without nesting. */
 const BINDING = String.raw`${NAME}|\{[^{}()[\]]*\}`;
 const START = String.raw`^(?:function\s*)?[\w$]*\s*`;
 const PARAMETERS = new RegExp(String.raw`${START}\(\s*(${BINDING})((?:\s*,\s*${NAME})*)[\s,]*\)|^(${NAME})\s*=>`);
@@ -10,7 +10,7 @@ const LOOP = new RegExp(
   String.raw`for\s*\(\s*(?:const|let|var)\s*(${BINDING})\s*of\s+(${NAME})(?:\.(${NAME})\.scan\(\))?\s*\)`,
   'g',
 );
-/** As in `(row) => ({ ...row })`, which passes fields on without reading them. */
+/** Matches a returned spread, as in `(row) => ({ ...row })`, which passes fields on without reading them. */
 const RETURNED_SPREAD = new RegExp(String.raw`((?:=>\s*\(|return\s*\(?)\s*\{[^{}()]*?)\.\.\.${NAME}(?=\s*[,}])`, 'g');
 
 type Code = (...args: never[]) => unknown;
@@ -48,7 +48,7 @@ export function upgradeMayRead(run: Code, table: string, names: readonly string[
   return !bindings.every((binding) => isOnlyPicked(binding, rest));
 }
 
-/** Gives no parameters if they are of another form, or if the text is hidden or can have escaped names. */
+/** Splits a function's source. Returns no parameters if it cannot be analysed, as with `arguments` or escapes. */
 function partsOf(code: Code): { readonly parameters: readonly string[]; readonly body: string } {
   const text = String(code);
   const match = PARAMETERS.exec(text);

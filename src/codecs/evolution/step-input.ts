@@ -7,7 +7,7 @@ import { isUnchanged } from './is-unchanged.js';
 import { toIds } from './to-ids.js';
 import { isOmitted, objectAt } from './unknown-values.js';
 
-/** The argument of a migration step, and the values that are kept through the step. */
+/** The argument of a migration step, plus the unknown values that are carried over to its result. */
 export interface StepInput extends ConvertedRow {
   /** Fields that were added for the step to read. It may pass them on, but they are no part of its result. */
   readonly extras?: readonly string[];
@@ -18,7 +18,7 @@ export function asStored({ row, unknown }: ConvertedRow): StepInput {
 }
 
 /**
- * Returns a function that shows a row as the last definition of its version does.
+ * Returns a function that builds a step's argument, by converting a row to the last definition of its version.
  *
  * @param isStored false for the result of a step, which can have the fields of any definition of its version
  */
@@ -31,7 +31,7 @@ export function stepInput(
   const versions = identity?.versions ?? [];
   const found = versions.find((one) => one.version === version);
   const last = found === undefined ? source : new PlacedDefinition({ ...found, identity, release: Infinity });
-  // A release can move a field by a step and drop it. Later drops must not change what the step has computed.
+  // Apply only drops that precede the step's release, because the step may read a field that is dropped from then on.
   const [next] = versions.filter((one) => one.version > version).sort((a, b) => a.since - b.since);
   const first = toIds(source);
   const second = fromIds(last, { dropsBefore: next?.since ?? Infinity, isLenient: true });
@@ -52,14 +52,14 @@ export function stepInput(
   };
 }
 
-/** By field, the ids whose names the definition no longer has. */
+/** For each field, the ids of its former names that the definition does not use. */
 type FormerIds = ReadonlyMap<string, readonly string[]>;
 
 function formerIdsOf(source: PlacedDefinition, last: PlacedDefinition): FormerIds {
   const byField = new Map<string, readonly string[]>();
   for (const [name, position] of last.root.fields) {
     const ids = last.idsAt(position);
-    // Names that the field gets later must not change what the step computes.
+    // Leave out names from later renames, which must not change the step's result.
     const known = ids.filter((id, i) => i > ids.indexOf(last.idAt(position)) || source.root.fields.has(id));
     const former = known.filter((id) => !last.root.fields.has(nameOfId(id)));
     if (former.length > 0) byField.set(name, former);

@@ -7,10 +7,10 @@ import { matchesShape } from '../shapes/union-branch.js';
 import { cloneData, getOwn, isPlainObject, setOwn } from '../values/plain-data.js';
 import { isOmitted, objectAt, OMITTED, type UnknownValue } from './unknown-values.js';
 
-/** Returns a row with ids in place of its names, and with its unknown values in their places. It changes neither. */
+/** Returns the row keyed by field ids, with its unknown values merged back in. Does not mutate its arguments. */
 export type ToIds = (row: Row, unknown: readonly UnknownValue[]) => Row;
 
-/** The first half of a conversion. Most rows need none: their names are their ids. */
+/** The first half of a conversion, before `fromIds`. Usually a no-op, because most field names equal their ids. */
 export function toIds(writer: PlacedDefinition): ToIds {
   const omittable = new Set(writer.optionalWithDefault.filter((position) => writer.omitsOnPurpose(position)));
   const isTrivial = omittable.size === 0 && Object.keys(writer.ids).every((path) => path === '');

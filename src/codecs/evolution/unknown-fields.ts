@@ -63,7 +63,7 @@ export function needsHistory({ tables, record }: StoreSchema): boolean {
   );
 }
 
-/** The fields that the writer did not define. Formats up to 5 have a field of its own for each value. */
+/** The fields that the writer stored without defining them. Formats up to 5 have one such field per unknown value. */
 function keptFields(row: Shape): readonly FieldShape[] {
   if (row.kind === 'union') return row.branches.flatMap(keptFields);
   return row.kind === 'record' ? row.fields.filter(({ isUnknown }) => isUnknown === true) : [];

@@ -9,17 +9,17 @@ import { toIds } from './to-ids.js';
 import { withUnknownField } from './unknown-fields.js';
 import { unknownValuesOf, withUnknownValues } from './unknown-values.js';
 
-/** A schema to write the rows of a table with that the definitions lack. */
+/** The schema for writing the rows of a stored table that this release does not define. */
 export interface KeptSchema {
   readonly schema: TableSchema;
   readonly ids: Ids;
 }
 
-/** A stored table that the definitions lack. Its name in both schemas is the same under all its stored names. */
+/** A stored table that this release does not define. Both schemas give it a name that is stable across renames. */
 export interface UnknownTable {
-  /** The stored schema, or `general` if the rows would change meaning in another release: they may lack a default. */
+  /** The stored schema, or `general` if rows may rely on a default, which another release would then misread. */
   readonly asWritten: KeptSchema;
-  /** Fits the rows of all releases with this version: it has the key, and all other values as unknown ones. */
+  /** A schema for any release of this table version. It defines only the key; other fields are unknown values. */
   readonly general: KeptSchema;
   readonly generalize: (row: Row) => Row;
 }

@@ -13,17 +13,17 @@ export interface UnknownValue {
   readonly path: Path;
   readonly id: string;
   readonly value: unknown;
-  /** If the value is `OMITTED` and the definition has the field: its name. The row may show a default there. */
+  /** The field's name, if the value is `OMITTED` and the field is defined. The row may hold a default for it. */
   readonly shownAs?: string;
-  /** True if only earlier releases define the field. Its value is no reason to refuse a write. */
+  /** True if only earlier releases define the field. A write that may lose the value is then allowed. */
   readonly isRemoved?: boolean;
-  /** The branches of unions that it belongs to, each `up` steps before the end of the path. */
+  /** The union branches that enclose the value. `up` counts the segments from the end of `path` to the union. */
   readonly branches?: readonly { readonly up: number; readonly fits: (value: unknown) => boolean }[];
 }
 
 const OMITTED_NAME = 'memoir.omitted';
 
-/** In place of a value: an optional field was left out on purpose, and does not get its default. */
+/** A marker value: an optional field was omitted on purpose, and must not get its default. */
 export const OMITTED = Object.freeze({ [OMITTED_NAME]: true });
 
 export function isOmitted(value: unknown): boolean {
@@ -85,11 +85,11 @@ export interface RowChange {
   readonly after: unknown;
   /** True to leave out values of list items that cannot be matched, instead of throwing. */
   readonly mayLose?: boolean;
-  /** True if a migration step has made the change: the same things then have other types. */
+  /** True if a migration step made the change, so corresponding values may differ in type. */
   readonly isStep?: boolean;
 }
 
-/** The unknown values of a row, at their places in a changed one. @throws `SchemaIncompatible` */
+/** Maps a row's unknown values to their paths in the updated row. @throws `SchemaIncompatible` */
 export function moveValues(values: readonly UnknownValue[], change: RowChange): readonly UnknownValue[] {
   const matches = new Map<unknown, readonly number[]>();
   return values.flatMap((one) => {

@@ -2,8 +2,8 @@ import type { ByteWriter } from '../bytes/byte-writer.js';
 import { close, COMMA, LIST, LIST_END } from './record-writer.js';
 import { numberToJson, stringToJson } from '../values/plain-json.js';
 
-// The JSON of strings and numbers, written as bytes in loops: for short values, calls of `encodeInto`, regular
-// expressions and concatenations take longer than the characters.
+// Writes JSON strings and numbers byte by byte. For short values, a loop is faster than `encodeInto`, regular
+// expressions or concatenation.
 
 /** Strings up to this length are encoded in a loop; measured on Node 20. */
 const SHORT = 128;

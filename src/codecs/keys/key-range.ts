@@ -3,7 +3,7 @@ import { compareParts, indexError, toKey, type Key, type KeyPart, type IndexName
 
 /**
  * A position in the order of an index: just before (`side` −1) or just after (`side` 1) every key that begins with
- * `parts`. With `cut`, the last part is a prefix of a string. A stored key is a bound of side 0.
+ * `parts`. With `isPrefix`, the last part is a prefix of a string. A stored key is a bound of side 0.
  */
 export interface RangeBound {
   readonly parts: Key;
@@ -86,7 +86,7 @@ export function toInterval(
 ): KeyInterval {
   checkOptions(range, index);
   const { prefix, startsWith, gt, gte, lt, lte } = range;
-  // Written out, because a closure per bound would slow down callers that read many ranges.
+  // Each bound is handled inline, because a closure per bound would slow down callers that read many ranges.
   const options: IndexOptions = { width, fold, index };
   let { low, high } = FULL_RANGE;
   if (prefix !== undefined) ({ low, high } = prefixInterval(partsOf('prefix', prefix, options)));

@@ -102,7 +102,7 @@ export function indexError(
   message: string,
   fields: ErrorFields = {},
 ): MemoirError {
-  // A row may have been passed in place of its key, and the fields of an error are logged, too.
+  // Reduce objects to an outline: the caller may have passed a whole row as the key, and error fields get logged.
   const key = fields.key?.map((part) => (typeof part === 'object' && !isKeyPart(part) ? showOutline(part) : part));
   return new MemoirError(code, `${table}.${index}: ${message}`, { table, index, ...fields, ...(key && { key }) });
 }

@@ -9,7 +9,7 @@ import { getOrInsert } from '../../platform/collections/maps.js';
 import { TextCache } from '../../platform/collections/text-cache.js';
 import { freezePlain } from '../values/plain-data.js';
 
-/** A history with a release in it. */
+/** The result of `addRelease`: the schema history, and the added release's place in it. */
 export interface RecordedRelease extends SchemaRecord {
   /** The first release with the same tables and event types. */
   readonly firstWithSchema: number;
@@ -38,8 +38,8 @@ export function addRelease(before: SchemaHistory, definitions: Definitions, isIn
 }
 
 /**
- * The release of a node as it was recorded at its activation, so that nodes keep the same history whatever aliases,
- * defaults and `drop` they are restarted with.
+ * Returns a node's release as recorded at activation, or undefined if it is not recorded. This keeps the history equal
+ * on all nodes, even if they restart with different aliases, defaults or `drop`.
  */
 function activated(history: SchemaHistory, definitions: Definitions): RecordedRelease | undefined {
   const number = definitions.nodeRelease;
@@ -64,7 +64,7 @@ function withRelease(before: SchemaHistory, definitions: Definitions, isIncomple
   const isSame = (one: Release): boolean => one.schema === schema && one.options === options;
   const earlier = number === undefined ? before.releases : [];
   const known = earlier.findLast(isSame);
-  // A release that returns to an old schema, and drops what came after it, means the newest use of each name.
+  // Reuse the ids of an earlier release with this schema, unless there is a `drop`: then names keep their newest ids.
   const recorded = known ?? (drop.length > 0 ? undefined : earlier.findLast((one) => one.schema === schema));
   const copy = JSON.parse(JSON.stringify(before)) as SchemaHistory;
   const recorder = new ReleaseRecorder(copy, definitions, recorded, earlier.findIndex(isSame));
@@ -81,7 +81,7 @@ function withRelease(before: SchemaHistory, definitions: Definitions, isIncomple
       ...(handlers.length > 0 && { handlers }),
     });
   }
-  // The release that has written the log last reads it by the same aliases with an older version of memoir.
+  // If this release wrote the log last with an older memoir, keep `needsIds`: that version applies the same aliases.
   const last = before.releases.at(-1);
   if (!isUnchanged && last?.isInferred === true && last.schema === schema && Object.keys(ids).length === 0)
     history.needsIds = before.needsIds;
@@ -114,7 +114,7 @@ export function releaseDigests(definitions: Definitions) {
   return { schema: schemaDigest(definitions), options: optionsDigest(definitions) };
 }
 
-/** The history of a log as far as its schemas tell it, oldest first. It goes on from the longest one that they have. */
+/** Infers a log's history from its schemas, given oldest first. Extends the longest history that they have stored. */
 export function inferHistory(schemas: readonly StoreSchema[]): SchemaHistory {
   const recorded = schemas.flatMap(({ record }) => record?.history ?? []);
   let history = recorded.sort((a, b) => a.releases.length - b.releases.length).at(-1) ?? emptyHistory();
@@ -130,7 +130,7 @@ export function inferHistory(schemas: readonly StoreSchema[]): SchemaHistory {
   return history;
 }
 
-/** Without the aliases and defaults that a definition may have. */
+/** Returns a definition as files store it, without aliases and defaults. */
 function stored<D extends RowSchema>(definition: D): D {
   return { ...definition, aliases: [], row: storedShape(definition.row) };
 }

@@ -2,21 +2,21 @@ import { MemoirError } from '../../platform/errors.js';
 import { isRoot, mergeIdentities } from './merge-identities.js';
 import { findIdentity, findNamed, hasName, numberedId, type Identity, type SchemaHistory } from './schema-history.js';
 
-/** A name that a release defines, among its siblings. */
+/** The name of a table, event type or field that a release defines. */
 export interface Defined {
   readonly name: string;
   readonly aliases: readonly string[];
-  /** True if the release drops what the name has meant so far. */
+  /** True if the release drops the table, event type or field that had this name before. */
   readonly isDropped: boolean;
   /** The id that the name had when the same schema was last recorded. */
   readonly recordedId: string | undefined;
 }
 
-/** What a defined name means. */
+/** The identity and id that a defined name resolves to. */
 export interface Claim<I extends Identity> {
   readonly identity: I;
   readonly id: string;
-  /** The id behind an alias that another defined name has, so that it can only be copied. */
+  /** The id of the field to copy values from. Set if an alias names a field that is still defined. */
   copy?: string;
 }
 
@@ -24,7 +24,7 @@ export interface Siblings<I extends Identity> {
   readonly history: SchemaHistory;
   /** The prefix of the siblings' names in error messages. */
   readonly prefix: string;
-  /** Changed in place. */
+  /** The identities of all siblings. `claimNames` mutates this array. */
   readonly all: I[];
   readonly create: (name: string) => I;
 }
@@ -68,7 +68,7 @@ export function claimNames<I extends Identity>(
   }
   for (const one of defined) {
     const own = claims.get(one.name)!;
-    // An older version of memoir may have written the name in both of its meanings.
+    // Do not merge a field whose name passes to another field: older memoir versions may have stored both under it.
     const mayMerge = isRoot(own.identity) || !isHandedOn(one.name) || !staying.includes(one);
     for (const alias of one.aliases.filter((name) => !hasName(own.identity, name))) {
       const other = free(alias);
@@ -80,7 +80,7 @@ export function claimNames<I extends Identity>(
         if (!staying.includes(one)) throw swapError(siblings.prefix, one.name, alias);
         own.copy ??= taken.ids[0]!;
       } else if (findIdentity(all, alias) === undefined) {
-        // Files that the history does not know may use the alias as a name.
+        // Record the alias as an id, because files that are missing from the history may use that name.
         own.identity.ids.unshift(alias);
       }
     }
@@ -88,25 +88,25 @@ export function claimNames<I extends Identity>(
   return claims;
 }
 
-/** True if a name is about to mean what one of its aliases has meant so far. */
+/** True if the release reassigns an existing name to the identity that one of its aliases refers to. */
 function takesOver({ name, aliases }: Defined, all: readonly Identity[]): boolean {
   const holder = findNamed(all, name);
   if (holder?.last === undefined || isCopy(holder)) return false;
   return aliases.some((alias) => !hasName(holder, alias) && (findNamed(all, alias)?.last ?? -1) >= holder.last!);
 }
 
-/** True if an alias of it was recorded as a copy, as on a log that has begun with swapped names. */
+/** True if a field is recorded as a copy of another, as happens if a log's first release has swapped names. */
 function isCopy({ defaults = [] }: Identity): boolean {
   return defaults.some(({ copy }) => copy !== undefined);
 }
 
-/** With the same schema as before, nothing tells whether the stored rows are from before the swap. */
+/** The error for a name swap that leaves the schema unchanged, so that old and new rows cannot be told apart. */
 function swapError(prefix: string, name: string, alias: string): MemoirError {
   const reason = `${prefix}${name} and ${prefix}${alias} cannot swap names in a release that changes nothing else`;
   return new MemoirError('SchemaIncompatible', `${reason}. Use \`migrate\``, { reasons: [reason] });
 }
 
-/** The id of a name in an identity. If it has none, it gets one that no sibling has ever had. */
+/** Returns the identity's id for `name`. If there is none, adds an id that no sibling has ever used. */
 function idFor<I extends Identity>(name: string, identity: I, { all, history }: Siblings<I>): string {
   let id = identity.ids.find((one) => hasName({ ...identity, ids: [one] }, name));
   if (id === undefined) {

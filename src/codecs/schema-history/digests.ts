@@ -4,7 +4,7 @@ import { schemaText, type RowSchema, type StoreSchema } from '../schema/store-sc
 import type { Shape } from '../shapes/shape.js';
 import { withoutTimers } from '../schema/timers-schema.js';
 
-/** 64 bits tell the releases of one log apart. */
+/** Returns a 64-bit hash, which is enough to distinguish the releases of one log. */
 export function digestOf(text: string): string {
   return toHex(hash128(new TextEncoder().encode(text))).slice(0, 16);
 }
@@ -18,14 +18,14 @@ export function schemaDigest({ tables, events = [] }: StoreSchema): string {
 
 const digests = new WeakMap<Shape, string>();
 
-/** A digest of the rows of a table or an event type, regardless of its name. */
+/** A digest of the version and shape of a table or an event type, regardless of its name. */
 export function definitionDigest({ version, row }: RowSchema): string {
   if (!digests.has(row))
     digests.set(row, digestOf(schemaText({ tables: [], events: [{ name: '', version: 0, row: definedPart(row) }] })));
   return `${version}.${digests.get(row)}`;
 }
 
-/** A stored shape without the fields that its writer has only kept. */
+/** Removes the fields that the writer stored without defining them. */
 export function definedPart(row: Shape): Shape {
   if (row.kind === 'union') return { ...row, branches: row.branches.map(definedPart) };
   return row.kind === 'record' ? { ...row, fields: row.fields.filter(({ isUnknown }) => isUnknown !== true) } : row;

@@ -4,15 +4,15 @@ import { findIdentity, findNamed, type Identity, type SchemaHistory } from './sc
 export type Drop = readonly string[] | 'all';
 
 export interface DropParts {
-  /** Changed in place. Its newest release is the one that drops. */
+  /** The history to mutate. Its newest release is the one with the `drop` option. */
   readonly history: SchemaHistory;
-  /** What that release defines. It is not dropped. */
+  /** The identities that the dropping release still defines. They are never dropped. */
   readonly defined: ReadonlySet<Identity>;
   /** True if the log has files whose schemas the history may lack. */
   readonly isIncomplete: boolean;
 }
 
-/** Ends the identities that a release drops. */
+/** Marks the identities that a release's `drop` option names as dropped. */
 export function dropNames(drop: Drop, parts: DropParts): void {
   const { tables, events } = parts.history;
   if (drop === 'all') return dropUndefined(tables, parts);
@@ -29,9 +29,9 @@ function dropUndefined(siblings: readonly Identity[], parts: DropParts): void {
   }
 }
 
-/** Returns false if nothing has this path. A name can contain dots. */
+/** Drops the identity at a dotted path, whose names may contain dots too. Returns false if there is none. */
 function dropPath(path: string, siblings: readonly Identity[], parts: DropParts): boolean {
-  // Another identity can take over the name in the same release.
+  // Prefer the name's previous holder, because the same release may give the name to another identity.
   const givenUp = siblings.find((one) => one.name === path && one.dropped === undefined && !parts.defined.has(one));
   const whole = givenUp ?? findNamed(siblings, path);
   if (whole !== undefined && !parts.defined.has(whole)) end(whole, parts);

@@ -18,7 +18,7 @@ export interface DescribedRelease extends OwnRelease {
   readonly expires: readonly string[];
 }
 
-/** A release in the list of a set of stores. */
+/** An entry in the release list that a set of stores (tenants) shares. */
 export interface ListedRelease extends DescribedRelease {
   /** Releases are numbered from 1, in the order in which they first started. */
   readonly number: number;
@@ -69,7 +69,7 @@ export function isSameRelease(a: DescribedRelease, b: DescribedRelease): boolean
   return digestsOf(a)[0] === digestsOf(b)[0] && codeOf(a) === codeOf(b) && primaryKeysOf(a) === primaryKeysOf(b);
 }
 
-/** The digests leave out primary keys. */
+/** Returns a release's primary keys as text. They are compared separately, because the digests omit them. */
 export const primaryKeysOf = ({ tables }: DescribedRelease): string =>
   JSON.stringify(tables.filter((table) => systemTable(table) === undefined).map(({ primaryKey }) => primaryKey));
 

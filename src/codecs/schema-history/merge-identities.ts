@@ -2,10 +2,10 @@ import { MemoirError } from '../../platform/errors.js';
 import type { Identity, RootIdentity, SchemaHistory } from './schema-history.js';
 
 /**
- * Makes an identity a part of another one.
+ * Merges the identity `older` into `newer`.
  *
- * @param prefix what comes before their names in errors
- * @throws `SchemaIncompatible` if old data of one would be converted as those of the other are
+ * @param prefix the prefix of their names in error messages
+ * @throws `SchemaIncompatible` if their stored data need different conversions
  */
 export function mergeIdentities(older: Identity, newer: Identity, history: SchemaHistory, prefix: string): void {
   const conflict = haveOwnSteps(older, newer, history) ? 'their `migrate` steps' : conflictIn(older, newer);
@@ -20,8 +20,8 @@ export function mergeIdentities(older: Identity, newer: Identity, history: Schem
 }
 
 /**
- * True if either identity had migration steps while both were defined. Files without a record also have tables that
- * were only kept.
+ * True if both identities were defined at the same time, and either has migration steps. Inferred releases do not
+ * count, because their files also list tables that the writer stored without defining them.
  */
 function haveOwnSteps(older: Identity, newer: Identity, { releases }: SchemaHistory): boolean {
   if (!isRoot(older) || !isRoot(newer)) return false;
@@ -50,7 +50,7 @@ function counterpartOf(field: Identity, { fields }: Identity): Identity | undefi
 
 function mergeInto(older: Identity, newer: Identity): void {
   const added = older.ids.filter((id) => !newer.ids.includes(id));
-  // The values of a name that had been removed are stale.
+  // If `newer` was removed before `older`, its stored values are stale, so the ids of `older` take precedence.
   const wasRemoved = (newer.last ?? -1) < (older.last ?? -1);
   newer.ids = wasRemoved ? [...newer.ids, ...added] : [...added, ...newer.ids];
   if (wasRemoved) newer.last = older.last!;

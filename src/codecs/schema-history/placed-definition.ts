@@ -21,11 +21,11 @@ export interface Placement {
   readonly identity: RootIdentity | undefined;
   /** The first release with this definition; −1 if the history does not have it. */
   readonly release: number;
-  /** The release that uses it, which knows the defaults up to itself. Default: that first one. */
+  /** The release that uses the definition. It knows only the defaults recorded up to then. Default: `release`. */
   readonly usedBy?: number;
 }
 
-/** A definition of a table or an event type, with the meaning that its names have in a history. */
+/** A definition of a table or an event type, with its names resolved to identities in a schema history. */
 export class PlacedDefinition implements Placement {
   readonly row: Shape;
   readonly version: number;
@@ -73,7 +73,7 @@ export class PlacedDefinition implements Placement {
     return this.identityAt(position)?.ids.toReversed() ?? [this.idAt(position)];
   }
 
-  /** The ids of the field whose value a field gets in rows that were written without it. */
+  /** The ids of the source field whose value is copied into this field in rows that lack it. */
   copiedIdsAt(position: Position): readonly string[] {
     const copy = this.defaultAt(position)?.copy;
     if (copy === undefined) return [];
@@ -84,7 +84,7 @@ export class PlacedDefinition implements Placement {
     return this.identityAt(position)?.defaults?.find(({ version }) => version === this.version);
   }
 
-  /** True if rows of this definition that lack a field do not get its default: their writer knew of it. */
+  /** True if an absent optional field stays absent, because the writer already knew of the field's default. */
   omitsOnPurpose(position: Position): boolean {
     const isOptional = position.definitions.some(({ optional, isUnknown }) => optional && isUnknown !== true);
     return isOptional && (this.defaultAt(position)?.since ?? Infinity) <= this.usedBy;

@@ -2,14 +2,15 @@ import { getOrInsert } from '../../platform/collections/maps.js';
 import { dereference, namedShapes, type NamedShapes } from '../shapes/named-shapes.js';
 import type { FieldShape, RecordShape, Shape } from '../shapes/shape.js';
 
-/** Positions that `allPositions` visits. Types that are each used twice in the next have exponentially many. */
+/** Limits the positions that `allPositions` visits. Reusing nested types can make their number exponential. */
 const POSITIONS_MAX = 4096;
 
 const roots = new WeakMap<Shape, Position>();
 
 /**
- * A row, or a field at any depth of it. Lists, maps, tuples and unions are not a part of its path, so all objects in
- * them share their fields by name. A recursive type has its fields where it first occurs.
+ * A node in a row type's tree of fields: the row itself, or a field at any depth. Lists, maps, tuples and unions add no
+ * path segment, so same-named fields in them share a position. A recursive type's fields appear only once, at its
+ * outermost occurrence.
  */
 export class Position {
   /** `''` for the row, otherwise such as `.address.zip`. */
@@ -19,7 +20,7 @@ export class Position {
   readonly definitions: readonly FieldShape[];
   readonly names: NamedShapes;
   readonly parent: Position | undefined;
-  /** The types of the objects here. */
+  /** The record types that can occur at this position. */
   readonly #records = new Set<RecordShape>();
   #isPlain = false;
   #fields: ReadonlyMap<string, Position> | undefined;
@@ -44,14 +45,14 @@ export class Position {
     return this.#isPlain && this.#records.size === 0;
   }
 
-  /** The position that has the fields of an object here: this one, or one around it if the type is recursive. */
+  /** The position that owns the fields of `record`: this one, or an ancestor if the type is recursive. */
   ownerOf(record: RecordShape): Position {
     for (let outer = this.parent; outer !== undefined; outer = outer.parent)
       if (outer.#records.has(record)) return outer.ownerOf(record);
     return this;
   }
 
-  /** The fields that it owns, by name. */
+  /** The child positions by field name, except for those that an ancestor owns. */
   get fields(): ReadonlyMap<string, Position> {
     if (this.#fields !== undefined) return this.#fields;
     const byName = new Map<string, FieldShape[]>();
@@ -63,13 +64,13 @@ export class Position {
     return this.#fields;
   }
 
-  /** The names of these fields in each type of object. */
+  /** The field names of each record type that this position owns. */
   get namesByObject(): readonly (readonly string[])[] {
     const own = [...this.#records].filter((record) => this.ownerOf(record) === this);
     return own.map(({ fields }) => fields.map(({ name }) => name));
   }
 
-  /** A field of the objects here, also if their type is recursive. */
+  /** Finds a field of the records at this position, even if an ancestor owns it because of recursion. */
   field(name: string): Position | undefined {
     const record = [...this.#records].find(({ fields }) => fields.some((field) => field.name === name));
     return record && this.ownerOf(record).fields.get(name);
@@ -87,7 +88,7 @@ export class Position {
   }
 }
 
-/** A row and its fields, level by level. It leaves out the deepest ones of a type that has thousands. */
+/** Lists a row's position and those of its fields, breadth-first. Stops at about `POSITIONS_MAX`. */
 export function allPositions(row: Position): readonly Position[] {
   const all = [row];
   for (let i = 0; i < all.length && all.length < POSITIONS_MAX; i++) all.push(...all[i]!.fields.values());

@@ -23,7 +23,7 @@ import { getOrInsert } from '../../platform/collections/maps.js';
 
 export type Definition = (RowSchema | TableSchema) & { readonly aliases?: readonly string[] };
 
-/** What a release of a program defines. `addRelease` must have each member in the key of its cache. */
+/** The definitions of a release. If you add a member, also add it to the cache key in `addRelease`. */
 export interface Definitions extends StoreSchema {
   readonly tables: readonly (TableSchema & Definition)[];
   readonly events: readonly Definition[] | undefined;
@@ -32,15 +32,15 @@ export interface Definitions extends StoreSchema {
   readonly nodeRelease?: number | undefined;
   /** True if the release has upgrades, which must have run before its `drop` is recorded. */
   readonly hasUpgrades?: boolean;
-  /** True if these are only what the schema of a file says. */
+  /** True if the definitions were inferred from a file's schema. */
   readonly isInferred?: boolean;
-  /** True to ignore the aliases of a field whose own name is stored, as all versions of a state machine must. */
+  /** True to ignore a field's aliases if its own name is stored. State machines need this to agree across versions. */
   readonly prefersOwnNames?: boolean;
   /** The name of the effect and the event type of each handler. */
   readonly handlers?: readonly (readonly [effect: string, event: string])[] | undefined;
 }
 
-/** Gives the names of a release their identities, as if it were the next one of a history. */
+/** Resolves the names of a release to identities, treating it as the next release in the history. */
 export class ReleaseRecorder {
   readonly history: SchemaHistory;
   readonly defined = new Set<Identity>();
@@ -49,12 +49,12 @@ export class ReleaseRecorder {
   readonly #release: number;
   /** The index that the release had when it was first recorded. */
   readonly #first: number;
-  /** True for a rollback to an earlier release, which is not recorded as the last to define anything. */
+  /** True for a rollback to an already recorded release. It does not overwrite the newest names and definitions. */
   readonly #isGoingBack: boolean;
 
   /**
-   * @param recorded a release with the same schema, whose names mean the same
-   * @param first the index of this very release in the history, or −1
+   * @param recorded an earlier release with the same schema, whose ids are reused
+   * @param first the index of this release if it is already in the history, or −1
    */
   constructor(history: SchemaHistory, definitions: Definitions, recorded: Release | undefined, first: number) {
     this.history = history;
@@ -96,7 +96,7 @@ export class ReleaseRecorder {
     const { name, version, row } = definition;
     const { history } = this;
     const firstRelease = this.#firstReleaseOf(definition, root.identity);
-    // Files do not say which defaults their writer had, so those of the same definition count as its own.
+    // Inferred releases have no recorded defaults, so date defaults from the first release with this definition.
     const since = history.releases.every(({ isInferred }) => isInferred) ? firstRelease : this.#first;
     const recorded = this.#versionOf(definition, root.identity);
     const notes = notesOf(row, name);
@@ -149,7 +149,7 @@ export class ReleaseRecorder {
     return known?.[1] ?? this.#release;
   }
 
-  /** Makes a definition the last one of its version. */
+  /** Records a definition as the latest of its version, except during a rollback. Returns the version's entry. */
   #versionOf(definition: Definition, { versions }: RootIdentity): RecordedVersion {
     const { version } = definition;
     const row = storedShape(definedPart(definition.row));
@@ -179,7 +179,7 @@ function idIn(ids: Ids | undefined, path: string, name: string): string | undefi
   return ids && (ids[path] ?? name);
 }
 
-/** The first default of a version stays. */
+/** Records a field's default, unless the field already has one for this version. */
 function addDefault(
   identity: Identity,
   { copy, value, ...when }: { version: number; since: number; copy: string | undefined; value: string | undefined },
@@ -191,7 +191,7 @@ function addDefault(
   identity.defaults.push(added);
 }
 
-/** Plain data have no fields that the history could apply to. */
+/** Refuses to turn an object into untyped plain data if its fields have renames, drops or defaults to apply. */
 function refuseLoosening(identity: Identity, version: number, path: string): void {
   const hasHistory = ({ fields = [] }: Identity): boolean =>
     fields.some(
@@ -203,7 +203,7 @@ function refuseLoosening(identity: Identity, version: number, path: string): voi
   throw new MemoirError('SchemaIncompatible', `${reason}. Use \`migrate\``, { reasons: [reason] });
 }
 
-/** @param together names that have values side by side */
+/** Throws if a newer release merged two of the names. @param together names that can hold data at the same time */
 function refuseMerged(claims: ReadonlyMap<string, Claim<Identity>>, together: readonly string[], prefix: string): void {
   const names = new Map<Identity, string>();
   for (const name of together) {
@@ -219,7 +219,7 @@ function refuseMerged(claims: ReadonlyMap<string, Claim<Identity>>, together: re
 
 const storedShapes = new WeakMap<Shape, Shape>();
 
-/** Without aliases and defaults. */
+/** Returns a shape as files store it, without aliases and defaults. */
 export function storedShape(row: Shape): Shape {
   return getOrInsert(storedShapes, row, () => JSON.parse(shapeToJson(row)) as Shape);
 }

@@ -1,8 +1,8 @@
-// What the records in a catalog say about its releases. See "Many stores" in docs/internals/format.md.
+// Parses the release records in the catalog of a set of stores. See "Many stores" in docs/internals/format.md.
 
 import { releaseFromJson, type ListedRelease } from './listed-release.js';
 
-/** That a listed release has started again after another one, or that a store with data has refused or opened it. */
+/** A note on a listed release: it was restarted after another release, or a non-empty store refused or accepted it. */
 export type Remark = 'returnsTo' | 'refused' | 'accepted';
 
 const REMARK = /^\{"(returnsTo|refused|accepted)":(\d+)\}$/;
@@ -16,7 +16,7 @@ export class RecordedReleases {
   readonly all: ListedRelease[] = [];
   /** The number for a new release: one that no record has. */
   readonly nextNumber: number;
-  /** The releases that each kind of remark names, in order. A first start counts as a return. */
+  /** For each kind of remark, the release numbers in order. A release's first start counts as `returnsTo`. */
   readonly #numbers: Readonly<Record<Remark, number[]>> = { returnsTo: [], refused: [], accepted: [] };
 
   /** @throws `Damaged` */
@@ -42,10 +42,10 @@ export class RecordedReleases {
   }
 
   /**
-   * The releases that stores catch up with. One that a store has refused, and none has accepted, has failed: it has
-   * changed no store, so it must not reach the closed ones either.
+   * Returns the releases that stores must catch up with. Omits failed releases, which some store refused and none
+   * accepted: they have changed no store, so they must not be applied to closed stores either.
    *
-   * @param isRunning true for a release that is listed all the same
+   * @param isRunning returns true for a release that must be listed even if it has failed
    */
   listed(isRunning: (release: ListedRelease) => boolean = () => false): readonly ListedRelease[] {
     const kept = this.all.filter((one) => !this.has('refused', one) || this.has('accepted', one) || isRunning(one));

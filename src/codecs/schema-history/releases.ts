@@ -27,24 +27,24 @@ export interface FoundHistory {
 
 export interface CaughtUpHistory {
   readonly history: SchemaHistory;
-  /** The history plus the newer releases that the log must not record yet. Their effects still get its events. */
+  /** The history plus newer releases that the log must not record yet. Their effects still get the log's events. */
   readonly ahead?: SchemaHistory | undefined;
-  /** For a script: the releases of the program. Their effects get the script's events, too. */
+  /** If a script opened the store: the main program's releases, whose effects also get the script's events. */
   readonly program?: readonly Release[];
-  /** The releases that the program has gone back to, which the log may have missed. */
+  /** The releases that the program was rolled back to. The log may not have recorded them. */
   readonly rollbacks?: readonly StoreSchema[];
 }
 
 /** Adds the releases that a log has missed to its history. */
 export type CatchUp = (found: FoundHistory) => CaughtUpHistory;
 
-/** The definitions that a store was opened with. Declarations that were generated with 0.4 can name this type. */
+/** The definitions that a store was opened with. Exported because `.d.ts` files generated with 0.4 may refer to it. */
 export type OwnRelease = Definitions;
 
 /** A schema of a running store. */
 export interface RunningSchema extends StoreSchema {
   readonly tables: Definitions['tables'];
-  /** The names of the tables, those that were added at run time in their order. */
+  /** The names of the tables. Tables added at run time are in the order in which they were added. */
   readonly tableOrder: readonly string[];
 }
 
@@ -57,11 +57,11 @@ export class Releases {
   #stored: CaughtUpHistory = this.#found;
   /** The schema with the most tables that were added at run time. */
   #widest: RunningSchema | undefined;
-  /** Keyed by the names of the tables that were added at run time. */
+  /** Caches the history that includes this release, keyed by the names of the tables added at run time. */
   readonly #placed = new Map<string, RecordedRelease>();
   #newerEffects: ReadonlyMap<string, ReadonlySet<string>> | undefined;
   #isOpen = false;
-  /** Increased whenever stored data are to be read or written in another way. */
+  /** Incremented whenever the way to read or write stored data changes, to invalidate caches. */
   version = 0;
   /** True for a single store with one writer, so that no other release can add rows while this one writes. */
   isSingleStore = false;
@@ -81,38 +81,38 @@ export class Releases {
     return this.#found.history.releases.length;
   }
 
-  /** The releases that this one may be a patch of. */
+  /** The schemas that this release may be based on: the log's newest, and those of rollbacks. */
   get predecessors(): readonly StoreSchema[] {
     return [this.#found.newest ?? [], this.#stored.rollbacks ?? []].flat();
   }
 
-  /** True if a table of stored data need not fit its definition as long as it has no rows there. See ADR 075. */
+  /** True if a stored table may be incompatible with its current definition, provided it is empty. See ADR 075. */
   ignoresEmptyTables({ record }: StoreSchema): boolean {
     const releases = record?.history.releases ?? [];
     const isOfNode = releases.at(-1)?.number !== undefined;
     return this.isSingleStore && !isOfNode && releases.length <= this.#countAtStart;
   }
 
-  /** For a log that other releases would have opened if it had been in use. */
+  /** Sets the function that adds the releases which the log missed while it was closed. */
   catchUpBy(catchUp: CatchUp): void {
     this.#catchUp = catchUp;
     this.#use(this.#found);
   }
 
-  /** Begins with the history that the schemas of a log or a snapshot have, oldest first. */
+  /** Initialises the history from the schemas of a log or a snapshot, given oldest first. */
   start(schemas: readonly StoreSchema[]): void {
     const recorded = Math.max(0, ...schemas.map(({ record }) => record?.history.releases.length ?? 0));
     this.#countAtStart = recorded;
     this.#use({ history: inferHistory(schemas), recorded, newest: schemas.at(-1) });
   }
 
-  /** Makes the store the next release of a node, with the same tables. @param written its schema until now */
+  /** Switches to a node's next release, which has the same tables. @param written the store's schema until now */
   continueAs({ nodeRelease, drop = [] }: OwnRelease, written: StoreSchema): void {
     this.own = { ...this.own, nodeRelease, drop };
     this.start([written]);
   }
 
-  /** A copy of this release for other data. Call `start` on the copy, and `adopt` it together with those data. */
+  /** Returns a copy for loading other data. Call `start` on it, and `adopt` it when the store switches to the data. */
   fork(): Releases {
     const forked = this.#forSameLog(this.own);
     forked.#isOpen = this.#isOpen;
@@ -120,9 +120,9 @@ export class Releases {
     return forked;
   }
 
-  /** Begins with the history of a snapshot that replaces other data, or with that of their log if it still applies. */
+  /** Initialises the history for a restore: from the log's history if that applies, otherwise from the snapshot. */
   startInPlaceOf(present: Releases, snapshot: StoreSchema): void {
-    // All nodes must get the same history, so it depends on the snapshot alone. It begins with the first activation.
+    // A node uses only the snapshot, so that all nodes agree. Its history is empty until the first activation.
     if (this.own.nodeRelease !== undefined) return this.start(isWrittenBy(this.own, snapshot) ? [] : [snapshot]);
     this.start([snapshot]);
     const ofLog = present.#place();
@@ -131,10 +131,10 @@ export class Releases {
   }
 
   /**
-   * Other definitions on the data as they are before the `drop` of this release. If they have names that the log does
-   * not know, it has skipped their release, and the aliases of this one are all that is left of it.
+   * Returns the `Releases` for reading the data with other definitions, before this release's `drop` applies. If they
+   * use names that the log never recorded, this release's aliases are added to resolve those names.
    *
-   * @param catchUp for definitions of a release that the log has missed
+   * @param catchUp needed if the definitions belong to a release that the log has missed
    */
   forReader(definitions: Definitions, catchUp?: CatchUp): Releases {
     const reader = this.#forSameLog({ ...definitions, drop: [] });
@@ -159,9 +159,9 @@ export class Releases {
   }
 
   /**
-   * Takes note of the history that data were written with, if it is newer.
+   * Adopts the schema history of `written` if it is newer than the known one.
    *
-   * @throws `SchemaIncompatible` if the rows in memory are no longer what this release has to show
+   * @throws `SchemaIncompatible` if a newer release's merge or drop invalidates the rows in memory
    */
   learn(written: StoreSchema): void {
     const history = written.record?.history;
@@ -179,7 +179,7 @@ export class Releases {
     return this.#place(schema, true);
   }
 
-  /** What is stored with the data of a schema; undefined if the schema says all. */
+  /** Returns the schema record to store with the data, or undefined if the schema alone is sufficient. */
   toStore(schema?: RunningSchema): SchemaRecord | undefined {
     if (schema !== undefined && schema.tables.length > (this.#widest?.tables.length ?? 0)) this.#widest = schema;
     const record = this.#place(schema, this.#isOpen || this.own.hasUpgrades !== true);
@@ -192,7 +192,7 @@ export class Releases {
     return (type.definitions[0]?.[1] ?? -1) > this.#place().firstWithSchema;
   }
 
-  /** By effect, the event types that later releases handle and this one does not, under its own names if it has any. */
+  /** For each effect, the event types that only later releases handle. Uses this release's type names if possible. */
   newerEffects(): ReadonlyMap<string, ReadonlySet<string>> {
     if (this.#newerEffects !== undefined) return this.#newerEffects;
     const { ahead, program = [] } = this.#stored;
@@ -247,7 +247,7 @@ function withTable(placed: RecordedRelease, table: Definitions['tables'][number]
   return { ...placed, history, ids: { ...placed.ids, ...ids } };
 }
 
-/** Says why rows that were read under one history would be others under the next. */
+/** Describes the merge or drop in `after` that invalidates rows read under `before`; undefined if there is none. */
 function changeOfMeaning(before: RecordedRelease, after: RecordedRelease): string | undefined {
   if (after.history.merges > before.history.merges) return 'a newer release has merged two names that both had data';
   for (const name of Object.keys({ ...before.ids, ...after.ids })) {

@@ -5,12 +5,12 @@ import { allIdentities, precedes, type SchemaHistory, type SchemaRecord } from '
 
 /** A snapshot that is about to replace the data of a log. */
 export interface Restoring {
-  /** The restoring release in the history of the log. */
+  /** The log's history, including the release that performs the restore. */
   readonly ofLog: RecordedRelease;
   /** The history of the snapshot, which is inferred if it has no `record`. */
   readonly stored: SchemaHistory;
   readonly record: SchemaRecord | undefined;
-  /** The restoring release in that history. */
+  /** The snapshot's history, including the release that performs the restore. */
   readonly own: RecordedRelease;
 }
 
@@ -20,7 +20,7 @@ export function logHistoryApplies(restoring: Restoring): boolean {
   const isOwnSnapshot = own.firstWithSchema < stored.releases.length;
   if (isOwnSnapshot && !onlyAdds(restoring)) return false;
   if (record !== undefined) return precedes(stored, ofLog.history);
-  // The snapshot can come from any release, even one whose files are gone.
+  // A snapshot without a history can come from any release, even one whose log files were deleted.
   const { releases } = ofLog.history;
   const hasRenames = releases.length > 1 && allIdentities(ofLog.history).some(({ ids }) => ids.length > 1);
   return hasRenames || releases.some(({ schema }) => schema === stored.releases[0]!.schema);
@@ -34,7 +34,10 @@ export function isWrittenBy(own: StoreSchema, snapshot: StoreSchema): boolean {
   return snapshot.record === undefined && textsOf(snapshot).every((text) => defined.has(text));
 }
 
-/** A release that restores its own snapshot wants back what later ones have dropped. */
+/**
+ * True if the log's history extends the snapshot's without later drops. Otherwise it must not apply, because a release
+ * that restores its own snapshot expects the dropped data back.
+ */
 function onlyAdds({ ofLog, stored, record, own }: Restoring): boolean {
   const { releases } = ofLog.history;
   return (

@@ -12,7 +12,7 @@ export interface SchemaHistory {
   releases: Release[];
   tables: RootIdentity[];
   events: RootIdentity[];
-  /** How often two identities were merged that had both been defined. */
+  /** The number of merges of two identities that had both been defined. */
   merges: number;
   /** True if the data cannot be read correctly by their names alone, because something was renamed or dropped. */
   needsIds: boolean;
@@ -38,21 +38,21 @@ export interface Identity {
   name: string;
   /** If a row has values under several of these ids, the last one counts. */
   ids: string[];
-  /** The highest version of its table or event type that has defined it; 0 if it was only ever mentioned. */
+  /** The highest table or event version that defined this identity; 0 if no release defined it. */
   version: number;
   /** The last release that has defined it. */
   last?: number;
   /** The release that has dropped it. */
   dropped?: number;
-  /** At most one for each version. */
+  /** The field's defaults, at most one for each version. */
   defaults?: FieldDefault[];
   fields?: Identity[];
 }
 
-/** What a field has in rows that were written without it. */
+/** The value of a field in rows that were written without it. */
 export interface FieldDefault {
   readonly version: number;
-  /** Rows that this release or a later one has written lack the field on purpose. */
+  /** The release that introduced the default. From then on, a row that lacks the field omits it on purpose. */
   readonly since: number;
   /** The id of a field whose value it gets. */
   readonly copy?: string;
@@ -67,7 +67,7 @@ export interface RootIdentity extends Identity {
   versions: RecordedVersion[];
 }
 
-/** The definitions between two migration steps. */
+/** One version of a table or event type. It covers all definitions between two migration steps. */
 export interface RecordedVersion {
   readonly version: number;
   /** The first release with this version. */
@@ -81,7 +81,7 @@ export interface RecordedVersion {
   bare?: boolean;
 }
 
-/** The ids of a definition that are not its names: its own under `''`, and those of fields under `.address.zip`. */
+/** The ids that differ from their names, by path: `''` for the table or event type, `.address.zip` for a field. */
 export type Ids = Readonly<Record<string, string>>;
 
 /** The `Ids` of all definitions of a schema that have any, under `tables.<name>` and `events.<name>`. */
@@ -129,7 +129,7 @@ export function hasName({ ids }: Identity, name: string): boolean {
   return ids.some((id) => id === name || nameOfId(id) === name);
 }
 
-/** The identity that a name means now. A present name goes before a former one. */
+/** Finds the identity that a name refers to now. A current name takes precedence over a former one. */
 export function findNamed<I extends Identity>(siblings: readonly I[], name: string): I | undefined {
   const live = siblings.filter((one) => one.dropped === undefined && hasName(one, name));
   return live.findLast((one) => one.name === name) ?? live.at(-1);

@@ -1,11 +1,11 @@
 import { rootIdentityOf } from './placed-definition.js';
 import { findIdentity, idsOf, type Kind, type SchemaRecord } from './schema-history.js';
 
-/** What releases have done to a table, an event type or a field. It tells a copy of the data what is out of date. */
+/** The schema changes of a table, event type or field, from which an external copy detects that it is out of date. */
 export interface NameTrace {
-  /** Its ids under all of its names. A name that is used again after a drop has none of the former ones. */
+  /** The ids of all its names. A name that is reused after a drop does not inherit the earlier ids. */
   readonly ids: readonly string[];
-  /** Changes with each rename, drop and default in it. */
+  /** A fingerprint that changes with each rename, drop and default. */
   readonly changes: string;
 }
 

@@ -4,7 +4,7 @@ import { shapeToJson } from '../shapes/shape-json.js';
 import type { Shape } from '../shapes/shape.js';
 import type { ByteCodec, RowCoder } from './byte-codec.js';
 
-/** Room for about 500 tables. A coder takes some 20 times as many bytes as the text of its shape. */
+/** Limits the coder cache to about 500 tables. A coder takes about 20 times the memory of its shape's JSON. */
 const TEXT_LENGTH_MAX = 1 << 18;
 
 const coders = new WeakMap<ByteCodec, TextCache<RowCoder>>();

@@ -23,7 +23,7 @@ export interface TableRole {
   /** How changes of two writers are merged: field by field, as whole rows, or not at all. */
   readonly merge: 'fields' | 'rows' | 'skip';
   readonly undo: 'revert' | 'skip';
-  /** A replay repeats the changes and compares the results, copies them from the log, or lets the fork derive them. */
+  /** How a command replay treats the table: repeat and compare changes, copy them from the log, or derive them. */
   readonly replay: 'repeat' | 'copy' | 'derive';
   /** True if views and transactions do not enumerate it. */
   readonly isUnlisted?: true;
@@ -60,15 +60,15 @@ export interface KeyedTable {
 export interface SystemTable extends KeyedTable {
   readonly role: TableRole;
   /**
-   * The data of the program that its rows have copies of, which an erasure changes like the log. Events are in the
-   * fields `type`, `version` and `data`, and are also converted for other releases.
+   * Which program data the rows hold copies of. An erasure rewrites these copies as well as the log. Events are stored
+   * in the fields `type`, `version` and `data`, and are also converted for other releases.
    */
   readonly copies?: 'events' | 'streamNames' | 'outcomes';
-  /** Set if a row is due, and so survives the erasure of its key: this field then tells equal keys apart. */
+  /** For rows of pending work, which survive an erasure of their key: the field that keeps erased keys unique. */
   readonly keySuffix?: string;
 }
 
-/** In the order in which an erasure changes them, which its batch stores. */
+/** All system tables. The order matters: an erasure changes them in this order, and its batch stores that order. */
 export const SYSTEM_TABLES: readonly SystemTable[] = [
   { name: EFFECTS_TABLE, primaryKey: ['name'], role: OUTBOX_ROLE },
   { name: DELIVERIES_TABLE, primaryKey: ['key'], role: OUTBOX_ROLE, copies: 'events', keySuffix: 'offset' },
@@ -81,7 +81,7 @@ export const SYSTEM_TABLES: readonly SystemTable[] = [
   { name: SUBSCRIPTIONS_TABLE, primaryKey: ['subscription'], role: SUBSCRIPTIONS_ROLE },
 ];
 
-/** For a table of a schema. Undefined if it belongs to the program or to a projection. */
+/** Finds the system table with this name and primary key. Undefined for a program's or a projection's table. */
 export function systemTable({ name, primaryKey }: KeyedTable): SystemTable | undefined {
   return SYSTEM_TABLES.find((one) => one.name === name && one.primaryKey.join() === primaryKey.join());
 }
@@ -127,6 +127,6 @@ export interface RoleSource {
 export function roleOf({ engine, settings }: RoleSource, name: string): TableRole {
   const role = systemTableOf(engine.tables.get(name))?.role;
   if (settings.derivedTables.has(name)) return role ?? PROJECTION_ROLE;
-  // A program or a node passes these system tables among its own. The store adds the others.
+  // Only these system tables are passed in with the program's tables. Any other match is a table of the program.
   return role === SESSIONS_ROLE || role === SUBSCRIPTIONS_ROLE ? role : PROGRAM_ROLE;
 }

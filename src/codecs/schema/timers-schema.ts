@@ -1,5 +1,5 @@
-// Every store with events has the table of timers, but its stored schemas have it only from the first timer on. It
-// belongs to no release: the history of the schema does not have it, so nothing can rename or drop it.
+// True for the timers table. Every store with events has it, but stored schemas list it only once a timer was set. It
+// is not part of the schema history, so no release can rename or drop it.
 
 import { systemTable, type KeyedTable } from './table-roles.js';
 

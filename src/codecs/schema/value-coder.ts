@@ -77,7 +77,7 @@ export function valueCoder(schema: Schema, bytes: ByteCodec = json): ValueCoder<
     encode(value) {
       try {
         const normal = validate(value, new TraversalLimits('RowInvalid'));
-        // Only a field of an object can be missing: no codec of bytes reads anything else back as undefined.
+        // Reject a top-level undefined: the byte formats can represent undefined only as a missing field.
         if (normal === undefined) throw new ValueError('RowInvalid', 'is undefined, which is not data: use null');
         const to = new ByteWriter();
         write(normal, to);
@@ -93,7 +93,7 @@ export function valueCoder(schema: Schema, bytes: ByteCodec = json): ValueCoder<
         const from = new ByteReader(encoded);
         const value = read(from);
         if (!from.done) throw new ValueError('Damaged', `has trailing data at byte ${from.at}`);
-        // The bytes may come from another program.
+        // Validate the value, because the bytes may come from another program.
         return normalize(value, new TraversalLimits('Damaged'));
       } catch (error) {
         throw toMemoirError(error instanceof ValueError ? damaged(error) : error, `the bytes of a ${codec.name}`);

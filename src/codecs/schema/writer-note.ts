@@ -1,5 +1,5 @@
-// What the writer of a batch says about itself besides its schema. It is no part of the digests of a release, or of the
-// history: a version of memoir that does not know it writes none, and so cannot pass on that of another writer.
+// Metadata about the release that wrote a batch. It is kept out of the release digests and the schema history, so that
+// an older memoir version writes no note instead of copying another writer's.
 
 import * as t from 'io-ts';
 
@@ -22,7 +22,7 @@ export interface CustomCodec {
   readonly name: string;
 }
 
-/** A unique index or a reference, under the names of its release. */
+/** A unique index or a reference, with the table and field names of the release that declared it. */
 export interface Constraint {
   readonly table: string;
   readonly name: string;
@@ -36,7 +36,7 @@ export interface Constraint {
   readonly isLenient?: boolean;
 }
 
-/** Undefined for a note that is missing or cannot be read: no data depend on it. */
+/** Parses a writer note. Returns undefined if it is missing or malformed, since the data are readable without it. */
 export function writerNoteFromJson(text: string | undefined): WriterNote | undefined {
   if (text === undefined) return undefined;
   const data = parseOrUndefined(text);

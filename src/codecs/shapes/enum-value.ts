@@ -1,6 +1,6 @@
 import type { EnumValue } from './shape.js';
 
-/** The value in rows of an enum value in a shape. */
+/** Converts an enum value from its form in a shape to its form in rows. */
 export function fromEnumValue(value: EnumValue): string | number | boolean | bigint {
   return typeof value === 'object' ? BigInt(value.bigint) : value;
 }

@@ -27,9 +27,10 @@ export function joinFields(
 }
 
 /**
- * Copies a shape into a record whose named types have these `texts`, which it adds to.
+ * Copies a shape into another record, renaming types whose names collide. `texts` holds the JSON of that record's named
+ * types, and is extended with the copied ones.
  *
- * @param within the new names of the types around it
+ * @param within maps the names of the enclosing types to their new names
  */
 function place(
   shape: Shape,

@@ -1,5 +1,6 @@
-// The stored shape of a custom codec is `plain`, which says nothing about its values. Only the codec's `is` does, so it
-// is kept beside the shape, and tried on samples. Its name tells it from another one.
+// A custom codec is stored with the shape `plain`, which carries no type information. So this module keeps the codec's
+// `is` for each such shape, and infers types by calling it on sample values. It also keeps the codec's name, to tell
+// custom codecs apart.
 
 import type { Shape } from './shape.js';
 
@@ -11,7 +12,7 @@ const names = new WeakMap<Shape, string | undefined>();
 /** The `none` of fp-ts. */
 const NONE = { _tag: 'None' };
 
-/** By the names of their types in queries. */
+/** Sample values for each type, keyed by the type's name in queries. */
 const SAMPLES: Readonly<Record<string, readonly unknown[]>> = {
   boolean: [true, false],
   number: [0, 1],
@@ -50,7 +51,7 @@ export function mayHold(shape: Shape, value: unknown): boolean {
   try {
     return predicates.get(shape)?.(value) ?? true;
   } catch {
-    // A predicate may read a property without testing the type first.
+    // A predicate can throw if it reads a property without checking the type first. That counts as a rejection.
     return false;
   }
 }

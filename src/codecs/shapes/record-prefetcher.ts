@@ -1,12 +1,12 @@
 import { generateShared } from '../../platform/runtime/generated-code.js';
 import type { Shape } from './shape.js';
 
-/** Reads the memory of records. Returns a number without a meaning. */
+/** Prefetches records into the CPU cache. The returned number is meaningless. */
 export type PrefetchRecords = (values: readonly unknown[]) => number;
 
 /**
- * Compiles a function that reads the memory of some records, all at once, so that the cache misses overlap. It returns
- * a number to store, since V8 leaves out reads without a use.
+ * Compiles a function that prefetches records in one tight loop, so that their cache misses overlap. The caller must
+ * store the returned number, or V8 optimises the reads away.
  */
 export function recordPrefetcher(shape: Shape): PrefetchRecords {
   const fields = shape.kind === 'record' ? shape.fields : [];

@@ -72,7 +72,7 @@ function shapeOfUnwrapped(unwrapped: UnwrappedCodec, position: CodecPosition): S
 }
 
 function manyShape(codec: Codec, kind: 'list' | 'map', item: Codec, position: CodecPosition): Shape {
-  // Different steps, because one union may contain both a list and a map.
+  // Lists and maps use different path segments, because one union may contain both.
   const step = kind === 'list' ? 'item' : 'value';
   const shape = shapeAt(item, childPosition(enterUnnamed(codec, position), step));
   if (kind === 'list' && isZeroSize(shape, position.context.done))

@@ -7,7 +7,7 @@
  */
 export type Shape = ScalarShape | EnumShape | ManyShape | RecordShape | TupleShape | UnionShape | RefShape;
 
-/** In the order of the branches of a union, which is part of the file format. */
+/** The scalar kinds. Their order determines the order of union branches, so it is part of the file format. */
 export const SCALARS = ['null', 'boolean', 'int', 'number', 'bigint', 'date', 'string', 'bytes', 'plain'] as const;
 
 /** A single value; `plain` is any plain data, for codecs that do not tell more. */
@@ -46,7 +46,7 @@ export interface UnionShape {
   readonly branches: readonly Shape[];
 }
 
-/** A reference to a named shape that is defined earlier, possibly around it: then the shape is recursive. */
+/** A reference to a named shape that is defined earlier. A reference to an enclosing shape is recursive. */
 export interface RefShape {
   readonly kind: 'ref';
   readonly name: string;

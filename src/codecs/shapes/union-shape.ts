@@ -114,7 +114,7 @@ function objectsOf(leaves: readonly Leaf[], position: CodecPosition): { leaf: Le
   return named.toSorted((a, b) => (a.rank < b.rank ? -1 : a.rank > b.rank ? 1 : 0));
 }
 
-/** Names objects by their discriminant: all of them, or else only those without a name. */
+/** Names a union's objects by their discriminant value. If they share no discriminant, tries only the unnamed ones. */
 function tagNames(leaves: readonly Leaf[]): Map<Leaf, string> {
   const records = leaves.flatMap((leaf) =>
     leaf.type.kind === 'record' ? [{ leaf, literals: literalFields(leaf.type.fields) }] : [],

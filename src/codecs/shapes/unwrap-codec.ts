@@ -57,7 +57,7 @@ function isInteger(codec: Codec, base: Codec): boolean {
   return codec.name === 'Int' && tagged(base)?._tag === 'NumberType' && !NOT_INTEGERS.some((value) => codec.is(value));
 }
 
-/** Numbers that are no integers. `n => !(n % 1)` accepts the last two. */
+/** Non-integers for probing a refinement. A sloppy check such as `n => !(n % 1)` accepts the last two. */
 const NOT_INTEGERS = [0.5, Infinity, NaN];
 
 function whatOf(codec: Codec, path: string): CodecType {

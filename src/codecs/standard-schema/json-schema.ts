@@ -53,7 +53,7 @@ export function jsonReader(root: JsonNode): ReadNode<JsonNode> {
     if (members || node.allOf || node.patternProperties) return undefined;
     const fields = Object.entries(properties ?? {});
     if (rest) return fields.length > 0 ? undefined : map(read(rest));
-    // Within a schema, an object without fields stands for any object, unless it is closed.
+    // A nested object without `properties` accepts any object, unless `additionalProperties` is false.
     if (fields.length === 0 && rest !== false && node !== root) return undefined;
     return object(
       fields.map(([name, field]) => [
@@ -64,7 +64,7 @@ export function jsonReader(root: JsonNode): ReadNode<JsonNode> {
   };
 }
 
-/** Follows a JSON Pointer without escapes. What it does not find is unknown. */
+/** Resolves a JSON Pointer without escapes. A missing target gives the empty schema, which accepts anything. */
 function resolve(root: JsonNode, reference: string): JsonNode {
   return reference
     .split('/')

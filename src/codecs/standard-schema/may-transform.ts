@@ -20,17 +20,17 @@ export function mayTransform(schema: StandardSchema): boolean {
   return false;
 }
 
-/** The schemas of the fields of an object of Zod or Valibot, unless a further step may change these; otherwise none. */
+/** Returns the field schemas of a Zod or Valibot object. Empty for other schemas, and for an object with a `pipe`. */
 export function fieldsOf(schema: StandardSchema): Readonly<Record<string, StandardSchema>> {
   const node = (Reflect.get(schema, '_zod') as { def: Node } | undefined)?.def ?? (schema as unknown as Node);
   const isObjectNode = /^(strict_)?object$/.test(String(node['type'])) && node['pipe'] === undefined;
   return isObjectNode ? ((node['shape'] ?? node['entries'] ?? {}) as Record<string, StandardSchema>) : {};
 }
 
-/** A recursive schema may create new nodes without end. */
+/** Limits the traversal, because a recursive schema may create new nodes forever. */
 const NODES_MAX = 100_000;
 
-/** In `zod/v4/core`, a codec is a pipe with `transform`. Valibot has the steps of a schema in `pipe`. */
+/** True if a node may reject its own output. A Zod codec is a pipe with `transform`; Valibot lists steps in `pipe`. */
 function isTransform({ type, transform, checks, pipe }: Node): boolean {
   if (type === 'transform' || (type === 'pipe' && transform !== undefined)) return true;
   const steps = checks ?? pipe;
@@ -39,7 +39,7 @@ function isTransform({ type, transform, checks, pipe }: Node): boolean {
   return kinds.includes('transform') || (kinds.includes('check') && kinds.lastIndexOf('tidy') > kinds.indexOf('check'));
 }
 
-/** `trim` and the like do no harm before the checks, since they accept their own output. */
+/** Classifies a step. `tidy` steps such as `trim` accept their own output, so they are safe before any check. */
 function kindOfStep(step: Node): 'transform' | 'tidy' | 'check' | undefined {
   const zod = step['_zod'] as { def: Node } | undefined;
   if (zod !== undefined) return zod.def['check'] === 'overwrite' ? 'tidy' : 'check';

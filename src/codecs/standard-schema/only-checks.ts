@@ -18,7 +18,7 @@ const COMPARISONS = new Set([
 
 /**
  * True for a schema of Zod that has only types and comparisons with constants. It changes no value, so it accepts its
- * own output unchanged. Unlike `mayTransform`, this distrusts whatever it does not know.
+ * own output unchanged. Unlike `mayTransform`, this treats any unrecognised schema type as unsafe.
  */
 export function onlyChecks(schema: StandardSchema): boolean {
   if (!('_zod' in schema)) return false;
@@ -34,7 +34,7 @@ export function onlyChecks(schema: StandardSchema): boolean {
   return true;
 }
 
-/** Undefined for a type that may do more than check, or may refuse a row once its undefined fields are removed. */
+/** Returns a node's child schemas. Undefined if it may change values, or reject a row without its undefined fields. */
 function childrenOf({ def, values }: ZodNode['_zod']): readonly ZodNode[] | undefined {
   switch (def.type) {
     case 'literal':

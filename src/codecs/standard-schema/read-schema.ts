@@ -29,7 +29,7 @@ export const withGivenShape = sharedWeakMap<object, ReadSchema>('withGivenShape'
  * @param isRow true if the schema has to accept its own output
  */
 export function readSchema(schema: Schema, isRow?: boolean): ReadSchema {
-  // An io-ts codec remains one if a program has given it this property, too.
+  // Treat an io-ts codec as io-ts even if the program has added `~standard` to it.
   if (!isObject(schema) || !('~standard' in schema) || tagged(schema as never)) return { codec: schema as Codec };
   const given = withGivenShape.get(schema);
   if (given) return given;

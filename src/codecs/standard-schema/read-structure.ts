@@ -7,7 +7,7 @@ import { PLAIN, structure, union, type Structure } from './structural-codecs.js'
  * Returns the structure of the output of one node of a schema; undefined if it cannot be known.
  *
  * @param read does the same for another node. Nodes may form cycles
- * @param transformed returns the structure of what a function makes of an input, whose fields it may rename or remove
+ * @param transformed returns the output structure of a transform, which may rename or remove the fields of `input`
  */
 export type ReadNode<N> = (
   node: N,
@@ -35,7 +35,7 @@ export function readStructure<N>(root: N, readNode: ReadNode<N>, isRow?: boolean
   };
   const read = (node: N): Structure => {
     if (!done.has(node)) {
-      // Stands for the node within itself. memoir looks through this tag, as it does for `t.readonly`.
+      // A placeholder for recursive references to this node. The `t.readonly` tag makes memoir unwrap it.
       const inner: Structure = structure('{…}', (value) => inner.type!.is(value), {
         _tag: 'ReadonlyType',
         type: PLAIN,
@@ -48,13 +48,13 @@ export function readStructure<N>(root: N, readNode: ReadNode<N>, isRow?: boolean
   };
   const codec = read(root);
   if (!hasShape(codec))
-    // The innermost fields first, so that as much as possible keeps its shape.
+    // Replace unencodable fields with plain data, innermost first, so that as much as possible keeps its shape.
     for (const { props = {} } of [...partsOf(codec)].toReversed())
       for (const [name, field] of Object.entries(props)) if (!hasShape(field)) props[name] = plainLike(field);
   return { codec: hasShape(codec) ? codec : PLAIN, removable };
 }
 
-/** Plain data that may be missing if the given values may. */
+/** Returns a plain-data codec, which is optional if `codec` accepts undefined. */
 function plainLike(codec: Structure): Structure {
   return codec.is(undefined) ? union([PLAIN, t.undefined]) : PLAIN;
 }

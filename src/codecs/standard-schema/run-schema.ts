@@ -32,7 +32,7 @@ export function schemaRunner(
       throw noAnswer(schema, input);
     }
     if (result.issues) throw refusal(result.issues);
-    // First, because it refuses cycles.
+    // Copy before calling `refuseDropped`, because copying rejects cyclic values.
     const copy = normalize(result.value, limits);
     refuseDropped(input, result.value, removable);
     return copy;
@@ -47,7 +47,10 @@ export function schemaRunner(
   return Object.assign(run, { returnsUnchanged });
 }
 
-/** Zod also returns a promise if a synchronous check throws. Its `safeParse` throws the error of that check. */
+/**
+ * Builds the error for a schema that returned a promise. Zod also returns one if a synchronous check throws, so this
+ * calls `safeParse` to get that check's error.
+ */
 function noAnswer(schema: object, input: unknown): ValueError {
   const message = 'cannot be validated: the schema is asynchronous';
   try {
@@ -58,7 +61,7 @@ function noAnswer(schema: object, input: unknown): ValueError {
   }
 }
 
-/** An updated row without its removed fields, and without objects of the stored row, which a schema might modify. */
+/** Copies an updated row, omitting undefined fields. Clones objects shared with `base`: a schema may mutate them. */
 function detached(row: Data, base: Data): Data {
   const copy: Record<string, unknown> = { ...row };
   for (const name in row) {
@@ -69,10 +72,10 @@ function detached(row: Data, base: Data): Data {
   return copy;
 }
 
-/** A long array may have an issue for each element. */
+/** Limits the issues in an error message, because a long array may have one for each element. */
 const ISSUES_IN_MESSAGE = 100;
 
-/** The path is that of the first issue, and the cause is the list of all. */
+/** Converts validation issues to an error, with the first issue's path, and all issues as its `cause`. */
 function refusal(issues: readonly StandardIssue[]): ValueError {
   const texts = [...issues]
     .slice(0, ISSUES_IN_MESSAGE)
@@ -88,7 +91,7 @@ export function pathOf(issue: StandardIssue | undefined): string {
 /** Throws for the first field of the input that the output lacks. */
 function refuseDropped(input: unknown, output: unknown, removable: ReadonlySet<string>): void {
   if (input === output || !isObject(input) || !isObject(output)) return;
-  // Most values are the same in both, and need no further look.
+  // Skip values that are identical in the input and the output, as most are.
   if (Array.isArray(input)) {
     for (let i = 0; i < input.length; i++)
       if (input[i] !== (output as Data)[i]) refuseDroppedAt(i, input, output, removable);
@@ -113,7 +116,7 @@ function refuseDroppedAt(name: string | number, input: object, output: object, r
 /** Validates a row again, as its next update will. Throws a `ValueError` if that fails or changes the row. */
 export function checkOutput(validate: Normalize, row: Data, limits: TraversalLimits): void {
   if (validate.returnsUnchanged?.(row) === true) return;
-  // The output may still have the same normal form.
+  // The schema's raw output may differ from the row and still be equal once normalised, so compare normal forms.
   try {
     const again = validate(row, limits, row) as Data;
     for (const name of Object.keys({ ...row, ...again }))

@@ -54,7 +54,7 @@ export function literals(values: readonly unknown[]): Structure {
   if (values.every((one) => typeof one === 'string'))
     return structure(name, is, { _tag: 'KeyofType', keys: Object.fromEntries(values.map((one) => [one, null])) });
   if (values.length > 1) return union(values.map((one) => literals([one])));
-  // The names of null and undefined are those of their types.
+  // `scalar` handles the literals null and undefined, whose text is also the name of their type.
   return scalar(String(value)) ?? structure(name, is, { _tag: 'LiteralType', value });
 }
 
@@ -77,7 +77,7 @@ export function tuple(types: readonly Structure[]): Structure {
 }
 
 export function object(fields: readonly (readonly [string, Structure])[]): Structure {
-  // Tags first, or a recursive union would visit the children of a value once for each member.
+  // Check discriminant fields first. Otherwise a recursive union would visit a value's children once per member.
   const checks = [...fields.filter(([, field]) => 'keys' in field || 'value' in field), ...fields];
   const is = (value: unknown): boolean =>
     isPlainObject(value) && checks.every(([name, field]) => field.is(getOwn(value, name)));

@@ -22,13 +22,13 @@ interface ValibotNode extends Readonly<Record<'wrapped' | 'item' | 'value', Vali
 /** The transformations whose output has the type of their input. */
 export const KEEPS_TYPE = /trim|normalize|brand|flavor|readonly|_(case|value)$/;
 
-/** Valibot has a JSON Schema only with a further package. */
+/** Reads a Valibot schema directly, because converting it to JSON Schema needs an extra package. */
 export const readValibot: ReadNode<ValibotNode> = (node, read, transformed) => {
   const { type, pipe } = node;
   const afterStep = (input: Structure, step: ValibotNode): Structure => {
     if (step.kind === 'schema') return read(step);
     if (step.kind !== 'transformation') return input === t.number && step.type.endsWith('integer') ? t.Int : input;
-    // The others are named to_number, to_date and so on, or their result is unknown.
+    // A conversion such as `to_number` names its output type. Other transformations have an unknown output.
     return KEEPS_TYPE.test(step.type) ? input : (scalar(step.type.slice(3)) ?? transformed(input));
   };
   if (pipe) return pipe.reduce(afterStep, t.unknown);
@@ -62,7 +62,7 @@ export const readValibot: ReadNode<ValibotNode> = (node, read, transformed) => {
       return node.getter.length > 0 ? undefined : read(node.getter());
     default:
       if (!('wrapped' in (node as object))) return scalar(node.class?.name ?? type);
-      // optional, exact_optional, undefinedable, nullable and nullish, or their opposites.
+      // The remaining wrappers are optional, exact_optional, undefinedable, nullable, nullish and the `non_` ones.
       if (type.startsWith('non_')) return without(read(node.wrapped), absent);
       // A default takes the place of what is absent, and may itself be null.
       return union([

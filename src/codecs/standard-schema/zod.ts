@@ -15,7 +15,7 @@ export interface ZodNode {
   };
 }
 
-/** Each type has only its own properties. */
+/** The properties of all Zod types combined. A given type has only some of them. */
 interface ZodDefinition extends Readonly<Record<ZodChild, ZodNode>> {
   readonly type: string;
   readonly format?: string;
@@ -34,7 +34,7 @@ interface ZodDefinition extends Readonly<Record<ZodChild, ZodNode>> {
 
 type ZodChild = 'innerType' | 'element' | 'keyType' | 'valueType' | 'left' | 'right' | 'in' | 'out';
 
-/** Zod's JSON Schema says nothing of Dates, bigints and bytes, and Zod Mini has none. */
+/** Reads a Zod schema directly: its JSON Schema cannot express Dates, bigints or bytes, and Zod Mini has none. */
 export const readZod: ReadNode<ZodNode> = (node, read, transformed) => {
   const { def, values, bag, parent } = node._zod;
   const checks = [def, ...(def.checks ?? []).map((check) => check._zod.def)];

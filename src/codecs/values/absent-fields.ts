@@ -15,7 +15,7 @@ export function acceptsNormalized(codec: Codec): (value: unknown) => boolean {
   return (value) => {
     if (codec.is(omissible.length > 0 && isPlainObject(value) ? { ...absent, ...value } : value)) return true;
     if (typeof value !== 'object' || value === null) return false;
-    // Not before the first value: a look into a recursive codec that is being defined would change its shape.
+    // Compile lazily, because inspecting a recursive codec while it is being defined would change its shape.
     nested ??= { fill: nestedFiller(codec) };
     return nested.fill !== undefined && codec.is(nested.fill(value));
   };
@@ -30,7 +30,7 @@ function nestedFiller(codec: Codec): Fill | undefined {
   return isNested ? objectFiller(fields, seen) : undefined;
 }
 
-/** Undefined if the codec has no such field. A recursion is not followed. */
+/** Returns a codec's `Fill`, or undefined if it has no field to fill. Does not descend into recursive codecs. */
 function fillerOf(codec: Codec, seen: Seen): Fill | undefined {
   if (seen.has(codec) || tagged(codec)?._tag === 'RecursiveType') return seen.get(codec);
   seen.set(codec, undefined);

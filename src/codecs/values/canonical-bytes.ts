@@ -16,7 +16,7 @@ export function writeCanonical(value: unknown, to: ByteWriter): void {
   writeValue(value, to, writeByLayout);
 }
 
-/** The same without caching how to write each form of object, for values that are not rows. */
+/** Like `writeCanonical`, but does not cache object layouts. For values that are not rows. */
 export function writeCanonicalUncached(value: unknown, to: ByteWriter): void {
   writeValue(value, to, writeUncachedFields);
 }
@@ -60,7 +60,7 @@ export const TAG = {
 } as const;
 
 function writeObject(value: object, to: ByteWriter, writeFields: WriteFields): void {
-  // Lists first: for them, `instanceof` searches the whole prototype chain.
+  // Test for arrays first, because `instanceof` would search their whole prototype chain.
   if (Array.isArray(value)) {
     to.byte(TAG.list);
     to.long(value.length);
@@ -95,7 +95,7 @@ const layouts: Layout[][] = /* @__PURE__ */ Array.from({ length: 16 }, () => [])
 /** The layouts kept for each number of fields: more take longer to search than they save. */
 const LAYOUTS_MAX = 16;
 
-/** The oldest is replaced after so many objects with none of them. */
+/** When a list of layouts is full, its oldest layout is evicted once in this many cache misses. */
 const MISSES_MAX = 64;
 let misses = 0;
 
@@ -122,7 +122,7 @@ function writeSorted(names: string[], fields: Data, to: ByteWriter, write: typeo
   }
 }
 
-/** Returns undefined for some of the objects of a table whose rows have many forms. */
+/** Finds or caches the layout for these field names. May return undefined if the cache is full. */
 function layoutOf(names: readonly string[]): Layout | undefined {
   const known = layouts[names.length & 15]!;
   for (let i = 0; i < known.length; i++) if (isSame(known[i]!.names, names)) return known[i]!;
@@ -152,7 +152,7 @@ function loopingWriter(names: readonly string[]): WriteFields {
   };
 }
 
-/** Does the same in code made for these names. */
+/** Like `loopingWriter`, with code that is generated for these field names. */
 function generatedWriter(names: readonly string[]): WriteFields | undefined {
   const steps = names.toSorted().map((name, i) => {
     const label = written((to) => {

@@ -15,7 +15,7 @@ export interface ValueCode {
 /** The most bytes of a field besides its name and the text of a string: a tag, a number, or the length of a string. */
 const FIELD_BYTES = 11;
 
-/** Returns code that calls functions which append to `canonical`. */
+/** Wraps the code of a call that appends to `canonical`, syncing the local variables before and after it. */
 export function codeOfCanonicalCall(call: string): string {
   return `canonical.at = end; ${call} canonical.reserve(room); end = canonical.at; into = canonical.view;`;
 }

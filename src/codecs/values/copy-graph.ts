@@ -20,7 +20,7 @@ type Container = unknown[] | Map<unknown, unknown> | Set<unknown> | Record<strin
 
 class GraphCopier {
   readonly #isShared: SharedObjects['has'] | undefined;
-  /** Made for the second container: most values have only one. */
+  /** Maps originals to copies. Allocated at the second container, because most values have only one. */
   #copies: Map<object, Container> | undefined;
   #root: readonly [original: object, copy: Container] | undefined;
   /** Shallow copies whose items are still the originals, each with its counterpart in the earlier copy. */
@@ -43,7 +43,7 @@ class GraphCopier {
     if (value instanceof Uint8Array) return new Uint8Array(value);
     if (isPlainObject(value)) {
       if (this.#isShared?.(value) === true) return value;
-      // Most objects, and none that is part of a cycle.
+      // Fast path: most objects are flat, and a flat object cannot be part of a cycle.
       if (isFlat(value)) return { ...value };
     }
     const known = this.#root?.[0] === value ? this.#root[1] : this.#copies?.get(value);
@@ -77,7 +77,7 @@ class GraphCopier {
   #copyElements(copy: unknown[], earlier: readonly unknown[]): void {
     for (let i = 0; i < copy.length; i++) {
       const item = copy[i];
-      // An insertion or a deletion moves the rows after it by one.
+      // Also check the neighbours in the earlier list, because an insertion or a deletion shifts rows by one.
       if (!isReference(item) || isAt(earlier, i, item) || isAt(earlier, i + 1, item) || isAt(earlier, i - 1, item))
         continue;
       copy[i] = this.#begin(item, earlier[i]);
@@ -89,7 +89,7 @@ function isReference(value: unknown): value is object {
   return typeof value === 'object' && value !== null;
 }
 
-/** V8 is slow at reading beyond the ends of an array. */
+/** True if `list[i]` is `item`. Checks the bounds first, because out-of-bounds reads are slow in V8. */
 function isAt(list: readonly unknown[], i: number, item: object): boolean {
   return i >= 0 && i < list.length && list[i] === item;
 }

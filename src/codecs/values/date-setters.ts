@@ -1,7 +1,7 @@
 import { fieldMap } from '../../platform/collections/field-map.js';
 import { platform } from '../../platform/platform.js';
 
-/** Giving a Date its setters takes about 10 µs, so this limits the cost to a few percent of a busy process. */
+/** Rate-limits the hooking of Date setters, at about 10 µs per Date, to a few percent of a busy process. */
 const ROWS_PER_PERIOD = 256;
 const PERIOD_MS = 100;
 
@@ -10,10 +10,10 @@ let count = 0;
 
 const listeners = /* @__PURE__ */ fieldMap<Date, () => void>();
 
-/** Not enumerable, so that comparisons and copies do not see them. */
+/** The hooked setters. They are not enumerable, so that comparisons and copies ignore them. */
 let setters: PropertyDescriptorMap | undefined;
 
-/** Calls a function after each setter of this Date. The first listener stays. */
+/** Hooks a Date's setters to call `listener` afterwards. Does nothing if the Date already has a listener. */
 export function afterSetters(date: Date, listener: () => void): void {
   if (listeners.get(date) !== undefined || !Object.isExtensible(date)) return;
   listeners.set(date, listener);
@@ -25,7 +25,7 @@ export function afterSetters(date: Date, listener: () => void): void {
   Object.defineProperties(date, setters);
 }
 
-/** Counts a row whose Dates are to get setters. False if too many just did. */
+/** Counts a row against the rate limit for hooking Date setters. Returns false if the limit is exceeded. */
 export function isWithinLimit(): boolean {
   const now = Math.floor(platform.elapsed() / PERIOD_MS);
   if (now !== period) count = 0;

@@ -4,13 +4,13 @@ import { isDate } from './is-date.js';
 
 type Fields = Readonly<Record<string, unknown>>;
 
-/** How nested values are compared: by recursion, at this depth, or later, from this list of pairs. */
+/** Either the current recursion depth, or a worklist of the nested pairs that remain to be compared. */
 type Nesting = number | [object, object][];
 
-/** Values that are nested deeper may have a cycle. */
+/** Beyond this depth, the comparison switches to an iterative one that handles cycles. */
 const DEPTH_MAX = 64;
 
-/** Ends the recursion at that depth. */
+/** Thrown to abort the recursive comparison at `DEPTH_MAX`. */
 const TOO_DEEP = new RangeError('nested too deeply for a recursive comparison');
 
 /** Compares plain data by structure, at any depth and with cycles. NaN equals NaN; −0 differs from 0. */
@@ -67,7 +67,7 @@ function equalObjects(a: object, b: object, nesting: Nesting): boolean {
 
 function equalArrays(a: readonly unknown[], b: readonly unknown[], nesting: Nesting): boolean {
   if (a.length !== b.length) return false;
-  // Mostly the same rows. `===` does not distinguish 0 from −0.
+  // Skip identical items, the common case, except zeros: `===` does not distinguish 0 from −0.
   for (let i = 0; i < a.length; i++)
     if ((a[i] !== b[i] || a[i] === 0) && !equalValues(a[i], b[i], nesting)) return false;
   return true;

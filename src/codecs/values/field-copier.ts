@@ -20,7 +20,7 @@ export interface KnownField {
 export type CopyFields = (value: Data, limits: TraversalLimits, base: Data | undefined) => Record<string, unknown>;
 
 /**
- * Does the same for `{ ...base, ...patch }` without making that object, and counts the copy in `limits`. Returns
+ * Like `CopyFields`, for `{ ...base, ...patch }` without making that object, and counts the copy in `limits`. Returns
  * undefined if the patch has other fields.
  */
 export type PatchFields = (base: Data, patch: Data, limits: TraversalLimits) => Record<string, unknown> | undefined;
@@ -29,7 +29,7 @@ type PlainClass = ReturnType<typeof plainObjectClass>;
 
 /** Compiles the copying of an object's known fields. `patch` is undefined where code cannot be generated. */
 export function fieldCopier(fields: readonly KnownField[]): { copy: CopyFields; patch: PatchFields | undefined } {
-  // Both create objects of one hidden class.
+  // `copy` and `patch` share this constructor, so that their results have the same V8 hidden class.
   const Plain = plainObjectClass();
   const normalizers = fields.map(({ normalize }) => normalize);
   const scope = { fields, Plain, missing, atPath, get, getOwn, setOwn, ...numbered('normalize', normalizers) };

@@ -2,17 +2,17 @@ import type { ErrorCode } from '../../platform/errors.js';
 import { atPath, ValueError } from '../bytes/value-error.js';
 import { isPlainObject } from './plain-data.js';
 
-/** Objects that are visited before a search begins to remember them. Most rows have fewer, and so need no set. */
+/** A search tracks visited objects only after this many. Most rows have fewer, and so need no `Set`. */
 const UNREMEMBERED = 16;
 
-/** ECMAScript, 20.1.3.9.3. For an element of an array, it takes a sixth of the time of `getOwnPropertyDescriptor`. */
+/** Finds a getter (ECMAScript 20.1.3.9.3). On arrays, it is six times as fast as `getOwnPropertyDescriptor`. */
 const lookupGetter = Reflect.get(Object.prototype, '__lookupGetter__') as (this: object, index: number) => unknown;
 
 /** The state of one search. */
 interface Search {
   readonly code: ErrorCode;
   count: number;
-  /** Ends cycles, and visits shared objects once. */
+  /** The objects visited so far, so that cyclic and shared objects are visited only once. */
   visited: Set<object> | undefined;
 }
 
@@ -56,7 +56,7 @@ function visitElements(list: readonly unknown[], search: Search): void {
   } catch (error) {
     throw atPath(error, i, search.code);
   }
-  // An array with a hole can be far longer than the elements that it has. Without one, it can have named properties.
+  // Visit by property name if the array has named properties, or holes: a sparse array can have a huge `length`.
   if (i < list.length || Object.getOwnPropertyNames(list).length > list.length + 1) visitProperties(list, search);
 }
 

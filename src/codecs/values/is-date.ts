@@ -1,4 +1,4 @@
-/** Fake timers may have replaced the global with a subclass (`MockDate` of vitest, `ClockDate` of Sinon). */
+/** Finds the built-in `Date` if fake timers replaced it with a subclass (vitest's `MockDate`, Sinon's `ClockDate`). */
 function baseClassOf(type: DateConstructor): DateConstructor {
   const parent = Object.getPrototypeOf(type) as DateConstructor;
   return 'prototype' in parent ? baseClassOf(parent) : type;
@@ -6,7 +6,7 @@ function baseClassOf(type: DateConstructor): DateConstructor {
 
 const BuiltInDate = /* @__PURE__ */ baseClassOf(Date);
 
-/** For code that runs for each value: under the purity guard, the global is a proxy, which slows `instanceof`. */
+/** A fast `instanceof Date`. Under the purity guard, the global `Date` is a proxy, which makes `instanceof` slow. */
 export function isDate(value: unknown): value is Date {
   return value instanceof BuiltInDate;
 }

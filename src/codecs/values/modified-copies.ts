@@ -1,7 +1,7 @@
 import type { Warn } from '../../platform/warnings.js';
 import { equalPlain } from './equality.js';
 
-/** Who is warned of a modified copy, and what that is a copy of: a row of a table, or an argument of a fold. */
+/** The callback that warns of a modified copy, and the table or projection to name in the warning. */
 export type Watcher = { readonly warn: Warn } & ({ readonly table: string } | { readonly projection: string });
 
 /** Warns of each field in which a copy differs from the stored object. */

@@ -60,7 +60,7 @@ function mergedFields(members: readonly Codec[]): Fields | undefined {
   return { known, rest };
 }
 
-/** The field of two members. It has the type that a required one gives it, and the nested fields of both. */
+/** Merges a field that two members of an intersection define. A required one sets the type; nested fields combine. */
 function sharedField(first: Field, second: Field): Field {
   const [base, other] = first.optional ? [second, first] : [first, second];
   return { codec: widened(base.codec, other.codec), optional: base.optional };
@@ -116,7 +116,7 @@ function widenedObject(base: Codec, other: Codec): Codec {
     fields.set(name, known === undefined ? field : { ...known, codec: widened(known.codec, field.codec) });
   }
   if ([...fields].every(([name, { codec }]) => codec === own.known.get(name)?.codec)) return base;
-  // One member for each field keeps their order.
+  // Build an intersection with one member per field, to preserve the order of required and optional fields.
   const members = [...fields].map(([name, { codec, optional }]) => {
     const props = { [name]: codec as t.Mixed };
     return optional ? t.partial(props) : t.type(props);

@@ -141,7 +141,7 @@ export function sizeOf(value: unknown): number {
   if (typeof value !== 'object' || value === null || isDate(value)) return 8;
   if (value instanceof Uint8Array) return value.length;
   let size = 8;
-  // An index, since V8 does not know that it iterates over an array, and would allocate each step.
+  // An indexed loop, because `for…of` would allocate at each step here: V8 cannot tell that this is an array.
   if (Array.isArray(value)) for (let i = 0; i < value.length; i++) size += sizeOf(value[i]);
   else {
     const row = value as Readonly<Record<string, unknown>>;

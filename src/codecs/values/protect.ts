@@ -11,17 +11,17 @@ import { isDate } from './is-date.js';
 
 interface Copy {
   readonly value: object;
-  /** Undefined if modifying it is harmless in production, or if it is part of a watched copy. */
+  /** Receives mutation warnings. Undefined if mutation is harmless in production, or an enclosing copy is watched. */
   watcher: Watcher | undefined;
 }
 
 /** By stored object: the copy that callers get, so that reading a row twice gives the same object. */
 const copies = /* @__PURE__ */ fieldMap<object, Copy>();
 
-/** The most copies that one microtask compares. A loop that modifies rows mostly does so to all of them. */
+/** The most copies that one microtask checks. A sample is enough, as a loop that mutates rows usually mutates all. */
 const RECENT_MAX = 64;
 
-/** A ring of the objects whose copies were handed out last, and the number of those since it was emptied. */
+/** A ring buffer of the objects whose copies were returned last. `handedOut` counts them since the last check. */
 const recent: unknown[] = [];
 let handedOut = 0;
 
@@ -41,7 +41,7 @@ export function protectWatched<A>(value: A, watcher: Watcher | undefined): A {
 }
 
 function compareSoon(value: unknown): void {
-  // Not `queueMicrotask`, which a fold must not call.
+  // Uses a promise, because the purity guard forbids `queueMicrotask` inside a fold.
   if (handedOut === 0) void Promise.resolve().then(compareRecent);
   recent[handedOut++ % RECENT_MAX] = value;
 }

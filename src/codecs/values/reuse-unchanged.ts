@@ -3,12 +3,12 @@ import { isPlainObject } from './plain-data.js';
 
 type Row = Readonly<Record<string, unknown>>;
 
-/** Shorter strings take little more than the reference to them. */
+/** The minimum length of a string to share. Sharing shorter ones saves little memory. */
 const SHARED_LENGTH_MIN = 64;
 
-/** Gives a row that is not stored yet the values of another version where they are equal, to keep each once. */
+/** Saves memory by making the new row `after` share the values of `before` that are unchanged. */
 export function reuseUnchanged(before: Row, after: Row): void {
-  // A client puts rows back that it has stored before.
+  // Skip frozen rows, which occur when a client writes back a row that it has already stored.
   if (Object.isFrozen(after)) return;
   for (const name in after) {
     const value = after[name];

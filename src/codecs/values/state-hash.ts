@@ -68,7 +68,7 @@ export class StateHash {
     this.#addHash(1);
   }
 
-  /** The hash of the entries that a digest covers in addition to those of this hash. */
+  /** Returns `digest` minus this hash, which is the hash of the entries that only `digest` covers. */
   complementIn(digest: Uint8Array): StateHash {
     const others = new StateHash();
     const words = new DataView(digest.buffer, digest.byteOffset);

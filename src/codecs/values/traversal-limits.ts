@@ -12,7 +12,7 @@ const OBJECTS_MAX = 2 ** 20;
 
 /** Limits the depth and the number of objects of one traversal of a value. */
 export class TraversalLimits {
-  /** To go on after an error, set it back to what it was before. */
+  /** The current nesting depth. A caller that continues after an error must restore it. */
   depth = 0;
   #objects = 0;
   readonly #code: ErrorCode;
@@ -46,8 +46,8 @@ function tooDeep(code: ErrorCode): ValueError {
 }
 
 /**
- * Returns the error to throw after a codec has refused data. If it overflowed the stack because they are nested too
- * deeply, that is the reason: such data are refused however large the stack is.
+ * Replaces a codec's stack overflow with a nesting-depth error if the data exceed the depth limit, so that the error
+ * does not depend on the stack size. Returns other errors unchanged.
  */
 export function blameDepth(error: unknown, value: unknown, code: ErrorCode): unknown {
   if (!isStackFull(error) || !isTooDeep(value)) return error;

@@ -8,12 +8,12 @@ export interface UnknownFields {
   readonly values: readonly unknown[];
   /** A copy of the row with these values. */
   addTo(row: Row): Row;
-  /** Gives them to the row that replaces theirs. @throws `SchemaIncompatible` if it is not clear where they belong */
+  /** Carries these values over from `before` to `after`. @throws `SchemaIncompatible` if their place is ambiguous */
   moveTo(after: Row, before: Row): void;
 }
 
 const byRow = new WeakMap<object, UnknownFields>();
-/** Programs that know all fields should not pay for the lookups. */
+/** False until a row has unknown fields, so that programs without any skip the lookups. */
 let isUsed = false;
 
 export function unknownFieldsOf(row: Row): UnknownFields | undefined {

@@ -17,7 +17,7 @@ export interface Normalize {
   (value: unknown, limits: TraversalLimits, base?: Readonly<Record<string, unknown>>): unknown;
   /** A faster way for updates, if the codec has fixed fields and no further conditions. */
   readonly patch?: PatchFields | undefined;
-  /** Only for a Standard Schema: whether its output for a row that this function has returned equals that row. */
+  /** Set only for a Standard Schema. Returns true if the schema leaves an already validated row unchanged. */
   readonly returnsUnchanged?: (row: Readonly<Record<string, unknown>>) => boolean;
 }
 
@@ -196,7 +196,7 @@ function copyOthers(
   }
 }
 
-/** Properties named by symbols are ignored: looking for them takes longer than copying a row. */
+/** True if the object has a field that the codec lacks. Ignores symbols, which are slow to look for. */
 function hasUnknownFields(
   value: object,
   plan: readonly { readonly name: string }[],
@@ -227,7 +227,7 @@ function arrayOf(codec: Codec, item: Codec): Normalize {
   return (value, limits) => {
     if (!Array.isArray(value)) throw mismatch(codec, value);
     limits.enter();
-    // V8 reserves room for 17 elements when an empty array grows, and most arrays in rows are short.
+    // Allocate short arrays at their exact size, because V8 reserves 17 elements when an empty array grows.
     const copy: unknown[] = value.length <= SHORT ? [...(value as readonly unknown[])] : [];
     for (let i = 0; i < value.length; i++) copy[i] = element(normalize, value, i, limits);
     limits.leave();
@@ -259,7 +259,7 @@ function element(normalize: Normalize, value: readonly unknown[], i: number, lim
   }
 }
 
-/** Uses the first member that takes the whole value. Its `is` does not tell: it ignores unknown fields. */
+/** Normalises with the first union member that accepts the whole value. `is` alone would ignore unknown fields. */
 function unionOf(codec: Codec, members: readonly Codec[]): Normalize {
   const normalizers = members.map(normalizer);
   const accepts = members.map(acceptsNormalized);

@@ -6,7 +6,7 @@ export interface BackgroundTrimParts {
   readonly retention: Pick<Retention, 'needsMaintenance' | 'maintain'>;
   /** Drops cached states of history that has been removed. */
   readonly trim: () => void;
-  /** True once the store is closed: the rest of the work would only delay what the program does next. */
+  /** Returns true once the store is closed, which stops the background work. */
   readonly isClosed: () => boolean;
   /** Waits for an idle turn of the event loop, without keeping the process alive. */
   readonly idle: () => Promise<void>;

@@ -1,6 +1,6 @@
 import type { Log } from '../../log/log.js';
 
-/** A batch that is dated further ahead of the present was made by a wrong clock. */
+/** A batch timestamp that is further in the future than this is assumed to come from a wrong clock. */
 const AHEAD_MAX_MS = 3_600_000;
 
 export interface BatchClocks {
@@ -11,17 +11,18 @@ export interface BatchClocks {
 }
 
 /**
- * When batches were made. That is their date, unless a wrong clock dated one ahead: it and the batches after it, which
- * cannot have an earlier date, count from when they were appended or loaded.
+ * The actual creation times of batches. These are normally their timestamps. If a wrong clock dates a batch in the
+ * future, later batches inherit that date, because timestamps never decrease. For all such batches, this class uses the
+ * time at which they were appended or loaded.
  */
 export class BatchTimes {
   readonly #log: Log;
   readonly #clocks: BatchClocks;
-  /** The times of batches that are dated ahead, by offset. */
+  /** The corrected times of future-dated batches, by offset. */
   readonly #corrected = new Map<number, number>();
   /** The present, as of the last reading of the steady clock. */
   #present = -Infinity;
-  /** True if the clock is a simulation, and so right. Default: whether it was ahead from the first batch on. */
+  /** True if the clock is simulated, so nothing is corrected. Default: whether it was ahead at the first batch. */
   isSimulated: boolean | undefined;
 
   constructor(log: Log, clocks: BatchClocks) {
@@ -37,7 +38,7 @@ export class BatchTimes {
     if (isAhead && !this.isSimulated) this.#corrected.set(head, this.#present);
   }
 
-  /** When a batch was made, if it is dated ahead. */
+  /** The corrected time of a future-dated batch; undefined for other batches. */
   correctionOf(offset: number): number | undefined {
     return this.#corrected.get(offset);
   }
@@ -52,7 +53,7 @@ export class BatchTimes {
     return this.#corrected.get(this.#log.head) ?? this.#log.lastAt;
   }
 
-  /** The newest batch that was made at a time or before, if that does not follow from the dates. */
+  /** The offset of the newest batch made at or before `time`, by corrected times. Undefined if timestamps suffice. */
   correctedOffsetAt(time: number): number | undefined {
     let found: number | undefined;
     for (const [offset, made] of this.#corrected) if (made <= time) found = offset;

@@ -17,10 +17,10 @@ export interface Holder {
 
 export type Pin = Omit<Holder, 'bytes'>;
 
-/** Followers of any process, whose batches only the stored log keeps. */
+/** Followers in any process that pin batches in the stored log, not in memory. */
 export interface StoredFollowers {
   holders(): readonly Holder[];
-  /** Call before stored batches are removed. Brings `holders` up to date, without those beyond their limits. */
+  /** Call before stored batches are removed. Refreshes `holders`, leaving out followers that exceed their limits. */
   applyLimits(isOverLimit: (position: ConsumerPosition) => Promise<boolean>): Promise<void>;
 }
 

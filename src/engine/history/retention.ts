@@ -15,7 +15,7 @@ import { VersionByOffset } from './version-by-offset.js';
  */
 const SLICE = 4096;
 
-/** No row is smaller. A large write removes as many versions as it can have added, or they would pile up. */
+/** The minimum row size. It bounds the row versions that a large write added, so that trimming can keep up. */
 const ROW_BYTES_MIN = 16;
 
 /** The default number of batches between checkpoints, unless the state has more rows than that. */
@@ -69,7 +69,7 @@ export class Retention {
   /** The offset of the state that the engine started with: 0, or that of a snapshot. */
   #start = 0;
   #oldestInMemory: number;
-  /** Older row versions have erased values. They stay for views that are open, but no others are opened on them. */
+  /** Row versions before this offset contain erased values. Open views keep them, but new views cannot read them. */
   #erasedBefore = 0;
   /** The offset of the next checkpoint. Its row versions, and all later ones, stay until it is complete. */
   #nextCheckpoint = 0;
@@ -77,9 +77,9 @@ export class Retention {
   #oldestRetained: number;
   /** The size of the batches since history was last removed. */
   #untrimmedBytes = 0;
-  /** Earlier batches leave the memory unless a reader holds them. Limits on readers still count from `keep`. */
+  /** Earlier batches are evicted from memory unless pinned. Pinned bytes are still measured relative to `keep`. */
   evictedBefore = 0;
-  /** `compact` has released the batches before this one, also those outside the memory. */
+  /** `compact` has released all batches before this offset, including those that are not in memory. */
   compactedBefore = 0;
   /** True if the stored log has all batches and can be read synchronously: followers then keep none in memory. */
   isLogComplete = false;
@@ -166,7 +166,7 @@ export class Retention {
     this.#nextCheckpoint = this.#checkpointAfter(offset);
   }
 
-  /** Call when values were erased from the batches up to an offset, at which the engine no longer has them. */
+  /** Call after an erasure. `offset` is the first state in which the engine lacks the erased values. */
   eraseBefore(offset: number): void {
     this.#erasedBefore = offset;
     if (this.#nextCheckpoint < offset) this.#nextCheckpoint = this.#checkpointAfter(offset);
@@ -189,7 +189,7 @@ export class Retention {
   /**
    * Keeps the state at an offset in memory until it is released.
    *
-   * @param isExempt true if it does not count towards `pinnedBytesMax`, as the pin of a transaction does not
+   * @param isExempt true to exempt the pin from `pinnedBytesMax`, like the pin of a transaction
    */
   pinState(offset: number, label: string, isExempt = false): PinnedState {
     const pins = isExempt ? this.#transactions : this.#pins;
@@ -289,7 +289,7 @@ export class Retention {
     return this.isLogComplete ? this.#pins.oldestView : this.#pins.oldest;
   }
 
-  /** The approximate size of the batches that are kept only for readers as old as one at this offset. */
+  /** The approximate size of the batches that a reader at this offset pins beyond what `keep` retains. */
   pinnedBytesFrom(offset: number): number {
     const end = this.#oldestRetained - 1;
     return this.versions.bytesBetween(Math.max(this.versions.base, Math.min(offset, end)), end);

@@ -47,7 +47,7 @@ export function* historyOf(
   { from, to, limit, isLastEnough = false }: HistoryRead,
   pacer: Pacer,
 ): Steps<AnyRowChange[]> {
-  // First, since the versions of the row can leave the memory during a pause.
+  // Read the in-memory row versions first, because they can be trimmed while this generator is paused.
   const inMemory = Math.max(retention.oldestInMemory, retention.oldestState);
   const newer = changesInRows(table, key, retained.memory, retention, {
     from: Math.max(inMemory + 1, from),
@@ -66,7 +66,7 @@ export function* historyOf(
     const change = changeIn(batch, table, key);
     if (change === undefined) continue;
     const previous = (isLastEnough ? older.pop() : older.at(-1))?.after;
-    // Each version is decoded twice, and kept once.
+    // A change's `before` usually equals the previous `after`. Share that object to save memory.
     older.push(changeOf(batch, equalRows(previous, change.before) ? previous : change.before, change.after));
     limit?.add(sizeOf(change.after) + sizeOf(batch.meta));
   }
@@ -81,7 +81,7 @@ export function isKnownAt({ retention }: RowHistoryParts, { table, key }: RowRef
   return table.versionsOf(slot).findLast(([version]) => version <= newest)?.[1] !== undefined;
 }
 
-/** Finds the changes in a range by the versions of the row. */
+/** Finds a row's changes in a range of offsets, using its in-memory versions instead of scanning batches. */
 function changesInRows(
   table: TableState,
   key: Key,
@@ -105,7 +105,7 @@ function changesInRows(
   }
   const changes: AnyRowChange[] = [];
   for (const [offset, row] of byOffset) {
-    // An erasure leaves changes whose rows are equal.
+    // Skip an unchanged row, unless the batch lists the change: an erasure can make `before` and `after` equal.
     if (equalPlain(before, row) && changeIn(log.at(offset), table, key) === undefined) continue;
     changes.push(changeOf(log.at(offset), before, row));
     read.limit?.add();

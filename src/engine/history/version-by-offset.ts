@@ -16,7 +16,7 @@ export class VersionByOffset {
   #versions: number[] = [];
   /** The total size of all batches up to and including each one. */
   #bytes: number[] = [];
-  /** The batches that complete a step of overhead, each with the total of the earlier steps. */
+  /** An entry for each batch at which another `OVERHEAD_STEP` accumulated, with the overhead counted before it. */
   #overheadSteps: { readonly offset: number; readonly before: number }[] = [];
   #countedOverhead = 0;
   #uncountedOverhead = 0;
@@ -58,7 +58,7 @@ export class VersionByOffset {
     return BATCH_BYTES * (this.head + 1 - offset) + this.bytesBetween(offset - 1, this.head) + overhead;
   }
 
-  /** @param bytes what limits count: rows and events */
+  /** Records a new batch. @param bytes the size of its rows and events, which is what limits count */
   push(version: number, bytes: number, overheadBytes = 0): void {
     this.#totalMemory += BATCH_BYTES + bytes + overheadBytes;
     this.#bytes.push(this.#bytes.at(-1)! + bytes);

@@ -27,8 +27,8 @@ export class ChunkedArray<A> {
   }
 
   /**
-   * Reads `count` values. Four per step take fewer instructions, so that more cache misses overlap. Destructuring the
-   * indexes would take more.
+   * Reads the values at `count` indexes. The loop is unrolled four times, so that more cache misses overlap. It avoids
+   * destructuring, which would add instructions.
    */
   read(indexes: Int32Array, count: number, into: (A | undefined)[]): void {
     const chunks = this.#chunks;

@@ -9,7 +9,7 @@ import { encodePrefix } from './tree/key-prefix.js';
 import { OrderedTree } from './tree/ordered-tree.js';
 import type { UniqueConflict, TableIndex } from './table-index.js';
 
-/** Receives the entry removed last. */
+/** A scratch buffer for the most recently removed entry. */
 const removedEntry = new EntryArray(1);
 
 /** Estimated bytes per entry outside the tree: a key of two parts, its position, and the row's list of entries. */
@@ -146,7 +146,7 @@ export class ExpressionIndex implements TableIndex, EntryKeyReader, KeyMatcher {
     if (keys.length > 0) this.changedAt = version;
   }
 
-  /** Not deferred: the callbacks of the definition have run, and their keys would be computed again. */
+  /** Inserts immediately. Deferring the entries would mean running the index's callbacks again for their keys. */
   load(slot: number, row: Row, version: number): void {
     this.insert(slot, row, version);
   }

@@ -14,7 +14,7 @@ import { OrderedTree } from './tree/ordered-tree.js';
 import type { UniqueConflict, TableIndex } from './table-index.js';
 import { isDate } from '../../codecs/values/is-date.js';
 
-/** Receives the entry removed last. */
+/** A scratch buffer for the most recently removed entry. */
 const removedEntry = new EntryArray(1);
 
 /** The rows of a table, by slot. */
@@ -41,7 +41,7 @@ export class FieldIndex implements TableIndex, EntryKeyReader, KeyMatcher {
   possibleDuplicates: number[] | undefined;
 
   /**
-   * @param shape that of the rows
+   * @param shape the shape of the rows
    * @param hashed true to look up keys by hash, as every unique index but the primary one needs
    */
   constructor(
@@ -122,7 +122,7 @@ export class FieldIndex implements TableIndex, EntryKeyReader, KeyMatcher {
   }
 
   checkKeyLength(): void {
-    // The number of fields is fixed.
+    // Nothing to check, because all keys have the same number of fields.
   }
 
   needsUpdate(_slot: number, before: Row | undefined, after: Row | undefined): boolean {
@@ -189,7 +189,7 @@ export class FieldIndex implements TableIndex, EntryKeyReader, KeyMatcher {
   }
 
   #hashOf(row: Row): number {
-    // A search for conflicts is usually followed by a write of the row.
+    // Cache the last hash, because a uniqueness check is usually followed by a write of the same row.
     if (this.#hashedRow === row) return this.#rowHash;
     this.#hashedRow = row;
     this.#rowHash = hashFields(row, this.#fields, this.width);

@@ -2,7 +2,7 @@ import { MemoirError, show } from '../../platform/errors.js';
 import type { Row } from '../../codecs/definitions/index-definition.js';
 import type { MaintainedIndex, TableIndex, UnfinishedIndex } from './table-index.js';
 
-/** Decides which indexes readers get, where that depends on more than their names. */
+/** Resolves index names for readers when availability varies, as with indexes added or dropped at run time. */
 export interface IndexLookup {
   find(name: unknown, offset: number): TableIndex;
   assertNotDropped(index: TableIndex): void;
@@ -80,7 +80,7 @@ export class IndexRegistry {
     return this.#lastUpdated;
   }
 
-  /** Reads the entries that a write to a slot is likely to remove. The result has no meaning. */
+  /** Prefetches the index entries that a write to a slot is likely to remove. The result is meaningless. */
   prefetch(slot: number, isDeletion: boolean): number {
     const indexes = isDeletion ? this.#maintained : this.#lastUpdated;
     let sum = 0;

@@ -5,7 +5,7 @@ import type { Leaves } from './tree/leaves.js';
 
 // Fills the cache of a tree whose refs are the slots of rows.
 
-/** Larger trees get no new lists: with a million entries, ranges are no faster with them. */
+/** Larger trees cache no further leaves. With a million entries, the cache does not speed up range scans. */
 const ENTRIES_MAX = 250_000;
 
 const slots = new Int32Array(LEAF_SIZE);
@@ -13,7 +13,7 @@ const slots = new Int32Array(LEAF_SIZE);
 /**
  * The current rows of a leaf in key order, if it is cached or worth caching.
  *
- * @param index that of the leaf in the directory
+ * @param index the leaf's position in the directory
  * @param wanted how many entries the caller is about to read
  */
 export function cachedRows(

@@ -32,7 +32,7 @@ export interface TableIndex {
   keysOf(row: Row): readonly Key[];
   /** The slot of the current row with this key, without primary key, or −1. Unique indexes only. */
   findSlot(key: Key): number;
-  /** A key of the row that the row of another slot has too. Unique indexes only. */
+  /** Finds a row in another slot that shares a key with `row`. Unique indexes only. */
   findConflict(slot: number, row: Row): UniqueConflict | undefined;
   /** Computes and checks a row's keys, for the methods below. Throws `MissingValue` or `KeyInvalid`. */
   prepare(row: Row): void;
@@ -44,7 +44,7 @@ export interface TableIndex {
   remove(slot: number, row: Row, version: number, since: number): void;
   /** Adds entries for the row that is now in the slot. */
   insert(slot: number, row: Row, version: number): void;
-  /** As `insert`, for a load, which is never undone. The entries take little time until someone reads the index. */
+  /** Like `insert`, for a bulk load, which is never rolled back. May defer the work until the index is read. */
   load(slot: number, row: Row, version: number): void;
   /** Removes the entries that `insert` added, without history. */
   undoInsert(slot: number, row: Row): void;

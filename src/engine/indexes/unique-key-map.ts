@@ -49,7 +49,7 @@ export class UniqueKeyMap {
     for (let at = hash & mask; ; at = (at + 1) & mask) {
       const ref = pairs[2 * at + 1]! - 1;
       if (ref === -1) return -1;
-      // Compared first: V8 would discard code that was compiled before the first equal hash.
+      // Evaluated on every probe. Otherwise V8 would deoptimise this loop at the first matching hash.
       const isAllowed = ref !== except && ref >= 0;
       if (pairs[2 * at] === hash && isAllowed && (key === undefined || this.hasKey(ref, key))) return ref;
     }

@@ -21,8 +21,8 @@ export function applyBatch(engine: Engine, { offset, changes }: Pick<AnyBatch, '
 }
 
 /**
- * Returns a batch with the rows that it will replace in the present state. The log has them as the program that wrote
- * the batch knew them, and other definitions may have given them other fields, defaults or migrated values.
+ * Returns the batch with each `before` taken from the current state. The logged `before` reflects the writer's
+ * definitions, so it can differ in its fields, defaults or migrated values.
  */
 export function withReplacedRows(engine: Engine, batch: AnyBatch): AnyBatch {
   const changes = batch.changes.map((change) => {
@@ -32,7 +32,7 @@ export function withReplacedRows(engine: Engine, batch: AnyBatch): AnyBatch {
     const { table: name, key, kind, after } = change;
     return { table: name, key, kind, before, after };
   });
-  // No spread: `createBatch` says why.
+  // The fields are listed instead of spread; see `createBatch` for the reason.
   const { offset, at, id, hasGeneratedId, meta, events, sequences } = batch;
   return createBatch({ offset, at, id, hasGeneratedId, meta, changes, events, sequences });
 }
@@ -63,7 +63,7 @@ function slotFor(table: TableState, primaryKey: Key, offset: number, { key, befo
   const slot = table.slotOf(primaryKey);
   const present = before === undefined && slot >= 0 ? table.rows.at(slot) : undefined;
   const { isMigrated = false, aliases } = table.definition;
-  // `addTable` inserts the rows that were kept for its table once more.
+  // With an alias, an equal row is not a conflict, because `addTable` reinserts the rows kept for its table.
   if (present !== undefined && (isMigrated || (aliases.length > 0 && !equalFields(present, after!))))
     throw duplicateKeyError(table.name, key, offset, isMigrated ? [] : aliases);
   return slot;

@@ -19,7 +19,10 @@ export function createPrimaryIndex(table: IndexedTable): TableIndex {
   return createIndex(table, plan);
 }
 
-/** A `FieldIndex` needs immutable keys. Definitions keep their identity, which `hasSameDefinitions` compares. */
+/**
+ * Creates a `FieldIndex` if the keys are immutable fields, and otherwise an `ExpressionIndex`. Reuses the `plan` object
+ * where possible, because `hasSameDefinitions` compares by identity.
+ */
 export function createIndex(table: IndexedTable, plan: IndexDefinition): TableIndex {
   const { name, definition } = table;
   const position = { table: name, index: plan.name };

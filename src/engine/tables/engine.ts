@@ -28,7 +28,7 @@ export class Engine {
   /** The number of writes made by `load`. */
   #loaded = 0;
   #floor = 0;
-  /** False during a change of several steps, and from then on if one was interrupted. */
+  /** False during a multi-step mutation. It stays false if an exception interrupts the mutation. */
   isIntact = true;
   /** Reports the warnings of reads and writes. An engine that only repeats the work of a store is silent. */
   warn: Warn = () => {};
@@ -56,7 +56,7 @@ export class Engine {
     return this.#tables.reduce((sum, table) => sum + table.rowCountAt(Infinity), 0);
   }
 
-  /** The current row with the primary key of another one. */
+  /** Returns the current row that has the same primary key as `row`. */
   readonly currentRow = (name: string, row: Row): Row | undefined => {
     const table = this.#byName.get(name);
     return table?.rowByKey(table.keyOf(row));
@@ -92,7 +92,7 @@ export class Engine {
 
   /** Starts a transaction. @throws `Defect` if an earlier change was interrupted, and what `checkStack` throws */
   begin(): void {
-    // The caller must be able to end the transaction.
+    // Check up front that enough stack is free to end the transaction later.
     checkStack(this);
     if (!this.isIntact) throw inconsistentState();
     assert(this.#rollbackLog.length === 0, 'the previous transaction has ended');
@@ -188,7 +188,7 @@ export class Engine {
       const isFirst = rollbackLog.previousAt(position) < 0;
       if (isFirst ? before !== after : !equalRows(before, after)) changes.push(make(table, before, after));
     }
-    // The log keeps the list. A growing array has room for 17 elements or more, and a copy has no spare room.
+    // Copy the array to drop its spare capacity, because the log retains it.
     return changes.slice();
   }
 
@@ -236,7 +236,7 @@ export class Engine {
     return false;
   }
 
-  /** Does some of this work. Call between transactions. */
+  /** Does a slice of the pending index maintenance (see `isBehind`). Call between transactions. */
   catchUp(): void {
     for (const { registry } of this.#tables) {
       for (const { history, tree } of registry.maintained) {

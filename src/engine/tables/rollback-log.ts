@@ -14,7 +14,7 @@ const SINCE = 1;
 const KIND = 2;
 const PREVIOUS = 3;
 
-/** How many of the newest kinds are compared with a write before it gets a new one. */
+/** The number of recent kinds (see `#tables`) that are searched for a match before a write adds a new kind. */
 const KINDS_SEARCHED = 8;
 
 /**
@@ -26,8 +26,8 @@ export class RollbackLog<T> {
   #numbers = new Float64Array(CAPACITY_MIN << WRITE_BITS);
   readonly #befores: (Row | undefined)[] = [];
   /**
-   * By *kind* of write: the table, and the list of indexes whose entries changed. A transaction has few kinds, and two
-   * references less per write save memory in large ones.
+   * A *kind* of write is a table plus the indexes that changed. These two arrays are indexed by kind. A transaction has
+   * few kinds, so storing a kind number instead of two references per write saves memory.
    */
   readonly #tables: (T | undefined)[] = [];
   readonly #changed: (readonly MaintainedIndex[] | undefined)[] = [];
@@ -104,7 +104,7 @@ export class RollbackLog<T> {
   /** Removes the newest write. */
   pop(): void {
     this.#length--;
-    // So that the row can be collected.
+    // Clear the reference, so that the row can be garbage-collected.
     this.#befores[this.#length] = undefined;
   }
 

@@ -3,10 +3,10 @@ import type { Row } from '../../codecs/definitions/index-definition.js';
 import type { FieldShape, Shape } from '../../codecs/shapes/shape.js';
 
 /**
- * Reads the memory of a block of rows, and returns false if one may be missing.
+ * Prefetches a block of rows into the CPU cache. Returns false if a row may be missing.
  *
- * Rows lie in memory in the order of their insertion, so a scan has cache misses for each one. Those of a short loop
- * overlap; those of the caller's loop hardly do.
+ * Rows lie in memory in insertion order, so a scan has a cache miss for each row. In this tight loop the misses
+ * overlap, whereas in the caller's loop they hardly would.
  */
 export type Prefetch = (rows: readonly (Row | undefined)[], from: number, to: number) => boolean;
 
@@ -14,7 +14,7 @@ export type Prefetch = (rows: readonly (Row | undefined)[], from: number, to: nu
 const LINE_WORDS = 8;
 const HEADER_WORDS = 3;
 
-/** To read a field, V8 checks the row's class, which is in the first cache line. */
+/** Creates a `Prefetch` for a shape. Any field read also loads the first cache line, for V8's hidden class check. */
 export function prefetchFor(shape: Shape): Prefetch {
   const names = shape.kind === 'record' ? namesToRead(shape.fields) : [];
   return (names.length === 0 ? undefined : generatePrefetch(names)) ?? prefetchHeaders;
@@ -33,8 +33,8 @@ function namesToRead(fields: readonly FieldShape[]): readonly string[] {
 function generatePrefetch(names: readonly string[]): Prefetch | undefined {
   const isMissing = (row: string): string =>
     names.map((name) => `${row}[${JSON.stringify(name)}] === undefined`).join(' || ');
-  // Four per step take fewer instructions, so that more cache misses overlap. So does reading a missing row, which
-  // throws, instead of testing for one.
+  // Fewer instructions let more cache misses overlap. So the loop is unrolled four times, and catches the error from a
+  // missing row instead of testing each row.
   const code = `(rows, from, to) => {
     let missing = 0;
     let i = from;
@@ -49,13 +49,13 @@ function generatePrefetch(names: readonly string[]): Prefetch | undefined {
     }
     return missing === 0;
   }`;
-  // V8 discards the compiled code of callers when another function takes the place of the one that it has inlined.
+  // Share the function between tables, because V8 deoptimises a caller when an inlined callee changes.
   return generateShared<Prefetch>(code, {});
 }
 
 function prefetchHeaders(rows: readonly (Row | undefined)[], from: number, to: number): boolean {
   let missing = 0;
-  // The check for numbers is the shortest one that reads the header of a row.
+  // The `typeof` test is the cheapest way to load a row's object header into the CPU cache.
   for (let i = from; i < to; i++) if (rows[i] === undefined || typeof rows[i] === 'number') missing++;
   return missing === 0;
 }

@@ -28,7 +28,7 @@ export class RowSize {
   }
 }
 
-/** Begins to keep the size of all rows, unless it is kept already. Call between transactions. */
+/** Starts tracking the total size of the rows, unless it is already tracked. Call between transactions. */
 export function measureRows(size: RowSize, rows: Iterable<readonly [number, Row | undefined]>): void {
   if (size.isMeasured) return;
   size.isMeasured = true;

@@ -150,7 +150,7 @@ export class RowVersions {
       let i = 0;
       while (i < LINKS - 1 && times[(at << TIME_BITS) + WRITTEN + 1 + i]! > version) i++;
       position = this.#previous(position, links[(at << LINK_BITS) + PREVIOUS + i]!);
-      // This is the one; checking when it was written would be another cache miss.
+      // The linked version is known to be visible, so skip reading its write time, which would be a cache miss.
       if (i < LINKS - 1) return position === 0 ? undefined : this.rowAt(position);
     }
     return undefined;
@@ -164,7 +164,7 @@ export class RowVersions {
     return versions.reverse();
   }
 
-  /** Links an old version to the previous one, and to all but the last of those that one links to. */
+  /** Links the version at `position` to its predecessor `newest`, and copies all but the last of that one's links. */
   #link(position: number, newest: number): void {
     const to = this.#chunkOf(position);
     const from = this.#chunkOf(newest);
@@ -189,7 +189,7 @@ export class RowVersions {
       return CHAINED;
     }
     const versions = this.versionsOf(newest);
-    // Most may have been dropped.
+    // No chain is needed if trimming has left only a few versions.
     if (versions.length <= LINEAR_MAX / 2) return versions.length;
     const chain = new VersionChain<Row>();
     for (const [version, row] of versions) chain.push(version, row);

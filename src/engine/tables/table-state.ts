@@ -105,14 +105,14 @@ export class TableState implements KeyMatcher {
     return this.#slotByKey.find(this.#hashOf(key), key);
   }
 
-  /** As `slotOf`, for a row to write: reads the memory that this needs, so that the cache misses overlap. */
+  /** Like `slotOf`, but also prefetches the memory that the write will need, so that the cache misses overlap. */
   slotToWrite(key: Key, isDeletion: boolean): number {
     const likely = this.#slotByKey.find(hashKey(key), undefined);
     if (likely < 0) return -1;
     const row = this.rows.at(likely);
     const text = this.#slotByKey.lastStringOf(likely);
     const sum = this.#numbers[likely << SLOT_BITS]! + this.#newestWrites[likely]!;
-    // The check for numbers reads the header of the row.
+    // The `typeof` test only serves to prefetch the row's object header.
     sink[0] = sum + this.registry.prefetch(likely, isDeletion) + (typeof row === 'number' ? 0 : (text?.length ?? 0));
     return this.#slotByKey.hasKey(likely, key) ? likely : this.slotOf(key);
   }
@@ -156,7 +156,7 @@ export class TableState implements KeyMatcher {
   }
 
   rowAt(slot: number, version: number): Row | undefined {
-    // Always read: its cache miss overlaps the next one, and V8 discards code at the first use of a new branch.
+    // Read the current row unconditionally, to overlap its cache miss and to avoid a V8 deoptimisation.
     const current = this.rows.at(slot);
     if (version >= this.#newestVersion || this.#numbers[slot << SLOT_BITS]! <= version) return current;
     return this.#oldVersions.visibleAt(this.#numbers[(slot << SLOT_BITS) + NEWEST_OLD]!, version);
@@ -174,7 +174,7 @@ export class TableState implements KeyMatcher {
     this.prefetch(into, 0, count);
   }
 
-  /** Reads the memory of rows that a scan is about to return. */
+  /** Prefetches the rows that a scan is about to return. */
   prefetch(rows: readonly (Row | undefined)[], from: number, to: number): void {
     if (!this.#prefetch(rows, from, to)) assert(!rows.includes(undefined), 'a visible entry has a visible row');
   }
@@ -277,7 +277,7 @@ export class TableState implements KeyMatcher {
     return this.#oldVersions.firstReplaced <= floor;
   }
 
-  /** Drops up to `rowsMax` of them, and frees slots that become empty; returns the number dropped. */
+  /** Drops up to `rowsMax` such old row versions, and frees slots that become empty; returns the number dropped. */
   trimRows(floor: number, rowsMax: number): number {
     let dropped = 0;
     for (; dropped < rowsMax && this.canTrimRows(floor); dropped++) {
@@ -317,7 +317,7 @@ export class TableState implements KeyMatcher {
   }
 
   #hashOf(key: Key): number {
-    // A lookup is usually followed by a write of the same key.
+    // Cache the last hash, because a lookup is usually followed by a write of the same key.
     if (this.#hashedKey === key) return this.#keyHash;
     this.#hashedKey = key;
     this.#keyHash = hashKey(key);

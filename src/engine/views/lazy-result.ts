@@ -15,7 +15,7 @@ const LAZY = [Scan, ScanIterator, ProtectedScan, ProtectedIterator, UntypedTable
 /**
  * Throws if a result would read the view after it is closed.
  *
- * @param last the result before: items that it has too were checked then
+ * @param last the previous result; items shared with it are already checked, and are skipped
  */
 export function checkNotLazy(value: unknown, last?: unknown, depth = 0): void {
   if (typeof value !== 'object' || value === null || depth > DEPTH_MAX) return;

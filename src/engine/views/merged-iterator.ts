@@ -3,7 +3,7 @@ import { compareKeys, type Key } from '../../codecs/keys/key.js';
 import { ScanFilter } from './filter.js';
 import type { RowIterator, ScanPlan } from './scan-iterator.js';
 
-/** Rows in the order of an index, of which some are left out. */
+/** A peekable iterator over rows in index order, which skips hidden rows. */
 class Source {
   readonly #rows: RowIterator;
   readonly #isHidden: (row: Row) => boolean;

@@ -12,7 +12,7 @@ export function tokenAfter(last: Key, { lineage, offset }: ReadContext): PageTok
   return { lineage, offset, key: toBase64Url(encodeKey(last)) };
 }
 
-/** The part of a scan's range that follows a token, even a forged one. @throws `LineageChanged`, `TokenInvalid` */
+/** Narrows a scan's range to after a token. A forged token cannot widen it. @throws `LineageChanged`, `TokenInvalid` */
 export function intervalAfter(token: PageToken, { interval, reverse }: ScanPlan, context: ReadContext): KeyInterval {
   const parts = keyOfToken(token, context);
   const bound: RangeBound = { parts, side: reverse ? -1 : 1, isPrefix: false };

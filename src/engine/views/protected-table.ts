@@ -29,7 +29,7 @@ export class ProtectedScan implements Iterable<Row> {
     return #watcher in this ? scanAsJson(this.#watcher) : {};
   }
 
-  /** `console.log` shows what this returns in its place. */
+  /** Makes `console.log` show the wrapped scan. */
   [INSPECT](): object {
     return #rows in this ? this.#rows : {};
   }
@@ -73,7 +73,7 @@ export function withProtectedTables<C extends new (...args: never[]) => object>(
   return Object.defineProperty(Protected, 'name', { value: Base.name }) as unknown as C;
 }
 
-/** Rows without Dates and bytes are frozen, which is enough. */
+/** Wraps a table to protect its rows. Rows without Dates or bytes need no wrapper, because they are frozen. */
 function protectTable(table: UntypedTableReader): UntypedTableReader {
   return table.hasMutableValues ? new Proxy(table, { get: protectedMember }) : table;
 }

@@ -66,7 +66,7 @@ export class ScanIterator implements RowIterator {
   #keys: Key[] = [];
   #filled = 0;
   #at = 0;
-  /** Where the rows end that can be returned without a test: the end of the block, or 0 if there is a filter. */
+  /** The end of the rows that `next` can return on its fast path: the end of the block, or 0 with a filter. */
   #ready = 0;
   #blockSize: number;
   /** The number of rows still to read, and, if there is a filter, the number still to return. */
@@ -101,7 +101,7 @@ export class ScanIterator implements RowIterator {
   next(): IteratorResult<Row, undefined> {
     this.#context.assertOpen();
     const value = this.#at < this.#ready ? this.#block[this.#at++] : this.#advance();
-    // A single literal: V8 does not allocate it for loops into which it inlines this method, but would allocate two.
+    // Keep a single object literal: V8 avoids allocating it when it inlines this method, but not if there are two.
     return { done: value === undefined, value } as IteratorResult<Row, undefined>;
   }
 

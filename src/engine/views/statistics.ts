@@ -6,8 +6,8 @@ import type { TableState } from '../tables/table-state.js';
 import type { ReadContext } from './read-context.js';
 
 /**
- * Marks a range whose bounds may continue with the primary key, as the entries of an index do. It is registered,
- * because the command line plans reads on the views of a program's own copy of memoir.
+ * Marks a range whose bounds may include primary key parts after the index key. It uses `Symbol.for`, because the CLI
+ * plans reads on views from the program's own copy of memoir.
  */
 export const WITH_PRIMARY_KEY = Symbol.for('memoir.withPrimaryKey');
 
@@ -17,7 +17,7 @@ export interface TableStatistics {
   readonly rows: number;
   /** The limit of a strict store, or Infinity. */
   readonly filterRows: number;
-  /** The indexes that the view can read, the primary one first. The same list never has other indexes. */
+  /** The indexes that the view can read, the primary one first. The array is never mutated. */
   readonly indexes: readonly { readonly plan: IndexDefinition }[];
   /** The number of entries that a scan of a range visits, in logarithmic time. */
   entries(index: this['indexes'][number], range: AnyRange): number;

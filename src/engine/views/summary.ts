@@ -12,7 +12,7 @@ const MORE = { [INSPECT]: () => '...' };
 /**
  * Returns an object that `console.log` shows as `name { … }`, with the caller's colors and depth. Never throws.
  *
- * @param parts return the fields; the first that throws ends the list with the code of its error
+ * @param parts functions that return fields to show; if one throws, its error code is shown and the rest are skipped
  */
 export function summary(name: string, ...parts: readonly (() => object)[]): object {
   // oxlint-disable-next-line typescript/no-extraneous-class -- Only its name matters.

@@ -250,7 +250,7 @@ export class UntypedTableReader {
   protected findIn(index: TableIndex, key: readonly unknown[]): Row | undefined {
     const { context, table } = this;
     const { name, width, fold } = index.plan;
-    // The hash table has only the newest state, and only whole keys.
+    // Fall back to a scan for past states and for keys of unknown width, which the hash table cannot look up.
     if (width === 0 || index.changedAt > context.version) return this.first(name, { prefix: key });
     context.assertOpen();
     const folded = toKey(key, index.place).map(fold);
@@ -313,7 +313,7 @@ export class UntypedTableReader {
     return step.done === true ? undefined : step.value;
   }
 
-  /** Each step skips to the longest prefix that is still possible, so there are at most as many steps as prefixes. */
+  /** Finds the row whose key is the longest prefix of `text`. Each seek skips to the longest remaining candidate. */
   #longest(index: TableIndex, head: Key, text: string): Row | undefined {
     let high: RangeBound = prefixInterval([...head, text]).high;
     for (;;) {

@@ -2,8 +2,8 @@ import type { TableDefinition } from '../../codecs/definitions/table.js';
 
 export const DEFINITION_OF = Symbol.for('memoir.definitionOf');
 
-/** A view, also of another copy of memoir. */
+/** A view that exposes its table definitions. It may come from another copy of memoir. */
 export interface HasDefinitions {
-  /** Works even if the rows of the table are not up to date. */
+  /** Returns a table's definition, even if the table's rows are not up to date. */
   [DEFINITION_OF](table: string): TableDefinition | undefined;
 }

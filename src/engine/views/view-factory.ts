@@ -20,7 +20,7 @@ export interface ViewFactoryParts {
   readonly reclaimer: Reclaimer;
 }
 
-/** What the finalizer of a view releases. Until it has run, that state keeps the whole store in memory. */
+/** Holds the state that a view's finalizer releases. Until then, that state keeps the whole store in memory. */
 interface Finalized {
   state: PinnedState | undefined;
 }
@@ -34,9 +34,9 @@ export class ViewFactory implements Listener {
   readonly #parts: ViewFactoryParts;
   /** An unused view with its readers and iterators, which keeps their hidden classes: see v8-hidden-classes.ts. */
   shapes: readonly unknown[] = [];
-  /** Extension point: returns a state whose row versions are no longer in memory. Without it, there are none such. */
+  /** Extension point: rebuilds a state whose row versions have left memory. If unset, all states stay in memory. */
   olderState: ((offset: number, pacer: Pacer) => Steps<PinnedState>) | undefined;
-  /** Extension point: gives a new view its check, which throws if a table is not up to date at an offset. */
+  /** Extension point: creates a new view's `checkTable`, which throws if a table is not up to date at an offset. */
   tableCheck: (() => (table: string, offset: number) => void) | undefined;
   /** Extension point: waits for the batches of a shared log, or of the source of a background projection. */
   catchUp: ((pacer: Pacer) => Promise<void>) | undefined;
@@ -72,7 +72,7 @@ export class ViewFactory implements Listener {
     if (this.#now?.view.offset !== this.#parts.log.head) this.#now = undefined;
   }
 
-  /** A closed store can still be read. It refers to its newest view, whose finalizer would therefore never run. */
+  /** Disarms the newest view's finalizer. A closed store keeps that view, so the finalizer would leak the store. */
   end(): void {
     this.#isClosed = true;
     if (this.#now !== undefined) this.#now.finalized.state = undefined;
@@ -147,7 +147,7 @@ export class ViewFactory implements Listener {
   #keepShapes(): void {
     const { engine, classes } = this.#parts;
     const view = this.#viewOn({ version: 0, offset: 0, tables: engine.tables, release: () => {} });
-    // The readers of all tables have the same classes.
+    // One table is enough, because the readers of all tables have the same hidden classes.
     const scans = [...engine.tables.keys()].slice(0, 1).map((name) => view.reader(name).scan());
     this.shapes = [new classes.View(view), scans, scans.map((scan) => scan[Symbol.iterator]())];
   }
@@ -161,13 +161,13 @@ export class ViewFactory implements Listener {
     return new PinnedView(this.#parts.engine, state, this.#parts.log.lineage, reads);
   }
 
-  /** Watches the view, not the facade: table readers and iterators that are still in use refer to the view only. */
+  /** Releases the state when the view is garbage-collected. Watching the facade would miss readers still in use. */
   #releasedWhenDropped(view: PinnedView, finalized: Finalized): ViewFacade {
     this.#parts.reclaimer.watch(view, () => finalized.state?.release());
     return this.#facadeOf(view);
   }
 
-  /** True if batches up to a time may not have arrived yet. Batches can have the same time. */
+  /** True if batches dated up to `time` may be missing. That includes the newest time, as timestamps can repeat. */
   mayBeBehind(time: number): boolean {
     if (this.lacksBatches !== undefined) return this.lacksBatches(time);
     return this.catchUp !== undefined && !this.#isClosed && time >= this.#parts.retention.times.newest;

@@ -15,7 +15,7 @@ export interface PinnedState {
   readonly offset: number;
   /** These may not be the engine's tables: a restore replaces them, and rebuilt states have their own. */
   readonly tables: Engine['tables'];
-  /** Set for a state whose rows differ from those that its tables have at the version. */
+  /** Overrides the table reader, for a state whose rows differ from those in `tables` at `version`. */
   readonly readerOf?: (table: TableState, context: ReadContext) => UntypedTableReader;
   release(): void;
 }

@@ -11,7 +11,7 @@ export interface Abort {
  */
 const listeners = new WeakMap<Abort, { readonly acts: Set<() => void>; readonly listener: () => void }>();
 
-/** Calls `act` when a signal aborts that has not yet. Returns a function that stops listening. */
+/** Calls `act` when a signal aborts, but not if it already has. Returns a function that stops listening. */
 export function onAbort(signal: Abort | undefined, act: () => void): () => void {
   if (signal === undefined) return () => undefined;
   const { acts, listener } = listeners.get(signal) ?? listenTo(signal);
@@ -33,7 +33,7 @@ function listenTo(signal: Abort): { readonly acts: Set<() => void>; readonly lis
   return { acts, listener };
 }
 
-/** As an `AbortController` and its signal, but without a `DOMException` for each abort: its stack takes some 20 µs. */
+/** A lightweight `AbortController` and signal. It creates no `DOMException`, whose stack takes about 20 µs. */
 export class Cancellation implements Abort {
   aborted = false;
   readonly #listeners = new Set<() => void>();

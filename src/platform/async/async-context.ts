@@ -34,7 +34,7 @@ function emptyScopes(): (() => AsyncResource) | undefined {
     if (Resource === undefined) return undefined;
     const create = (): AsyncResource => new Resource('memoir');
     const root = create();
-    // This module may be loaded during a request, and Node has no public way to leave all contexts.
+    // Clear the context by hand: this module may load during a request, and Node has no public API to leave it.
     for (const key of Object.getOwnPropertySymbols(root))
       if (CONTEXT_KEYS.includes(key.description)) Reflect.set(root, key, undefined);
     // Work never runs in `root` itself: up to Node 22, `run` and `enterWith` write to the current resource.

@@ -2,7 +2,7 @@
 // inspected. These checks ignore such errors, because a warning must not change the outcome of the callback.
 import { isObservable } from 'rxjs';
 
-/** The key of a function on the promise of a consumer's handler. The consumer calls it if it ends first. */
+/** The key of a cancel function on a handler's promise. A consumer calls it if it stops before the handler ends. */
 export const CANCEL = Symbol.for('memoir.cancel');
 
 /** True for `Left` as the module `Either` of fp-ts declares it. */

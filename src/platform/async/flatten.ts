@@ -1,6 +1,6 @@
 /**
- * Iterates over the items of lists that arrive one by one. An async generator would do the same with three promises for
- * each item, which take longer than reading a small one.
+ * Flattens an async sequence of lists into their items. It is not an async generator, which would create three promises
+ * per item, at a higher cost than reading a small item.
  */
 export function flatten<A>(lists: AsyncGenerator<readonly A[], void, undefined>): AsyncIterableIterator<A, undefined> {
   return new FlatIterator(lists);

@@ -8,7 +8,7 @@ export async function settlesWithin(ms: number, promise: Promise<unknown>, wait 
   try {
     return await Promise.race([promise.then(settled, settled), wait(ms, ended).then(() => false)]);
   } finally {
-    // A timer would keep the process alive.
+    // Cancel the timer, which would keep the process alive.
     ended.abort();
   }
 }

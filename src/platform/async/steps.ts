@@ -2,8 +2,8 @@ import { assert } from '../assert.js';
 import { isThenable } from './promises.js';
 
 /**
- * Work that is written once, and runs with promises or without: a generator that yields each promise that it waits for.
- * Babel does the same with https://github.com/loganfsmyth/gensync.
+ * Code that can run synchronously or asynchronously: a generator that yields each promise that it waits for. Babel does
+ * the same with https://github.com/loganfsmyth/gensync.
  */
 export type Steps<A> = Generator<unknown, A, unknown>;
 
@@ -22,7 +22,7 @@ export function* settled<A>(value: A): Steps<Awaited<A>> {
   return (RESULT in value ? value[RESULT] : yield value) as Awaited<A>;
 }
 
-/** @param check is called after each wait; what it throws is thrown in the steps */
+/** Runs steps asynchronously. @param check called after each wait; its errors are thrown into the generator */
 export async function runSteps<A>(steps: Steps<A>, check?: () => void): Promise<A> {
   let step = steps.next();
   while (step.done !== true) {
@@ -39,7 +39,7 @@ export async function runSteps<A>(steps: Steps<A>, check?: () => void): Promise<
   return step.value;
 }
 
-/** Runs steps that wait for no promise, before it returns. */
+/** Runs steps to completion synchronously. They must not yield. */
 export function runStepsNow<A>(steps: Steps<A>): A {
   const step = steps.next();
   assert(step.done === true, 'synchronous work waits for no promise');
@@ -47,10 +47,10 @@ export function runStepsNow<A>(steps: Steps<A>): A {
 }
 
 /**
- * The rest of steps that were started by hand.
+ * Resumes a generator that the caller has already started.
  *
- * @param step the result of their last `next`
- * @param check is called after each wait; what it throws is thrown in the steps
+ * @param step the result of the last call of `steps.next`
+ * @param check called after each wait; its errors are thrown into the generator
  */
 export function* continued<A>(steps: Steps<A>, step: IteratorResult<unknown, A>, check?: () => void): Steps<A> {
   let last = step;

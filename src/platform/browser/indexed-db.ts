@@ -101,7 +101,7 @@ export function answerTo<A>(request: Request<A>): Promise<A> {
 export class IndexedDb<V> {
   readonly #name: string;
   readonly #names: readonly string[];
-  /** A frozen page does not handle `versionchange`, so its connection would block the tab that deletes the database. */
+  /** Drops the connection on freeze: a frozen page ignores `versionchange`, and would block deleting the database. */
   readonly #page = new PageLifecycle(() => this.#connection && this.#drop(this.#connection));
   /** Undefined once it is closed or lost. */
   #connection: Connection | undefined;
@@ -129,7 +129,7 @@ export class IndexedDb<V> {
     }
   }
 
-  /** False also if the browser cannot list its databases. */
+  /** True if the database exists. Returns false if the browser cannot list its databases. */
   static async exists(name: string): Promise<boolean> {
     const all = await host.indexedDB?.databases?.().catch(() => undefined);
     return all?.some((one) => one.name === name) === true;
@@ -172,7 +172,7 @@ export class IndexedDb<V> {
     }
   }
 
-  /** Transactions that have begun still end. */
+  /** Closes the database. Transactions that have already begun still finish. */
   close(): void {
     this.#isOpen = false;
     if (this.#connection !== undefined) this.#drop(this.#connection);
@@ -180,7 +180,7 @@ export class IndexedDb<V> {
   }
 
   async #runUntilCommitted<A>(mode: Mode, work: Work<V, A>, names: readonly string[]): Promise<A> {
-    // A write does not wait: only running its work shows whether it can be committed at once.
+    // Only reads wait for the page to resume. A write is tried immediately, as it can commit if it is synchronous.
     if (mode === 'readonly' && this.#page.isSuspended) await this.#page.resumed;
     let losses = 0;
     for (;;) {
@@ -271,7 +271,7 @@ async function run<A>(tx: Transaction, work: () => A | Promise<A>, page: PageLif
   } catch (error) {
     end(tx, 'abort');
     const mayBeStored = await isCommitted;
-    // When IndexedDB aborts a transaction, its requests fail only with `AbortError`.
+    // Prefer `tx.error`, because the requests of an aborted transaction report only a generic `AbortError`.
     return { type: 'failed', error: tx.error ?? error, mayBeStored };
   }
 }

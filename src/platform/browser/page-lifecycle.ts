@@ -24,7 +24,7 @@ export class PageLifecycle {
 
   readonly #onFreeze: () => void;
 
-  /** @param onFreeze is called when Chromium is about to stop running the page, whose code has nothing left to do */
+  /** @param onFreeze called just before Chromium freezes the page */
   constructor(onFreeze: () => void) {
     this.#onFreeze = onFreeze;
     // `freeze` and `resume` are fired at the document and do not bubble, so the window must capture them.

@@ -1,6 +1,6 @@
 /**
- * The first whole number from `from` on for which a condition holds, which also holds for all greater ones. Returns
- * `end`, without asking, if there is none before it.
+ * Returns the first integer in [from, end) for which `holds` is true, or `end` if there is none. The predicate must be
+ * monotonic, and is never called with `end`.
  */
 export function binarySearch(from: number, end: number, holds: (number: number) => boolean): number {
   let low = from;

@@ -1,4 +1,4 @@
-/** A set in the order of insertion that also knows an item with the lowest offset. Offsets must not change. */
+/** An insertion-ordered set with fast access to the item with the lowest offset. Offsets must not change. */
 export class OffsetHeap<A extends { readonly offset: number }> {
   /** A binary heap, and the position of each item in it. */
   readonly #heap: A[] = [];
@@ -29,7 +29,7 @@ export class OffsetHeap<A extends { readonly offset: number }> {
     this.#positions.clear();
   }
 
-  /** Puts an item into a free position, or further up or down where it belongs. */
+  /** Places an item in the vacant position `free`, and sifts it up or down to restore the heap order. */
   #place(item: A, free: number): void {
     const heap = this.#heap;
     let at = free;
@@ -39,7 +39,7 @@ export class OffsetHeap<A extends { readonly offset: number }> {
       this.#put(heap[parent]!, at);
       at = parent;
     }
-    // An item that has moved up is already before its children.
+    // Sift down only if the item has not moved up.
     while (at >= free && 2 * at + 1 < heap.length) {
       let child = 2 * at + 1;
       if (child + 1 < heap.length && heap[child + 1]!.offset < heap[child]!.offset) child++;

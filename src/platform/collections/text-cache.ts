@@ -1,5 +1,5 @@
 /**
- * Keeps the results of a pure function for all stores of a process, by a text that contains its whole input. Values
+ * A process-wide LRU cache for the results of a pure function, keyed by a string that encodes its whole input. Values
  * must never change, and must not refer to a store or to rows. See ADR 053.
  */
 export class TextCache<V extends object> {
@@ -8,7 +8,7 @@ export class TextCache<V extends object> {
   readonly #lengthMax: number;
   #length = 0;
 
-  /** @param lengthMax the limit for the total length of the keys, with which the size of the values grows */
+  /** @param lengthMax the limit on the total length of the keys, which is a proxy for the size of the values */
   constructor(lengthMax = 1 << 20) {
     this.#lengthMax = lengthMax;
   }

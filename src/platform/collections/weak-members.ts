@@ -6,7 +6,8 @@ const NEW_MAX = 8;
  * A set that does not keep its members in memory.
  *
  * A `WeakRef` holds its target until the current job ends (ECMAScript, AddToKeptObjects), so a loop that creates stores
- * would keep them all. So only the last few members are held until the next turn. Others must be added again.
+ * would keep them all. New members therefore get their `WeakRef` in the next turn of the event loop. Until then, only
+ * the last few are remembered, and the others must be added again.
  */
 export class WeakMembers<A extends object> {
   readonly #new = new Set<A>();

@@ -1,9 +1,9 @@
-/** Longer functions, of about a hundred fields, are not generated: V8 takes long to optimise them, or does not. */
+/** The maximum length of generated code, about a hundred fields. V8 optimises longer functions slowly or never. */
 const CODE_MAX = 2 ** 15;
 
 /**
  * Compiles an expression, such as a function made for a table, whose accesses V8 can then optimise for the rows of that
- * table. Returns undefined where code generation is forbidden, so every caller has a way without it.
+ * table. Returns undefined where code generation is forbidden, so every caller needs a fallback.
  *
  * It does not try in browsers: a Content Security Policy may forbid it, and would report each attempt.
  *
@@ -26,7 +26,7 @@ export function generate<A>(code: string, scope: Readonly<Record<string, unknown
 /** The functions of `generateShared`, by their code. */
 const shared = new Map<string, unknown>();
 
-/** A program that defines ever new tables should not fill the memory. */
+/** Limits the cache, so that a program that keeps defining new tables does not leak memory. */
 const SHARED_MAX = 1000;
 
 /**

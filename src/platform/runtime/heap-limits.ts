@@ -5,10 +5,10 @@ const MIB = 2 ** 20;
 /** The limit that is assumed in a runtime without `node:v8`, such as a browser. */
 const ASSUMED_BYTES = 2 ** 31;
 
-/** The rest of a container's memory is left for code, stacks and the young generation. */
+/** The share of a container's memory that the heap may use. The rest is for code, stacks and the young generation. */
 const CONTAINER_SHARE = 0.8;
 
-/** From 80 % on, V8 ends a process that mostly collects garbage (`IsIneffectiveMarkCompact` in src/heap/heap.cc). */
+/** Below the 80 % at which V8 aborts a process that mostly runs GC (`IsIneffectiveMarkCompact`, src/heap/heap.cc). */
 const NEARLY_FULL = 0.75;
 
 /** The largest default of the young generation, that of Node 24: in bytes, and as a share of the whole heap. */
@@ -23,7 +23,7 @@ export interface HeapLimits {
   readonly external: number;
 }
 
-/** Undefined if the runtime lacks the function, or a permission for it. */
+/** Calls `read` with Node's `process`. Returns undefined if the runtime lacks the API, or the permission for it. */
 export function fromNode<A>(read: (node: NodeJS.Process) => A): A | undefined {
   const { process } = globalThis as { readonly process?: Partial<NodeJS.Process> };
   try {
@@ -51,15 +51,16 @@ export function v8HeapLimit(): number | undefined {
   return fromNode((node) => node.getBuiltinModule('node:v8').getHeapStatistics().heap_size_limit) || undefined;
 }
 
-/** NaN if the flag is not set. The last one counts (https://nodejs.org/api/cli.html#node_optionsoptions). */
+/** Reads a numeric flag; NaN if unset. The last one wins (https://nodejs.org/api/cli.html#node_optionsoptions). */
 function flagValue(node: NodeJS.Process, name: string): number {
   const flags = [node.env['NODE_OPTIONS'], ...node.execArgv].join(' ').replaceAll('_', '-');
   return Number([...flags.matchAll(new RegExp(`-${name}[= "]+([\\d.]+)`, 'g'))].at(-1)?.[1]);
 }
 
 /**
- * V8 does not report this limit, which ends the process. A setting counts only if it agrees with the total: a program
- * can change `NODE_OPTIONS` after its start, and flags that a worker does not see override its `resourceLimits`.
+ * Infers the old generation's limit, at which V8 aborts the process, but which it does not report. A setting is trusted
+ * only if it fits `total`: a program can change `NODE_OPTIONS` after it starts, and flags that a worker does not see
+ * override its `resourceLimits`.
  */
 function oldGenerationLimit(node: NodeJS.Process, total: number, memory: number): number {
   const worker = node.getBuiltinModule('node:worker_threads').resourceLimits;
@@ -75,7 +76,7 @@ function oldGenerationLimit(node: NodeJS.Process, total: number, memory: number)
     2048 * MIB,
     memory / 2,
   ];
-  // Node may round a percentage differently.
+  // Allow 1 MiB of slack, because Node may round a percentage differently.
   const youngMax = Math.max(young, YOUNG_BYTES_MAX) + MIB;
   const found = candidates.find((old) => old > 0 && old < total && total - old <= youngMax);
   return Math.floor(found ?? total - Math.min(YOUNG_BYTES_MAX, YOUNG_SHARE_MAX * total));

@@ -5,21 +5,21 @@ import type { GCProfiler } from 'node:v8';
 import { platform } from '../platform.js';
 import { fromNode, isBun, readHeapLimits, v8HeapLimit, type HeapLimits } from './heap-limits.js';
 
-/** Collections are recorded from this share of a nearly full heap on, and read at least at this interval, in ms. */
+/** GC profiling starts at this fraction of the `nearlyFull` limit. The profile is read at least every `READ_MS`. */
 const RECORDED_FROM = 2 / 3;
 const READ_MS = 1000;
 
 /**
- * Shares of the heap limit. V8 ends a process after four close collections that leave `FULL` in use
+ * Shares of the heap limit. V8 ends a process after four back-to-back collections that leave `FULL` in use
  * (`CheckIneffectiveMarkCompact` in src/heap/heap.cc). At `FULL_WITH_GARBAGE`, memoir forces a collection.
  */
 const FULL = 0.8;
 const FULL_WITH_GARBAGE = 0.9;
 
-/** V8 counts collections as close if they take 60 % of the time. A gap is this many times their length. */
+/** The wait between forced collections, as a multiple of their duration. It keeps GC time below V8's 60 % limit. */
 const COLLECTION_GAP = 3;
 
-/** An object lies within one page of 256 KiB, so two of 86 KiB leave a third unused. From 128 KiB, it has its own. */
+/** The worst waste per used byte: a 256 KiB page holds only two 86 KiB objects. Those from 128 KiB get their own. */
 const WASTE_MAX = 0.5;
 
 /** Gets V8's `gc` without `--expose-gc`. The flag only affects contexts that are created while it is set. */
@@ -42,7 +42,7 @@ export interface HeapReading {
   readonly nearlyFull?: { readonly live: number } | undefined;
 }
 
-/** Only the size after a full collection tells live data from garbage. `GCProfiler` has it without a wait. */
+/** Monitors the heap. Live data are known only after a full GC, whose result `GCProfiler` reports synchronously. */
 class Heap {
   #limits: HeapLimits | undefined;
   #gc: NodeJS.GCFunction | undefined;
@@ -61,7 +61,7 @@ class Heap {
     return (this.#limits ??= readHeapLimits()).heap;
   }
 
-  /** Takes microseconds, except close to the limit. A heap that cannot be measured is never nearly full. */
+  /** Measures the heap, in microseconds unless it is near the limit. An unmeasurable heap is never nearly full. */
   read(): HeapReading {
     return fromNode((node) => this.#read(node)) ?? { used: 0 };
   }
@@ -72,7 +72,7 @@ class Heap {
     if (platform.elapsed() < this.#nextCollection) return fromNode((node) => this.#measure(node).used < usedMax)!;
     const live = fromNode((node) => this.#collectAbove(node, usedMax));
     if (live === undefined || live + bytes < FULL * this.limit) return true;
-    // The caller now drops what has filled the heap, so the windows need not shrink for it.
+    // Clear `nearlyFull`: the caller now drops the data that filled the heap, so the windows need not shrink.
     this.#stopRecording();
     this.#nearlyFull = undefined;
     return false;
@@ -84,7 +84,7 @@ class Heap {
     const { used, overflow } = this.#measure(node);
     const recorded = this.#stopRecording();
     if (recorded !== undefined) this.#nearlyFull = { live: recorded + overflow };
-    // V8 plans its collections by the sizes of objects, so it can run out of pages before the next one.
+    // Force a collection. V8 schedules its own by object sizes, so fragmentation can exhaust its pages first.
     if (used >= FULL_WITH_GARBAGE * this.limit && (this.#nearlyFull?.live ?? 0) < nearlyFull) {
       const live = this.#collectAbove(node, FULL_WITH_GARBAGE * this.limit);
       if (live !== undefined) this.#nearlyFull = { live };
@@ -93,7 +93,7 @@ class Heap {
     if (used >= RECORDED_FROM * nearlyFull) {
       this.#profiler = new v8.GCProfiler();
       this.#profiler.start();
-      // The profiler's records grow until it is stopped.
+      // Schedule another read, because the profiler's records grow until it is stopped.
       this.#cancelTimer = platform.after(READ_MS, this, (self) => self.read());
     }
     return { used, nearlyFull: this.#nearlyFull };
@@ -108,7 +108,7 @@ class Heap {
     return after && after.heapStatistics.usedHeapSize + Math.round(this.#oldSpace.waste * (old?.spaceUsedSize ?? 0));
   }
 
-  /** Returns the size of the live data, if it takes a full collection to get below this many bytes. */
+  /** Collects garbage if at least `bytes` are in use. Returns the live size if that took a full collection. */
   #collectAbove(node: NodeJS.Process, bytes: number): number | undefined {
     if (this.#measure(node).used < bytes) return undefined;
     const gc = (this.#gc ??= fromNode(garbageCollector));
@@ -119,7 +119,7 @@ class Heap {
     const end = platform.elapsed();
     const { used } = this.#measure(node);
     const isFull = used >= FULL * this.limit;
-    // The second collection is allowed at once, for a smaller read after a refusal.
+    // Throttle only after two collections in a row leave the heap full, so a refused read can be retried smaller.
     if (isFull && this.#wasFull) this.#nextCollection = end + COLLECTION_GAP * (end - start);
     this.#wasFull = isFull;
     return used;
@@ -134,7 +134,7 @@ class Heap {
     const overflow = Math.max(0, statistics.external_memory - this.#limits!.external);
     const old = v8.getHeapSpaceStatistics().find((space) => space.space_name === 'old_space')!;
     const { space_size: size, space_used_size: used } = old;
-    // V8 adds pages when the gaps in its pages are too small. Gaps that a collection has left can be filled again.
+    // Raise the waste estimate only if V8 has added pages. Gaps that a collection has left can still be reused.
     const hasGrown = size > this.#oldSpace.size && used > this.#oldSpace.used;
     const waste = Math.min((size - used) / Math.max(1, used), hasGrown ? WASTE_MAX : this.#oldSpace.waste);
     this.#oldSpace = { size, used, waste };
@@ -150,7 +150,7 @@ export function knownHeapLimit(): number | undefined {
   return isBun() || v8HeapLimit() !== undefined ? readHeapLimits().heap : undefined;
 }
 
-/** The share of the limit for the default windows together, and for each queue while the heap is nearly full. */
+/** The share of the heap limit for all default windows combined, and for each queue if the heap is nearly full. */
 export const HEAP_SHARE = 1 / 16;
 
 /** True if a queue that takes this many bytes must stop growing. */

@@ -69,9 +69,9 @@ function restoreInterval(): void {
 }
 
 /**
- * Runs work that calls many pure functions, and replaces the globals once for all of them, which takes longer than most
- * folds. Between the calls, the replacements behave like the originals. A call that fails restores them, so that error
- * handlers see the originals. The work must not call subscribers.
+ * Runs work that calls many pure functions. It replaces the globals only once, because replacing them costs more than
+ * most folds. Between the calls, the replacements behave like the originals. A call that fails restores them, so that
+ * error handlers see the originals. The work must not call subscribers.
  */
 export function sharingGuard<A>(work: () => A): A {
   if (depth + intervalDepth > 0 || shared !== undefined) return work();
@@ -114,7 +114,7 @@ function guarded<A>(name: string, run: () => A, replace: () => void, restore: ()
   throw own.violation;
 }
 
-/** Runs a function as it is, and passes `listener` the name of each global that it uses and `purely` would refuse. */
+/** Like `purely`, but reports the name of each impure global to `listener` instead of throwing. */
 export function watchPurity<A>(run: () => A, listener: (global: string) => void): A {
   const outer = onImpure;
   onImpure = listener;

@@ -4,16 +4,16 @@ import { MemoirError } from '../errors.js';
 /** Arguments of the call in `checkStack`. Each takes 8 bytes of its frame. */
 const FRAME_SLOTS = 6144;
 
-/** Calls that run a loop, and its length. See `checkStack`. */
+/** The number of initial `checkStack` calls that run its warm-up loop, and the length of that loop. */
 const COLD_CALLS = 5000;
 const LOOP_LENGTH = 2000;
 
 /** Firefox. No other engine has this global. */
 const isSpiderMonkey = 'InternalError' in globalThis;
-/** There, one in this many of the first calls passes the arguments. */
+/** In Firefox, one in this many warm-up calls of `checkStack` really calls `receive`. */
 const PASS_EVERY = 100;
 
-/** How many causes of an error are looked at: it can be its own cause. */
+/** Limits the walk along `cause`, which can form a cycle. */
 const CAUSES_MAX = 100;
 
 let calls = 0;
@@ -72,7 +72,7 @@ function receive(...args: readonly number[]): void {
   assert(args.length === FRAME_SLOTS, 'the stack guard has its whole frame');
 }
 
-/** The same as `checkStack`, for work that can also be done later. */
+/** Like `checkStack`, but returns false instead of throwing. For work that can be postponed. */
 export function hasStack(token: object): boolean {
   try {
     // With a direct call, transactions near the stack limit fail to end in JavaScriptCore (seen in WebKitGTK 2.50).

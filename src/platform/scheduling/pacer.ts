@@ -2,12 +2,12 @@ import type { Abort } from '../async/abort.js';
 
 /** Tells `Steps` whether they may wait, and when to let other work run: `if (pacer.isDue()) yield pacer.pause()`. */
 export interface Pacer {
-  /** Ends a wait of the work for other processes. */
+  /** Aborts the work while it waits for other processes. */
   readonly signal?: Abort | undefined;
   /** True if the work must not wait for a promise. */
   readonly isSync: boolean;
   isDue(): boolean;
-  /** Rejects if the work is to end. */
+  /** Lets other work run. Rejects if this work has been cancelled. */
   pause(): Promise<void>;
 }
 

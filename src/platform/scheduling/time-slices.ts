@@ -1,6 +1,6 @@
 import type { Pacer } from './pacer.js';
 
-/** How long work may block the event loop at a time, in ms, unless it has a reason for another length. */
+/** The default time for which work may block the event loop, in ms. */
 export const SLICE_MS = 8;
 
 /** The functions of the platform that sliced work needs. */
@@ -39,7 +39,7 @@ export function fairScheduler(
 
 /**
  * A scheduler that skips pauses, so that work in short slices does not starve on a busy event loop. After a pause, the
- * work goes on for a third of its length, but not for more than `maxMs`.
+ * work goes on for a third of that pause's duration, but not for more than `maxMs`.
  */
 export function proportionalScheduler({ elapsed, pause }: Scheduler, maxMs: number): Scheduler {
   let until = -Infinity;
@@ -56,12 +56,12 @@ export function proportionalScheduler({ elapsed, pause }: Scheduler, maxMs: numb
 export interface SliceOptions {
   /** How long the work may block the event loop, in ms. */
   readonly ms?: number;
-  /** When the work should pause. By default, 60 % are left for a long last step, compilation and garbage collection. */
+  /** The time after which to pause. Default: 40 % of `ms`, leaving room for a long last step, compilation and GC. */
   readonly dueMs?: number;
-  /** The clock is read once in up to this many steps, and at each step after some that took longer than `slowMs`. */
+  /** The most steps between two clock readings. If a stride takes longer than `slowMs`, it is reset to one step. */
   readonly strideMax?: number;
   readonly slowMs?: number;
-  /** Is called after each pause, and throws if the work is to end. */
+  /** Called after each pause. It throws to cancel the work. */
   readonly check?: () => void;
 }
 
@@ -106,7 +106,7 @@ export class TimeSlice implements Pacer {
 /** The tasks of `inSlices` that have begun and not ended. */
 let tasks = 0;
 
-/** While there are such tasks, background work gets one in so many turns of the event loop. */
+/** While `inSlices` tasks are running, background work gets only one in this many turns of the event loop. */
 const TURNS = 16;
 
 /**

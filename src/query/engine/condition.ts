@@ -79,7 +79,7 @@ function compileLeaf(condition: Membership | Comparison): Test<unknown> {
 
 function compileIn(read: ValueReader, values: readonly Value[]): Test<unknown> {
   const [first] = values;
-  // `===` does not find Dates, bytes and NaN.
+  // `===` cannot match Dates, bytes or NaN, so those are compared by their ids.
   const isStrictlyComparable = typeof first !== 'object' && !Number.isNaN(first);
   if (values.length === 1 && isStrictlyComparable) return (row) => read(row) === first;
   const ids = new Set(values.map(idOf));

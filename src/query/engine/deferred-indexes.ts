@@ -40,7 +40,7 @@ function* complete({ meter }: Run, { tree }: TableIndex): Steps<void> {
   while (tree.hasDeferred) yield* meter.runShared!(() => tree.catchUp());
 }
 
-/** A unique key is found in a hash table, which is always complete. */
+/** The indexes whose trees a plan scans. Unique lookups use a hash table, which has no deferred entries. */
 function scannedIndexes(plan: Plan): readonly string[] {
   if (plan.kind === 'union') return plan.of.flatMap(scannedIndexes);
   if (plan.kind === 'join') return scannedIndexes(plan.lookup);

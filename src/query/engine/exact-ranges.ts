@@ -40,7 +40,7 @@ export function filtersOf({ where }: Read): readonly Condition[] {
   return conjunctsOf(where).filter((part) => part.kind !== 'custom' || part.alwaysHolds !== true);
 }
 
-/** Undefined if no index decides the whole condition, and has the order of the read. */
+/** Finds an index scan that satisfies the whole condition and the order of a read; undefined if there is none. */
 export function exactRangesOf(read: Read, table: TableStatistics): ExactRanges | undefined {
   const filters = filtersOf(read);
   for (const { scan, position } of scansFor(read, table)) {
@@ -52,7 +52,7 @@ export function exactRangesOf(read: Read, table: TableStatistics): ExactRanges |
   return undefined;
 }
 
-/** A row can be in the ranges of several elements, so there must be only one. */
+/** Exact ranges on an `each` index. Only a single element qualifies, because several could match the same row. */
 function onElement(scan: Scan, [some, another]: readonly Condition[]): ExactRanges | undefined {
   const [prefix, secondPrefix] = scan.prefixes;
   if (some?.kind !== 'some' || another !== undefined || prefix?.length !== 1 || secondPrefix !== undefined)
@@ -73,7 +73,7 @@ function onFields(
   const others = filters.filter((filter) => !onFixed.includes(filter));
   const bounds = exactBounds(scan.bounds, [...named, ...definition.primaryKey][fixed.length]!, others);
   if (bounds === undefined) return undefined;
-  // All rows of a range have the same values in these fields, so its prefix can be tested in their place.
+  // The prefix fixes these fields for all rows of a range, so test the prefix once instead of each row.
   const test = compileCondition({ kind: 'and', of: onFixed });
   const matches = (prefix: Key): boolean =>
     onFixed.length === 0 || test(Object.fromEntries(fixed.map((field, i) => [field, prefix[i]])));

@@ -24,7 +24,7 @@ export function explain(view: object, selection: Selection, label = ''): readonl
   return [...explainRead(view, readOf(selection), label), ...steps.map(indent)];
 }
 
-/** Undefined if the measures need the rows. */
+/** Explains measures that are computed from indexes alone. Returns undefined if the rows must be read. */
 function explainIndexMeasures(view: object, selection: Selection, group: Grouping): string[] | undefined {
   return compilePlanner(
     selection,

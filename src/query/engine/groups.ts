@@ -14,7 +14,7 @@ import { compareValues, compilePath, idOf, idOfAll, withoutNegativeZero } from '
 export interface Accumulator {
   /** With the sign −1, removes a value that was added; `min` and `max` cannot do that. */
   add(value: unknown, sign: 1 | -1): void;
-  /** Takes a count, a minimum or a maximum in place of the values that have it. Only while it holds no values. */
+  /** Initialises an empty accumulator with a precomputed count, minimum or maximum. */
   startFrom(result: unknown): void;
   result(): unknown;
 }
@@ -139,7 +139,7 @@ function compileGroupKey({ column, by }: GroupKey): ColumnReader {
 }
 
 export interface Group {
-  /** A period is the number of its first ms, which is faster to look up than a Date. */
+  /** The group's key. A period is stored as its start time in ms, which is faster to look up than a Date. */
   readonly key: readonly unknown[];
   /** One accumulator for each measure. */
   readonly accumulators: readonly Accumulator[];
@@ -157,7 +157,7 @@ export function groupRow({ keys, measures }: Grouping, { key, accumulators }: Gr
   return Object.fromEntries([...keys, ...measures].map(({ name }, i) => [name, values[i]]));
 }
 
-/** Groups by the id of one part of their key: maps for the next part, or for the last part, the groups themselves. */
+/** A trie with one level for each part of the group key. The last level holds the groups. */
 type GroupTrie = Map<unknown, GroupTrie | Group>;
 
 /** The memory of a key or a measure of a group, in bytes. */
@@ -197,7 +197,7 @@ export class Aggregation {
     this.#newAccumulators = () => measures.map(({ kind }) => accumulatorFor(kind));
   }
 
-  /** The keys of the groups that a row belongs to. It follows all links, so that `add` is not suspended afterwards. */
+  /** The keys of a row's groups. Also resolves the row's links first, so that `add` cannot throw `Suspended`. */
   keysOf(row: Row, run: Run): readonly (readonly unknown[])[] {
     for (const read of this.#linkReaders) read(row, run);
     const key = this.#keyOf(row, run);
@@ -220,7 +220,7 @@ export class Aggregation {
   }
 
   emptyGroup(key: readonly unknown[], run: Run): Group {
-    // The id of several values is a text with all of them.
+    // The id of a composite key is a string that copies all its values, so count each of them.
     const keyBytes = key.reduce<number>(
       (sum, value) => sum + (key.length > 1 ? 3 * lengthOf(value) : copiedBytes(value)),
       0,
@@ -232,7 +232,7 @@ export class Aggregation {
 
   /** Adds a row to the measures of a group; with the sign −1, removes it. */
   add(group: Group, row: Row, run: Run, sign: 1 | -1): void {
-    // The link readers may be suspended, which must not happen between two measures.
+    // Resolve links first: they may throw `Suspended`, which must not leave the measures partly updated.
     for (const read of this.#linkReaders) read(row, run);
     for (const read of this.#distinctReaders) {
       const bytes = sign * (ENTRY_BYTES + copiedBytes(read(row, run)));
@@ -279,7 +279,7 @@ export class Aggregation {
     return [...groups.values()];
   }
 
-  /** Looks up each part of the key by itself, so that a row of a known group needs no list or text for its key. */
+  /** Finds or creates a row's group. Walking the trie avoids allocating a key if the group already exists. */
   #findOrAddGroup(trie: GroupTrie, groups: Group[], row: Row, run: Run): Group {
     const readers = this.#keyReaders;
     const last = readers.length - 1;

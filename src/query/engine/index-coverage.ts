@@ -9,7 +9,7 @@ import { isComparison } from './comparisons.js';
 import { conjunctsOf } from './condition.js';
 import type { Read } from './plan-types.js';
 
-/** A condition that only key parts can meet, and no missing value. */
+/** A condition that an index can serve: its operands are valid key parts, so a missing value never matches. */
 export type KeyCondition = Membership | Comparison;
 
 /** The conditions that can narrow a scan, for a field of the index. */
@@ -83,7 +83,7 @@ function conditionsOnFields(index: IndexDefinition, read: Read, table: TableDefi
   return sparse && !named.every(isInEveryMatch) ? [] : [conditionsOn];
 }
 
-/** Different elements may meet two `some` conditions, so each is an alternative of its own. */
+/** Returns one alternative per `some` condition. They cannot be combined, as different elements may meet them. */
 function conditionsOnElement({ named, skipsNull }: IndexDefinition, read: Read): ConditionsOn[] {
   return conjunctsOf(read.where).flatMap((part) => {
     if (part.kind !== 'some' || topLevelField(part.path) !== named[0]) return [];

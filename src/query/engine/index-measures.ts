@@ -58,7 +58,7 @@ export function compileIndexMeasures(source: Source, grouping: Pick<Grouping, 'k
   };
 }
 
-/** There is a plan only if indexes give all measures, because a pass over the rows for one also gives the rest. */
+/** Plans to compute measures from indexes alone. All must qualify, since a row scan for one also gives the rest. */
 export function compilePlanner(
   source: Source,
   { keys, measures }: Pick<Grouping, 'keys' | 'measures'>,
@@ -113,7 +113,7 @@ function counter(reader: UntypedTableReader, ranges: ExactRanges): PlannedMeasur
   };
 }
 
-/** Takes the value from the row at one end of each range. */
+/** Finds a minimum or maximum by reading only the first or last row of each range. */
 function extremeFinder(
   reader: UntypedTableReader,
   ranges: ExactRanges,

@@ -7,10 +7,10 @@ import { conditionsFor, isLowerCase, topLevelField, type ConditionsOn, type KeyC
 import type { IndexScan, Plan, PrefixPart, Read } from './plan-types.js';
 import { idOf } from './values.js';
 
-/** Lists in several fields of an index multiply. Beyond this many ranges, the later fields are left to the filter. */
+/** The limit on ranges from the cross product of several `in` lists. Beyond it, later fields are only filtered. */
 const RANGES_MAX = 1000;
 
-/** A lookup reads its ranges again for each key, so a long list is left to the filter. */
+/** The limit on ranges for a join lookup, which rereads them for each key. Longer `in` lists are only filtered. */
 const LOOKUP_RANGES_MAX = 64;
 
 /** Finding the start of a range takes about as long as reading this many rows. */
@@ -51,7 +51,7 @@ export function scansFor(read: Read, { indexes, definition }: TableStatistics): 
         return scan === undefined ? [] : { scan, position };
       }),
     );
-    // Lists that multiply would take far more memory than their query, for as long as that is live.
+    // Do not cache scans with many ranges: a live query would hold their memory for its whole lifetime.
     if (scans.every(({ scan }) => scan.prefixes.length <= LOOKUP_RANGES_MAX)) byIndexes.set(indexes, scans);
   }
   return scans;
@@ -68,7 +68,7 @@ function estimateRows(scan: Scan, read: Read, table: TableStatistics, index: Ind
   return rows;
 }
 
-/** The key is not known yet: assume that its first part leaves a hundredth of the rows, and each other one a fifth. */
+/** Estimates the rows per lookup, assuming a selectivity of 1/100 for the first key part and 1/5 for each other. */
 function guessLookupRows(tableRows: number, prefixLength: number): number {
   return tableRows / 20 / 5 ** prefixLength + 1;
 }
@@ -114,20 +114,20 @@ function scanOf(
   return { kind: 'scan', index: name, prefixes, bounds, isUnique, sorted, reverse };
 }
 
-/** The executor does not test rows against the key, so the index must compare each of its values exactly. */
+/** True if an index can match a join key exactly. That is required, because the executor does not recheck it. */
 function canLookUp(index: IndexDefinition, key: readonly string[]): boolean {
   const repeatsField = new Set(key).size < key.length;
   return index.kind !== 'each' && !isLowerCase(index) && !repeatsField;
 }
 
-/** Lower-casing keeps equal strings equal and a prefix a prefix, but it does not keep the order of strings. */
+/** True if an index's case suits a condition. Lower-casing preserves equality and prefixes, but not order. */
 function fitsCase(index: IndexDefinition, { kind, ignoreCase }: KeyCondition): boolean {
   return isLowerCase(index) ? kind === 'in' || kind === 'startsWith' : !ignoreCase;
 }
 
 interface Prefixes {
   readonly prefixes: IndexScan['prefixes'];
-  /** The number of parts in each. It is also known if an empty list leaves no prefix. */
+  /** The length of each prefix. It is set even if an empty `in` list leaves no prefixes. */
   readonly prefixLength: number;
 }
 
@@ -157,7 +157,7 @@ function allowedValues({ fold }: IndexDefinition, conditions: readonly KeyCondit
 
 function rangesMax(key: readonly string[], rangesSoFar: number): number {
   if (key.length > 0) return LOOKUP_RANGES_MAX;
-  // One list gives no more ranges than the query has values.
+  // A single `in` list needs no limit, because its ranges are bounded by the size of the query.
   return rangesSoFar > 1 ? RANGES_MAX : Infinity;
 }
 
@@ -204,7 +204,7 @@ function orderOf({ order = [] }: Read, fields: SortFields, prefixLength: number)
   return { sorted, reverse: reverse ?? false };
 }
 
-/** A prefix with the values of a lookup's key. */
+/** Builds a scan prefix by filling in the values of a lookup's key. */
 export function keyFor(prefix: readonly PrefixPart[], key: Key): KeyPart[] {
   return prefix.map((part) => ('at' in part ? key[part.at]! : part.value));
 }

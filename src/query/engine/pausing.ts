@@ -1,14 +1,14 @@
-// How a run pauses. Loops over rows are generators, which yield when the meter of their run says so. What is done for
-// one row is a plain function, because a generator for each row and condition would be slow.
+// How a query run pauses. Loops over rows are generators, which yield when the run's meter says so. Per-row work is
+// done in plain functions, because a generator for each row and condition would be slow.
 //
-// Such a function may follow a link, and the read of the related rows may pause. The link then keeps that read and
-// throws `Suspended`. The nearest loop catches it, yields, and calls the function for the same row again, whereupon the
-// link continues its read. So a function for one row must change nothing before it has followed all its links.
+// A per-row function may follow a link whose read of related rows needs to pause. The link then saves that read and
+// throws `Suspended`. The nearest loop catches it, yields, and calls the function again for the same row, which resumes
+// the read. So a per-row function must have no side effects until it has followed all its links.
 
 import type { Steps } from '../../platform/async/steps.js';
 import type { Comparator } from './values.js';
 
-/** Watches a run. Each method may throw to end it. */
+/** Meters the time and memory of a query run. Each method may throw to abort the run. */
 export interface RunMeter {
   /** Is called between small steps: true if the run must yield. */
   isDue(): boolean;
@@ -18,7 +18,7 @@ export interface RunMeter {
   addWork(rows: number): void;
   /** Returns the items in order: the same list, or a new one. */
   sort<A>(items: A[], compare: Comparator<A>): Steps<A[]>;
-  /** Runs a long step of the store's own work, which no limit counts, then pauses. Absent if the run cannot pause. */
+  /** Runs a step of store maintenance, exempt from the query's limits, then pauses. Absent if the run cannot pause. */
   runShared?(step: () => void): Steps<void>;
 }
 
@@ -33,7 +33,7 @@ export const UNMETERED: RunMeter = {
   },
 };
 
-/** Thrown by a function for one row that must be called again after a pause. */
+/** Thrown by a per-row function that needs to pause. The caller must yield, and then call it again. */
 export class Suspended {
   /**
    * @param until a promise to wait for, if any
@@ -69,7 +69,7 @@ export function* each<A>(meter: Pick<RunMeter, 'isDue'>, items: Iterable<A>, act
   }
 }
 
-/** What a suspended function waits for. Throws anything else again. */
+/** Returns what a caught `Suspended` waits for. Rethrows any other error. */
 export function untilOf(thrown: unknown): unknown {
   if (thrown instanceof Suspended) return thrown.until;
   throw thrown;

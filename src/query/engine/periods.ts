@@ -17,7 +17,7 @@ const ISO_8601 = new RegExp(`^${DATE}(?:[T ]${TIME} ?(?:${ZONE})?)?$`, 'i');
 /** The time at which the period of a Date, a number or an ISO 8601 string begins. Null if the value is not a time. */
 export function periodStart(period: Period, value: unknown): number | null {
   const start = startOf(period, Math.floor(timeOf(value) / DAY_MS));
-  // A Date makes NaN of a number beyond its range.
+  // Converting to a Date turns out-of-range times into NaN.
   const time = new Date(start).getTime();
   return Number.isNaN(time) ? null : time;
 }
@@ -40,14 +40,14 @@ function timeOf(value: unknown): number {
   return isDate(value) ? value.getTime() : NaN;
 }
 
-/** `Date.parse` reads a time without a zone as local, and guesses at other texts, differently in each engine. */
+/** Parses ISO 8601 to the minute. `Date.parse` would default to local time, and it differs between engines. */
 function parseToMinute(text: string): number {
   const match = ISO_8601.exec(text);
   if (match === null) return NaN;
   const [, year, month, day, hours, minutes, sign, zoneHours, zoneMinutes] = match;
   const date = new Date(0);
   date.setUTCFullYear(Number(year), Number(month) - 1, Number(day));
-  // A day such as 30 February has moved into another month.
+  // Reject days such as 30 February, which roll over into another month.
   if (date.getUTCMonth() !== Number(month) - 1) return NaN;
   const offset = (sign === '-' ? -1 : 1) * durationOf(zoneHours, zoneMinutes);
   return date.getTime() + durationOf(hours, minutes) - offset;

@@ -33,7 +33,7 @@ interface Estimate {
   readonly rows: number;
 }
 
-/** A part of a key: a value, or the position of one in the key of the lookup. */
+/** A part of a scan prefix: either a constant, or an index into the lookup's join key. */
 export type PrefixPart = { readonly value: KeyPart } | { readonly at: number };
 
 /** Reads one range of an index for each prefix. */

@@ -12,7 +12,7 @@ const SELECTIVITY = 0.1;
 const SORT_COST = 2;
 const LOOKUP_COST = 2;
 
-/** A scan that has only the first terms of the order reads on through the rows that tie: about this many times more. */
+/** The cost factor of a scan that is sorted by only the leading order terms, and so must also read all ties. */
 const TIES_FACTOR = 4;
 
 /**
@@ -61,7 +61,7 @@ function costOf(plan: Plan, { order = [], limit = Infinity }: Read, matches: num
   return startup + shareRead * (plan.rows + (needsSort ? SORT_COST * matches : 0));
 }
 
-/** False if the scan has only terms of the order that its prefix fixes, so that all rows of a range tie. */
+/** True if the scan provides an order term beyond its fixed prefix. Otherwise all rows of a range tie. */
 function isSortedPastPrefix({ prefixes, sorted }: IndexScan): boolean {
   const prefixLength = prefixes[0]?.length ?? 0;
   return sorted.some((position) => position >= prefixLength);

@@ -25,7 +25,7 @@ import type { Comparator } from './values.js';
  * @param key the values of the read's `key`; without them, or with a null, a read that has a key finds no rows
  * @param after values of the read's `order`, after which the rows begin
  * @param limit replaces the read's own
- * @param visit gets each row instead, which spares a second pass; only for a read without order and limit
+ * @param visit if given, gets each row, and none are returned; only for a read without order and limit
  */
 export type FindRows = (
   run: Run,
@@ -124,7 +124,7 @@ class Executor {
     if (run.meter.runShared !== undefined && !run.has(this)) yield* this.#planWithPauses(run);
     const planned = run.once(this, this.#plan);
     const { plan } = planned;
-    // Following a reference is the most frequent read by far, so it takes a short cut.
+    // Fast path for a single unique lookup, because following a reference is by far the most frequent read.
     if (isSingleLookup(plan) && after === undefined && visit === undefined) {
       const row = lookUp(plan, planned, keyFor(plan.prefixes[0]!, key));
       for (;;) {
@@ -258,7 +258,7 @@ function* rowsByKey(run: Run, { table, where, key }: Read): Steps<RowsByKey> {
   return byKey;
 }
 
-/** The key from which a range has rows after a cursor. Undefined if the whole range is before the cursor. */
+/** The key at which to start scanning a range, given a cursor. Undefined if the whole range is before the cursor. */
 function startOf(
   prefix: Key,
   sorted: readonly number[],
@@ -269,7 +269,7 @@ function startOf(
   for (const [term, position] of sorted.entries()) {
     const value = after[term];
     if (position < prefix.length) {
-      // All rows of the range have one value in this term. Later terms matter only if the cursor has it too.
+      // This term is constant within the range. Later terms matter only if the cursor has the same value for it.
       const ascending = compareValues(prefix[position], value);
       if (ascending === 0) continue;
       const isBeforeCursor = order[term]!.descending ? ascending > 0 : ascending < 0;

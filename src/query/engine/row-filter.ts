@@ -4,7 +4,7 @@ import { untilOf } from './pausing.js';
 import type { Run } from './run.js';
 import type { Comparator } from './values.js';
 
-/** Opens a range of rows. A plan can have many, and a limit leaves most of them unread. */
+/** Opens a range of rows lazily, because a plan can have many ranges that a limit leaves unread. */
 export type Range = () => Iterable<Row>;
 
 export interface FilterOptions {
@@ -13,14 +13,14 @@ export interface FilterOptions {
   /** Undefined if there is no cursor. */
   readonly isAfterCursor: ((row: Row) => boolean) | undefined;
   readonly limit: number;
-  /** Gets each row instead of the result. */
+  /** If set, is called with each matching row, and the rows are not collected. */
   readonly visit: ((row: Row) => void) | undefined;
   readonly hasOrder: boolean;
-  /** True if each range has the whole order, or there is none. */
+  /** True if each range is already sorted by all order terms, or the read has no order. */
   readonly isSorted: boolean;
-  /** Set if each range has only the first terms of the order: compares by those. */
+  /** Compares rows by the leading order terms. Set if the ranges are sorted by those terms only. */
   readonly compareLeading: Comparator | undefined;
-  /** The most rows that may be rejected in succession, and the error for more. */
+  /** The limit on consecutive rejected rows. `refusal` creates the error for exceeding it. */
   readonly rejectedMax: number;
   readonly refusal: () => Error;
 }
@@ -53,7 +53,7 @@ export class RowFilter {
     return this.#found;
   }
 
-  /** Reads until the range is done, or returns the pause that is due. V8 runs a loop in a generator more slowly. */
+  /** Reads a range until it ends, or returns a pause. Not a generator, because V8 runs loops in those more slowly. */
   #readSome(rows: Iterator<Row, unknown>, enough: number): { readonly until?: unknown } | undefined {
     const { run, test, isAfterCursor, visit, isSorted, compareLeading, rejectedMax } = this.#options;
     const { meter } = run;
@@ -63,7 +63,7 @@ export class RowFilter {
     this.#suspended = undefined;
     try {
       for (; (row ??= rows.next().value as Row | undefined) !== undefined; row = undefined) {
-        // In a range that has only the first terms of the order, rows that tie with the last one may still displace it.
+        // In a partly sorted range, read past the limit while rows tie with the last one: they may sort before it.
         if (compareLeading !== undefined && found.length >= enough && compareLeading(found.at(-1), row) !== 0) break;
         const isSkipped = seen?.has(row) === true || isAfterCursor?.(row) === false;
         if (!isSkipped && test(row, run)) {

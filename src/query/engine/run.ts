@@ -6,7 +6,7 @@ import type { Link } from '../checked-query.js';
 import { Suspended, UNMETERED, type RunMeter } from './pausing.js';
 import { compileKey, compilePath, idBytes, idOf, idOfAll } from './values.js';
 
-/** The reads of one state. It remembers the results of lookups, so create a new one after each write. */
+/** The context for executing queries on one state. It caches lookups, so create a new one after each write. */
 export class Run {
   readonly #kept = new Map<unknown, unknown>();
 
@@ -46,10 +46,10 @@ export const ENTRY_BYTES = 64;
 const newMap = <A>(): Map<unknown, A> => new Map();
 
 /**
- * Compiles the step from a row to something about its related rows. Rows with the same key share the result, so that
- * a run reads the related rows of a key only once. The step throws `Suspended` if that read pauses.
+ * Compiles a function that calls `find` with a row's join key. Results are cached by key, so a run reads the related
+ * rows of a key only once. The function throws `Suspended` if that read pauses.
  *
- * @param find gets no key for a row that cannot have related rows; never returns undefined
+ * @param find its key is undefined for a row that cannot have related rows; must not return undefined
  */
 export function compileLink<A>(
   { from }: Link,

@@ -13,7 +13,7 @@ import { compileLink, ENTRY_BYTES, type Run } from './run.js';
 import { compileRelatedSort, isRelatedOrder } from './sort-key.js';
 import { compileAfter, compileOrder } from './values.js';
 
-/** What a selection reads of its table. Groups and a related order need all rows, in any order. */
+/** The table read for a selection. Grouping, and sorting by related rows, need all matching rows in any order. */
 export function readOf(selection: Selection): Read {
   const { table, where, key, group, order, offset = 0, limit } = selection;
   if (group !== undefined || isRelatedOrder(order)) return { table, where, key };
@@ -31,7 +31,7 @@ export function compileRows(selection: Selection): ReadRows {
   };
 }
 
-/** Compiles the rows or groups of a selection as they are read: with the skipped ones, and not reversed. */
+/** Like `compileRows`, but neither applies `offset` nor reverses the rows of a backward page. */
 export function compileFirstRows(selection: Selection): ReadRows {
   const { group, order } = selection;
   if (group === undefined) {
@@ -85,7 +85,7 @@ export function compileResults(selection: Selection): (rows: readonly Row[], run
   return function* (rows, run) {
     if (!isProjected(selection)) return rows;
     const results: Row[] = [];
-    // The first row stands for all.
+    // Use the size of the first row as the estimate for every row.
     const bytes = rows.length && projectedBytes(selection, rows[0]!);
     yield* each(run.meter, rows, (row) => {
       const related = finders.map((find) => find(row, run));

@@ -13,7 +13,7 @@ export function isRelatedOrder(order: readonly OrderTerm[]): boolean {
   return order.some(({ column }) => column !== undefined);
 }
 
-/** Compiles the step from a row to what the paths of an order read: the row itself, unless the order is related. */
+/** Compiles a function that returns a row's sort key: the row itself, unless the order uses related rows. */
 export function compileSortKey(order: readonly OrderTerm[]): (row: Row, run: Run) => Row {
   if (!isRelatedOrder(order)) return (row) => row;
   const fields = order.map(({ path, column }) => {
@@ -32,7 +32,7 @@ export function sortKeyBytes(order: readonly OrderTerm[]): number {
   return ENTRY_BYTES * order.length;
 }
 
-/** Compiles a read that sorts all rows of `find` in a related order. */
+/** Compiles a read that sorts all rows of `find` by an order that uses related rows. */
 export function compileRelatedSort(find: ReadRows, order: readonly OrderTerm[], ownLimit: number): ReadRows {
   const sortKeyOf = compileSortKey(order);
   const compare = compileOrder(order);

@@ -60,7 +60,7 @@ export function idOfAll(values: readonly unknown[]): unknown {
   return values.length === 1 ? idOf(values[0]) : plainToJson(values.map(withoutNegativeZero));
 }
 
-/** An estimate of the memory of an id, in bytes. Most that are texts are copies of their values. */
+/** Estimates the memory of an id, in bytes. String ids are counted in full, because most are copies. */
 export function idBytes(id: unknown): number {
   return typeof id === 'string' ? 32 + 2 * id.length : 0;
 }

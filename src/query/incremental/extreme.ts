@@ -4,19 +4,19 @@ import { each, type RunMeter } from '../engine/pausing.js';
 import { compareValues, type Comparator } from '../engine/values.js';
 import { positionOf } from './sorted.js';
 
-/** How many different values are kept at first, and the factor by which that grows when all of them have left. */
+/** The initial number of distinct values to keep, and the factor by which it grows at each refill. */
 const CAPACITY = 16;
 const GROWTH = 4;
 
 const descending: Comparator = (a, b) => compareValues(b, a);
 
 /**
- * The minimum or maximum of a group whose rows come and go. It keeps the best few values, without gaps and with their
- * counts. When all of those have left and the group may have others, it is drained: the caller must refill it.
+ * Maintains a group's minimum or maximum as rows are added and removed. It keeps the few lowest or highest distinct
+ * values, with counts. If all of those are removed while others may exist, it is *drained*, and must be refilled.
  */
 export class Extreme implements Accumulator {
   readonly #compare: Comparator;
-  /** The best different values in order, and how many rows have each. */
+  /** The lowest (for `min`) or highest (for `max`) distinct values, in order, and the row count of each. */
   #values: unknown[] = [];
   #counts: number[] = [];
   #capacity = CAPACITY;
@@ -51,7 +51,7 @@ export class Extreme implements Accumulator {
     this.#trim();
   }
 
-  /** Other rows may have the same value. Counting too few is safe: it only drains the measure sooner. */
+  /** Starts from a known extreme, with a count of 1. Undercounting is safe: it only causes an earlier refill. */
   startFrom(best: unknown): void {
     this.#isComplete = true;
     this.add(best, 1);
@@ -64,7 +64,7 @@ export class Extreme implements Accumulator {
     this.#counts = [];
     this.#isComplete = true;
     this.#capacity *= GROWTH;
-    // In this order, each value is appended or ignored.
+    // Sort first, so that `add` only appends or ignores each value.
     yield* each(meter, yield* meter.sort(all, this.#compare), (value) => this.add(value, 1));
   }
 

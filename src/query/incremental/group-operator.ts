@@ -16,7 +16,7 @@ import { insertSorted, removeSorted } from './sorted.js';
 import type { Step } from './step.js';
 import type { QueryContext } from './tracker.js';
 
-/** An extra measure after those of a query with keys. It tells when the last row has left a group. */
+/** A hidden count that is appended to the measures of a grouped query, to detect that a group has become empty. */
 const ROW_COUNT = { name: '', kind: 'count' } as const;
 
 interface LiveGroup extends Group {
@@ -125,7 +125,7 @@ export class GroupOperator extends Operator<GroupWindow> {
     const { table, where, key } = this.selection;
     const narrowing = this.#grouping.keys.map(({ column, by }, i) => {
       const values = groups.map((group) => group.key[i]);
-      // A column is also null if the value or the related row is missing, which `in` would not find.
+      // Do not narrow by a null key, which also stands for missing values and rows that `in` would not match.
       return values.includes(null) || by !== undefined ? ALWAYS : isAmong(column, values);
     });
     const find = compileSteps({ table, key, where: { kind: 'and', of: [where, ...narrowing] } });
@@ -156,7 +156,7 @@ export class GroupOperator extends Operator<GroupWindow> {
     window.items = yield* insertSorted(meter, kept, added, this.compare);
   }
 
-  /** The item for the present measures of a group. It is the one that the group has, if they are unchanged. */
+  /** Returns the result item for a group's current measures. Reuses the existing item if they are unchanged. */
   #itemOf(group: LiveGroup): Item | undefined {
     const row = groupRow(this.#grouping, group);
     if (equalPlain(group.item?.row, row)) return group.item;

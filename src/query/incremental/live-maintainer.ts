@@ -83,7 +83,7 @@ class LiveMaintainer implements Maintainer {
     this.#offset = offset;
     if (this.#results.size === 0) return;
     const before = this.#host.viewAt(offset - 1);
-    // An erasure has overtaken the delivery, and may have changed this batch too.
+    // An erasure ran before this delivery and may have rewritten the batch, so recompute the results.
     if (before === undefined) return this.#restart([...this.#results].filter((result) => result.offset < offset));
     const step = { before: new Run(before), after: new Run(this.#host.viewAt(offset)!) };
     for (const change of changes) this.#router.route(change.table, change, step);
@@ -99,7 +99,7 @@ class LiveMaintainer implements Maintainer {
     this.#restart([...this.#results]);
   }
 
-  /** The result for a key, unless it lags. That happens while a subscriber writes, and a new one must see the write. */
+  /** The shareable result for a key, unless it is behind the head, as happens while a subscriber writes. */
   #sharedAt(key: unknown, head: number): LiveResult | undefined {
     const result = this.#shared.get(key);
     if (result === undefined) return undefined;
@@ -143,7 +143,7 @@ class LiveMaintainer implements Maintainer {
     try {
       runStepsNow(result.update(step, this.#offset));
     } catch (error) {
-      // The tables of a projection cannot be read in the state before some rebuilds and erasures.
+      // Recompute the result if a projection's previous state is unreadable, as after some rebuilds and erasures.
       if (error instanceof MemoirError && error.code === 'ProjectionStale') this.#start(result);
       else this.#fail(result, error);
     }
@@ -161,14 +161,14 @@ class LiveMaintainer implements Maintainer {
   }
 }
 
-/** Queries with equal keys share one result. A custom condition has no text, so such a selection is its own key. */
+/** Queries with equal keys share one result. Custom conditions cannot be serialized, so those match by identity. */
 function sharingKeyOf(selection: Selection): unknown {
   const text = plainToJson(selection);
   return text.includes('"kind":"custom"') ? selection : text;
 }
 
 function notifyAll(result: LiveResult): void {
-  // A subscriber may add or remove others. Those that it adds have been notified by `subscribe`.
+  // Iterate over a copy, as a subscriber may add or remove others. `subscribe` has already notified new ones.
   for (const observer of Array.from(result.observers))
     if (result.observers.has(observer)) notify(observer, result, result.offset);
 }

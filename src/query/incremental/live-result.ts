@@ -25,7 +25,7 @@ export interface StoreContext {
 /** The result of one query with its arguments, for all its subscribers. */
 export class LiveResult {
   readonly observers = new Set<Observer>();
-  /** The newest batch that was applied, or that the state had when it was read. */
+  /** The offset that the result reflects: that of the last applied batch, or of the state it was read from. */
   offset = 0;
   /** The rows of the result. A change replaces the list. */
   items: readonly Item[] = [];

@@ -19,8 +19,8 @@ export function resultObserver(sink: Sink, equal: Equality<never>): Observer {
       const isEqual = last !== undefined && equal(result.resultOf(last) as never, value as never);
       refusePromise('equal', isEqual);
       if (isEqual) {
-        // An equal list can replace the emitted one, and is faster to compare with, as it shares rows with later ones.
-        // But another `equal` may ignore small differences, which must add up against what the subscriber has.
+        // With deep equality, remember the newer list: it shares rows with later ones, so it compares faster. A custom
+        // `equal` may tolerate small differences, so it must keep comparing with the last emitted list.
         if (equal === equalPlain) last = values;
         return;
       }

@@ -45,7 +45,7 @@ export interface Window {
   items: Item[];
   /** The items whose values contain this result. */
   readonly owners: Set<Item>;
-  /** The result as its owners contain it. The parent operator sets it. */
+  /** The window's result, as embedded in the values of its owners. The parent operator sets it. */
   result: unknown;
   /** Functions that remove the routes of this window. */
   unwatch: readonly (() => void)[];

@@ -32,7 +32,7 @@ export function changesBetween(
     if (old[from]!.value !== now[to]!.value) changes.changed.push({ ...rowOf(now[to]!), to });
   };
   const { departures, arrivals } = align(old, now, compare, compareContent);
-  // A row that has left one place and arrived at another has moved.
+  // A row that is both a departure and an arrival has moved. Other arrivals were added.
   for (const to of arrivals) {
     const item = now[to]!;
     const from = departures.get(item.id);

@@ -24,7 +24,7 @@ import type { ChangedRow, Step } from './step.js';
 /** Gets the changes that pass its routes. */
 export type Watcher = (change: ChangedRow) => void;
 
-/** The end of a sequence of filters. */
+/** A node of the route trie, reached by a sequence of filters. */
 interface Node {
   watchers?: Set<Watcher>;
   /** The filters that follow, by field. */
@@ -37,7 +37,7 @@ interface Node {
 interface Branch {
   readonly read: (row: unknown, run: Run) => readonly unknown[];
   readonly readsOtherRows: boolean;
-  /** By the id of a value, or of an interval. */
+  /** The child nodes, keyed by the id of the filter's value or interval. */
   readonly nodes: Map<unknown, Node>;
   readonly intervals: IntervalTree<Node>;
 }
@@ -88,7 +88,7 @@ function nodesPassed({ read, readsOtherRows, nodes, intervals }: Branch, row: un
   try {
     values = read(row, run);
   } catch {
-    // The store refuses to read the related rows. Queries that need them get the error when they are updated.
+    // The related rows are unreadable, so pass all filters. Queries that need them get the error during their update.
     return nodes.values();
   }
   const found: Node[] = [];

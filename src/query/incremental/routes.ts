@@ -26,10 +26,10 @@ export type Route = readonly Filter[];
 /** The route that every row passes. */
 export const UNFILTERED: Route = [];
 
-/** Alternatives in several parts of an `and` multiply. Parts that would lead to more routes than this are left out. */
+/** Limits the cross product of the alternatives in an `and`. Conjuncts that would exceed it add no filters. */
 const ROUTES_MAX = 64;
 
-/** Routes of which a row that meets a condition passes at least one. Other rows may pass too. */
+/** Converts a condition to routes. Every matching row passes at least one route; other rows may pass too. */
 export function routesOf(condition: Condition): readonly Route[] {
   const conjuncts = conjunctsOf(condition);
   let routes: readonly Route[] = [rangesOf(conjuncts)];
@@ -67,7 +67,7 @@ function alternativesOf(condition: Condition): readonly Route[] {
     }
     case 'some':
       return withFields(condition.where, (field) => {
-        // A field cannot describe the elements of an array within an element.
+        // Omit the filters of a nested `some`, because `FilterField` supports only one level of arrays.
         if (field.within !== undefined) return undefined;
         return { ...field, path: condition.path, within: field.path };
       });
@@ -76,7 +76,7 @@ function alternativesOf(condition: Condition): readonly Route[] {
   }
 }
 
-/** The routes of an inner condition as seen from the outer row, without the filters for which there is no field. */
+/** The routes of a nested condition, with fields mapped by `outer`. Omits filters whose field cannot be mapped. */
 function withFields(condition: Condition, outer: (field: FilterField) => FilterField | undefined): readonly Route[] {
   return routesOf(condition).map((route) =>
     route.flatMap((filter) => {

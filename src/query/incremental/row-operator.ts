@@ -16,12 +16,12 @@ import type { Step } from './step.js';
 import type { QueryContext } from './tracker.js';
 
 interface RowWindow extends Window {
-  /** True if no row follows the items. */
+  /** True if the window holds all matching rows, with none after its last item. */
   isComplete: boolean;
 }
 
 interface RowItem extends Item {
-  /** The same as `row`, unless the order is related. */
+  /** The stored row. It differs from `row`, the sort key, only if the order uses related rows. */
   readonly stored: Row;
   readonly window: RowWindow;
   /** A window for each relation. Like `value`, it is undefined until the item is first shown. */
@@ -40,8 +40,8 @@ interface Edit {
 }
 
 /**
- * A window keeps this many spare rows, so that few removals have to read the table. Once a window has run out of them,
- * it and the others of its operator keep as many as their limit, if that is more.
+ * A window keeps this many rows beyond its limit, so that few removals have to read the table. Once a window runs out
+ * of spare rows, all windows of its operator keep up to `limit` spare rows, if that is more.
  */
 const SPARE_MIN = 4;
 
@@ -93,7 +93,7 @@ class RowOperator extends Operator<RowWindow> {
     const replaced = new Map<unknown, RowItem>();
     yield* each(run.meter, changes, ([id, { after }]) => this.#edit(edits, replaced, id, after, run));
     for (const [window, edit] of edits) yield* this.#apply(window, edit, run, replaced);
-    // Last, so that related rows which a new item shares with an old one are not read again.
+    // Release the old items last, so that related rows which they share with new items are not read again.
     for (const { removed } of edits.values()) yield* this.#releaseRelated(removed, run);
     return edits.keys();
   }
@@ -120,7 +120,7 @@ class RowOperator extends Operator<RowWindow> {
     }
   }
 
-  /** A changed row loses its old item, which goes to `replaced`, and gets a new one if it is in a window. */
+  /** Records a row's change in `edits`: moves its old item to `replaced`, and adds a new one if it is in a window. */
   #edit(
     edits: Map<RowWindow, Edit>,
     replaced: Map<unknown, RowItem>,
@@ -129,7 +129,7 @@ class RowOperator extends Operator<RowWindow> {
     run: Run,
   ): void {
     const window = this.windowOf(row, run);
-    // This may be suspended, so it comes before any change.
+    // `#itemOf` may throw `Suspended`, so call it before mutating anything.
     const item = window && this.#itemOf(window, row!, run);
     const old = this.#items.get(id);
     if (old !== undefined) {
@@ -147,7 +147,7 @@ class RowOperator extends Operator<RowWindow> {
     const last = kept.at(-1);
     const inserted: RowItem[] = [];
     yield* each(meter, added, (item) => {
-      // In an incomplete window, unknown rows may lie between the last item and a row that follows it.
+      // Skip a row that sorts after the last item of an incomplete window, because unread rows may lie between.
       if (!window.isComplete && (last === undefined || this.compare(item, last) > 0)) return;
       inserted.push(item);
       this.#items.set(item.id, item);
@@ -158,7 +158,7 @@ class RowOperator extends Operator<RowWindow> {
       this.#capacity = this.end + Math.max(this.selection.limit, SPARE_MIN);
       yield* this.#refill(window, run);
     }
-    // Without a limit and an offset, all other items are shown already, and there may be many.
+    // Without a limit or an offset, only the inserted items can lack values, so skip the others.
     const showsAll = this.end === Infinity && !this.selection.offset;
     yield* this.#computeValues(showsAll ? inserted : this.shown(window), run, replaced);
   }
@@ -174,7 +174,7 @@ class RowOperator extends Operator<RowWindow> {
   /** Reads the rows that follow the last item, until the window is full. */
   *#refill(window: RowWindow, run: Run): Steps<void> {
     const { selection } = this;
-    // Compiled for each run, as it is planned: most queries never read again, and need not hold it.
+    // Compile the read per run instead of keeping it in memory, because most queries never refill.
     const find = run.once(this, () => compileFirstRows({ ...selection, offset: 0, limit: this.#capacity }));
     const last = window.items.at(-1);
     const after = last === undefined ? selection.after : selection.order.map(({ path }) => compilePath(path)(last.row));
@@ -225,7 +225,7 @@ class RowOperator extends Operator<RowWindow> {
       window.owners.add(owner);
       windows.push(window);
     }
-    // A copy has no spare capacity.
+    // Copy the array to drop its spare capacity.
     return windows.slice();
   }
 

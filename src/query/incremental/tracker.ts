@@ -43,7 +43,7 @@ export interface QueryContext {
 /** Visits the rows whose related rows have changed in a way that the query can see. */
 type LinkTracker = (step: Step, visit: (row: Row) => void) => Steps<void>;
 
-/** Each link repeats the routes of its parent, so a part of the parent's condition with more is left out of those. */
+/** A parent's conjunct with more routes than this is not used to route its links, as each link repeats them. */
 const PARENT_ROUTES_MAX = 16;
 
 export class Tracker {
@@ -83,13 +83,13 @@ export class Tracker {
     this.#links = links;
   }
 
-  // A closure of the constructor would hold all its variables, and the first view with them.
+  // Defined outside the constructor, where a closure would keep the initial view alive.
   readonly watcher: Watcher = (change) => {
     const isNeeded = this.#context.schedule();
     if (isNeeded) this.#changes.set(this.idOf(changedRow(change)), change);
   };
 
-  /** Adds a row that is part of the result, unless the batch has written it. */
+  /** Marks an unwritten row of the result as changed. Does nothing if the batch has already changed the row. */
   touch(id: unknown, row: Row): void {
     if (!this.#changes.has(id)) this.#changes.set(id, { before: row, after: row });
   }
@@ -166,7 +166,7 @@ function trackLink(
       if (equalPlain(parts[0], parts[1])) return;
       for (const part of parts) if (part?.key !== undefined) keys.set(idOfAll(part.key), part.key);
     });
-    // Parents that are not in the new state were written by the batch, so they have been routed themselves.
+    // Look up parents in the new state only. Any others were written by the batch, and so were routed directly.
     for (const key of keys.values()) {
       if (step.after.meter.isDue()) yield;
       yield* findParents(step.after, key, undefined, Infinity, visit);
@@ -183,6 +183,6 @@ function reversed({ from, key }: Link, { table }: Parent, conditions: readonly C
 function checkIndexed({ table, key }: Link, find: ReadRows, view: object): void {
   const isStrict = readerOf(view, table).statistics.filterRows < Infinity;
   const anyKey = key.map(() => '');
-  // Without pauses: a strict store refuses long reads itself.
+  // This read need not pause, because a strict store refuses long reads.
   if (isStrict) runStepsNow(find(new Run(view), anyKey));
 }

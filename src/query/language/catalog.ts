@@ -72,7 +72,7 @@ function addReferences(catalog: Catalog, source: TableScope, references: readonl
 /** Undefined if the catalog lacks the table that a reference leads to. */
 function targetOf(catalog: Catalog, source: TableScope, { to }: Reference): TableScope | undefined {
   if (to === undefined) return source;
-  // A table and all definitions that a store derives from it have the same array as their primary key.
+  // Match by the identity of the `primaryKey` array, which a table shares with all definitions derived from it.
   const primaryKey = (to() as Table | undefined)?.primaryKey;
   return [...catalog.values()].find((table) => table.primaryKey === primaryKey);
 }
@@ -156,7 +156,7 @@ export function typesOf({ shapes }: Scope): readonly string[] {
   });
 }
 
-/** As `typesOf`, to check a value: plain data have the types that their codec shows, unless it accepts this value. */
+/** Like `typesOf`, for checking `value`. If a custom codec rejects it, lists the types that the codec does accept. */
 export function typesFor(scope: Scope, value: unknown): readonly string[] {
   return scope.shapes.flatMap((shape) => {
     const isRefused = shape.kind === 'plain' && value !== null && !mayHold(shape, value);
@@ -172,7 +172,7 @@ export interface Field {
 /** The most steps in the name of a field, which bounds the work for maps and recursive types. */
 const STEPS_MAX = 32;
 
-/** Resolves a name such as `address.city`. A field that has a dot in its own name is found first. */
+/** Resolves a name such as `address.city`. A field whose own name contains the dot takes precedence. */
 export function findField(scope: Scope, name: string, stepsLeft = STEPS_MAX): Field | undefined {
   const whole = propertyOf(scope, name);
   if (whole !== undefined) return { path: [name], scope: whole };
@@ -189,7 +189,7 @@ export function findField(scope: Scope, name: string, stepsLeft = STEPS_MAX): Fi
 /** The most relations that a name may follow. */
 const RELATIONS_MAX = 8;
 
-/** A name without the relations at its start. */
+/** A dotted name, split into its leading relations and the rest. */
 export interface Followed {
   readonly relations: readonly Relation[];
   /** The scope of the table that the relations lead to. */
@@ -197,7 +197,7 @@ export interface Followed {
   readonly rest: unknown;
 }
 
-/** Follows the relations to single rows at the start of a name such as `assignee.team`. A field is found first. */
+/** Follows the to-one relations at the start of a name such as `assignee.team`. Fields take precedence. */
 export function followRelations(scope: Scope, name: unknown, relations: readonly Relation[] = []): Followed {
   if (typeof name === 'string' && name.includes('.') && relations.length < RELATIONS_MAX) {
     const [first, ...rest] = name.split('.');
@@ -218,7 +218,7 @@ function propertyOf({ shapes, named }: Scope, name: string): Scope | undefined {
       case 'plain':
         return hasDot ? [] : [plainProperty(shape, name)];
       case 'map':
-        // A dot is part of the key, unless it can lead on into the values of the map.
+        // A dot is part of the map key, unless the map's values can have fields: then it separates path segments.
         return hasDot && mayHaveFields(scopeOf([shape.item], named)) ? [] : [shape.item];
       default:
         return [];

@@ -24,7 +24,7 @@ import { entriesOf, mapList, tagOf, valueFromData } from './to-data.js';
 /** Is called for each parameter that has no value yet. */
 export type OnParam = (name: unknown, path: string) => void;
 
-/** What a condition takes from its surroundings. */
+/** The settings that a condition inherits from the enclosing conditions. */
 interface Inherited {
   readonly onParam: OnParam;
   /** The `ignoreCase` of the operators around the condition. */
@@ -54,7 +54,7 @@ const FIELD_OPERATORS = [
   'none',
 ];
 
-/** Stands in for a parameter while a template is checked. That form is never run: it is checked again with values. */
+/** A dummy parameter value for checking a template. It never runs: the query is checked again with real values. */
 const PLACEHOLDER = '';
 
 const STRINGS: Scope = { shapes: [{ kind: 'string' }], named: new Map() };
@@ -63,7 +63,7 @@ const BOOLEANS: Scope = { shapes: [{ kind: 'boolean' }], named: new Map() };
 const not = (of: Condition): Condition => ({ kind: 'not', of });
 const all = (of: readonly Condition[]): Condition => (of.length === 1 ? of[0]! : { kind: 'and', of });
 
-/** Checks a condition on rows. Its operators begin with `$`; a field that does so is written with one more. */
+/** Checks a condition on rows. Operators begin with `$`, so a field name that begins with `$` is escaped as `$$`. */
 export function checkWhere(scope: Scope, data: unknown, at: string, onParam: OnParam): Condition {
   return checkRow(scope, data, at, { onParam, ignoreCase: false });
 }
@@ -127,7 +127,7 @@ function checkRelated(scope: Scope, data: unknown, at: string, onParam: OnParam)
  */
 function checkRelatedField(followed: Followed, data: unknown, at: string, inherited: Inherited): Condition {
   const { relations } = followed;
-  // A `has` looks at all rows that a relation finds, not only at the first.
+  // Require a primary key join, because `has` would test all related rows, and a path means only the first.
   if (!relations.every(({ target, key }) => target.primaryKey.every((field) => key.includes(field))))
     throw invalidQuery(at, 'follows a relation that does not join on a primary key: use $has');
   const { path, scope } = fieldOf(followed.scope, followed.rest, at);
@@ -224,7 +224,7 @@ function hintForField(name: string): string | undefined {
   return /^(and|or|not)$/i.test(name) ? COMBINING_HINT : undefined;
 }
 
-/** What to write instead, should the operand be refused. */
+/** The hint to add to the error if the operand is invalid. */
 function hintForValue(field: Field, operator: string, operand: unknown): string | undefined {
   const isComparedWithList = Array.isArray(operand) && (operator === 'eq' || operator === 'ne');
   const listHint = 'To compare with several values, write { in: […] } or { notIn: […] }';

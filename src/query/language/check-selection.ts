@@ -35,7 +35,7 @@ const GROUPINGS: readonly string[] = ['day', 'week', 'month', 'each'] satisfies 
 
 const TIME_TYPES: readonly string[] = ['date', 'number', 'string', 'plain'];
 
-/** After the name of a relation, in `orderBy`: the number of its rows. */
+/** The suffix of a relation's name in `orderBy` that sorts by the number of related rows. */
 const COUNT = '.$count';
 
 /**
@@ -101,7 +101,7 @@ function checkSelect(table: Scope, select: unknown, at: string): Selection['sele
   });
 }
 
-/** The fields that are ordered by. In the data form, they become a list with one in each item, to keep their order. */
+/** Returns the `orderBy` fields. Also rewrites the option as a list of one-field objects, to keep its order in JSON. */
 function orderKeysOf(options: Options, at: string): readonly Property[] {
   const { orderBy = [] } = options;
   const keys = Array.isArray(orderBy) ? mapList(orderBy, at, entriesOf).flat() : entriesOf(orderBy, at);
@@ -109,7 +109,7 @@ function orderKeysOf(options: Options, at: string): readonly Property[] {
   return keys;
 }
 
-/** The fields in `unique` follow in the direction of the last term, so that one scan of an index gives the order. */
+/** Checks `orderBy`. Appends the `unique` fields as tie-breakers in the last term's direction, to suit an index. */
 function checkOrder(scope: Scope, unique: readonly string[], options: Options, at: string): readonly OrderTerm[] {
   const terms = new Map<string, OrderTerm>();
   let descending = false;
@@ -135,10 +135,10 @@ function assertNumeric(scope: Scope, path: string): void {
   if (!isNumeric) throw invalidQuery(path, 'needs a field with numbers, or one with bigints');
 }
 
-/** The fields that are grouped by. Several named ones become a list in the data form, to keep their order. */
+/** Returns the `groupBy` keys. Also rewrites an object of several keys as a list, to keep their order in JSON. */
 function groupKeysOf(options: Options, at: string): readonly Property[] {
   const { groupBy = [] } = options;
-  // An item that is only the name of a field gives its key the same name.
+  // A bare field name also serves as the name of its group key.
   const keysInItem = (item: unknown, path: string): readonly Property[] =>
     isPlainObject(item) ? entriesOf(item, path) : [[item as string, item, path]];
   if (Array.isArray(groupBy)) return mapList(groupBy, at, keysInItem).flat();
@@ -202,7 +202,7 @@ function checkGroupKey(table: TableScope, data: unknown, at: string): CheckedGro
 
 function checkElementKeys({ keys, measures }: Omit<Grouping, 'having'>, at: string): void {
   const count = keys.filter(({ by }) => by === 'each').length;
-  // A row would be in a group for each combination of elements.
+  // Several `each` keys would put a row into a group for every combination of elements.
   if (count > 1) throw invalidQuery(`${at}.groupBy`, 'can have only one key with each');
   if (count > 0 && measures.length > MEASURES_AT_ONCE)
     throw invalidQuery(`${at}.measures`, `can be at most ${MEASURES_AT_ONCE} in groups by each`);
@@ -233,7 +233,7 @@ function checkMeasure(table: TableScope, data: unknown, at: string): CheckedMeas
   return { kind, column, shapes: hasTypeOfField ? scope.shapes : [number] };
 }
 
-/** Resolves a column that has single values. */
+/** Resolves a column, and checks that it holds scalar values. */
 function checkColumn(table: Scope, name: unknown, at: string): ReturnType<typeof findColumn> {
   const found = findColumn(table, name, at);
   assertSingle(found.scope, at);

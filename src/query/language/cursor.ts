@@ -10,7 +10,7 @@ import { compilePath } from '../engine/values.js';
 /** The order in which rows are read, and whether the result has them in reverse. */
 type Direction = Pick<Selection, 'order' | 'isBackward'>;
 
-/** The same order of the result, read from the other end. */
+/** Reverses the direction of reading, while keeping the order of the result. */
 export function turned({ order, isBackward }: Direction): Direction {
   return { order: order.map((term) => ({ ...term, descending: !term.descending })), isBackward: !isBackward };
 }
@@ -20,13 +20,13 @@ function textOf({ order, isBackward }: Direction): string {
   return (isBackward ? '<' : '') + order.map(termText).join('');
 }
 
-/** The position after a row, in the direction of reading. */
+/** Encodes the cursor after a row, in the direction of reading. */
 export function cursorAfter(direction: Direction, sortKey: unknown): string {
   const values = direction.order.map(({ path }) => compilePath(path)(sortKey));
   return cursorAt(direction, values);
 }
 
-/** The same position, for an order whose fields have other names. */
+/** Re-encodes a cursor for the same order with renamed fields. */
 export function renameCursor(cursor: string, from: Direction, to: Direction): string {
   const { isTurned, after } = readCursor(from, cursor);
   return cursorAt(isTurned ? turned(to) : to, after);
@@ -38,9 +38,9 @@ function cursorAt(direction: Direction, values: readonly unknown[]): string {
 }
 
 interface Cursor {
-  /** The values of the order. */
+  /** The cursor's value for each order term. */
   readonly after: readonly Value[];
-  /** True if it leads in the opposite direction. */
+  /** True if the cursor pages in the opposite direction to the query. */
   readonly isTurned: boolean;
 }
 

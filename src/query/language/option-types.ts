@@ -90,14 +90,14 @@ interface Logic<R, Has, Via = unknown> {
   readonly $and?: readonly RowCondition<R, Has, Via>[];
   readonly $or?: readonly RowCondition<R, Has, Via>[];
   readonly $not?: RowCondition<R, Has, Via>;
-  /** Has a related row that meets a condition, or any with `true`. */
+  /** Matches rows that have a related row which meets a condition. Pass `true` to accept any related row. */
   readonly $has?: Has;
   readonly $hasNo?: Has;
 }
 
 type RowCondition<R, Has = never, Via = unknown> = FieldConditions<R> & Logic<R, Has, Via> & UnlessEmpty<Via>;
 
-/** `{}` in an intersection would make it accept any value, such as a function or a string. */
+/** Replaces `{}` with `unknown`: in an intersection, `{}` would admit any value, such as a function or a string. */
 type UnlessEmpty<Fields> = [keyof Fields] extends [never] ? unknown : Fields;
 
 /** A condition for each field of a single related row, such as `assignee.team`. */
@@ -120,11 +120,11 @@ type Directions<R, Via extends string> = { readonly [P in PathTo<Entries<R>, Sca
 
 /** @typeParam Via the names of the values of related rows that can be ordered by */
 interface Paging<R, Via extends string = never> {
-  /** The primary key, or the keys of the groups, follow in the direction of the last field. */
+  /** The sort order. Ties are broken by the primary key, or the group keys, in the direction of the last field. */
   readonly orderBy?: Directions<R, Via> | readonly Directions<R, Via>[] | undefined;
-  /** The `next` of a page. */
+  /** Returns the rows after this cursor. Pass the `next` of a page. */
   readonly after?: Given<string | undefined>;
-  /** The `previous` of a page. */
+  /** Returns the rows before this cursor. Pass the `previous` of a page. */
   readonly before?: Given<string | undefined>;
   /** The number of rows to skip, from the start or from the cursor. */
   readonly offset?: Given<number> | undefined;
@@ -164,9 +164,9 @@ interface Measure<Any, Numeric> {
 interface TotalOptions<D extends Database, N> {
   readonly where?: Condition<D, N> | undefined;
   /**
-   * What is computed from the rows, by the name that it gets in the result. A sum is computed exactly, and rounded
-   * once; NaN makes it NaN. The sum of bigints is a bigint, and their average a number. Without `groupBy`, counts,
-   * minima and maxima come from an index if it decides the whole condition and the measured field is its next one.
+   * The aggregates to compute, keyed by their names in the result. A sum is computed exactly, and rounded once; NaN
+   * makes it NaN. The sum of bigints is a bigint, and their average a number. Without `groupBy`, counts, minima and
+   * maxima are read from an index if it covers the whole condition and its next field is the measured one.
    */
   readonly measures?: Readonly<
     Record<
@@ -189,7 +189,7 @@ type GroupKey<C, Time = PathTo<C, Date | number | string>> =
   | { readonly each: PathTo<C, readonly (Scalar | undefined)[]> };
 
 interface GroupOptions<D extends Database, N, O> extends TotalOptions<D, N>, Paging<GroupRow<Columns<D, N>, O>> {
-  /** Fields of the row or of related rows, such as `assignee.team`; in an object, by their names in the result. */
+  /** The fields to group by, including related ones such as `assignee.team`. Use an object to name the keys. */
   readonly groupBy: readonly PathTo<Columns<D, N>, Scalar>[] | Readonly<Record<string, GroupKey<Columns<D, N>>>>;
   readonly having?: RowCondition<GroupRow<Columns<D, N>, O>> | undefined;
 }
@@ -225,7 +225,7 @@ type KeyValue<C, K> = K extends string
 
 type ElementOf<T> = T extends readonly (infer E)[] ? E : never;
 
-/** A number or a string may not be a time. */
+/** The type of a period key. It is nullable for numbers and strings, which may not be valid times. */
 type PeriodOf<T> = [T] extends [Date] ? Date : Date | null;
 
 type Summed<T> = T extends null ? null : T extends bigint ? bigint : number;
@@ -275,8 +275,8 @@ export type Result<D extends Database, N, O> = O extends { readonly groupBy: unk
     : readonly ResultRow<D, N, O>[];
 
 /**
- * Walks the options beside their type `T`. Gives a function of each parameter, and `'unknown name'` for a property that
- * `T` lacks, which TypeScript does not report by itself where it infers a type from an argument.
+ * Compares the options `O` with their expected type `T`, recursively. Yields a function type for each `param`, and
+ * `'unknown name'` for each excess property, which TypeScript does not report when it infers an argument's type.
  */
 export type Findings<O, T> = O extends Scalar | undefined
   ? never
@@ -288,7 +288,7 @@ export type Findings<O, T> = O extends Scalar | undefined
         ? never
         : FindingsIn<O, Exclude<Objects<T>, Param<string, unknown>>>;
 
-/** A value declared as `Where` or `Operators` is checked already, and walking its recursive type would never end. */
+/** Detects values typed as `Where` or `Operators`. They are already checked, and recursing into them would not end. */
 type IsDeclared<K> = keyof Logic<never, never> extends K ? true : keyof Operators<never> extends K ? true : false;
 
 type FindingsIn<O, T> = {
@@ -301,5 +301,5 @@ type ParamOf<Name extends string, T> = string extends Name
     ? { readonly [K in Name]?: T }
     : { readonly [K in Name]: T };
 
-/** The parameters among findings; `unknown` if there are none. */
+/** Extracts the parameters' type from `Findings`; `unknown` if there are no parameters. */
 export type ParamsOf<F> = [F] extends [never] ? unknown : [F] extends [(params: infer P) => void] ? P : unknown;

@@ -86,7 +86,7 @@ export interface Related<Name = string, Target = string, Count = 'one' | 'option
   readonly count: Count;
 }
 
-/** The relations of a table. Stated ones hide references of the same name, and those hide the ways back. */
+/** The relations of a table. If names collide, stated relations win, then references, then reverse references. */
 export type RelationsOf<D extends Database, N> = Hiding<
   Stated<FieldValue<D['stated'], N>>,
   Hiding<Forward<D, N>, Backward<D, N>>
@@ -112,7 +112,7 @@ type Forward<D extends Database, N, F = ReferencesOf<D['tables'][N & string]>> =
     : never;
 }[keyof F];
 
-/** Types cannot tell definitions apart, so the table is found by the type of its rows. */
+/** Finds a table's name by its row type, because the type system cannot compare table definitions by identity. */
 type NameOf<D extends Database, R> = {
   [M in keyof D['tables']]: [R, RowIn<D, M>, keyof R] extends [RowIn<D, M>, R, keyof RowIn<D, M>] ? M : never;
 }[keyof D['tables']];
@@ -124,12 +124,12 @@ type Backward<D extends Database, N> = {
 
 type NamesTo<R, N> = R extends Related<infer K, infer Target> ? (N extends Target ? K : never) : never;
 
-/** The ways back to the table `M` along its references `K`. If there is only one, it is also named as the table. */
+/** The reverse relations for the references `K` of the table `M`. A sole one is also available under the name `M`. */
 type BackFrom<M extends string, K, All = K> = K extends string
   ? Related<`${M}By${Capitalize<K>}`, M, 'many'> | ([All] extends [K] ? Related<M, M, 'many'> : never)
   : never;
 
-/** The fields of a row, and those of the rows that up to three relations to one row lead to. */
+/** The fields of a row, and those of related rows through up to three to-one relations. */
 export type Columns<D extends Database, N, Above extends string = '', Depth extends readonly 0[] = []> =
   | Entries<RowIn<D, N>, Above>
   | (Depth['length'] extends 3 ? never : ColumnsVia<D, RelationsOf<D, N>, Above, [...Depth, 0]>);
@@ -142,10 +142,10 @@ type ColumnsVia<D extends Database, R, Above extends string, Depth extends reado
 // Every query needs the names below, but few use one. So they are plain strings, and `RelatedValue` finds the type of
 // a name only when it is used: with `Columns`, the compiler would do ten times the work.
 
-/** What a name is for: a condition takes any field, and an order takes single values and numbers of related rows. */
+/** Where a name is used. `where` accepts any field; `orderBy` accepts scalars and counts of related rows. */
 type Use = 'where' | 'orderBy';
 
-/** The names such as `assignee.team`, through up to three relations to one row, and those such as `comments.$count`. */
+/** Paths through up to three to-one relations, such as `assignee.team`, and counts such as `comments.$count`. */
 export type RelatedName<D extends Database, N, U extends Use, Depth extends readonly 0[] = []> =
   RelationsOf<D, N> extends infer R
     ? R extends Related<infer K extends string, infer Target, infer Count>

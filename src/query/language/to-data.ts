@@ -28,7 +28,7 @@ export function tagOf(data: unknown): string | undefined {
 /**
  * Copies a query, with its values in the form that JSON can carry. It keeps `undefined`, for the checks that follow.
  *
- * @param params replace the parameters; they can only be values, so that they cannot change what a query asks
+ * @param params the parameters' values; operators are rejected, so a parameter cannot change the query's structure
  */
 export function toData(query: unknown, root: string, limits: Required<QueryLimits>, params?: Fields): unknown {
   let values = 0;
@@ -63,7 +63,7 @@ export function toData(query: unknown, root: string, limits: Required<QueryLimit
 
 function valueOfParam(params: Fields, name: unknown, path: string): unknown {
   const value = typeof name === 'string' ? getOwn(params, name) : undefined;
-  // The first page has no cursor.
+  // A cursor parameter may be undefined, because the first page has no cursor.
   if (value === undefined && !path.endsWith('.after') && !path.endsWith('.before'))
     throw invalidQuery(path, `the parameter ${show(name)} has no value`);
   const items: readonly unknown[] = Array.isArray(value) ? value : [value];

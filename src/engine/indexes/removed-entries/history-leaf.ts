@@ -5,8 +5,8 @@ import type { PartitionBuffer } from './partition-buffer.js';
 export const LEAF_MAX = 256;
 
 /**
- * Numbers of removed entries, in columns. A scan for visible entries mostly reads only `lifetimes`, sequentially, and
- * the columns of the entries that it returns are contiguous too.
+ * Columnar storage for removed index entries. A scan for visible entries mostly reads only `lifetimes`, sequentially,
+ * and the columns of the entries that it returns are contiguous too.
  */
 export class EntryColumns {
   /** Three numbers per entry: the prefix of its key. */
@@ -46,13 +46,13 @@ export class EntryColumns {
   }
 }
 
-/** The entries of a leaf while their order changes. */
+/** A scratch buffer for reordering the entries of a leaf. */
 const moved = new EntryColumns(LEAF_MAX);
 
 /** A leaf of a history partition. Its entries are in key order, except for those appended last. */
 export class HistoryLeaf<S> {
   count = 0;
-  /** The number of entries in key order. The others belong after the first one, except in the first leaf. */
+  /** The number of leading entries that are sorted. Except in the first leaf, entry 0 always has the lowest key. */
   sorted = 0;
   /** What the full key of each entry is read from. */
   sources: S[] = [];
@@ -88,12 +88,12 @@ export class HistoryLeaf<S> {
     this.sources.push(sources[at]!);
   }
 
-  /** Puts the entries into an order. */
+  /** Reorders the entries by the permutation `order`. */
   arrange(order: Int32Array): void {
     const { columns, start, count, sources } = this;
     for (let i = 0; i < count; i++) moved.copy(columns, start + order[i]!, i);
     const movedSources = sources.map((_, i) => sources[order[i]!]!);
-    // From here on, nothing can overflow the stack, which would leave the entries half in order.
+    // The rest calls no functions, so a stack overflow cannot leave the entries partly reordered.
     const { prefixes, lifetimes, since, slots } = columns;
     for (let i = 0; i < PREFIX_WORDS * count; i++) prefixes[PREFIX_WORDS * start + i] = moved.prefixes[i]!;
     for (let i = 0; i < 2 * count; i++) lifetimes[2 * start + i] = moved.lifetimes[i]!;
@@ -103,7 +103,7 @@ export class HistoryLeaf<S> {
     this.sorted = count;
   }
 
-  /** Removes an entry of a leaf in order. */
+  /** Removes an entry. The leaf must be sorted. */
   remove(at: number): void {
     this.sorted = --this.count;
     const { columns, start } = this;
@@ -111,7 +111,7 @@ export class HistoryLeaf<S> {
     this.sources.splice(at, 1);
   }
 
-  /** Moves the second half of the entries of a leaf in order to an empty leaf. */
+  /** Moves the upper half of the entries to the empty leaf `right`. This leaf must be sorted. */
   splitTo(right: HistoryLeaf<S>): void {
     const half = this.count >> 1;
     for (let i = half; i < this.count; i++) right.columns.copy(this.columns, this.start + i, right.start + i - half);

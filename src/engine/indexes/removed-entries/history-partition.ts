@@ -55,7 +55,7 @@ export class HistoryPartition<S> implements TieBreaker {
   /** The prefix of the first entry of each leaf but the first, so that a search need not read the leaf. */
   #firstPrefixes = new Float64Array(PREFIX_WORDS);
   size = 0;
-  /** When the newest entry was removed; may be later, if that entry was undone. */
+  /** The version at which the newest entry was removed. Only an upper bound after a rollback. */
   lastRemoved: number;
   /** When the oldest entry was added, and the longest lifetime of any; may include undone entries. */
   firstAdded = Infinity;
@@ -159,9 +159,9 @@ export class HistoryPartition<S> implements TieBreaker {
     return this.#reader.keyOf(leaf.sources[at]!);
   }
 
-  /** The row of an entry that a version sees, if the entry has it. */
+  /** Returns the entry's own row if `version` sees that row. Otherwise the caller must look it up by slot. */
   rowAt({ columns, start, sources }: HistoryLeaf<S>, at: number, version: number): Row | undefined {
-    // An older row with the same key is among the slot's old versions.
+    // If this row is too new, the visible one is among the slot's old versions.
     return columns.since[start + at]! <= version ? this.#reader.rowOf(sources[at]!) : undefined;
   }
 
@@ -183,7 +183,7 @@ export class HistoryPartition<S> implements TieBreaker {
   /** Appends the buffered entries that belong to one leaf, starting at `from`; returns the index of the next one. */
   #appendSome(run: PartitionBuffer<S>, order: Int32Array, from: number): number {
     const first = order[from]!;
-    // After existing entries with the same key, since it was removed later.
+    // The new entry goes after existing entries with the same key, because it was removed later.
     const bound = { parts: this.#reader.keyOf(run.sources[first]!), side: 1, isPrefix: false } as const;
     let index = this.#leafFor(bound, run.entries.chunkOf(first).numbers, run.entries.indexInChunk(first) << ENTRY_BITS);
     let max = LEAF_MAX;

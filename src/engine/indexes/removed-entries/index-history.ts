@@ -13,7 +13,7 @@ const ENTRY_BYTES = 128;
 /** From this number on, pending entries are flushed in idle time. */
 const PENDING_MANY = 2 ** 13;
 
-/** Most entries pending after a transaction: flushing them takes the first reader of history about 50 ms. */
+/** The limit on pending entries after a transaction. The first history read flushes this many in about 50 ms. */
 const PENDING_MAX = 2 ** 17;
 
 /**
@@ -127,7 +127,7 @@ export class IndexHistory<S> implements AnyIndexHistory {
   /** Ends the running transaction, which can no longer be undone. */
   endTransaction(): void {
     this.#committed = this.#pending.length;
-    // A stack overflow here would interrupt the end of a transaction.
+    // Flush only if enough stack is free, because an overflow here would interrupt the end of a transaction.
     if (this.#pending.length > PENDING_MAX && hasStack(this)) this.#flush(PENDING_MAX);
     this.#pending.releaseMemory();
     if (this.#undoable.length > 0) this.#undoable.length = 0;
@@ -179,7 +179,7 @@ export class IndexHistory<S> implements AnyIndexHistory {
   /** Flushes pending entries, oldest first, until at most `left` remain. */
   #flush(left: number): void {
     if (this.#pending.length <= left) return;
-    // Another index may have left entries here when it failed.
+    // Clear the shared buffers, in case a failed flush of another index left entries in them.
     for (const buffer of buffers) if (buffer.count > 0) buffer.clear();
     while (this.#pending.length > left) this.#pending.drain(this.#flushOne);
     for (const partitions of this.#levels) partitions.at(-1)?.flush();

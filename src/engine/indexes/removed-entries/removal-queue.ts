@@ -110,7 +110,7 @@ export class RemovalQueue<S> {
     this.#release(0);
   }
 
-  // A separate method: V8 compiles a long loop while it runs, without knowledge of the statements after it.
+  // The loop has its own method: V8 optimises a long loop as it runs, and would deoptimise at any code after it.
   #passAll(chunk: RemovalChunk<S>, consume: Parameters<this['drain']>[0]): void {
     for (let at = chunk.start; at < chunk.end; at++) {
       if (chunk.isVisible(at)) this.#visible--;
@@ -119,7 +119,7 @@ export class RemovalQueue<S> {
     }
   }
 
-  /** Releases the memory that a large transaction needed, once the queue is empty: it may have been undone. */
+  /** Frees large chunks if the queue is empty, for example after a large transaction was rolled back. */
   releaseMemory(): void {
     if (this.#length > 0) return;
     this.#spare = undefined;

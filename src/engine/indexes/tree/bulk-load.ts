@@ -30,7 +30,7 @@ export interface PrefixEncoder {
   encodePrefix(ref: number, skip: number, into: Float64Array): void;
 }
 
-/** New leaves, equally full; their numbers are in key order. */
+/** The leaves that a bulk load creates. They are equally full, and numbered in key order. */
 export class LoadedLeaves {
   readonly storage: LeafStorage;
   readonly firstEntries: EntryArray;
@@ -88,7 +88,7 @@ function fill(into: EntryArray, start: number, end: number, run: EntryBuffer, or
   return next;
 }
 
-/** Fills a range with the next of the existing entries, from a position on, and of a run; returns its next index. */
+/** Fills a range by merging the existing entries from `position` with a sorted run. Returns the run's next index. */
 function fillFromBoth(
   into: EntryArray,
   start: number,
@@ -183,7 +183,7 @@ export interface EntrySorter extends PrefixEncoder {
 }
 
 export interface EntryKeyReader extends EntrySorter {
-  /** Whether the key of an entry begins with these parts. Only for readers that need not compute the key for this. */
+  /** True if an entry's key begins with `start`. Implement it only if it needs no key to be computed. */
   beginsWith?(ref: number, start: Key): boolean;
   /** The key itself, for entries with equal prefixes. */
   fullKey(ref: number): Key;

@@ -8,26 +8,26 @@ import type { Leaves } from './leaves.js';
 /** Entries that a transaction adds before the further ones are deferred. */
 const LARGE = 4096;
 
-/** With more searches for a part of the entries, inserting all of them would have taken less time. */
+/** The limit on key-prefix searches among deferred entries. Beyond it, inserting all of them is cheaper. */
 const SEARCHES_MAX = 2;
 
-/** Receives the entry removed last. */
+/** A scratch buffer for the most recently removed entry. */
 const removed = new EntryArray(1);
 
 /**
- * Entries of which only the ref is known, marked in the locator: not even their key prefixes are computed yet. All were
- * added at the same version.
+ * Index entries whose insertion is deferred. Only their refs are marked in the locator, and their key prefixes are not
+ * computed yet. All were added at the same version.
  */
 export class DeferredEntries {
   readonly #locator: EntryLocator;
   #size = 0;
   #version = 0;
-  /** The version of the entry that was added last, deferred or not, and the number of those before it with the same. */
+  /** The version of the newest entry, deferred or not, and the number of entries added at that version. */
   #counted = 0;
   #count = 0;
   /** No ref below this one is deferred. */
   #next = 0;
-  /** Calls of `takeStart` since the first entry was added, and the argument of the last, if none was added since. */
+  /** The number of `takeStart` searches so far, and the key of the last one. Adding an entry clears that key. */
   #searches = 0;
   #lastStart: Key | undefined;
 
@@ -53,7 +53,7 @@ export class DeferredEntries {
     return ++this.#count === LARGE;
   }
 
-  /** Adds an entry, and returns true, unless there are entries of another version. */
+  /** Defers an entry. Returns false, and does nothing, if entries of another version are already deferred. */
   tryAdd(ref: number, added: number): boolean {
     if (this.#size === 0) {
       this.#version = added;
@@ -69,7 +69,7 @@ export class DeferredEntries {
 
   /** Takes over the pending entries of a version. */
   takeFrom(pending: EntryBuffer, added: number): void {
-    // From the end, since the last entry takes the place of a removed one.
+    // Iterate backwards, because a removal moves the last entry into the gap.
     for (let i = pending.length - 1; i >= 0; i--) {
       if (pending.addedAt(i) !== added) continue;
       const ref = pending.refAt(i);

@@ -3,7 +3,7 @@ import { ENTRY_BITS, EntryArray } from './entry-array.js';
 const CHUNK_BITS = 12;
 const CHUNK_SIZE = 1 << CHUNK_BITS;
 
-/** The capacity after the first entry, which is always kept. */
+/** The initial capacity, allocated at the first entry. The buffer never shrinks below it. */
 const CAPACITY_MIN = 32;
 
 /**
@@ -46,7 +46,7 @@ export class EntryBuffer {
     const first = numbers[i]! - x;
     const second = numbers[i + 1]! - y;
     const third = numbers[i + 2]! - z;
-    // Computed without branches, which V8 would not have compiled before their first use.
+    // All three differences are computed up front, because V8 deoptimises when a branch runs for the first time.
     return (first || second || third) < 0;
   }
 

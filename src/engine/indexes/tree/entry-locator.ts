@@ -3,7 +3,7 @@ import { grown, NO_INTS } from './entry-array.js';
 /** Marks a ref whose entry is deferred. `cellOf` subtracts one, which must not leave the range of 32-bit integers. */
 const DEFERRED = 1 - 2 ** 31;
 
-/** Finds the entry of a ref: in a cell of the leaf storage, or among pending entries. Each has up to 2 ** 30. */
+/** Maps a ref to its entry's location: a leaf cell, or an index among the pending entries. Both are below 2 ** 30. */
 export class EntryLocator {
   /** By ref: the cell plus one, −1 minus the index of a pending entry, `DEFERRED`, or 0 if there is no entry. */
   #cells = NO_INTS;

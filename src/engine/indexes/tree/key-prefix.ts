@@ -8,13 +8,13 @@ export const PREFIX_WORDS = 3;
 /** Bytes of the key in a prefix. */
 export const PREFIX_BYTES = 18;
 
-/** Maximum offset of a prefix in a key. Keys that are equal up to there are compared themselves. */
+/** The maximum byte offset of a prefix in a key. Keys that are still tied there are compared in full. */
 export const SKIP_MAX = 3 * PREFIX_BYTES;
 
 /** Fills a prefix after the bytes of a short key: zeros, or ones for the bound after all keys that begin with it. */
 export type Padding = 0x00 | 0xff;
 
-// Encoding may write beyond the prefix: a number takes nine bytes, a character four.
+// A scratch buffer, with slack because encoding may overrun the prefix: a number takes nine bytes.
 const bytes = new Uint8Array(SKIP_MAX + PREFIX_BYTES + 16);
 const view = new DataView(bytes.buffer);
 

@@ -3,7 +3,7 @@ import { grown, NO_INTS } from './entry-array.js';
 import type { EntryLocator } from './entry-locator.js';
 import { LEAF_BITS, LEAF_SIZE } from './leaf-storage.js';
 
-/** Caching a leaf costs as much as reading all of it, so it waits until scans have asked for more entries than this. */
+/** A leaf is cached once scans have requested more entries than this, because caching it costs a full read. */
 const READS_MIN = 2 * LEAF_SIZE;
 
 /**

@@ -6,7 +6,7 @@ import { upperBound, type SearchHints } from './search-hints.js';
 /** The ref of a removed entry whose cell is not free yet. */
 export const REMOVED = -1;
 
-/** The order that is being made, then from its end the cells that become free. */
+/** A scratch buffer. The new order grows from its start, and the list of freed cells from its end. */
 const newOrder = new Int32Array(LEAF_SIZE);
 
 /**
@@ -76,7 +76,7 @@ function place(cell: number, hint: number, count: number, entries: EntryArray, s
   newOrder[at] = (hint << LEAF_BITS) | cell;
 }
 
-/** Copies refs in the order of their leaf, which starts at `start`. Four per step take fewer instructions. */
+/** Copies refs in key order from the leaf that begins at `start`. The loop is unrolled four times for speed. */
 export function copyRefs(
   refs: Int32Array,
   start: number,

@@ -77,7 +77,7 @@ export class LeafStorage {
   }
 }
 
-/** Sets the order of each leaf, from an index on, to that of its cells. */
+/** Fills `order` from index `from` with the identity permutation of each leaf. */
 function identityOrder(order: Int32Array, from: number): Int32Array {
   for (let i = from; i < order.length; i++) order[i] = i & (LEAF_SIZE - 1);
   return order;

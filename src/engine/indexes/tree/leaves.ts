@@ -11,7 +11,7 @@ import { EntryLocator } from './entry-locator.js';
 /** Entries that the last leaf keeps when it is split: ascending keys (ids, times) then leave full leaves behind. */
 const LAST_LEAF_FILL = LEAF_SIZE - LEAF_SIZE / 8;
 
-/** What all trees read until they get their first entry: one leaf without capacity. Nothing writes to it. */
+/** The read-only placeholder that all trees share until their first entry: one leaf without capacity. */
 const EMPTY = oneEmptyLeaf();
 
 /**
@@ -100,7 +100,7 @@ export class Leaves {
     return this.#states[(this.#directory[index]! << STATE_BITS) + COUNT]!;
   }
 
-  /** The number of a leaf, whose order is made complete. */
+  /** Sorts the leaf at a directory index if necessary, and returns its storage number. */
   #ordered(index: number): number {
     const leaf = this.#directory[index]!;
     const state = leaf << STATE_BITS;
@@ -165,14 +165,14 @@ export class Leaves {
     this.#revision++;
   }
 
-  /** Can be repeated if the stack overflows after the order was written. */
+  /** Sorts a leaf's appended entries and frees its removed cells. Safe to retry after a stack overflow. */
   #completeOrder(leaf: number): void {
     const state = leaf << STATE_BITS;
     const sorted = this.#states[state + SORTED]!;
     const used = this.#states[state + USED]!;
     const count = completeOrder(leaf, sorted, used, this.#storage, this.#hints, this.#keys);
     this.#setCount(leaf, count);
-    // Only the first leaf of all can have a new first entry.
+    // Refresh the copy of the leaf's first entry, which may have changed.
     if (count > 0) this.#copyFirstEntry(leaf);
   }
 
@@ -185,7 +185,7 @@ export class Leaves {
     return true;
   }
 
-  /** Reads the memory that removing the entry of a ref needs, if it is in a leaf. The result has no meaning. */
+  /** Prefetches the entry of a ref before its removal, if it is in a leaf. The result is meaningless. */
   prefetch(ref: number): number {
     const cell = this.locator.cellOf(ref);
     if (cell < 0) return 0;
@@ -203,7 +203,7 @@ export class Leaves {
     const wasFirst = this.firstEntries.refs[cell >> LEAF_BITS] === ref;
     this.#removeCell(cell, ref, removed);
     const count = this.countOf(index);
-    // This updates the first entry, too.
+    // Sorting the leaf also refreshes the copy of its first entry.
     if (wasFirst && index > 0 && count > 0) this.#ordered(index);
     if (count < LEAF_SIZE / 4 && this.#length > 1) this.#merge(index);
   }

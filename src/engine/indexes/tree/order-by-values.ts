@@ -11,7 +11,7 @@ export interface RefList {
 /** Fewer entries are sorted fast enough by the prefixes of their keys. */
 const ENTRIES_MIN = 4096;
 
-/** Gives up if a field has more values than an eighth of the entries: then prefixes are faster. */
+/** Sorting by values is abandoned if a field has more distinct values than an eighth of the entries. */
 const VALUES_SHARE = 8;
 
 /**
@@ -36,7 +36,7 @@ export function orderByValues(
   if ((isPrimary && isByPrimaryKey) || areAscending(entries, rows, fields)) return sorted;
   if (!isByPrimaryKey && !areAscending(entries, rows, fields.slice(width))) return undefined;
   let order: Int32Array | undefined = sorted;
-  // The last field first: each pass keeps the order of entries with equal values.
+  // Sort by the last field first, as in an LSD radix sort. Each pass is stable.
   for (let i = width - 1; i >= 0 && order !== undefined; i--) order = sortedBy(fields[i]!, order, entries, rows);
   return order;
 }
@@ -86,7 +86,7 @@ function sortedBy(field: string, order: Int32Array, entries: RefList, rows: Chun
   return distributed(order, valueOf, next);
 }
 
-// Each loop is a separate function: V8 compiles a long loop while it runs, and knows nothing of what follows.
+// Each loop has its own function: V8 optimises a long loop as it runs, and would deoptimise at any code after it.
 
 function countsOf(valueOf: Int32Array, values: number): Int32Array {
   const counts = new Int32Array(values);
@@ -94,7 +94,7 @@ function countsOf(valueOf: Int32Array, values: number): Int32Array {
   return counts;
 }
 
-/** @param next by value: the place of its next entry */
+/** The placement pass of a counting sort. @param next for each value, the output position of its next entry */
 function distributed(order: Int32Array, valueOf: Int32Array, next: Int32Array): Int32Array {
   const result = new Int32Array(order.length);
   for (let i = 0; i < order.length; i++) result[next[valueOf[order[i]!]!]!++] = order[i]!;

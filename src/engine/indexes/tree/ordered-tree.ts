@@ -15,20 +15,20 @@ import { sortEntries, type TieBreaker } from './sort-entries.js';
 /** From this number on, pending entries are inserted in idle time. That takes about as long as a sync of a disk. */
 const PENDING_MANY = 512;
 
-/** Most entries that may be pending after a transaction: inserting them takes the first reader up to 5 ms … */
+/** The limit on pending entries after a transaction. The first reader inserts this many in up to 5 ms. */
 const PENDING_MAX = 8192;
 
-/** … in small trees fewer, namely half of the tree's entries, but at least this number. */
+/** In small trees, the limit on pending entries is half of the tree's size, but at least this number. */
 const PENDING_MIN = 256;
 
-/** Eight trees differ in the maximum by this step, so that those of a table insert after different transactions. */
+/** Staggers the limits of eight consecutive trees, so that a table's indexes flush after different transactions. */
 const PENDING_STEP = 256;
 let trees = 0;
 
 /** Most entries that may be pending within a transaction, to limit their memory during a load. */
 const PENDING_LIMIT = 2 ** 21;
 
-/** Fewer entries than this never make the tree rewrite its leaves, which would allocate a whole one. */
+/** The minimum number of new entries for a bulk rebuild, which allocates at least one full-size leaf. */
 const REBUILD_MIN = 64;
 
 /** Deferred entries that are inserted at a time in the background, which takes 1 to 4 ms. */
@@ -115,15 +115,15 @@ export class OrderedTree implements EntryOrder, TieBreaker {
     if (leaves.tryRemove(cell, ref, removed)) return;
     this.#setTargetEntry(ref);
     const before = this.#findLeaf();
-    // The first entry of a leaf is not before itself.
+    // For the first entry of a leaf, `#findLeaf` returns the preceding leaf.
     leaves.remove(leaves.isInLeaf(cell, before) ? before : before + 1, cell, ref, removed);
   }
 
   /** Inserts the pending entries into the leaves if there are at least `min`, and enough stack is free. */
   flush(min: number = Math.min(this.#pendingMax, Math.max(PENDING_MIN, this.size >> 1))): void {
-    // A large transaction may have been undone.
+    // Shrink an empty buffer, which can be large after a large transaction was rolled back.
     if (this.#pending.length === 0) this.#pending.clear(2 * min);
-    // A stack overflow here would interrupt the end of a transaction.
+    // Insert only if enough stack is free, because an overflow here would interrupt the end of a transaction.
     else if (this.#pending.length >= min && hasStack(this)) this.#insertPending();
   }
 
@@ -326,7 +326,7 @@ export class OrderedTree implements EntryOrder, TieBreaker {
     const leaves = this.#leaves;
     if (pending.length > 0) {
       const order = this.#keys.orderOf?.(pending) ?? sortEntries(pending, this);
-      // Many would split most leaves and leave them half empty.
+      // Rebuild the leaves for a large run. Inserting it would split most leaves and leave them half empty.
       if (pending.length >= REBUILD_MIN && pending.length * 4 > this.#leaves.size)
         leaves.replace(bulkLoad(leaves, pending, order, this));
       else this.#insertRun(pending, order);

@@ -25,7 +25,7 @@ export interface TieBreaker {
 /** Receives a computed prefix. */
 const prefix = new Float64Array(WORDS);
 
-/** By value of the low, and of the high digit: the number of entries, then the place of the next one. */
+/** Radix sort buckets for the low and the high digit. They first hold counts, then the next output positions. */
 const lowPlaces = new Int32Array(1 << DIGIT_BITS_MAX);
 const highPlaces = new Int32Array(1 << DIGIT_BITS_MAX);
 
@@ -52,7 +52,7 @@ class Workspace {
   /** The numbers to sort by, in the current order, and the arrays for the next order. */
   readonly keys: Float64Array;
   readonly nextKeys: Float64Array;
-  /** In the order of the low digits: the high digits, and where the entries were before. */
+  /** After the low-digit pass: each entry's high digit, and its position before the pass. */
   readonly highDigits: Int32Array;
   readonly places: Int32Array;
 
@@ -65,7 +65,7 @@ class Workspace {
     this.places = new Int32Array(size);
   }
 
-  /** A separate method: V8 compiles a long loop while it runs, without knowledge of the statements after it. */
+  /** The loop has its own method: V8 optimises a long loop as it runs, and would deoptimise at any code after it. */
   reset(count: number): void {
     for (let i = 0; i < count; i++) this.order[i] = i;
   }
@@ -147,7 +147,7 @@ class Sort {
     }
   }
 
-  /** If the numbers differ only in their lower halves, as for keys that begin alike, adds half of the next ones. */
+  /** If the sort keys span less than 24 bits, extends them with the upper 24 bits of the next prefix word. */
   #refine(word: number, from: number, to: number): void {
     this.#findBounds(from, to);
     const lowest = bounds[0]!;
@@ -218,7 +218,7 @@ class Sort {
     }
   }
 
-  /** Sorts a range of numbers, and the order with them. */
+  /** Sorts a range of `#keys`, and applies the same permutation to `#order`. */
   #sortNumbers(from: number, to: number): void {
     // Ascending keys are already sorted.
     if (this.#areInOrder(from, to)) return;
@@ -226,7 +226,7 @@ class Sort {
     else this.#insertionSort(from, to);
   }
 
-  /** Sorts by two digits, which tell where a number is between the lowest and the highest, then the ties. */
+  /** Scales the numbers to two digits between their minimum and maximum, radix-sorts those, then sorts the ties. */
   #radixSort(from: number, to: number): void {
     const bits = Math.min(DIGIT_BITS_MAX, 32 - Math.clz32(to - from));
     this.#findBounds(from, to);
@@ -301,7 +301,7 @@ class Sort {
   }
 }
 
-/** Replaces the number of entries with each value of a digit by the place of the first one. */
+/** Converts bucket counts to the start position of each bucket (a prefix sum). */
 function toPlaces(counts: Int32Array, values: number, first: number): void {
   let place = first;
   for (let i = 0; i < values; i++) {

@@ -21,7 +21,7 @@ export class ConflictCheck {
       this.#ranges.findReaders(change, () => (isRead = true));
     } catch (error) {
       if (isStackFull(error)) throw error;
-      // An index may have no key for rows that were written before it was added, or after it was dropped.
+      // Assume a conflict. Computing keys can fail for rows written before the index was added or after its drop.
       return true;
     }
     return isRead;

@@ -11,7 +11,7 @@ export interface ResultSource {
   readonly reads: readonly Read[];
 }
 
-/** The newest result of a live query as it was emitted: its subscriber may have changed it since. */
+/** A copy of a live query's last emitted result, kept because the subscriber may mutate the original. */
 export class LastResult {
   /** Shares stored rows with the result, so that it is cheap to make and to compare. */
   readonly copy: unknown;

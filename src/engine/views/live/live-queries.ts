@@ -65,7 +65,7 @@ export class LiveQueries implements Listener {
   readonly #parts: LiveParts;
   readonly #ranges = new ReadRanges<LiveQuery>();
   readonly #queries = new Set<LiveQuery>();
-  /** By table, the queries that have caught its refusal, as of a stale projection. They rerun once it can be read. */
+  /** By table, the queries that caught an error for an unreadable table (a stale projection). They rerun later. */
   readonly #waiting = new Map<string, Set<LiveQuery>>();
   readonly #maintainers = new Map<MaintainerClass, Maintainer>();
   /** The subscribers of maintained queries. */
@@ -213,7 +213,7 @@ export class LiveQueries implements Listener {
 
   /** Reruns a query, unless it has already run on the state at an offset or on a later one. */
   #rerun(live: LiveQuery, offset: number, pinned?: PinnedState): void {
-    // If the query runs, it has written this batch itself, which `#missedBatch` finds afterwards.
+    // A query that is running has written this batch itself. `#missedBatch` handles that when the run ends.
     if (live.sink.closed || live.ranAt >= offset || live.isRunning) return;
     this.#run(live, pinned);
   }
@@ -268,7 +268,7 @@ export class LiveQueries implements Listener {
     return undefined;
   }
 
-  /** Watches what a query has read, which is often the same as in its last run. */
+  /** Registers the ranges that a query has read. Does nothing if they are the same as in its last run. */
   #watch(live: LiveQuery, reads: readonly Read[]): void {
     if (this.#ranges.areSame(live.ranges, reads)) return;
     const before = live.ranges;

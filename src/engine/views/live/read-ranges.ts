@@ -24,7 +24,7 @@ export class ReadRanges<O> {
     return { tree, entry: tree.add(interval, reader) };
   }
 
-  /** Whether ranges are those of reads, in the same order. */
+  /** True if `ranges` and `reads` have the same index intervals, in the same order. */
   areSame(ranges: readonly ReadRange<O>[], reads: readonly Read[]): boolean {
     if (ranges.length !== reads.length) return false;
     return reads.every(({ index, interval }, i) => {
@@ -53,7 +53,7 @@ export class ReadRanges<O> {
       const old = keysOf(index, before);
       const now = keysOf(index, after);
       for (let i = 0; i < old.length; i++) tree.findContaining(old[i]!, found);
-      // Most updates change the keys of few indexes.
+      // Skip unchanged keys, which the loop above has already searched.
       for (let i = 0; i < now.length; i++)
         if (i >= old.length || compareKeys(now[i]!, old[i]!) !== 0) tree.findContaining(now[i]!, found);
     }
