@@ -44,7 +44,7 @@ const SUBSCRIPTIONS_ROLE: TableRole = { owner: 'subscriptions', merge: 'skip', u
 
 export const TIMERS_ROLE: Required<TableRole> = {
   owner: 'timers',
-  merge: 'rows', // the time of one timer with the event of another is a timer that nobody has set
+  merge: 'rows', // merging by field could combine one timer's time with another's event
   undo: 'revert',
   replay: 'repeat',
   isUnlisted: true,
