@@ -55,7 +55,7 @@ export interface FoundEvent extends EventLocation {
 
 /** The events of one stream whose batches are no longer in memory. */
 export interface ArchivedStream {
-  /** The first event from a position up to `last`. */
+  /** The first event whose stream position is in [position, last]. */
   atOrAfter(position: number, last: number): FoundEvent | undefined;
   atOrBefore(position: number): FoundEvent | undefined;
   /** The position of the oldest event, if it is at most `last`. */
@@ -87,12 +87,16 @@ export interface Archive {
   readonly windowFloor: number;
   /** The size of the log and the space on its disk, where known. */
   readonly sizes: { readonly bytes?: number; readonly disk?: DiskSpace };
-  /** False if the settings of the store, or the defaults of a log that it writes, limit the history. */
+  /** False if history is limited by the store's settings or, for a writing store, by the log's defaults. */
   retainsAll(): boolean;
   /** Updates `floor`, which another process may have moved. */
   findFloor(): Promise<void>;
   reader(pacer: Pacer): BatchReader;
-  /** The last batch at or before a time, here or in memory; may be one below the floor. @throws `OffsetCompacted` */
+  /**
+   * The offset of the last batch, archived or in memory, at or before `time`. It may be `floor - 1`.
+   *
+   * @throws `OffsetCompacted`
+   */
   offsetAt(time: number, pacer: Pacer): Steps<number>;
   /** The error for a batch below `floor` that only an asynchronous read can reach; undefined for other batches. */
   asyncReadError(requested: number, floor: number): MemoirError | undefined;
@@ -103,7 +107,7 @@ export interface Archive {
   batchesOfRow(table: string, key: Key, range: SearchRange, pacer: Pacer): Steps<FoundBatches | undefined>;
   /** Like `batchesOfRow`, for all rows of some tables. */
   batchesOfTables(tables: readonly string[], range: OffsetRange, pacer: Pacer): Steps<FoundBatches | undefined>;
-  /** Undefined unless `isSync`. */
+  /** Gives synchronous access to the archived events of a stream. Undefined unless `isSync`. */
   stream(name: string): ArchivedStream | undefined;
   /** Loads the events of a stream. @param onGrowth gets their size so far; may throw */
   scanStream(name: string, pacer: Pacer, onGrowth?: (bytes: number) => void): Steps<ScannedStream>;

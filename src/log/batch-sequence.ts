@@ -2,6 +2,6 @@ import type { AnyBatch } from './batch.js';
 
 /** Consecutive batches, which can be iterated once. */
 export interface BatchSequence extends AsyncIterable<AnyBatch> {
-  /** Takes the next batch if it was read ahead, which saves the promises of the iterator. */
+  /** Returns the next batch synchronously if it was read ahead, which avoids the async iterator's promises. */
   takeReady?(): AnyBatch | undefined;
 }

@@ -57,7 +57,7 @@ export interface SnapshotStore extends ReadableSnapshotStore {
   save(offset: number, chunks: AsyncIterable<Uint8Array>): Promise<void>;
   /** Removes the snapshots before an offset, except for the newest `keep` snapshots. */
   prune(before: number, keep: number): Promise<void>;
-  /** Removes these snapshots. Without it, older snapshots do not stay as checkpoints. */
+  /** Removes these snapshots. Without this method, older snapshots are not kept as checkpoints. */
   remove?(offsets: readonly number[]): Promise<void>;
   /** The size of a snapshot, in bytes. Without this method, every snapshot counts as large as the newest one. */
   sizeOf?(offset: number): Promise<number>;
@@ -164,11 +164,11 @@ export interface ConsumerPosition {
   readonly maxAgeMs: number;
   /** Whether batches are still kept for the consumer. If absent, the status is `held`. */
   readonly status?: ConsumerStatus;
-  /** What the consumer's copy was made with. A `PositionStore` keeps this and `lateAcks`; `consumers()` has neither. */
+  /** Identifies how the consumer's copy of the data was made. Like `lateAcks`, stored but not in `consumers()`. */
   readonly checkpoint?: string;
-  /** Grows when a former subscriber has handled a message after its successor has begun. */
+  /** Incremented when a former subscriber finishes a message after another subscriber has taken over. */
   readonly lateAcks?: number;
-  /** True if its last subscriber kept its own position, for `after`. Stored, and not in `consumers()`. */
+  /** True if the last subscriber tracked its own position with the option `after`. Stored, but not in `consumers()`. */
   readonly hasAfter?: boolean | undefined;
 }
 
@@ -245,7 +245,7 @@ export interface ByteLog extends ReadableLog {
   compact(before: number): Promise<void>;
   /** Calls `tell` once if the log fails while no append is waiting: acknowledged entries may be lost. */
   onFailure(tell: (error: MemoirError) => void): void;
-  /** Makes all entries durable and releases the log to other writers. If it rejects, only the release is certain. */
+  /** Makes all entries durable and releases the log to other writers. The log is released even if this rejects. */
   close(): Promise<void>;
 }
 

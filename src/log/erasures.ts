@@ -13,7 +13,10 @@ export interface Erasure {
 /** Lists the erasures since a moment, oldest first, including one that is running. */
 export type ErasuresSince<E extends Erasure = Erasure> = () => readonly E[];
 
-/** The store keeps only the empty last link, so old values are freed when the work that began before them has ended. */
+/**
+ * A linked list of erasures. The store holds only the empty tail, so an erasure and its old values can be
+ * garbage-collected once all operations that started before it have ended.
+ */
 interface Link<E> {
   next?: { readonly erasure: E; readonly link: Link<E> };
 }
@@ -59,7 +62,7 @@ export class Erasures<E extends Erasure = Erasure> {
     while (this.isRunning) await this.#ended;
   }
 
-  /** A batch as transactions must see it: they already run on the state after the running erasure. */
+  /** Applies the running erasure, if any, to a batch, because transactions already see the erased state. */
   readonly scrubbed = (batch: AnyBatch): AnyBatch => this.#running?.batch(batch) ?? batch;
 
   fromNow(): ErasuresSince<E> {

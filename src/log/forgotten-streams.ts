@@ -5,7 +5,7 @@ import type { AnyBatch } from './batch.js';
 import { omittedFrom, takeBackEvents } from './format/event-coder.js';
 import { hasForgottenStream } from './system-catalog/streams.js';
 
-/** The streams that a batch forgets. @param prefixes those of the streams that are state */
+/** The streams that a batch forgets. @param prefixes the name prefixes of the streams kept as state */
 export function forgottenStreams({ sequences, changes, events }: AnyBatch, prefixes: readonly string[]): string[] {
   if (!hasForgottenStream(sequences)) return [];
   // A stream that begins and is forgotten in the same batch leaves no change.

@@ -1,6 +1,6 @@
 /**
- * What callers get of the log, so that nothing they do to it changes the log. In development it is protected as a
- * whole. In production it is a copy that shares only the rows: copying those would cost too much.
+ * Prepares log data for callers, so that mutating it cannot change the log. In development mode, all of it goes through
+ * `protect`. In production mode, it is copied, except for the rows: copying those would cost too much.
  */
 import { cloneData } from '../codecs/values/plain-data.js';
 import { protect } from '../codecs/values/protect.js';
@@ -19,8 +19,8 @@ export function handOutBatch(batch: AnyBatch, development: boolean): AnyBatch {
 }
 
 /**
- * Returns a new object for the result of `transact`. In development, `handOutBatch` would remember a copy of every
- * change with a Date for as long as the log has the batch. This remembers only the copies of the rows.
+ * Returns a new batch object as the result of `transact`. In development mode, it caches only copies of rows, whereas
+ * `handOutBatch` would cache a copy of every change with a Date for as long as the log has the batch.
  */
 export function handOutNewBatch(batch: AnyBatch, development: boolean): AnyBatch {
   if (!development) return handOutBatch(batch, false);
@@ -42,7 +42,7 @@ export function handOutEvent(event: AnyEvent, development: boolean): AnyEvent {
   return development ? protect(event) : copyEvent(event);
 }
 
-/** For the entries of a row's history, which are new objects with the `meta` of their batches. */
+/** Protects or copies the entries of a row's history. They are new objects, but share `meta` with their batches. */
 export function handOutHistory<A extends { readonly meta: Meta }>(
   all: readonly A[],
   development: boolean,

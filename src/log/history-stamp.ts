@@ -9,9 +9,9 @@ export interface HistoryChanges {
 }
 
 /**
- * Answers "is what I have read still true?". Work that keeps batches, rows or results across a wait takes a stamp
- * before it reads, and asks it after each wait, before it uses them. Use `isValid` unless the causes need different
- * reactions. Appends and retention leave a stamp valid.
+ * Detects whether history was rewritten since a read. Code that holds batches, rows or results across an `await` takes
+ * a stamp before reading, and checks it after each `await`. Use `isValid` unless the causes need different handling.
+ * Appends and retention leave a stamp valid.
  */
 export class HistoryStamp {
   readonly #now: Readonly<HistoryChanges>;
@@ -31,12 +31,12 @@ export class HistoryStamp {
     return !this.wasRestored && !this.wasErased && this.#stored?.version === this.#version;
   }
 
-  /** What was read may have values that nobody must see any more. */
+  /** True after an erasure: the data read earlier may contain erased values. */
   get wasErased(): boolean {
     return this.#now.erasures !== this.#then.erasures;
   }
 
-  /** The state has changed without batches that say how. */
+  /** True after a restore: the state has changed, and no batches describe the change. */
   get wasRestored(): boolean {
     return this.#now.restores !== this.#then.restores;
   }

@@ -6,7 +6,7 @@ import type { LogEntry, WrittenSchema } from './byte-log.js';
 export interface KeySource {
   /** Differs between sources that compute different keys for the same entry. */
   readonly id: string;
-  /** @param addTable takes the keys of tables, if the source has them beside others */
+  /** @param addTable receives the table keys, if the source computes them in addition to other keys */
   collect(entry: LogEntry, add: (key: number) => void, addTable: (key: number) => void): void;
 }
 
@@ -28,7 +28,7 @@ export interface KeySearch {
   /** The offsets to search between, inclusive. */
   readonly from: number;
   readonly to: number;
-  /** The most entries that are wanted: the first ones. */
+  /** The maximum number of entries to find, starting with the oldest. */
   readonly limit?: number | undefined;
   /** True for the keys of tables, which the indexes of memoir 0.4 lack. */
   readonly isForTables?: boolean;
@@ -50,8 +50,8 @@ export interface IndexedLog {
   /** The entries from an offset on: at least one, and none after `to`. @throws `OffsetCompacted`, `Damaged` */
   entries(from: number, to: number): readonly LogEntry[];
   /**
-   * The offsets of the entries that have one of the keys, ascending. Keys are hashes, so some may be of other entries.
-   * Entries that are not indexed yet are read first. Those whose index lacks such keys are all returned.
+   * The ascending offsets of the entries that have one of the keys. Keys are hashes, so false positives are possible.
+   * Unindexed entries are indexed first. If an index lacks this kind of key, all its entries are returned.
    */
   find(search: KeySearch, pacer: Pacer): Steps<number[]>;
   /** The offsets of the snapshots, in any order. */

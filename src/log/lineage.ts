@@ -22,7 +22,7 @@ export function lineageOfCopy(random: string): string {
   return COPY_DIGITS + random.slice(COPY_DIGITS.length);
 }
 
-/** The lineage of a copy that every process can compute from the log's own. Crashes do not change it. */
+/** A deterministic lineage for a copy, derived from the original's. Crashes of the original do not change it. */
 export function derivedCopy(lineage: string, offset: number): string {
   return lineageOfCopy(digestOf(`${rootOf(lineage)}/${offset}`));
 }

@@ -11,7 +11,7 @@ export interface ReadOnlyLog {
   readonly head: number;
   /** The time of the newest batch, even if that has been truncated; −Infinity if there has been none. */
   readonly lastAt: number;
-  /** Tells later whether what is read from now on is still true. */
+  /** Returns a stamp that detects whether a later erasure or restore has invalidated what was read. */
   stamp(): HistoryStamp;
   /** The batch at an offset. @throws `OffsetCompacted`, `OffsetInFuture` */
   at(offset: number): AnyBatch;

@@ -15,11 +15,11 @@ export interface NodeFolder {
   open(lineage?: string): Promise<NodeLog>;
   /** The newest snapshot with a valid checksum. Changes nothing, and works for any folder. */
   newestSnapshot(): Promise<Uint8Array | undefined>;
-  /** Makes the next update of a backup replace it, as after an erasure, unless a higher number was recorded. */
+  /** Records a history deletion, so that backups replace their files. Ignored unless `number` exceeds the last one. */
   recordDeletions(number: number): Promise<void>;
   /** The schema in the header of the newest segment. Changes nothing. */
   newestSchema(): Promise<WrittenSchema | undefined>;
-  /** The named consumers of any folder. Those of a backup's source get `lineage`, the folder's own. Changes nothing. */
+  /** Reads the consumer positions of any folder. In a backup, the source's positions are returned under `lineage`. */
   readPositions(lineage: string): Promise<readonly ConsumerPosition[]>;
   /** Up to `length` bytes of a snapshot; none if it has been removed. */
   readSnapshot(offset: number, at: number, length: number): Promise<Uint8Array>;
@@ -34,7 +34,7 @@ export interface NodeFolder {
   readonly erasure: ErasureFiles;
 }
 
-/** The subfolders that a node has while its cluster erases. The log must be open. */
+/** The subfolders that a node uses during a cluster-wide erasure. The log must be open. */
 export interface ErasureFiles {
   /** Copies the log under another lineage, and opens the copy. @param onRead can throw to stop the work */
   openCopy(lineage: string, onRead: () => void): Promise<FolderCopy>;
@@ -62,7 +62,7 @@ export interface FolderCopy extends Pick<NodeFolder, 'readSnapshot'> {
 export interface StagedHistory extends Pick<ByteLog, 'append'> {
   /** Also makes the appended entries durable. @throws (rejects) `Damaged` if the checksum is wrong */
   saveSnapshot(bytes: Uint8Array): Promise<void>;
-  /** The log has the copy when it is next opened. */
+  /** Commits the staged history, which becomes part of the log when the log is next opened. */
   commit(): Promise<void>;
   discard(): Promise<void>;
 }

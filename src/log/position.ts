@@ -15,7 +15,7 @@ export interface Position {
 /** Where a read begins or ends. */
 export type Bound = number | Date | Position;
 
-/** In ms. @throws `OffsetInvalid` */
+/** The time of a `Date` bound, in ms since 1970. @throws `OffsetInvalid` */
 export function timeOfBound(date: Date): number {
   const time = date.getTime();
   if (Number.isNaN(time)) throw new MemoirError('OffsetInvalid', 'a read cannot begin or end at an invalid Date');
@@ -67,7 +67,7 @@ export function compactedError(log: Bounds, requested: number, floor = log.floor
   return new MemoirError('OffsetCompacted', message, { requested, floor, head });
 }
 
-/** The error for what a store derives only for its newer batches, whether the log has older ones or not. */
+/** The error for derived data that exists only for the batches in memory, even if the log retains older ones. */
 export function notKeptError({ head }: Bounds, what: string, requested: number, floor: number): MemoirError {
   const message = `${what} at offset ${requested} is not in memory: use a later offset, or raise \`keep\``;
   return new MemoirError('OffsetCompacted', message, { requested, floor, head });
@@ -77,7 +77,7 @@ export function isCompacted(error: unknown): boolean {
   return error instanceof MemoirError && error.code === 'OffsetCompacted';
 }
 
-/** @param needed the batch with which the call would succeed */
+/** @param needed the offset that the log must reach for the call to succeed */
 export function inFutureError(log: Bounds, requested: number, needed = requested): MemoirError {
   const { floor, head } = log;
   const message = `batch ${requested} does not exist yet; the newest is ${head}`;

@@ -37,7 +37,7 @@ export class Postings {
     return found;
   }
 
-  /** Other pairs, followed by these: key, entry, key, entry … */
+  /** Concatenates `others` and these postings into one flat array: key, entry, key, entry … */
   after(others: Uint32Array): Uint32Array {
     const pairs = new Uint32Array(others.length + 2 * this.length);
     pairs.set(others);
@@ -61,7 +61,7 @@ export interface EntryRange extends OffsetRange {
   readonly limit: number;
 }
 
-/** A range of offsets as one of the entries of an index that begins with the offset `base`. */
+/** Converts a range of offsets to entry numbers in an index whose first entry has the offset `base`. */
 export function entryRange({ from, to, limit = Infinity }: SearchRange, base: number): EntryRange {
   return { from: Math.max(0, from - base), to: to - base, limit };
 }

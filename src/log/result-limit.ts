@@ -22,12 +22,13 @@ const ADVICE = {
   erasure: 'erase fewer fields at a time',
 };
 
-/** The size that the last refused result had reached. Each refusal gives a new object. */
+/** The size of the last refused result. Each refusal creates a new object, so that concurrent reads can detect it. */
 let lastRefusal = { bytes: 0 };
 
 /**
- * Ends a read of the past before its result fills the heap: each method can throw `HistoryFull`. Estimates only say
- * when to measure the heap. That differs between nodes, so replicated commands must not read through it. See ADR 093.
+ * Aborts a read of the past before its result fills the heap: each method can throw `HistoryFull`. Size estimates only
+ * decide when to measure the heap. Heap use differs between nodes, so replicated commands must not use this class. See
+ * ADR 093.
  */
 export class ResultLimit {
   readonly #kind: keyof typeof ADVICE;
@@ -81,7 +82,7 @@ export class ResultLimit {
 
   /** @param keptBytes the size of the result. Only a refusal needs it, so it may take a scan. */
   #check(nextBytes: number, keptBytes = (): number => this.#bytes): void {
-    // Similar reads that run at the same time fail together: a full collection for each would end the process.
+    // Fail if a concurrent read of similar size was just refused: a full GC for each would crash the process.
     const failsToo = lastRefusal !== this.#knownRefusal && 2 * keptBytes() >= lastRefusal.bytes;
     this.#knownRefusal = lastRefusal;
     if (!failsToo && heap.hasRoomFor(nextBytes + this.#copies * this.#bytes)) return;

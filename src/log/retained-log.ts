@@ -43,7 +43,7 @@ export class RetainedLog implements ReadOnlyLog {
     return this.memory.historyChanges.erasures % 2 === 1;
   }
 
-  /** For stamps and the archives of forks: changes whenever batches may have been replaced. Its terms only grow. */
+  /** Grows whenever batches may have been replaced. Used by history stamps and by the archives of forks. */
   get version(): number {
     const { restores, erasures } = this.memory.historyChanges;
     return restores + erasures + (this.#archive?.version ?? 0);

@@ -3,7 +3,7 @@ export interface RetentionRecorder {
   readonly retention?: RetentionRecord | undefined;
 }
 
-/** The record is part of the header of a segment or a block, so a change is stored with the next append. */
+/** The stored retention setting. It is part of a segment or block header, so a change is saved with the next append. */
 export class RetentionRecord {
   readonly #stored: () => string | undefined;
   #replacement: string | undefined;
@@ -24,7 +24,7 @@ export class RetentionRecord {
     this.#replacement = text;
   }
 
-  /** Applies unless the log has a record, or gets one from another process first. */
+  /** Sets the record to use unless the log already has one, or another process stores one first. */
   setDefault(text: string | undefined): void {
     this.#default = text;
   }

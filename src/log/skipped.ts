@@ -45,7 +45,7 @@ export function skippedSnapshot(offset: number): Skipped {
   return { reason: 'Damaged', message: `the snapshot at offset ${offset}, which is damaged: repair the source` };
 }
 
-/** To spread into a report. */
+/** The `skipped` field to spread into a report; an empty object if nothing was skipped. */
 export function skippedField(skipped: readonly Skipped[]): { readonly skipped?: readonly Skipped[] } {
   return skipped.length === 0 ? {} : { skipped };
 }

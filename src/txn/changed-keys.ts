@@ -15,7 +15,7 @@ const SIZES = [4096, 512, 64, 8, 1];
 /** A block's keys are cached after this many checks have reached it: sorting them costs as much as several checks. */
 const CHECKS_MIN = 8;
 
-/** Limits: the blocks of each size, the keys of all blocks, and the keys of one block of several batches. */
+/** Cache limits: blocks per size, keys in total, and keys per block of several batches. */
 const BLOCKS_MAX = 4096;
 const KEYS_MAX = 2 ** 20;
 const BLOCK_KEYS_MAX = 2 ** 16;
@@ -50,7 +50,7 @@ export class ChangedKeys {
     this.#committer = committer;
   }
 
-  /** An offset from `after` up to the head, such that the batches in between have changed nothing that was read. */
+  /** Advances from `after` past the batches that are known not to conflict with `reads`. Returns the offset reached. */
   skip(after: number, reads: readonly Read[]): number {
     const { reverts } = this.#committer;
     if (!this.#stamp.isValid || reverts !== this.#reverts || this.#keys > KEYS_MAX) {
@@ -66,7 +66,7 @@ export class ChangedKeys {
     }
   }
 
-  /** The size of the largest block after an offset that is known to have changed nothing that was read; or 0. */
+  /** The size of the largest block after an offset that is known not to conflict with `reads`; 0 if there is none. */
   #unreadAfter(after: number, reads: readonly Read[]): number {
     const { head } = this.#committer;
     for (const { size, blocks } of this.#levels) {

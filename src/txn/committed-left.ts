@@ -3,8 +3,8 @@ import type { Warn } from '../platform/warnings.js';
 import { PublicTransaction } from './transaction.js';
 
 /**
- * Notes a command that has written and returned a Left, and returns its result. The transaction cannot detect this
- * itself: a server wraps the result, and writes an outcome even for a command that only reads.
+ * Records that a command wrote data and then returned an fp-ts `Left`. Returns `result` unchanged. The transaction
+ * cannot detect this itself: a server wraps the result, and writes an outcome even for a read-only command.
  */
 export function noteCommandResult(facade: object, command: string, result: unknown): unknown {
   if (!isLeft(result)) return result;

@@ -11,8 +11,8 @@ interface ClockParts {
 }
 
 /**
- * Dates transactions. The time of a log never goes back: a reading of the clock is moved up to the last batch, and a
- * time that the caller gives is refused instead.
+ * Assigns commit times. Log times never decrease: a clock reading before the last batch is raised to that batch's time,
+ * whereas such a time given by the caller is refused.
  */
 export class TransactionClock {
   /** What the clock has returned last, in ms. */

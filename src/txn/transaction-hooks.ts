@@ -19,11 +19,11 @@ type SinglePoint = Exclude<keyof TransactionHooks<never>, ListPoint | 'set' | 'a
  * @typeParam Tx the running transaction
  */
 export class TransactionHooks<Tx> {
-  /** May commit other transactions first. Returns the time of this one, if it has read the clock. Not in a dry run. */
+  /** Runs first, except in a dry run, and may commit other transactions. Returns the time if it has read the clock. */
   readonly beforeTransaction: ((body: unknown, hasExpectations: boolean) => number | undefined) | undefined;
   /** Checks a further kind of `expect`. Returns false if the object is not of that kind. */
   readonly checkExpectation: ((expected: object) => boolean) | undefined;
-  /** Throws if what the query of an `expect` read has changed after an offset, in a way that no batch shows. */
+  /** Throws if data read by an `expect` query has changed after `since` without appearing in any batch's changes. */
   readonly checkReads: ((reads: readonly Read[], since: number) => void) | undefined;
   /** May write rows before the body does: see `OpenTransaction.housekeeping`. */
   readonly beforeBody: ((tx: Tx, body: unknown) => void) | undefined;

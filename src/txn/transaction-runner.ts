@@ -81,7 +81,7 @@ export class TransactionRunner {
   readonly #expectations: ExpectationParts;
   readonly #unrecorded: UnrecordedIds;
   #running = false;
-  /** Kept until the next transaction, for the reason that `keepHiddenClass` gives. */
+  /** Keeps the last `tx` alive, so that V8 does not discard its hidden class. See `retainHiddenClass`. */
   lastFacade: PublicTransaction | undefined;
 
   constructor(parts: TransactionRunnerParts) {
@@ -149,12 +149,12 @@ export class TransactionRunner {
     return appended;
   }
 
-  /** Commits what must precede a transaction. Returns its time, if that is given or the clock has been read. */
+  /** Runs the `beforeTransaction` hook. Returns the transaction's time if `at` is given or the hook read the clock. */
   #begin(body: AnyBody, options: AnyTransactOptions): number | undefined {
     const hasExpectations = options.expect !== undefined;
     if (options.at === undefined) return this.hooks.beforeTransaction?.(body, hasExpectations);
     this.clock.datedAt(this.clock.checked(options.at), () => this.hooks.beforeTransaction?.(body, hasExpectations));
-    // A subscriber of the batches that the hook committed may have written a batch with a later time.
+    // Check `at` again: a subscriber to the hook's batches may have committed a batch with a later time.
     return this.clock.checked(options.at);
   }
 
@@ -363,7 +363,7 @@ function resultOf(batch: AnyBatch, result: unknown, development: boolean): unkno
   return value;
 }
 
-// Callers often drop the returned object at once. A time that is no 31-bit integer gives it the same hidden class.
+// Retain a sample result, so that V8 keeps its hidden class. Like a real time, its `at` is not a 31-bit integer.
 const EMPTY_BATCH = { offset: 1, at: 2 ** 40, id: undefined, meta: {}, changes: [], events: [] };
 retainHiddenClass(resultOf(EMPTY_BATCH, undefined, false) as object);
 

@@ -102,7 +102,7 @@ export interface TransactOptions<S extends Tables = Tables> {
   readonly input?: unknown;
   /**
    * Appends a batch even if nothing changed, so that subscribers see it and its id is remembered. Without this option,
-   * `onError` is warned if such an id comes again and writes; `false` states that it may.
+   * `onError` gets a warning if an empty transaction is retried with the same id and then writes. `false` disables it.
    */
   readonly evenEmpty?: boolean;
   /**

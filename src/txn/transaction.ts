@@ -53,7 +53,7 @@ export class OpenTransaction implements WriteContext {
   bytes = 0;
   changes = 0;
   statements = 0;
-  /** The number and size of the writes of `beforeBody`. They count against no limit, and alone they make no batch. */
+  /** The count and size of the `beforeBody` hook's writes. Limits ignore them, and they cause no batch on their own. */
   housekeeping: { readonly writes: number; readonly bytes: number } | undefined;
   /** Set if the body, or the command that it runs, has written and returned a Left. */
   leftReturnedBy: { readonly command?: string } | undefined;
@@ -115,7 +115,7 @@ export class OpenTransaction implements WriteContext {
 
   /**
    * Set if a statement overflowed the stack, even if the body caught the error: the transaction must be rolled back. A
-   * statement may have had no stack left to report it; then it still counts as running.
+   * statement with no stack left to report the overflow is detected by `statements` staying above 0.
    */
   get abortReason(): MemoirError | undefined {
     return this.statements > 0 ? this.abort(undefined) : this.#abortReason;

@@ -23,7 +23,7 @@ export class BlockAncestry implements Ancestry {
     return this.#log.newest?.generation;
   }
 
-  /** What `endOf` has found since the log last changed its lineage. */
+  /** The cached result of `endOf`, if it was computed under the log's current lineage. */
   knownEndOf(lineage: string): number | undefined {
     return this.#ends.get(this.#keyOf(lineage));
   }
@@ -59,7 +59,8 @@ export class BlockAncestry implements Ancestry {
       }
     }
     if (before === undefined) return undefined;
-    // A log that has lost its end in place may have grown again under the old lineage before a process noticed.
+    // If the same database lost its newest blocks, others may have been appended under the old lineage before any
+    // process noticed. The last valid offset is then unknown.
     if (!hasMoved(before, renewal) && isSameLog(before.lineage, renewal.lineage)) return undefined;
     return before.lineage === lineage ? before.head : this.#search(lineage, first, before);
   }

@@ -3,12 +3,12 @@ import { MemoirError } from '../../platform/errors.js';
 import type { BlockStore } from './block-store.js';
 import { decodeBlock, type Block } from './block.js';
 
-/** Identifies a block, also if its index is used again. */
+/** Identifies a block, even if its index is reused after data loss. */
 export type BlockRef = Pick<Block, 'index' | 'id'>;
 
 /** False if a block was appended after a block other than `previous`. */
 export function follows(block: Block, previous: BlockRef): boolean {
-  // Releases that do not know `block.previous` copy it from the block before, so that it has a lower index.
+  // Older memoir versions copy `previous` unchanged from the preceding block. Its index is then too low to check.
   return block.previous?.index !== previous.index || block.previous.id === previous.id;
 }
 
@@ -30,7 +30,7 @@ export async function isLost(store: BlockStore, { index, id }: BlockRef): Promis
   }
 }
 
-/** The database no longer has blocks that it had acknowledged, or cannot rule that out. */
+/** The error for a database that has lost, or may have lost, blocks that it had acknowledged. */
 export function rewoundError(what: string, head: number): MemoirError {
   const message = `${what}, as after a failover or a restore of the database: acknowledged transactions may be gone`;
   return new MemoirError('LineageChanged', message, { reason: 'LogRewound', head });
@@ -45,7 +45,7 @@ export function renewedError(head: number, block: Block): MemoirError {
   return rewoundError(`the log was at offset ${head}, and is at ${block.head} with a new lineage`, head);
 }
 
-/** For a block that is reported as removed although the log has older ones. */
+/** The error for a gap: a block is reported as removed although older blocks still exist. */
 export function missingBlockError(cause: unknown): MemoirError {
   return new MemoirError('Damaged', `the log has a gap: ${messageOf(cause)}`, { cause });
 }

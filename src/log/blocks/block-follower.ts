@@ -59,7 +59,7 @@ export class BlockFollower extends BlockReader implements FollowedLog {
     this.newest = block;
   }
 
-  /** A process that may write renews the lineage. Until then, nothing is appended. */
+  /** Followers ignore a timeline change: a writing process starts a new lineage before anything else is appended. */
   protected override timelineError(): Promise<undefined> {
     return Promise.resolve(undefined);
   }

@@ -5,7 +5,7 @@ import { firstOffset, type Block } from './block.js';
 /** The number of blocks whose offsets are remembered. */
 const KNOWN_MAX = 512;
 
-/** The offset of the newest entry up to a block. */
+/** A block's index, and the offset of the log's newest entry as of that block. */
 type Point = Pick<Block, 'index' | 'head'>;
 
 /** Finds the block of an entry by an interpolation search, which begins between the nearest blocks that it has read. */
@@ -45,7 +45,7 @@ export class BlockLocator {
   }
 }
 
-/** A block also tells where the one before it ends. */
+/** The end offsets of a block and of its predecessor, both of which can be derived from the block. */
 function pointsOf(block: Block): Point[] {
   const { index, head } = block;
   return [

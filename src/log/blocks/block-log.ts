@@ -55,7 +55,7 @@ export class BlockLog extends BlockReader implements ByteLog {
   #isClosed = false;
   #hasHeartbeat = false;
   #indexUpdater: IndexUpdater | undefined;
-  /** As of the last refresh. */
+  /** The database's timeline and id, as of the last `refresh`. */
   #location: Location = {};
   /** Set if `refresh` has renewed the lineage. */
   warning: MemoirError | undefined;
@@ -81,7 +81,7 @@ export class BlockLog extends BlockReader implements ByteLog {
       this.positions = new BlockPositions(store, () => this.newest?.generation);
   }
 
-  /** Reports a failure of background work that is repeated, once for each cause. Closing interrupts such work. */
+  /** Reports a failure of recurring background work, once per cause. Ignores failures caused by closing the log. */
   readonly report = (error: unknown): void => {
     if (!(error instanceof MemoirError)) this.#member.onError(error);
     else if (error.code !== 'StoreClosed' && !this.#isClosed) this.#warnings.add(error);
@@ -114,7 +114,7 @@ export class BlockLog extends BlockReader implements ByteLog {
     return this.#appender.lastFailure;
   }
 
-  /** Moves to the newest block. Renews the lineage if the log has lost its end, has moved or is a copy. */
+  /** Moves to the newest block. Starts a new lineage if the log lost blocks, moved to another database or is a copy. */
   override async refresh(): Promise<void> {
     const known = this.newest;
     for (;;) {
@@ -132,8 +132,8 @@ export class BlockLog extends BlockReader implements ByteLog {
   }
 
   /**
-   * If the log seems shorter than it was, a node may only be lagging behind. The append decides: it finds the missing
-   * blocks then, one after the other.
+   * Starts a new lineage if the log was rewound, moved or copied. A log can also look shorter because a database node
+   * lags. In that case, the appends here conflict with the missing blocks, and so discover them one by one.
    */
   async #renewIfRewound(known: Block | undefined): Promise<void> {
     const location = this.#location;
@@ -228,7 +228,7 @@ export class BlockLog extends BlockReader implements ByteLog {
     await this.#put({});
   }
 
-  /** Takes note of the next block, whose entries this process has read. */
+  /** Advances `newest` to the next block. Call after this process has read the block's entries. */
   accept(block: Block): void {
     if (block.index !== (this.newest?.index ?? 0) + 1 || (this.newest && !follows(block, this.newest))) return;
     if (block.process === this.process) this.#indexUpdater?.onAppended(block, this.newest!);
@@ -237,7 +237,7 @@ export class BlockLog extends BlockReader implements ByteLog {
     this.onAccepted(block);
   }
 
-  /** Another reader, at the newest block. This log stays where it is. */
+  /** Returns a new reader positioned at the newest block, without advancing this one. */
   async latest(): Promise<BlockReader> {
     const reader = new BlockLog(this.#store, this.#member);
     reader.newest = this.newest;
@@ -257,10 +257,10 @@ export class BlockLog extends BlockReader implements ByteLog {
       } catch (error) {
         if (!(error instanceof LogMoved) || this.isOutdated) throw error;
         const { newest } = await this.latest();
-        // The snapshot may be gone.
+        // Do not retry after a new epoch or an erasure, which may have deleted the snapshot saved above.
         if ((newest?.epoch ?? 0) !== this.epoch || (newest?.erasure ?? 0) !== this.erasure) throw error;
         const mayWrite = newest?.writer === this.process || newest?.writer === ANY_PROCESS;
-        // Batches of other processes are replaced as well, unless the caller took the log to be empty.
+        // The reset also replaces batches that other processes just appended, unless the caller saw an empty log.
         if (!mayWrite || (this.head === 0 && newest.head > 0)) throw error;
         this.newest = newest;
       }
@@ -270,7 +270,7 @@ export class BlockLog extends BlockReader implements ByteLog {
       await this.shelf.deleteOthers();
       await this.findFloor();
     } catch (cause) {
-      // With any other code, the caller would go on with the state of the old log.
+      // Throw `OutcomeUnknown`: after any other error code, the caller would keep using the state of the old log.
       throw new MemoirError('OutcomeUnknown', 'the log was restored, but its old blocks may remain', { cause });
     }
   }
@@ -292,7 +292,7 @@ export class BlockLog extends BlockReader implements ByteLog {
     await this.#store.put(name, value);
   }
 
-  /** The call that `sendHeartbeat` makes. */
+  /** Describes the `put` that writes the next heartbeat, without executing it. */
   nextHeartbeat(process = this.writer): IdleCall & { readonly kind: 'put' } {
     this.#hasHeartbeat ||= process === this.process;
     return { kind: 'put', name: heartbeatName(process), value: encoder.encode(platform.lineage()) };
@@ -323,7 +323,7 @@ export class BlockLog extends BlockReader implements ByteLog {
     // A block is durable before its append resolves, so nothing can be lost later.
   }
 
-  /** From now on, an append whose answer is lost is not repeated, so that a database that is down blocks nobody. */
+  /** Stops retrying appends whose response is lost, so that callers do not hang while the database is down. */
   stopRepeating(): void {
     this.#appender.stopRepeating();
   }

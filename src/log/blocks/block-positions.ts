@@ -5,7 +5,7 @@ import { isSameValue, type BlockStore, type IdleCall } from './block-store.js';
 
 const NAME = 'consumers';
 
-/** The right of one loop to run a consumer. */
+/** A lease, which gives one reader the exclusive right to run a consumer. */
 export interface StoredLease {
   readonly id: string;
   /** Grows with each renewal. */
@@ -22,7 +22,7 @@ export interface ConsumerRecord extends ConsumerPosition {
   readonly owner?: string;
 }
 
-/** By name. */
+/** The consumer records, by consumer name. */
 export type ConsumerRecords = Map<string, ConsumerRecord>;
 
 export function positionOf({
@@ -38,7 +38,7 @@ export function positionOf({
 export class BlockPositions implements PositionStore {
   readonly #store: BlockStore;
   readonly #generation: () => string | undefined;
-  /** A call that checks whether the records have changed since the last `update`. Set only if that wrote nothing. */
+  /** A read that detects changes to the records since the last `update`. Set only if that update wrote nothing. */
   idleCall: IdleCall | undefined;
 
   /**
@@ -56,7 +56,7 @@ export class BlockPositions implements PositionStore {
     );
   }
 
-  /** Also ends all leases. Call it after the log's blocks are stored. */
+  /** Replaces all positions, and ends all leases. Call it after the log's blocks are stored. */
   async save(positions: readonly ConsumerPosition[]): Promise<void> {
     const generation = this.#generation()!;
     await this.update((records) => {
@@ -68,7 +68,7 @@ export class BlockPositions implements PositionStore {
   /**
    * Changes the records atomically, and returns them. Writes nothing if they stay the same.
    *
-   * @param change runs again if another process was first, and on its own result if an answer was lost
+   * @param change is retried after a conflict; after a lost response, it may see its own earlier changes
    */
   async update(change: (records: ConsumerRecords) => void): Promise<ConsumerRecords> {
     this.idleCall = undefined;

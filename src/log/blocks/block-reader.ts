@@ -26,14 +26,14 @@ export class BlockReader implements ReadableLog {
   readonly #schemas = new Map<string, WrittenSchema>();
   /** Undefined if the log is empty. */
   newest: Block | undefined;
-  /** The number of erasures that are reflected in what was read. It can be ahead of that of `newest`. */
+  /** The number of erasures reflected in the data read so far. It can exceed `newest.erasure`. */
   erasure = 0;
   /** The highest number of erasures in any block that was read. */
   #erasureMet = 0;
   #firstIndex = 1;
   #floor = 1;
   #locator: BlockLocator;
-  /** Undefined until a store asks for them. */
+  /** Undefined until a store calls `asyncIndex`. */
   protected indexes: LogIndexes | undefined;
   #outdated: MemoirError | undefined;
   #following: AbortController | undefined;
@@ -73,12 +73,12 @@ export class BlockReader implements ReadableLog {
     return this.#outdated !== undefined;
   }
 
-  /** Whether a read has failed because of an erasure that following the log has yet to reach. */
+  /** True if a read failed on a block rewritten by an erasure that this reader has not reached yet. */
   get isBehindErasure(): boolean {
     return this.#erasureMet > this.erasure;
   }
 
-  /** Makes `blocks` throw an error, until this reader is moved. */
+  /** Makes `blocks` throw `reason` until `moveTo` is called. */
   markOutdated(reason: MemoirError): void {
     this.#outdated ??= reason;
     this.#following?.abort();
@@ -107,7 +107,7 @@ export class BlockReader implements ReadableLog {
     if (reason !== undefined && this.newest === newest) this.markOutdated(reason);
   }
 
-  /** Undefined if the database is on the timeline of a block. */
+  /** Returns an error if the database's current timeline differs from the one recorded in the block. */
   protected async timelineError({ timeline, head }: Block): Promise<MemoirError | undefined> {
     const present = (await this.#store.timeline?.()) ?? timeline;
     if (timeline === undefined || present === timeline) return undefined;
@@ -173,7 +173,7 @@ export class BlockReader implements ReadableLog {
 
   async *#readEntries(from: number, to: number, newest: Block): AsyncGenerator<LogEntry, void, undefined> {
     const first = this.#firstIndex;
-    // The oldest block is a later one, although its offsets are not.
+    // The offsets are in range, yet the oldest block comes after our newest one, so the log was reset.
     if (first > newest.index) throw new MemoirError('LineageChanged', 'another process has restored the log');
     let next = from;
     try {
@@ -186,7 +186,7 @@ export class BlockReader implements ReadableLog {
       }
     } catch (error) {
       if (!isCompacted(error)) throw error;
-      // Another process has removed blocks, but perhaps only some that the search has looked at.
+      // Another process has compacted the log. Retry, since the requested entries may still exist.
       await this.findFloor();
       if (this.#firstIndex === first) {
         // A node that lags behind can still list blocks that are gone.
@@ -197,7 +197,11 @@ export class BlockReader implements ReadableLog {
     }
   }
 
-  /** The blocks from an index up to a known one. @throws (rejects) `LineageChanged` if the log has lost that one */
+  /**
+   * Reads the blocks from index `from` through `last`.
+   *
+   * @throws (rejects) `LineageChanged` if the log has lost that one
+   */
   async *readBlocks(from: number, last = this.newest!): AsyncGenerator<Block, void, undefined> {
     for await (const [block] of this.readWithBytes(from, last)) yield block;
   }
@@ -254,7 +258,7 @@ export class BlockReader implements ReadableLog {
     if (this.#outdated !== undefined && !signal.aborted) throw this.#outdated;
   }
 
-  /** A log that has lost its end sends no block until it has grown beyond it. */
+  /** Calls `verify` periodically while no blocks arrive: a rewound log is silent until it regains its old length. */
   async #verifyWhileIdle(signal: AbortSignal): Promise<void> {
     for (;;) {
       let { newest } = this;
@@ -263,7 +267,7 @@ export class BlockReader implements ReadableLog {
         return newest && { kind: 'matches', index: newest.index, expected: newest };
       });
       if (signal.aborted) return;
-      // `follow` meets the same failures of the database, and reports them.
+      // Ignore database errors here: `follow` gets the same ones, and reports them.
       if (this.newest === newest) await this.verify().catch(() => undefined);
     }
   }
@@ -280,7 +284,7 @@ export class BlockReader implements ReadableLog {
 
   /** The schema that was appended or recorded last, up to a block. */
   async newestSchema(block = this.newest): Promise<WrittenSchema | undefined> {
-    // Versions that do not know records keep the schema of a log that they reset.
+    // Ignore the schema of a reset block: memoir versions without `recordSchema` copy it from the replaced log.
     const isReset = block !== undefined && block.start > 1 && block.index === block.start;
     return block?.schema === undefined || isReset ? undefined : this.schemaOf(block.schema);
   }

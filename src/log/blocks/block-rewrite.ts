@@ -29,7 +29,7 @@ export interface BlockRewriteParts {
   readonly store: BlockStore;
   readonly log: BlockReader;
   readonly change: LogChange;
-  /** Appends a block as `BlockLog` does, but by the given function. */
+  /** Appends a block as `BlockLog` does, but writes it through `send`. */
   readonly append: (changes: BlockChanges, schema: WrittenSchema, send: SendBlock) => Promise<void>;
   readonly report: (error: unknown) => void;
 }
@@ -56,7 +56,7 @@ export class BlockRewrite implements LogRewrite {
   readonly #prefix = newPartsName();
   /** The next block to read. */
   #next = 1;
-  /** By index, the names of the values that replace blocks. */
+  /** Maps a block index to the name of the staged value that will replace the block. */
   readonly #blocks = new Map<number, string>();
   /** The rewritten blocks that are not stored yet, by the name of their value. */
   readonly #unstaged = new Map<string, Uint8Array>();
@@ -75,7 +75,7 @@ export class BlockRewrite implements LogRewrite {
     const { store, log } = parts;
     const rewrite = new BlockRewrite(parts);
     try {
-      // A reset that was interrupted has left the blocks before it.
+      // Remove any old blocks that an interrupted reset has left behind.
       await store.truncate(log.newest!.start);
       rewrite.#next = (await store.range()).first;
       await rewrite.#rewriteSnapshots();
@@ -112,7 +112,7 @@ export class BlockRewrite implements LogRewrite {
         for (const name of names) await to.delete(name);
       });
     } catch (error) {
-      // An erasure has used or removed the staged values.
+      // Ignore `LogMoved`: it means that an erasure has already used or removed the staged values.
       if (!(error instanceof LogMoved)) report(error);
     }
   }
@@ -149,7 +149,11 @@ export class BlockRewrite implements LogRewrite {
     this.#files = { rewritten: [...blocks, ...rewritten], removed };
   }
 
-  /** Also returns the parts of all large values that remain. @throws (rejects) `UnseenSnapshot` */
+  /**
+   * Swaps in the rewritten snapshots. `used` lists the parts of all remaining large values.
+   *
+   * @throws (rejects) `UnseenSnapshot`
+   */
   async #replaceSnapshots(tx: BlockTransaction): Promise<RewrittenFiles & { readonly used: readonly string[] }> {
     const { values, shelf } = this.#parts.log;
     const used: string[] = [];

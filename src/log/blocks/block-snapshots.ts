@@ -11,8 +11,8 @@ export const SNAPSHOTS = 'snapshots/';
 const DIGITS = 16;
 
 /**
- * The snapshots of a log, as large values. A reset of the log changes its generation, which hides the older ones. Each
- * names the newest block at its time: if the log loses that block, its offset may come to mean another state.
+ * Stores a log's snapshots as large values. A reset changes the log's generation, which hides older snapshots. Each
+ * snapshot records the newest block when it was saved, and is invalid if the log loses that block.
  */
 export class BlockSnapshots implements SnapshotStore {
   readonly #store: BlockStore;
@@ -100,7 +100,7 @@ export class BlockSnapshots implements SnapshotStore {
     }
   }
 
-  /** Undefined for the first snapshot of a generation, and for those of older releases. */
+  /** The block recorded with a snapshot. Undefined for a generation's first snapshot, and for older memoir versions. */
   async #blockOf(offset: number): Promise<BlockRef | undefined> {
     return (await this.#values.describe(nameOf(this.#generation(), offset)))?.block;
   }

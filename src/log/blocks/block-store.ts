@@ -23,7 +23,7 @@ export interface BlockStore {
    * newest blocks.
    */
   readonly isLinearizable: boolean;
-  /** `all` if the log retains its whole history by default. That needs room, and `transaction` for erasure. */
+  /** `all` if the log retains its whole history by default. That needs enough storage, and `transaction` to erase. */
   readonly history?: 'all';
   /** Describes where the database may still hold erased values. `erase` includes these texts in its receipt. */
   readonly notReached?: readonly string[];
@@ -58,14 +58,14 @@ export interface BlockStore {
   databaseId?(): Promise<string>;
 
   /**
-   * Whether a change of the `timeline` or the `databaseId` means a copy, whose effects wait, rather than a failover or
-   * a move. Default: false.
+   * Whether a change of `timeline` or `databaseId` means that the database is a copy, rather than a failover or a move.
+   * In a copy, effects are paused. Default: false.
    */
   isCopy?(before: string, after: string, isOtherDatabase?: boolean): boolean;
 
   /**
-   * A short text that identifies the database, if the program says that it is a copy. The log records the text, and
-   * becomes a copy unless it has recorded the same one before.
+   * A short id of the database, set if the application declares it to be a copy. The log records the id, and marks
+   * itself as a copy unless that id is already recorded.
    */
   readonly declaredCopy?: string | undefined;
 
@@ -82,11 +82,11 @@ export interface BlockStore {
   follow(from: number, signal: AbortSignal): AsyncIterable<Uint8Array>;
 
   /**
-   * Parts of some blocks, in the given order; undefined for a block that does not exist. Without it, the history of a
-   * row or a stream reads the whole block of each of its entries.
+   * Reads byte ranges of blocks, in the given order; undefined for a block that does not exist. Without this method,
+   * reading the history of a row or a stream fetches the whole block of each entry.
    */
   sliceBlocks?(slices: readonly Slice<number>[]): Promise<readonly (Uint8Array | undefined)[]>;
-  /** Like `sliceBlocks`, for values. Without this method, a lookup in the index reads some values of 64 KiB. */
+  /** Like `sliceBlocks`, for values. Without this method, index lookups fetch whole values of 64 KiB. */
   sliceValues?(slices: readonly Slice<string>[]): Promise<readonly (Uint8Array | undefined)[]>;
 
   /** Removes the blocks before an index. The last block always stays. */
@@ -162,9 +162,9 @@ export function isSameValue(found: Uint8Array | undefined, expected: Uint8Array 
 /** The calls within a `transaction`. Its `put` also takes values above `bytesMax`: a rewritten block can be larger. */
 export interface BlockTransaction extends Pick<BlockStore, 'append' | 'put' | 'get' | 'list' | 'delete'> {
   /**
-   * Replaces blocks by values, which are removed. A block that was compacted stays removed.
+   * Replaces the content of blocks with staged values, and deletes those values. Compacted blocks stay removed.
    *
-   * @param blocks by index, the name of the value
+   * @param blocks maps each block index to the name of its staged value
    */
   replace(blocks: ReadonlyMap<number, string>): Promise<void>;
 }

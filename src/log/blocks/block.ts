@@ -5,7 +5,7 @@ import { toMemoirError, ValueError } from '../../codecs/bytes/value-error.js';
 import { MemoirError } from '../../platform/errors.js';
 import { recognizeAcrossCopies } from '../../platform/runtime/copies.js';
 
-/** As the writer of a block: every process may append the next one. */
+/** The value of `BlockHeader.writer` that allows every process to append the next block. */
 export const ANY_PROCESS = '*';
 
 /** What a block says about itself and about the log up to it, so that the newest one describes the whole log. */
@@ -27,18 +27,18 @@ export interface BlockHeader {
   readonly start: number;
   /** The schema fingerprint of the block's entries; without entries, of the schema last appended or recorded. */
   readonly schema?: string | undefined;
-  /** Whether the process lets another one append next, if several write. */
+  /** With several writers: true if the appending process yields the next append to another process. */
   readonly endsTurn?: boolean;
   /** The block that it was appended after. */
   readonly previous?: { readonly index: number; readonly id: string } | undefined;
   /** The `timeline` of the block store, if it has one. */
   readonly timeline?: string | undefined;
   /**
-   * The `databaseId` of the block store, and the timeline on which it was read. Version 0.4 passes it on unchanged,
-   * also after a move, so it counts only on that timeline.
+   * The block store's `databaseId`, and the timeline on which it was read. The id is valid only on that timeline,
+   * because memoir 0.4 copies this field to new blocks even after the log has moved to another database.
    */
   readonly database?: { readonly id: string; readonly timeline: string } | undefined;
-  /** The `declaredCopy` of the block store for which the log has become a copy. */
+  /** The block store's `declaredCopy` at the time when the log was marked as a copy. */
   readonly declaredCopy?: string | undefined;
   /** How often the lineage was renewed because the database had lost the end of the log, or may have. */
   readonly epoch?: number;
@@ -59,7 +59,7 @@ export interface Block extends BlockHeader {
   readonly prefix: Uint8Array;
 }
 
-/** Enough for the checksum and the id. */
+/** The length of a block's `prefix`, which covers its checksum and its id. */
 const PREFIX_BYTES = 48;
 
 export function prefixOf(bytes: Uint8Array): Uint8Array {
@@ -105,7 +105,7 @@ export function firstOffset({ head, bodies }: Block): number {
   return head + 1 - bodies.length;
 }
 
-/** Whether a block changes neither the log, nor its schema, nor who may write. Such blocks are used to find the end. */
+/** True for a no-op block, appended to find the end of the log. It changes no entries, schema, writer or lineage. */
 export function isMarker(block: Block, previous: Block | undefined): boolean {
   if (previous === undefined || block.bodies.length > 0) return false;
   return block.writer === previous.writer && block.schema === previous.schema && continues(block, previous);

@@ -89,7 +89,7 @@ export class LargeValues {
     throw new MemoirError('Damaged', `the database has lost a part of ${name}`);
   }
 
-  /** Undefined also if parts of the value are lost. */
+  /** Like `get`, but returns undefined instead of throwing if parts of the value are lost. */
   async getIfIntact(name: string): Promise<Uint8Array | undefined> {
     try {
       return await this.get(name);

@@ -5,7 +5,7 @@ import type { BlockChanges } from './block-appender.js';
 import type { BlockStore } from './block-store.js';
 import type { Block } from './block.js';
 
-/** Where the blocks of a log are, as far as its store can tell. */
+/** Identifies the database and timeline that hold a log, if the block store reports them. */
 export type Location = Pick<Block, 'timeline' | 'database'>;
 
 export async function readLocation(store: BlockStore): Promise<Location> {
@@ -24,7 +24,7 @@ export function hasMoved(block: Location, present: Location): boolean {
   return differ(block.timeline, present.timeline) || isOtherDatabase(block, present);
 }
 
-/** What the next block must record if the log is a copy, and its newest block is still that of the original. */
+/** The header fields that mark the log as a copy. Undefined if it is not a copy, or is already marked. */
 export function copyChanges(store: BlockStore, newest: Block | undefined, present: Location): BlockChanges | undefined {
   const { declaredCopy } = store;
   const isDeclared = declaredCopy !== undefined && declaredCopy !== newest?.declaredCopy;

@@ -147,7 +147,7 @@ async function refreshed<L extends BlockLog | BlockFollower>(log: L, preload = f
     await log.refresh();
     return log;
   } catch (error) {
-    // The caller gets the first error.
+    // Ignore a failure to close, so that the caller gets the original error.
     await log.close().catch(() => undefined);
     throw error;
   }

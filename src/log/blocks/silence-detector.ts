@@ -17,7 +17,7 @@ export class SilenceDetector {
     this.intervalMs = takeoverMs / CHECKS;
   }
 
-  /** Call once in each interval, with the heartbeat of the process that has a role. True if it is silent. */
+  /** Call once per interval with the heartbeat of the process that holds `role`. True if the heartbeat has stopped. */
   check(role: string, heartbeat: string): boolean {
     const last = this.#seen.get(role);
     const repeats = last?.heartbeat === heartbeat ? last.repeats + 1 : 0;
@@ -30,7 +30,7 @@ export class SilenceDetector {
     if (ms > PAUSE_INTERVALS * this.intervalMs) this.forget();
   }
 
-  /** Call if the database does not answer, since the others may be alive; or with a role that was taken over. */
+  /** Resets the count for a role after its takeover, or for all roles when the database does not respond. */
   forget(role?: string): void {
     if (role === undefined) this.#seen.clear();
     else this.#seen.delete(role);

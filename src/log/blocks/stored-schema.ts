@@ -4,8 +4,8 @@ import { hasStreamState, needsIds } from '../format/batch-schema.js';
 const CODEC = 'memoir.codec';
 
 /**
- * Blocks have no format number. But every version of memoir refuses a codec that it does not know with `FormatUnknown`,
- * and shows its name.
+ * A suffix for the codec name that makes older memoir versions refuse a newer format. Blocks have no format number, but
+ * every version rejects an unknown codec with `FormatUnknown`, and shows the codec's name.
  */
 function suffixOf(schema: WrittenSchema): string {
   if (!needsIds(schema) && !hasStreamState(schema)) return '';

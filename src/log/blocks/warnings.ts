@@ -6,7 +6,7 @@ const FORGOTTEN_MS = 2 * 3_600_000;
 
 /** The warnings of a block store. Each is passed on once while its cause lasts, and kept until somebody listens. */
 export class Warnings {
-  /** When each message last occurred, without its numbers. */
+  /** When each warning last occurred, keyed by its message with the digits removed. */
   readonly #seenAt = new Map<string, number>();
   readonly #waiting: MemoirError[] = [];
   #tell = (warning: MemoirError): void => void this.#waiting.push(warning);

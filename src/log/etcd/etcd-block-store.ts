@@ -49,14 +49,14 @@ export const ETCD_OPTIONS = ['name', 'endpoints', 'tls', 'username', 'password',
 const BYTES_MAX = 1_500_000;
 /** Blocks per request: 24 MB if all have the largest size. */
 const PAGE = 16;
-/** Blocks per request after a page of small ones, which is three times as fast. */
+/** Blocks per request after a page of small blocks. The larger page makes reading them three times as fast. */
 const PAGE_AFTER_SMALL = 64;
 const SMALL_BYTES = 2 ** 14;
 /** Blocks removed per request. etcd answers nobody else meanwhile; 10,000 take about 0.2 s. */
 const REMOVED_AT_ONCE = 10_000;
 
 /**
- * Stores blocks in etcd 3.4 or later, each under a key of its own. Appends are durable on most nodes.
+ * Stores blocks in etcd 3.4 or later, each under a key of its own. Appends are durable on a majority of nodes.
  *
  * @example
  * ```ts ignore it needs a cluster
@@ -104,12 +104,12 @@ export class EtcdBlockStore implements BlockStore {
       if (there === undefined) throw cannotFollow(index, previous);
       stored = bytesOf(there);
     } catch (cause) {
-      // A full database refuses the request without a look at the blocks: an earlier append may have stored this one.
+      // A full etcd refuses the request before comparing keys, so check whether an earlier append stored the block.
       if (isFull(cause)) stored = await this.#find(index).catch(() => void (call.isUncertain = true));
       if (stored === undefined && call.isUncertain === true && !isRewound(cause)) throw outcomeUnknown(index, cause);
       if (stored === undefined) throw cause;
     }
-    // An unanswered attempt of this call has stored the block.
+    // If the stored block equals ours, an unanswered attempt of this call stored it: report success.
     return call.isUncertain === true && Buffer.compare(stored, block) === 0 ? undefined : stored;
   }
 
@@ -204,7 +204,7 @@ export class EtcdBlockStore implements BlockStore {
   async delete(name: string): Promise<void> {
     const key = this.#keys.value(name);
     await this.#call(PUT, { key: this.#keys.removal }).catch((error: unknown) => {
-      // A full database refuses this write, but also the late puts that it guards against.
+      // Ignore a full database: it refuses this fencing write, but also the delayed puts that need fencing.
       if (!isFull(error)) throw error;
     });
     await this.#replace(key, { request_delete_range: { key } });
@@ -226,7 +226,7 @@ export class EtcdBlockStore implements BlockStore {
     const isAbsent = { target: VERSION, result: EQUAL, version: 0, key };
     const compare =
       index === 1
-        ? [{ ...isAbsent, ...this.#keys.blocks(1) }] // otherwise it could come back after it was removed
+        ? [{ ...isAbsent, ...this.#keys.blocks(1) }] // so that a compacted block 1 cannot be recreated
         : [isAbsent, ...this.#isStored(index - 1, previous)];
     return {
       compare,
@@ -251,8 +251,8 @@ export class EtcdBlockStore implements BlockStore {
   }
 
   /**
-   * Writes to a key if nobody else has since it was read: an attempt that arrives late must not undo a newer write. A
-   * removed key has no revision to compare, so the one that all removals write to is compared, too.
+   * Writes a key with compare-and-set, so that a delayed attempt cannot undo a newer write. A deleted key has no
+   * revision, so this also compares the `removal` key, which every `delete` writes.
    */
   async #replace(key: string, write: Operation): Promise<void> {
     for (;;) {
@@ -269,8 +269,8 @@ export class EtcdBlockStore implements BlockStore {
   }
 
   /**
-   * Some blocks from an index on. Without `to`, none if it is after the last one. But etcd looks at all keys of a range
-   * for each answer, to count them, so reading many blocks that way takes a time that grows with their square.
+   * Reads a page of blocks starting at `from`. Without `to`, the page is empty if `from` is past the last block. Pass
+   * `to` for long reads: etcd counts all keys in the range for each response, so open ranges take quadratic time.
    *
    * @throws `OffsetCompacted`
    */
@@ -308,7 +308,7 @@ function bytesOf({ value }: KeyValue): Uint8Array {
   return value === undefined ? new Uint8Array() : new Uint8Array(value.buffer, value.byteOffset, value.length);
 }
 
-/** A rewound log has no block of an earlier attempt. A compacted one may have had it, so that settles nothing. */
+/** True if the log was rewound, which proves that it has no block from an earlier attempt. Compaction does not. */
 function isRewound(error: unknown): boolean {
   return error instanceof MemoirError && error.code === 'LineageChanged';
 }
@@ -358,7 +358,7 @@ function checkEndpoints(endpoints: unknown): void {
   for (const [i, endpoint] of endpoints.entries()) {
     const url = typeof endpoint === 'string' && URL.canParse(endpoint) ? new URL(endpoint) : undefined;
     const path = `endpoints.${i}`;
-    // The value is not shown where it may have a password.
+    // These two errors omit the URL, because it may contain a password.
     if (url !== undefined && (url.username !== '' || url.password !== ''))
       throw new MemoirError('OptionInvalid', `${path} must not have a user: use username and password`, { path });
     if (url?.protocol !== 'http:' && url?.protocol !== 'https:')

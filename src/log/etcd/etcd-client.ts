@@ -28,7 +28,7 @@ export interface EtcdCall {
   readonly signal: AbortSignal;
   /** Whether the call goes on until there is an answer. At the time limit, there is a warning instead. */
   readonly isEndless?: boolean;
-  /** Set if an attempt was not answered, and may have been executed or still be. */
+  /** Set if an attempt got no response, so that etcd may have executed it or may still do so. */
   isUncertain?: boolean;
 }
 
@@ -36,7 +36,7 @@ const TIMEOUT_MS = 30_000;
 /** How long the first attempt may be silent. The second gets twice as much, and so on up to the maximum. */
 const ATTEMPT_MS = 2_000;
 const ATTEMPT_MS_MAX = 10_000;
-/** If the whole time limit is short, the first attempt gets this part of it, so that there is time for other nodes. */
+/** The first attempt gets at most this fraction of the total timeout, which leaves time to try other nodes. */
 const ATTEMPT_PART = 1 / 4;
 /** An attempt gets more time for a large request, which may wait in buffers: enough for 4 Mbit/s at first. */
 const SENT_BYTES_PER_MS = 500;
@@ -58,7 +58,7 @@ export class EtcdClient {
   #node: number;
   #receivedBytes = 0;
   #failedWatches = 0;
-  /** Undefined before the first call, and when it has expired. Empty if authentication is not enabled. */
+  /** The auth token. Undefined before the first call and after expiry. Empty if authentication is not enabled. */
   #token: string | undefined;
 
   constructor(connection: EtcdConnection, warn: (warning: MemoirError) => void) {
@@ -183,7 +183,7 @@ export class EtcdClient {
     };
   }
 
-  /** Single watches fail when a node does, or a token expires. */
+  /** Waits before the next watch. Warns only after repeated failures: a node failure or an expired token causes one. */
   async #afterFailedWatch(cause: Error, signal: Abort): Promise<void> {
     if (++this.#failedWatches < FAILED_WATCHES) return platform.wait(RETRY_MS, signal);
     const message = `etcd refuses to watch the log (${cause.message}), so new blocks are read every ${POLL_MS} ms`;

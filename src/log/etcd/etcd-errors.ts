@@ -13,8 +13,8 @@ const RESOURCE_EXHAUSTED = 8;
 const FINAL_CODES = [3, 5, 6, 7, 9, 11, 12, 15, 16];
 
 /**
- * Another node may accept the request. Since 3.6, learners and nodes that are starting answer with 9 instead of 14. A
- * node that has yet to apply a change of users gives the request of a client with a certificate an old revision.
+ * Errors after which another node may accept the request. Since etcd 3.6, learners and starting nodes return gRPC code
+ * 9 instead of 14. Clients with certificates get "auth store is old" from a node that lags behind a change of users.
  */
 const WRONG_NODE = /not supported for learner|not capable|not leader|auth store is old/;
 /** A token has expired, or users have changed since it was given. */
@@ -51,7 +51,7 @@ export function refusalOf(cause: GrpcError, bytes: number): MemoirError | undefi
   return new MemoirError('LogRefused', `etcd refused a request: ${detail}`, { cause });
 }
 
-/** Whether a failed attempt may have been executed, or still be. */
+/** Whether etcd may have executed a failed attempt, or may still execute it. */
 export function mayBeExecuted(failure: unknown): boolean {
   if (!(failure instanceof GrpcError)) return !(failure instanceof NotConnected);
   const { code, message } = failure;

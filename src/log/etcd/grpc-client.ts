@@ -25,9 +25,9 @@ export interface GrpcCall {
   readonly path: string;
   readonly request: Uint8Array;
   readonly headers: Readonly<Record<string, string>>;
-  /** Whether the server ends the call, and not the end of the request. */
+  /** If true, the request stream stays open after the request is sent, until the server ends the call. */
   readonly isEndless?: boolean;
-  /** Called when a part of the request was sent, or one of the answer has arrived, with the bytes received. */
+  /** Called whenever part of the request is sent or part of the response arrives, with the number of bytes received. */
   readonly onProgress: (bytes: number) => void;
 }
 
@@ -59,7 +59,7 @@ const MEANINGS: Readonly<Record<string, string>> = {
 const PREFIX_BYTES = 5;
 /** A request is sent in parts of this size, so that its progress can be observed. */
 const PART_BYTES = 2 ** 17;
-/** What a server may send before it is acknowledged. Node's default, 64 KiB, slows down large answers. */
+/** The HTTP/2 flow-control window. Node's default, 64 KiB, slows down large responses. */
 const WINDOW_BYTES = 2 ** 22;
 /** The limit of what a connection buffers, in MB. Node refuses further calls at 10. */
 const MEMORY_MB = 1000;
@@ -139,7 +139,7 @@ export class GrpcClient {
     });
     connection.on('error', () => undefined); // its calls fail, too
     connection.on('connect', () => connection.setLocalWindowSize(WINDOW_BYTES));
-    // Each call has a timer, which keeps the process alive.
+    // The connection need not keep the process alive: each pending call has a timer that does.
     connection.unref();
     this.#connections.set(url, connection);
     return connection;
@@ -168,7 +168,7 @@ function checkStatus({ ':status': http, 'grpc-status': code, 'grpc-message': mes
   throw new Error(http === undefined ? closed : `HTTP status ${Number(http)} without a status of gRPC`);
 }
 
-/** A text with percent-encoding, or the text itself if that is not valid, as the protocol demands. */
+/** Decodes percent-encoding. Returns an invalid text unchanged, as the gRPC protocol requires. */
 function decoded(text: string): string {
   try {
     return decodeURIComponent(text);
@@ -179,7 +179,7 @@ function decoded(text: string): string {
 
 /** An error that says what was wrong with the connection. */
 function explained(error: NodeJS.ErrnoException): Error {
-  // What was not sent yet fails with this error, and the reason as its cause: `closeSession` in
+  // Node fails unsent requests with this code, and puts the reason in `cause`. See `closeSession` in
   // https://github.com/nodejs/node/blob/v20.x/lib/internal/http2/core.js.
   if (error.code !== 'ERR_HTTP2_STREAM_CANCEL') return new Error(meaningOf(error), { cause: error });
   const cause = (error.cause as Error | undefined) ?? error;

@@ -17,13 +17,13 @@ export interface HistoryCompactorParts {
 }
 
 const REVISIONS_KEPT_MS = 300_000;
-/** Steps within the time for which revisions are kept, and the limits of the time between two of them, in ms. */
+/** The number of compaction steps per `revisionsKeptMs`, and the bounds of the interval between steps, in ms. */
 const STEPS = 10;
 const STEP_MS_MIN = 1_000;
 const STEP_MS_MAX = 3_600_000;
 /** How long closing waits for etcd, in ms. */
 const CLOSE_MS = 5_000;
-/** The first key, and as the end of a range: no end. */
+/** The lowest etcd key. As `range_end`, it means that the range has no upper bound. */
 const ALL = '\0';
 
 const ADVICE =
@@ -42,7 +42,7 @@ export class HistoryCompactor {
   readonly #parts: HistoryCompactorParts;
   readonly #keptMs: number;
   readonly #closing = new AbortController();
-  /** Ends the requests. */
+  /** Aborts the pending requests to etcd. */
   readonly #closed = new AbortController();
   #isOff: boolean;
   /** Whether something has become obsolete since the last marker. */
@@ -105,7 +105,7 @@ export class HistoryCompactor {
 
   async #mayCompact(keptMs: number): Promise<boolean> {
     const now = platform.elapsed();
-    // A program that has come since the last check has no revisions that are old enough.
+    // Skip the check if the last one is recent: any program that started since has no revisions old enough to lose.
     if (this.#parts.revisionsKeptMs !== undefined || now - this.#checkedAt < keptMs) return true;
     const obstacle = await this.#findObstacle();
     this.#checkedAt = now;
@@ -168,7 +168,7 @@ export class HistoryCompactor {
     } catch (cause) {
       if (isCompacted(cause)) return;
       if (!isDenied(cause)) throw cause;
-      // Since 3.4.42, 3.5.28 and 3.6.9: `Compact` in server/etcdserver/api/v3rpc/key.go of etcd.
+      // etcd requires root since 3.4.42, 3.5.28 and 3.6.9: see `Compact` in its server/etcdserver/api/v3rpc/key.go.
       const message = `permission denied, because only users with the role root may compact, and ${ADVICE}`;
       throw new MemoirError('LogRefused', message, { cause });
     }

@@ -18,7 +18,7 @@ export class LogKeys {
     return this.#numbered('block', index);
   }
 
-  /** The blocks from an index on, and before another one if it is given. */
+  /** The key range of the blocks with indexes in [from, before). Unbounded if `before` is omitted. */
   blocks(from = 0, before?: number): KeyRange {
     return {
       key: this.block(from),
@@ -64,7 +64,7 @@ export function numberOf(kv: KeyValue): number {
   return Number(keyOf(kv).slice(-DIGITS));
 }
 
-/** The log that a key may belong to, and a key after all of its kind; undefined if no log has such keys. */
+/** Parses a key of any memoir log; undefined for other keys. `kindEnd` sorts after the log's keys of the same kind. */
 export function parseKey(kv: KeyValue): { log: string; isBlock: boolean; kindEnd: string } | undefined {
   const { log, kind } = ANY_KEY.exec(keyOf(kv))?.groups ?? {};
   if (log === undefined) return undefined;

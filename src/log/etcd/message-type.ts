@@ -6,7 +6,7 @@ type Field = number | readonly [number, MessageType<object>, 'list'?];
 
 type Item = number | boolean | string | Uint8Array | object;
 
-/** How a value is encoded, as the last three bits of its tag say. */
+/** The wire types, which are stored in the lowest three bits of a field's tag. */
 const VARINT = 0;
 const EIGHT_BYTES = 1;
 const COUNTED = 2;
@@ -44,7 +44,7 @@ export class MessageType<A extends object> {
     return Buffer.concat(parts);
   }
 
-  /** Bytes in the result are views of the given ones. @throws a `ValueError` `Damaged` */
+  /** Decodes a message. Its byte fields are views of `bytes`, not copies. @throws a `ValueError` `Damaged` */
   decode(bytes: Uint8Array): A {
     const message: Record<string, unknown> = {};
     const from = new ByteReader(bytes);

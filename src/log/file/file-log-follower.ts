@@ -29,7 +29,7 @@ const REREADS = 10;
 /** The longest wait between polls for new entries: file system notifications can be missing or unreliable. */
 const POLL_INTERVAL_MS = 100;
 
-/** Bytes at the end of the last read block that are compared: they include the checksum of its last entry. */
+/** How many bytes of the last block are reread to detect a changed file. They include the last entry's checksum. */
 const TAIL_BYTES = 64;
 
 /** Differs from what `contentsId` returns for any log. */
@@ -47,7 +47,7 @@ export async function followFileLog(host: Host, dir: string): Promise<FollowedLo
       await log.look();
       return log;
     } catch (error) {
-      // Files do not fit together if the writer has replaced some of them in the meantime.
+      // Retry if the writer replaced files during the read, which makes them look inconsistent.
       const before: string | undefined = contents;
       contents = await contentsId(host.disk, path).catch(() => undefined);
       if (left === 0 || contents === before) throw error;
@@ -66,11 +66,11 @@ class FileFollower implements FollowedLog, IndexableLog {
   /** The marker of the last reset that was seen, and the number of resets. */
   #start: ShutdownMarker | undefined;
   #resets = 0;
-  /** The newest entry that may be shown. */
+  /** The offset of the newest entry that is visible to readers. */
   #head = 0;
   /** The newest erasure at the last poll. */
   #erasure: number | undefined;
-  /** The newest segment whose name was synced. */
+  /** The newest segment whose directory entry has been synced. */
   #named: Segment | undefined;
   /** The last bytes that were read of the newest segment. */
   #tail: Uint8Array = new Uint8Array(0);
@@ -183,14 +183,14 @@ class FileFollower implements FollowedLog, IndexableLog {
     await Promise.all([...this.#followed].map((entries) => entries.return(undefined)));
   }
 
-  /** Reads the log up to the listed snapshots, so that they are usable: the writer may have removed older ones. */
+  /** Lists the snapshots, and catches up if any is beyond `head`: the writer may have removed the older ones. */
   async #listSnapshots(shelf: ReadableSnapshotStore): Promise<readonly number[]> {
     const offsets = await shelf.list();
     if (offsets.some((offset) => offset > this.head)) await this.look();
     return offsets;
   }
 
-  /** A method, since the value changes during each `await`. */
+  /** A method, so that TypeScript does not narrow `#isClosed`, which can change during any `await`. */
   #isDone(): boolean {
     return this.#isClosed;
   }
@@ -216,7 +216,7 @@ class FileFollower implements FollowedLog, IndexableLog {
     try {
       const names = await listIfExists(this.#host.disk, this.#dir);
       const { newest } = this.#list;
-      // Old and new files do not fit together. If the writer has died, the next one completes the replacement.
+      // Do not read a mix of old and new files. If the writer has died, the next one completes the replacement.
       if (isReplacing(names)) {
         if (newest !== undefined) return;
         if (left > 0) {
@@ -230,7 +230,7 @@ class FileFollower implements FollowedLog, IndexableLog {
       const marker = isSettled ? undefined : await readShutdownMarker(this.#host.disk, this.#dir);
       if (marker?.isReset === true) return this.#resetTo(marker);
       if (newest !== undefined && found.length === 0) throw this.#changed(this.#lineage);
-      // Only the first poll has much to read.
+      // Use the indexes to skip ahead only in the first poll. Later polls have little to read.
       const indexes = newest === undefined ? await FolderIndexes.read(this.#host.disk, this.#dir, names) : undefined;
       if (!(await this.#readSegments(found, indexes))) {
         if (left === 0) throw new Error('its files change too fast');
@@ -315,8 +315,8 @@ class FileFollower implements FollowedLog, IndexableLog {
   }
 
   /**
-   * Lets readers see what was read. If the writer syncs each append, it is synced first: after a power cut, an entry
-   * that a reader has seen must not be replaced by another.
+   * Makes the scanned entries visible by advancing `head`. If the writer syncs each append, this syncs the file first,
+   * so that a power cut cannot lose an entry that a reader has seen.
    */
   async #show(file: DiskFile): Promise<void> {
     const { newest, head } = this.#list;
@@ -334,7 +334,7 @@ class FileFollower implements FollowedLog, IndexableLog {
     return this.#tailFault.isDamage(file, this.#list.newest!, digest, isClosed);
   }
 
-  /** True if the file still has what was read of it. A power cut can undo an append that was read before its sync. */
+  /** True if the file still contains the bytes read earlier. A power cut can undo an append read before its sync. */
   async #hasRead({ header, size }: Segment, file: DiskFile, fileSize: number): Promise<boolean> {
     if (fileSize < size || !equalBytes(await readRange(file, 0, header.size), cachedHeaderBytes(header))) return false;
     return equalBytes(await readRange(file, size - this.#tail.length, size), this.#tail);
@@ -387,7 +387,7 @@ async function headerOf(file: DiskFile, size: number): Promise<SegmentHeader> {
   }
 }
 
-/** Codes of a sync through a file that is open for reading: Windows and read-only file systems refuse it. */
+/** Error codes with which Windows and read-only file systems refuse to sync a file opened for reading. */
 const SYNC_REFUSED = ['EPERM', 'EACCES', 'EROFS', 'EINVAL', 'EBADF', 'ENOTSUP'];
 
 export async function syncIfAllowed(sync: () => Promise<void>): Promise<void> {

@@ -155,7 +155,7 @@ export class FileLog implements NodeLog {
       awaited = this.#running;
       await Promise.allSettled([awaited]);
     }
-    // The present segments do not grow while they are written again.
+    // Send appends to a new segment, so that the existing segments do not grow while they are rewritten.
     this.#startsSegment = true;
     const segments = (): readonly Segment[] => this.#list.all;
     const begun = FolderRewrite.begin({ host, dir, change, segments, shelf: this.shelf });
@@ -226,7 +226,7 @@ export class FileLog implements NodeLog {
     try {
       // A failed sync is not retried: the operating system may have dropped the dirty pages, and would report success.
       if (this.#settings.policy === 'always' && !tail.writesThrough) yield* tail.sync();
-      // A process that takes over keeps all entries that were written while this one held the lock.
+      // Check the lock after writing: if it is still held, any process that takes over will keep these entries.
       if (!tail.isAtPath() || !this.#lock.isFresh(access.disk)) yield* this.#assertReadable(access, tail, group);
     } catch (error) {
       this.#failure.fail('OutcomeUnknown', error);
@@ -323,12 +323,12 @@ export class FileLog implements NodeLog {
     if (this.#hasMarker) yield* removeShutdownMarker(disk, dir);
     this.#hasMarker = false;
     this.#tail = yield* SegmentWriter.open(this.#settings, disk, segment, this.syncs);
-    // After the file was opened: if the lock is still held, a process that takes over later replaces this file.
+    // Check the lock after opening the file: any process that takes over from now on will replace that file.
     yield* settled(assertHeld());
     return this.#tail;
   }
 
-  /** Throws if another process has the lock, or if nobody can read what was written. */
+  /** Throws if another process has the lock, or if the written entries are not in the file at the segment's path. */
   *#assertReadable({ disk, assertHeld }: Access, tail: SegmentWriter, group: Group): Steps<void> {
     const loss = yield* tail.findLoss(group);
     yield* settled(assertHeld());
@@ -337,7 +337,7 @@ export class FileLog implements NodeLog {
     const error = new MemoirError('LogRefused', message, { file: tail.path });
     this.#failure.loseFolder(error);
     const marker = { ...this.#last, lineage: this.lineage, isReset: false };
-    // Lets the next process see that entries are missing.
+    // Write a shutdown marker, so that the next process detects the missing entries.
     if (loss === 'removed') yield* ignoringErrors(() => markerSteps(disk, this.#settings.dir, marker));
     throw error;
   }
@@ -369,7 +369,7 @@ export class FileLog implements NodeLog {
     }
   }
 
-  /** A snapshot must not be newer than the log on disk, nor leave a part in the folder of another writer. */
+  /** Before saving a snapshot, checks the lock, and syncs the log so that the snapshot is not ahead of it on disk. */
   async #beforeSave(): Promise<void> {
     if (this.#isResetInDoubt) throw this.#failure.refusal();
     await this.#access.assertHeld();

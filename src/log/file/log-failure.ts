@@ -23,7 +23,7 @@ export class LogFailure {
     this.report(outcomeUnknownError(this.#dir, cause));
   }
 
-  /** Fails the log because the folder is no longer that of this writer. */
+  /** Fails the log because this writer has lost the folder, for example to another writer. */
   loseFolder(error: MemoirError): void {
     if (this.first !== undefined) return;
     this.first = { cause: error };

@@ -141,7 +141,7 @@ async function readFileHead(file: DiskFile, size: number): Promise<ContainerHead
   }
 }
 
-/** How a segment ends. @throws (rejects) if its header cannot be read */
+/** Reads a segment's last offset, lineage and used size. @throws (rejects) if its header cannot be read */
 async function endOf(host: Host, path: string, indexes: FolderIndexes) {
   const file = await host.disk.open(path, 'read');
   try {

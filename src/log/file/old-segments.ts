@@ -53,7 +53,7 @@ export class OldSegments {
     this.#indexes?.onAppend();
   }
 
-  /** Marks new segments, and the oldest one, which is the only one that memoir 0.2 looks at. */
+  /** Records "retain everything" in new segments, and in the oldest one, which is all that memoir 0.2 checks. */
   async markKept(): Promise<void> {
     const { host, dir } = this.#settings;
     const [oldest, ...others] = this.#list.all;

@@ -63,7 +63,7 @@ export class BatchEncoder {
 
   /** Encodes a batch. The result is part of a larger buffer. */
   encode(batch: AnyBatch): Uint8Array {
-    // Half a page is room for most batches. A page that has to grow is copied.
+    // Start a new page once this one is half full. Most batches then fit, and growing a page would copy it.
     if (this.#end >= this.#pageSize >> 1) {
       this.#pageSize = nextPageSize(this.#pageSize);
       this.#page = new ByteWriter(this.#pageSize);
@@ -130,7 +130,7 @@ const GENERATED_ID = {
 /** Shared by all batches without events. */
 export const NO_EVENTS: readonly AnyEvent[] = Object.freeze([]);
 
-/** Receives what a batch has of tables and event types that the definitions lack. */
+/** Receives a batch's data for tables and event types that the current definitions lack. */
 export interface UnknownDataSink extends UnknownEventSink {
   /** Called for each changed row, before the batch is returned. */
   changeUnknown(table: UnknownTable, key: unknown, after: Row | undefined, offset: number, before?: Row): void;
@@ -241,7 +241,7 @@ export function readBatchHead(from: ByteReader): BatchHead {
 }
 
 function withContent(head: BatchHead, changes: readonly AnyChange[], events: readonly AnyEvent[]): AnyBatch {
-  // No spread, which takes as long as to decode a number of fields.
+  // Avoid an object spread, which costs as much as decoding several fields.
   const { offset, at, id, hasGeneratedId, meta, sequences } = head;
   return createBatch({ offset, at, id, hasGeneratedId, meta, changes, events, sequences });
 }

@@ -14,12 +14,12 @@ import { TextCache } from '../../platform/collections/text-cache.js';
 const STREAMS_NOTE = 'memoir.streams';
 const IDS_NOTE = 'memoir.ids';
 
-/** True for batches of a store with streams as state. Versions of memoir that do not know those must refuse them. */
+/** True if the store keeps event streams in its state. memoir versions without that feature must refuse the batches. */
 export function hasStreamState({ notes }: WrittenSchema): boolean {
   return Object.hasOwn(notes, STREAMS_NOTE);
 }
 
-/** True for batches that cannot be read by their names alone. Versions that know no ids must refuse them. */
+/** True if decoding needs the schema history's ids, not just names. Older memoir versions must refuse such batches. */
 export function needsIds({ notes }: WrittenSchema): boolean {
   return Object.hasOwn(notes, IDS_NOTE);
 }
@@ -34,7 +34,7 @@ export interface BatchFormat {
 
 const formats = new WeakMap<ByteCodec, TextCache<Omit<BatchFormat, 'encoder'>>>();
 
-/** Equal schemas share all but the encoder, whose buffer has the bytes of batches. */
+/** Returns the format for a schema. All of it is cached except the encoder, whose buffer holds batch data. */
 export function batchFormat(codec: ByteCodec, schema: StoreSchema): BatchFormat {
   const encoder = new BatchEncoder(codec, schema);
   const described = schemaNotes(schema);
@@ -72,7 +72,7 @@ function writtenSchema(
 
 const interned = new TextCache<WrittenSchema>();
 
-/** One object for equal schemas, whose texts take a kilobyte for each table. */
+/** Returns one shared object for equal schemas, since a schema's text takes a kilobyte per table. */
 export function internSchema(schema: WrittenSchema): WrittenSchema {
   const texts = [schema.fingerprint, schema.avro, ...Object.entries(schema.notes).flat()];
   return interned.get(texts.map((text) => `${text.length} ${text}`).join(''), () => schema);

@@ -11,7 +11,7 @@ import { EncodedStreams } from './snapshot-streams.js';
 /** The state's time is a union of null and a timestamp. */
 const TIMESTAMP_BRANCH = 1;
 
-/** The bytes of a batch, dated `latest` if its time is later. */
+/** Returns an encoded batch with its time lowered to `latest`, if it was later. */
 export function correctBatch(body: Uint8Array, latest: number): Uint8Array {
   const from = new ByteReader(body);
   const offset = from.long();
@@ -68,7 +68,7 @@ class EntryCopier {
     return bytes;
   }
 
-  /** @param crc of all bytes before the block, which the footer contains */
+  /** @param crc the checksum of all bytes before the current block, to store in the footer */
   copy(from: ByteReader, crc: number): void {
     const branch = from.long();
     this.#to.long(branch);

@@ -3,7 +3,7 @@ import { isPlainObject } from '../../codecs/values/plain-data.js';
 import { parseOrUndefined } from '../../codecs/values/plain-json.js';
 import { isHashedSequence, type Sequences } from '../system-catalog/sequences.js';
 
-/** The snapshot header's field with the unhashed sequences. Older versions of memoir hash all those in the body. */
+/** The snapshot header field for sequences outside the state hash. Older versions hash every sequence in the body. */
 export const DEPENDENCIES_NOTE = 'memoir.dependencies';
 
 export function hashedSequences(sequences: Sequences): Sequences {

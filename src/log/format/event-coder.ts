@@ -22,7 +22,7 @@ export interface UnknownEventSink {
   skipEvent(event: SkippedEvent): void;
 }
 
-/** What a decoded batch lacks of its stored events. */
+/** The stored events that were left out when a batch was decoded. */
 export interface OmittedEvents {
   /** The omitted events that belong to a stream. */
   readonly skipped: SkippedEvent[];

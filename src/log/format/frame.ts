@@ -27,9 +27,9 @@ export type Digest = (bytes: Uint8Array) => Uint8Array;
 export const NO_DIGEST: Uint8Array = new Uint8Array(DIGEST_BYTES);
 
 /**
- * Sixteen bytes of a frame. Usually they are random, so that nobody can test a guess of the body against the digest of
- * the frame. If the body was replaced, they are the digest of the original frame, to which the next frame refers: the
- * random bytes that it depends on no longer exist.
+ * A 16-byte field of a frame. Normally it is a random salt, so that nobody can test a guessed body against the frame's
+ * digest. When the body is replaced, the salt is overwritten with the original frame's digest, which keeps the hash
+ * chain valid.
  */
 export interface Seal {
   readonly bytes: Uint8Array;
@@ -37,8 +37,8 @@ export interface Seal {
 }
 
 /**
- * A verified entry and its position. An object literal would share its hidden class with those whose `at` is a time,
- * and V8 would then convert every frame at its first use (`--trace-migration` on Node 26).
+ * A verified entry and its position. This is a class because an object literal would share its hidden class with
+ * objects whose `at` is a time, so V8 would migrate every frame at its first use (`--trace-migration` on Node 26).
  */
 export class Frame {
   constructor(

@@ -33,7 +33,7 @@ export function codecOf(notes: Notes, own: ByteCodec): ByteCodec {
 
 const schemas = new TextCache<StoreSchema>();
 
-/** Equal notes share the result. @throws a `ValueError` `Damaged` */
+/** Parses the schema in a file header's notes, and caches the result. @throws a `ValueError` `Damaged` */
 export function schemaInNotes(notes: Notes): StoreSchema {
   const text = notes[SCHEMA_NOTE] ?? '';
   const history = notes[HISTORY_NOTE];

@@ -14,7 +14,7 @@ import { EncodedStreams, noStreams } from './snapshot-streams.js';
 
 type Row = Readonly<Record<string, unknown>>;
 
-/** The bytes after which the caller can pause: a pause after each row would take as long as reading a short one. */
+/** Bytes decoded between yields. Yielding after each row would cost as much as decoding a short row. */
 const STEP_BYTES = 1 << 10;
 
 /** Bytes per step of `verifyChecksum`. */
@@ -49,13 +49,13 @@ export interface SnapshotSink {
   state(state: SnapshotMetadata): void;
   /** False for a table whose rows the sink does not need: blocks that have only such rows are not decoded. */
   wants?(of: TableReader): boolean;
-  /** `of` is the reading of the row's table. */
+  /** Receives a row. `of` is the reader of the row's table. */
   row(row: Row, of: TableReader): void;
   /** The newest batch, unless there is none. Without this method, decoding ends after the rows. */
   newestBatch?(batch: AnyBatch): void;
-  /** Finds the received rows, whose values that batch can share. */
+  /** Looks up a row that the sink has received, so that the newest batch can share its values. */
   readonly currentRow?: CurrentRow | undefined;
-  /** An id that a caller gave and that is remembered. */
+  /** Receives a caller-supplied transaction id that the store remembers to detect retries. */
   rememberedId(id: RememberedId): void;
 }
 
@@ -138,7 +138,10 @@ export function* decodeSnapshot(file: SnapshotFile, readings: SchemaReaders, sin
   }
 }
 
-/** Branches ascend, so a block has only those from its first one to the first one of the next block. */
+/**
+ * Omits blocks that hold only skipped tables. Entries are sorted by union branch, so a block's branches lie between its
+ * own first branch and that of the next block.
+ */
 function* withoutSkipped(blocks: Iterable<ContainerBlock>, isSkipped: readonly boolean[]): Generator<ContainerBlock> {
   const firstBranch = ({ data }: ContainerBlock): number => new ByteReader(data.bytes, data.at).long();
   let previous: ContainerBlock | undefined;
@@ -152,7 +155,7 @@ function* withoutSkipped(blocks: Iterable<ContainerBlock>, isSkipped: readonly b
   if (previous !== undefined) yield previous;
 }
 
-/** In format 1, each batch stands for its id, and the newest batch is there if its id is remembered. */
+/** Passes a batch to the sink. Format 1 has no id entries: it stores the whole batch of each remembered id. */
 function passBatch({ format, offset: head }: SnapshotFile, batch: AnyBatch, sink: SnapshotSink): void {
   const { id, offset, at } = batch;
   if (offset === head) sink.newestBatch?.(batch);

@@ -42,7 +42,7 @@ export interface SnapshotState {
 /** Approximate size of a block. It does not depend on timing, so that equal states have equal bytes. */
 const BLOCK_BYTES = 1 << 16;
 
-/** The bytes after which the caller can pause: a pause after each row would take as long as encoding a short one. */
+/** Bytes encoded between yields. Yielding after each row would cost as much as encoding a short row. */
 const STEP_BYTES = 1 << 12;
 
 /** Encodes a snapshot. Yields its header and blocks, and undefined between them, so that the caller can pause. */
@@ -75,7 +75,7 @@ class Blocks {
   /** The checksum of the header and all finished blocks. */
   crc: number;
   readonly #sync: Uint8Array;
-  /** The beginning of a block with a long entry. A single buffer would have to grow, which takes long. */
+  /** The finished chunks of a block with a long entry. Growing a single buffer instead would be slow. */
   #parts: Uint8Array[] = [];
   /** The size of the current block at which `next()` must be yielded. */
   #stopAt = STEP_BYTES;
@@ -141,13 +141,13 @@ class Blocks {
   }
 }
 
-/** The rows whose memory is read at once. */
+/** The number of rows that are prefetched into the CPU cache together. */
 const GROUP = 16;
 
 /** Keeps the results of `prefetch` from being optimised away. */
 const sink = new Float64Array(1);
 
-/** Returns the rows in groups, whose memory is read beforehand: rows in the order of their keys are far apart. */
+/** Yields rows in groups, and prefetches each group: rows that are adjacent by key are far apart in memory. */
 function* inGroups<A>(rows: Iterable<A>, prefetch?: RowCoder['prefetch']): Generator<readonly A[]> {
   let group: A[] = [];
   for (const row of rows) {
@@ -236,10 +236,9 @@ interface TableTarget {
 }
 
 /**
- * Writes rows from an index on, until `blocks.next()` must be yielded. Returns the index of the next row.
- *
- * Not a part of the generator: V8 takes about as long to optimise that as to write a snapshot, and then discards the
- * code when it reaches the end, which has not run before.
+ * Writes rows from index `first` until `blocks.next()` must be yielded. Returns the index of the next row. This loop is
+ * outside the generator, because V8 takes about a whole snapshot to optimise the generator, and then deoptimises it on
+ * reaching its last part, which has not run before.
  */
 function writeRows(rows: readonly Row[], first: number, table: TableTarget, blocks: Blocks, hash: StateHash): number {
   const { coder, branch, label } = table;

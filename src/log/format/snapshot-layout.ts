@@ -15,8 +15,8 @@ export type SnapshotBranches = Readonly<Record<'state' | 'firstTable' | 'batch' 
 
 /**
  * The entries of a snapshot, as branches of one Avro union: the state without its rows, the rows of each table in the
- * order of the tables' names, the newest batch, the remembered ids, and the footer. Format 1 has no ids: their batches
- * stand for them.
+ * order of the tables' names, the newest batch, the remembered ids, and the footer. Format 1 has no id entries: it
+ * stores the batch of each id instead.
  */
 export class SnapshotLayout {
   readonly format: number;

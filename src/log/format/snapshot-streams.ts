@@ -8,13 +8,13 @@ type Head = readonly [stream: string, position: number];
 /** The last position of each event stream. */
 export type SnapshotStreams = ReadonlyMap<string, number> | EncodedStreams;
 
-/** Decodes the heads each time that it is iterated. */
+/** The encoded last positions (heads) of event streams. Each iteration decodes them again. */
 export class EncodedStreams implements Iterable<Head> {
   readonly size: number = 0;
   readonly #bytes: Uint8Array;
   readonly #omitted: ReadonlySet<string>;
 
-  /** Moves the reader past the heads. @param omitted some of their streams, which are left out */
+  /** Moves the reader past the heads. @param omitted the encoded streams to leave out */
   constructor(from: ByteReader, omitted: ReadonlySet<string> = new Set()) {
     const { at } = from;
     for (const _ of readHeads(from)) this.size++;

@@ -22,7 +22,7 @@ export interface VerifyingSink extends SnapshotSink {
  * Verifies the checksum and the state hash of a snapshot, step by step; returns its footer. Passes the content to
  * `also`, before it is fully verified. @throws a `ValueError` `Damaged`
  *
- * @param trustsChecksum true to leave out the state hash, if there is an `also`: it takes a fifth of the time of a load
+ * @param trustsChecksum true to skip the state hash if `also` is given. Hashing takes a fifth of the load time
  */
 export function* verifySnapshotBytes(
   file: SnapshotFile,

@@ -14,7 +14,7 @@ export async function entryAt(log: Entries, offset: number): Promise<LogEntry | 
 }
 
 /**
- * The offset of the last batch until a time; one below the floor if all are later. It reads a few batches only.
+ * The offset of the last batch at or before `time`; `floor - 1` if all are later. Uses a binary search.
  *
  * @example
  * ```ts ignore it needs a log

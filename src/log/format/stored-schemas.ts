@@ -16,7 +16,7 @@ export async function newestSchema(log: ReadableLog): Promise<StoreSchema | unde
   return snapshot?.schema;
 }
 
-/** The schema of the newest snapshot with an intact header. Recovery reports the others. */
+/** The schema of the newest snapshot with an intact header. Skips damaged snapshots, which recovery reports. */
 export async function snapshotSchema({ shelf, head }: ReadableLog) {
   for (const offset of await shelf.list()) {
     if (offset > head) continue;

@@ -63,7 +63,7 @@ export class UnknownTables {
     return rows;
   }
 
-  /** The name of the table that has one of some ids. */
+  /** The name of the table whose id is one of `ids`. */
   nameWithId(ids: readonly string[]): string | undefined {
     return [...this.#tables].find(([name, { newest }]) => ids.includes(newest.general.ids[''] ?? name))?.[0];
   }

@@ -5,7 +5,7 @@ import { platform } from '../../platform/platform.js';
 import type { BlockRange, BlockStore, BlockTransaction, ExpectedBlock } from '../blocks/block-store.js';
 import { StoredBlocks, type LogContent } from './stored-blocks.js';
 
-/** A tab can be closed between its append and its message. Followers look for such blocks this often, in ms. */
+/** The polling interval of followers, in ms. A tab can be closed after it appends, but before it notifies others. */
 const POLL_MS = 1000;
 
 /**

@@ -84,8 +84,8 @@ export class StoredBlocks implements BlockTransaction {
 }
 
 /**
- * A view is stored with all of its buffer (https://html.spec.whatwg.org/#structuredserializeinternal), whose other
- * bytes an erasure would not reach.
+ * Copies a view to a buffer of its own. IndexedDB would store the view's whole buffer, whose other bytes an erasure
+ * would miss (https://html.spec.whatwg.org/#structuredserializeinternal).
  */
 function alone(bytes: Uint8Array): Uint8Array {
   return bytes.length === bytes.buffer.byteLength ? bytes : new Uint8Array(bytes);

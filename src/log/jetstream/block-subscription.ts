@@ -16,7 +16,7 @@ export interface BlockSubscriptionParts {
 /** A subscription that was refused is tried again after this time, in ms. The server logs each refusal. */
 const RENEW_MS = 10_000;
 
-/** Receives the blocks that JetStream stores. Without it, a follower only finds them when it looks for missed ones. */
+/** Receives blocks as JetStream stores them. Without this subscription, a follower finds them only by polling. */
 export class BlockSubscription {
   readonly #parts: BlockSubscriptionParts;
   #connection: NatsConnection | undefined;
@@ -27,7 +27,7 @@ export class BlockSubscription {
     this.#parts = parts;
   }
 
-  /** Subscribes, unless it has on the present connection, or was refused a short time ago. */
+  /** Subscribes, unless the current connection already has a subscription, or recently refused one. */
   renew(): void {
     const { client, subject } = this.#parts;
     const { connection } = client;

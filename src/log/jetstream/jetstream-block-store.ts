@@ -37,9 +37,9 @@ const HEADER_BYTES = 1_024;
 const RETRY_MS = 50;
 /** A follower without new blocks checks after this time whether it has missed some. */
 const SILENCE_MS = 1_000;
-/** For this time after a block was seen, the next one is appended without another look at it. */
+/** For this long after a block was seen, in ms, the next append does not reread that block to verify it. */
 const SEEN_MS = 250;
-/** How long a replicated stream must lack a block for it to be lost: a server that was the leader may still answer. */
+/** A replicated stream must lack a block this long before it counts as lost: a stale leader may be answering. */
 const MISSING_MS = 5_000;
 
 /**
@@ -55,7 +55,7 @@ const MISSING_MS = 5_000;
 export class JetStreamBlockStore implements BlockStore {
   readonly bytesMax: number;
   readonly durability = 'os';
-  /** A server that was the leader, and has not noticed that another one is, answers with what it has. */
+  /** False, because a deposed leader can answer with stale data until it notices the new leader. */
   readonly isLinearizable = false;
   readonly #client: NatsClient;
   readonly #name: string;
@@ -108,11 +108,11 @@ export class JetStreamBlockStore implements BlockStore {
       stored = await this.#append(index, block, previous, call);
     } catch (cause) {
       if (!(cause instanceof MemoirError) || cause.code === 'LineageChanged') throw cause;
-      // JetStream refuses a block for lack of space without a look at the others: an earlier append may have stored it.
+      // A full stream refuses the block without checking the sequence, so see whether an earlier append stored it.
       if (isFull(cause)) stored = await this.#read(index).catch(() => void (call.isUncertain = true));
       if (stored === undefined) throw call.isUncertain === true ? outcomeUnknown(index, cause) : cause;
     }
-    // An unanswered attempt of this call has stored the block.
+    // If the stored block equals ours, an unanswered attempt of this call stored it: report success.
     return call.isUncertain === true && stored !== undefined && Buffer.compare(stored, block) === 0
       ? undefined
       : stored;
@@ -121,7 +121,7 @@ export class JetStreamBlockStore implements BlockStore {
   async matches(index: number, expected: ExpectedBlock): Promise<boolean> {
     const { last_seq, last_ts: storedAt } = await this.#blocks.state();
     if (index !== last_seq) return isExpected(await this.#read(index), expected);
-    // An idle store asks every second, and the block may be large.
+    // Cache the last block: an idle store calls this every second, and the block may be large.
     let compared = this.#compared;
     if (compared?.block === undefined || compared.index !== index || compared.storedAt !== storedAt) {
       compared = { index, storedAt, block: await this.#read(index) };
@@ -181,7 +181,7 @@ export class JetStreamBlockStore implements BlockStore {
     const subject = this.#valueSubject(name);
     await this.#puts.run(async () => {
       for (;;) {
-        // An attempt that arrives late must not undo a newer write, and finds another last message.
+        // Make the write conditional on the last sequence, so that a delayed attempt cannot undo a newer write.
         const { last_seq: lastSequence } = await this.#values.state(call);
         await this.#values.checkWritable(call);
         if (await this.#client.publish({ subject, data: value, lastSequence }, call)) return;
@@ -269,9 +269,9 @@ export class JetStreamBlockStore implements BlockStore {
   }
 
   /**
-   * A block as the stream had it a moment ago. JetStream cannot compare it when it stores the next one: servers forget
-   * the id for `Nats-Expected-Last-Msg-Id` when they restart (https://github.com/nats-io/nats-server/pull/8564), so
-   * replicas could decide differently. But losing a block takes a restart or an election, which takes longer.
+   * Returns a block as seen a moment ago, to verify it before appending the next. That suffices because losing a block
+   * takes a restart or an election. `Nats-Expected-Last-Msg-Id` cannot do the check: servers forget the id on restart
+   * (https://github.com/nats-io/nats-server/pull/8564), so replicas could disagree.
    */
   async #recent(index: number, call: NatsCall): Promise<Uint8Array | undefined> {
     const seen = this.#seen;
@@ -284,12 +284,12 @@ export class JetStreamBlockStore implements BlockStore {
     return { first: Math.max(1, first_seq), last: last_seq };
   }
 
-  /** The blocks that a follower has missed, as far as it reads on without a pause. */
+  /** Reads the blocks that a follower has missed, up to the stream's current end. */
   async *#catchUp(arriving: ArrivingBlocks, signal: AbortSignal): AsyncGenerator<Uint8Array> {
     arriving.isBehind = false;
     const { first, last } = await this.#range({ signal });
     if (arriving.next < first) throw compacted(arriving.next, first);
-    // Blocks that the stream does not have must not make the follower ask again at once.
+    // Drop buffered blocks beyond the stream's end, or the gap before them would cause a busy loop.
     if (arriving.next > last) arriving.dropAfterGap();
     for await (const block of this.#stored(arriving.next, last, { signal })) {
       arriving.skip();
@@ -298,15 +298,15 @@ export class JetStreamBlockStore implements BlockStore {
   }
 
   /**
-   * Blocks that exist, or have existed. Not by the library's ordered consumer: that needs permission to create
-   * consumers, counts against `max_consumers`, and may be placed on a replica that lags behind.
+   * Reads blocks that are known to have been stored. Avoids the library's ordered consumer, which needs permission to
+   * create consumers, counts against `max_consumers`, and may be placed on a lagging replica.
    */
   async *#stored(from: number, to: number, call?: NatsCall): AsyncGenerator<Uint8Array> {
     const coming: Promise<Uint8Array>[] = [];
     for (let next = from, requested = from; next <= to; next++) {
       for (; requested <= to && requested < next + this.#client.readsMax; requested++) {
         const block = this.#existing(requested, call);
-        block.catch(() => undefined); // reported when it is its turn
+        block.catch(() => undefined); // thrown later, when the block is awaited
         coming.push(block);
       }
       yield await coming.shift()!;
@@ -330,8 +330,8 @@ export class JetStreamBlockStore implements BlockStore {
   }
 
   /**
-   * A block, if the leader has it. Direct requests are faster, but a third of them waits for a server that is paused or
-   * cut off, until the others notice after minutes.
+   * Reads a block from the stream's leader. Direct Get is faster, but while one of three servers is paused or
+   * partitioned, a third of those requests hang, until the cluster notices minutes later.
    */
   async #read(seq: number, call?: NatsCall): Promise<Uint8Array | undefined> {
     return this.#client.read(this.#blocks.name, { seq }, call);

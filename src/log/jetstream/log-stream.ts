@@ -72,7 +72,7 @@ async function findOrCreate(streams: JetStreamManager['streams'], wanted: Wanted
   try {
     return await streams.info(wanted.name);
   } catch (cause) {
-    // Later, this may only mean that a server is shutting down.
+    // This error is final only while opening. Later, it may just mean that a server is shutting down.
     if (codeOf(cause) === NOT_ENABLED_FOR_ACCOUNT)
       throw new MemoirError('LogRefused', "JetStream is not enabled for the user's account", { cause });
     if (codeOf(cause) !== NO_STREAM) throw cause;

@@ -53,9 +53,9 @@ export interface NatsOptions {
 export interface NatsCall {
   /** Ends the call when it aborts. */
   readonly signal: AbortSignal;
-  /** When it is given up, by `platform.elapsed`. If absent, there is a warning at the time limit, and it goes on. */
+  /** The deadline, by `platform.elapsed`. Without one, the call warns at the timeout, and keeps retrying. */
   readonly endsAt?: number;
-  /** Set if a message was published without an answer, and may have been stored or still be. */
+  /** Set if a publish got no response, so that JetStream may have stored the message or may still do so. */
   isUncertain?: boolean;
 }
 
@@ -85,7 +85,7 @@ const ATTEMPT_MS = 5_000;
 const REPEATABLE_MS = 500;
 /** If answers have been slow, an attempt gets this multiple of their time, up to a third of the whole time limit. */
 const SLOW_FACTOR = 3;
-/** When the library forgets a request. `NatsLink` decides how long to wait for it. */
+/** The NATS library's own request timeout. It is long, because `NatsLink` decides how long to wait. */
 const FORGOTTEN_MS = 300_000;
 /** The wait grows only while the server is overloaded. */
 const BACKOFF: Backoff = { firstMs: 50, maxMs: 1000 };

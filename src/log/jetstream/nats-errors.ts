@@ -8,11 +8,11 @@ import { MemoirError } from '../../platform/errors.js';
 
 export const NO_STREAM = 10_059;
 export const NOT_ENABLED_FOR_ACCOUNT = 10_039;
-/** The second comes from replicated streams of newer servers, while another message is being stored. */
+/** Newer servers return 10164 for a replicated stream while another message is being stored. */
 export const WRONG_LAST_SEQUENCE = [10_071, 10_164];
 /** Since 2.11, if the queue of a stream is full (`max_buffered_msgs`). The message was dropped. */
 const TOO_MANY_REQUESTS = 429;
-/** No leader, not the leader, limits of the server: refused before the other servers heard of the request. */
+/** Errors for requests that were refused before replication: no leader, not the leader, or a server limit. */
 const NOT_PROPOSED = [10_008, 10_009, 10_023, NOT_ENABLED_FOR_ACCOUNT];
 const STORE_FAILED = 10_077;
 const PURGE_FAILED = 10_110;
@@ -65,14 +65,14 @@ export function isLockedOut(error: Error | undefined): boolean {
   return error instanceof errors.AuthorizationError && !/timeout/i.test(error.message);
 }
 
-/** Whether a failed request may have been executed, or still be. */
+/** Whether the servers may have executed a failed request, or may still execute it. */
 export function mayBeExecuted(error: Error): boolean {
   if (error instanceof JetStreamApiError) {
-    // All servers apply the limits of a stream alike, but only some may have a full disk.
+    // A stream limit is a definite refusal, since all replicas apply it. A full disk may affect only some.
     const isLimit = error.code === STORE_FAILED && error.message.startsWith('maximum');
     return !isLimit && error.status >= 500 && !NOT_PROPOSED.includes(error.code);
   }
-  // The request was sent, but its answer may not be received.
+  // A denied subscription means that the request was sent, and only its reply was blocked.
   if (error instanceof errors.PermissionViolationError) return error.operation === 'subscription';
   return !(error instanceof errors.NoRespondersError || error instanceof NotConnected || isFinal(error));
 }

@@ -13,7 +13,7 @@ import { isLockedOut, NoAnswer, NotConnected } from './nats-errors.js';
 export interface AnswerLimits {
   /** The time that the servers get, in ms. */
   readonly limitMs: number;
-  /** Until when it waits for the network beyond that, by `platform.elapsed`. */
+  /** The deadline for waiting beyond `limitMs` on a slow network, by `platform.elapsed`. */
   readonly endsAt: number;
 }
 
@@ -90,7 +90,7 @@ export class NatsLink {
     for (;;) {
       const ended = this.#ended;
       if (await this.#arrives(answer, limits)) return answer;
-      // While earlier requests are being answered, it may be queued behind them, as between a leaf node and its hub.
+      // Keep waiting while earlier requests finish: this one may be queued behind them, as on a leaf node's link.
       if (this.#ended === ended || ended >= earlier) throw new NoAnswer('no answer');
     }
   }
@@ -100,7 +100,7 @@ export class NatsLink {
     await this.#connection.close();
   }
 
-  /** Answers count even if they come too late: they show how much time the next ones need. */
+  /** Sends a request and measures its latency. Late responses count too, so that later requests get more time. */
   async #timed<A>(send: () => Promise<A>): Promise<A> {
     const sentAt = platform.elapsed();
     try {
@@ -112,7 +112,7 @@ export class NatsLink {
     }
   }
 
-  /** Whether an answer arrives in time, or before the pong to a ping that is sent then. */
+  /** Whether the response arrives within `limitMs`, or else before the pong to a ping sent at that timeout. */
   async #arrives(answer: Promise<unknown>, { limitMs, endsAt }: AnswerLimits): Promise<boolean> {
     if (await settlesWithin(limitMs, answer)) return true;
     const remainingMs = Math.min(endsAt - platform.elapsed(), SILENT_PINGS_MAX * PING_MS);
@@ -125,7 +125,7 @@ export class NatsLink {
       if (connection !== this.#connection) continue;
       if (status.type === 'disconnect' || status.type === 'close') this.#losing.abort();
       if (status.type === 'reconnect') this.#use(connection);
-      // The library gives missing permissions to the request or the subscription.
+      // Skip permission errors, which the library already passes to the affected request or subscription.
       if (status.type !== 'error' || status.error instanceof errors.PermissionViolationError) continue;
       const { error: cause } = status;
       this.#warn(new MemoirError('LogRefused', `NATS reports an error: ${messageOf(cause)}`, { cause }));
@@ -138,7 +138,7 @@ export class NatsLink {
     this.#failure = undefined;
   }
 
-  /** Instead of the library's pings, which do not count messages as signs of life. */
+  /** Pings the server, and reconnects if it is silent. Unlike with the library's pings, any message is a reply. */
   async #watch(): Promise<void> {
     const { pingInterval = PING_MS, maxPingOut = SILENT_PINGS } = this.#options;
     let limit = maxPingOut;
@@ -168,7 +168,7 @@ export class NatsLink {
     }
   }
 
-  /** The library does not say why it cannot reconnect, and gives up for good if its credentials are refused twice. */
+  /** Opens a new connection. The library's reconnect hides its errors, and stops after two authentication failures. */
   async #replace(): Promise<void> {
     try {
       const old = this.#connection;
@@ -187,7 +187,7 @@ async function dial(given: LinkOptions): Promise<NatsConnection> {
   const { pingInterval: _, ...options } = given;
   const { servers, timeout, reconnectTimeWait = RECONNECT_MS, reconnectJitter = JITTER_MS } = options;
   let endsAt = options.waitOnFirstConnect === true ? Infinity : platform.elapsed() + timeout * (servers.length + 1);
-  // The library calls this before each attempt. It would go on for ever if servers name each other, and then hang up.
+  // Enforce the timeout before each attempt: the library retries forever if servers advertise each other and hang up.
   const reconnectDelayHandler = (): number => {
     if (platform.elapsed() > endsAt) throw new errors.TimeoutError();
     return options.reconnectDelayHandler?.() ?? reconnectTimeWait + Math.random() * reconnectJitter;

@@ -1,7 +1,7 @@
 const BYTES_MAX = 2 ** 22;
 const READS_MAX = 32;
 const FIRST_READS = 4;
-/** Further reads after each answer. */
+/** The number of concurrent reads by which the window grows after each response. */
 const GROWTH = 2;
 
 /**
@@ -22,7 +22,7 @@ export class ReadWindow {
   async run(read: () => Promise<Uint8Array | undefined>): Promise<Uint8Array | undefined> {
     if (this.#running < this.#size) this.#running++;
     else await new Promise<void>((resolve) => void this.#waiting.push(resolve));
-    // Only a window that is used shows that the network has room for more.
+    // Grow only if over half of the window is in use. Otherwise a success does not prove spare bandwidth.
     const growth = 2 * this.#running > this.#size ? GROWTH : 0;
     try {
       const bytes = await read();

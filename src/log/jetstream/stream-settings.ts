@@ -13,8 +13,8 @@ export const SAFE_SETTINGS = {
 };
 
 /**
- * The error for a stream whose settings can lose or falsify data, which names all of them:
- * https://docs.nats.io/nats-concepts/jetstream/streams#configuration. Older servers omit what they do not know.
+ * Returns an error that lists all stream settings that can lose or corrupt data, if any. Older servers omit settings
+ * that they do not support. See https://docs.nats.io/nats-concepts/jetstream/streams#configuration.
  */
 export function unsafeSettingsError(found: Partial<StreamConfig>, wanted: WantedSettings): MemoirError | undefined {
   const reasons = [...removals(found, wanted), ...otherFaults(found, wanted)].filter((reason) => reason !== false);
@@ -39,7 +39,7 @@ export function settingWarnings(found: StreamConfig, wanted: WantedSettings, rep
     .map((problem) => new MemoirError('LogRefused', `in the stream ${wanted.name}, ${problem}`));
 }
 
-/** How the server would remove messages by itself. */
+/** Lists the settings under which the server would drop messages by itself. */
 function removals(found: Partial<StreamConfig>, wanted: WantedSettings): readonly (string | false)[] {
   const { storage, retention, max_age = 0, max_bytes = 0, max_msgs = 0, max_msgs_per_subject = 0 } = found;
   const discardsOld = found.discard !== DiscardPolicy.New;
@@ -59,7 +59,7 @@ function removals(found: Partial<StreamConfig>, wanted: WantedSettings): readonl
   ];
 }
 
-/** How the stream would have other messages than the log has written, or not say what it has. */
+/** Lists the settings that add or alter messages, or that suppress acknowledgements or republished content. */
 function otherFaults(found: Partial<StreamConfig>, wanted: WantedSettings): readonly (string | false)[] {
   const { subjects = [], sources = [], first_seq = 0, republish } = found;
   const sendsHeadersOnly = republish?.headers_only === true && republish.dest === wanted.republish?.dest;

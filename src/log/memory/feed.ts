@@ -23,7 +23,7 @@ export interface Listener {
  * one.
  */
 export class Feed {
-  /** Set before `close` if the store ends by itself. Running streams end with it. */
+  /** Set before `close` if the store closes because of a failure. Active change streams end with this error. */
   failure: MemoirError | undefined;
   readonly #log: Log;
   readonly #subscribers: Subscribers;
@@ -68,7 +68,7 @@ export class Feed {
   /** Delivers every batch up to the head. Does nothing when called by a listener: the outer call delivers them. */
   drain(): void {
     if (this.#draining) return;
-    // A commit without subscribers does not pay for leaving the writer's async context.
+    // Without subscribers, skip the cost of `detached`, which leaves the writer's async context.
     if (this.#subscribers.size === 0) this.#drain();
     else detached(() => this.#drain());
   }

@@ -66,7 +66,7 @@ export class AppendListener {
     else if (this.#subscribers.delete(channel)) this.renew(channel);
   }
 
-  /** Tells the server whether a channel is wanted. Repeating that changes nothing, but finds a dead connection. */
+  /** Schedules a `LISTEN` or `UNLISTEN` for a channel. Repeating it is harmless, and detects a dead connection. */
   renew(channel: string): void {
     this.#changed?.add(channel);
     this.#onChange?.();
@@ -97,12 +97,12 @@ export class AppendListener {
     for (const subscriber of [...this.#subscribers.values()].flat()) subscriber.onError(error);
   }
 
-  /** Resolves when the connection has ended; with false if it leads to a pooler. */
+  /** Listens until the connection ends. Returns false at once if it goes through a connection pooler. */
   async #listen(): Promise<boolean> {
     const connection = new Cancellation();
     const ended = new Promise<boolean>((resolve) => onAbort(connection, () => resolve(true)));
     const end = (): void => connection.abort();
-    // The options of a pool do not enumerate the password.
+    // Pass the password explicitly below: it is a non-enumerable property of the pool's options.
     const { options } = this.#pool;
     const limits = { connectionTimeoutMillis: ANSWER_MS, query_timeout: ANSWER_MS };
     const client = new pg.Client({ ...options, password: options.password, ...limits });
@@ -118,7 +118,7 @@ export class AppendListener {
       stopListening();
       this.#changed = this.#onChange = undefined;
       this.#reportGap(this.#subscribers.keys());
-      // A server that does not answer would keep the process alive.
+      // Also destroy the socket: otherwise an unresponsive server would keep the process alive.
       void client.end();
       client.connection.stream.destroy();
     }
@@ -144,8 +144,8 @@ export class AppendListener {
 }
 
 /**
- * Returns false behind a pooler, which invents the process id that it tells its clients. In transaction mode, `LISTEN`
- * would stay on a session that other clients get.
+ * Connects, and returns false behind a connection pooler, which reports a fake backend pid. With transaction pooling,
+ * `LISTEN` would stay active on a session that other clients use.
  */
 async function connectDirectly(client: pg.Client): Promise<boolean> {
   await client.connect();

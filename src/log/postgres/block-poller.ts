@@ -6,10 +6,10 @@ import type { BlockPage, LogPlace } from './log-statements.js';
 /** Without notifications, the wait after a block, in ms. It doubles while there is none, up to `idlePollMs`. */
 const FIRST_POLL_MS = 4;
 
-/** With notifications, the wait after which one may have been missed, in ms. */
+/** The fallback polling interval while notifications work, in case one is missed, in ms. */
 const SILENCE_MS = 1000;
 
-/** Many logs are polled less often. Each period divides a second, so that polls meet the other periodic reads. */
+/** The polling interval, which grows with the number of logs. It divides a second, to align with other reads. */
 function idlePollMs(logs: number): number {
   return [100, 200, 500].find((ms) => logs <= ms) ?? SILENCE_MS;
 }
@@ -42,7 +42,7 @@ export class BlockPoller implements AppendSubscriber {
     this.#parts = parts;
     this.channel = parts.place.channel;
     this.onError = parts.onError;
-    // A listener that is connected reports the gap as soon as it has the channel.
+    // A connected listener calls `onGap` itself once it listens on this channel.
     this.#hasGap = !parts.pool.listener.isListening;
     parts.pool.listener.add(this);
   }
@@ -63,11 +63,11 @@ export class BlockPoller implements AppendSubscriber {
     this.#waiting?.end();
   }
 
-  /** Saves reading a block that this process has appended. */
+  /** Supplies a block that this process has appended, so that it need not be read back. */
   add(index: number, block: Uint8Array): void {
     if (index !== this.#next) return this.wake(index);
     this.#own = block;
-    // By then, the log has accepted the block, and need not decode it.
+    // Wake the follower in the next tick, when the log has accepted the block and need not decode it.
     process.nextTick(() => this.#waiting?.end());
   }
 
@@ -100,7 +100,7 @@ export class BlockPoller implements AppendSubscriber {
   async #read(isListening: boolean): Promise<readonly Uint8Array[]> {
     const { pool, read } = this.#parts;
     const wasAnnounced = this.#hasNews() || !isListening;
-    // A lone log that polls gains nothing by asking first whether there is a block.
+    // The only log of a pool reads directly: a separate check for new blocks pays off only if logs share it.
     const isLikely = this.#isDue || (wasAnnounced && pool.size === 1);
     this.#isDue = this.#hasGap = false;
     const { blocks, isFull } = await read(this.#next, isLikely);

@@ -18,7 +18,7 @@ export interface BlockPage {
   readonly isFull: boolean;
 }
 
-/** A page ends with this number of blocks, or with the block that takes it to this size. */
+/** A page is full once it reaches this many blocks, or this many bytes. */
 const PAGE_BLOCKS = 1000;
 const PAGE_BYTES = 2 ** 20;
 
@@ -30,7 +30,7 @@ const COLUMNS = {
   values: { key: 'name', keyType: 'text', bytes: 'value' },
 };
 
-/** A condition that is true, and limits the waits for locks in the rest of the transaction. */
+/** An always-true SQL condition that sets `lock_timeout` for the rest of the transaction as a side effect. */
 export function lockTimeout(ms: number): string {
   return `set_config('lock_timeout', '${ms}', true) is not null`;
 }
@@ -48,7 +48,7 @@ export class LogStatements implements BlockTransaction {
     this.#place = place;
   }
 
-  /** Block 1 must be appended in a transaction of the log: there is no row to lock. */
+  /** To append block 1, the caller must hold the log's advisory lock, because there is no previous row to lock. */
   async append(index: number, block: Uint8Array, previous?: ExpectedBlock): Promise<Uint8Array | undefined> {
     if (await this.#insert(index, block, previous)) return undefined;
     const { blocks, name } = this.#place;
@@ -65,8 +65,8 @@ export class LogStatements implements BlockTransaction {
   }
 
   /**
-   * The lock on the previous block keeps it from being compacted meanwhile, which could free this index again. It also
-   * makes a repeated append write WAL, so that its commit waits for the standbys that the first one was waiting for.
+   * Inserts a block while locking the previous one, so that compaction cannot free this index meanwhile. The row lock
+   * also makes a retried append write WAL, so its commit waits for the standbys as the first attempt's did.
    */
   async #insert(index: number, block: Uint8Array, previous: ExpectedBlock | undefined): Promise<boolean> {
     const { blocks, name, channel, sender } = this.#place;
@@ -77,7 +77,7 @@ export class LogStatements implements BlockTransaction {
             and substring(block for length($6::bytea)) = $6 for key share)
           and ($7::text is null or $7 = ${timelineOf('$8')})`;
     const expected = index === 1 ? [] : [previous?.prefix ?? new Uint8Array(), previous?.timeline, blocks];
-    // Commits with notifications take turns by a lock (`PreCommit_Notify` in async.c), which gets the full time.
+    // Restore the full lock timeout at the end: commits that notify queue for a lock (`PreCommit_Notify` in async.c).
     const rows = await this.#query(
       `with added as (
         insert into ${blocks} (log, index, block) select $1::text, $2::bigint, $3::bytea
@@ -111,7 +111,7 @@ export class LogStatements implements BlockTransaction {
 
   async range(): Promise<BlockRange> {
     const { blocks, name } = this.#place;
-    // The last column fails on a standby, which may lag behind.
+    // `pg_current_wal_lsn()` is there to make the query fail on a standby, whose data may be stale.
     const [[first, last]] = (await this.#query(
       `select min(index), max(index), pg_current_wal_lsn() from ${blocks} where log = $1`,
       [name],
@@ -228,7 +228,7 @@ export class LogStatements implements BlockTransaction {
   }
 }
 
-/** A copy, because a small `Buffer` shares its memory with others, and its methods differ. */
+/** Decodes to a plain `Uint8Array`: a small `Buffer` shares its memory with others, and its methods differ. */
 export function bytesOf(base64: string): Uint8Array {
   return new Uint8Array(Buffer.from(base64, 'base64'));
 }

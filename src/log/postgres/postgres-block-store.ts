@@ -23,7 +23,7 @@ import { BYTES_MAX, DEFAULT_REBUILD_BYTES, type PostgresOptions } from './postgr
 import { beginExclusive, channelOf, digestOf, LOCK_MS } from './postgres-tables.js';
 import { PreloadedLog } from './preloaded-log.js';
 
-/** How long a write to a locked log holds a connection that other logs need, in ms. It is repeated after a pause. */
+/** The lock timeout if several logs share the pool, in ms. A blocked write frees its connection, and retries later. */
 const SHARED_LOCK_MS = 10;
 
 const NO_BLOCKS: BlockPage = { blocks: [], isFull: false };
@@ -120,7 +120,7 @@ export class PostgresBlockStore implements BlockStore {
         });
       },
     );
-    // An attempt whose answer was lost has stored the block.
+    // If the stored block equals ours, an attempt whose response was lost has stored it: report success.
     const isOwn = found === undefined || (call.isUncertain === true && Buffer.compare(found, block) === 0);
     for (const poller of this.#pollers) poller.add(index, found ?? block);
     return isOwn ? undefined : found;
@@ -144,7 +144,7 @@ export class PostgresBlockStore implements BlockStore {
 
   async range(): Promise<BlockRange> {
     const range = this.#preloaded?.range ?? (await this.#statements.range());
-    // The caller may be about to wait for the last block.
+    // Wake the pollers, since the caller may be about to wait for the last block.
     this.#wake(range.last);
     return range;
   }
@@ -193,7 +193,7 @@ export class PostgresBlockStore implements BlockStore {
   async truncate(before: number): Promise<void> {
     const { first, last } = await this.range();
     const end = Math.min(before, last);
-    // Blocks are removed in transactions of the log, which cannot deadlock with an erasure.
+    // Remove blocks under the log's advisory lock, so that the removal cannot deadlock with an erasure.
     for (let from = first; from < end; from += BLOCKS_AT_ONCE)
       await this.transaction((tx) => tx.remove(Math.min(from + BLOCKS_AT_ONCE, end)));
   }
@@ -254,13 +254,13 @@ export class PostgresBlockStore implements BlockStore {
     return closed;
   }
 
-  /** The client, for a call that goes to the server. No later answer may be older, so what was preloaded is dropped. */
+  /** Returns the client for a call to the server. Drops the preloaded data, so that no later read sees older state. */
   #live(): PostgresClient {
     this.#preloaded = undefined;
     return this.#client;
   }
 
-  /** Statements for this log alone, which commit by themselves. */
+  /** Autocommit statements for this log only, not grouped with those of other logs. */
   #alone(query: Query): LogStatements {
     return new LogStatements(query, this.#place, this.#pool.size === 1 ? LOCK_MS : SHARED_LOCK_MS);
   }
@@ -283,7 +283,7 @@ export class PostgresBlockStore implements BlockStore {
     return this.#shared.reads.run(this.#live(), request, alone) as Promise<A>;
   }
 
-  /** A follower outlasts a server that is down. */
+  /** Reads new blocks. Transient failures become warnings, so that a follower survives an outage of the server. */
   async #poll(from: number, isLikely: boolean): Promise<BlockPage> {
     const alone = async (query: Query): Promise<boolean> => (await this.#alone(query).range()).last >= from;
     try {

@@ -10,7 +10,7 @@ import { timeLimitFor } from '../time-limit.js';
 import { isServerError, isStandby, isTransient, NoAnswer, postgresError } from './postgres-errors.js';
 import { BYTES_MAX, type PostgresOptions } from './postgres-options.js';
 
-/** Runs one statement, and returns its rows with all values as text. Without values, there may be several. */
+/** Runs SQL, and returns the rows with all columns as text. Without `values`, `text` may hold several statements. */
 export type Query = (text: string, values?: readonly unknown[]) => Promise<readonly Row[]>;
 
 export type Row = readonly (string | null)[];
@@ -25,12 +25,12 @@ export interface PostgresCall {
 
 const TIMEOUT_MS = 30_000;
 
-/** An append, a follower, a heartbeat and a snapshot do not wait for each other. */
+/** The pool size: enough for an append, a follower, a heartbeat and a snapshot to run concurrently. */
 const CONNECTIONS = 4;
 
 const NO_TIME_LIMIT = '. Give the pool `connectionTimeoutMillis`, or attempts that hang can fill it for good';
 
-/** The share of the time limit that the first attempt gets. It doubles after each attempt that takes longer. */
+/** The first attempt's timeout, as a share of the total. The timeout doubles after each attempt that times out. */
 const FIRST_SHARE = 1 / 6;
 
 const BACKOFF: Backoff = { firstMs: 10, maxMs: 500 };
@@ -38,10 +38,10 @@ const BACKOFF: Backoff = { firstMs: 10, maxMs: 500 };
 /** How long closing waits for connections that are being made, in ms. */
 const CLOSING_MS = 1000;
 
-/** A program may have set parsers of its own for all queries. */
+/** Returns all columns as text, overriding any global type parsers that the application has set. */
 export const AS_TEXT = { getTypeParser: () => (text: string) => text } as pg.CustomTypesConfig;
 
-/** With `binary: true`, `Client.query` of pg overrides the format of each statement before it returns. */
+/** Queries in text format. Unsets the client's `binary` flag during the call, as pg lets it override the format. */
 function queryAsText(client: pg.PoolClient & { binary?: unknown }, text: string, values: readonly unknown[]) {
   const { binary } = client;
   client.binary = false;
@@ -52,12 +52,12 @@ function queryAsText(client: pg.PoolClient & { binary?: unknown }, text: string,
   }
 }
 
-/** The statement that is under way, or the next one, finds out that the connection is lost. */
+/** A no-op `error` listener. A lost connection is reported by the running statement, or by the next one. */
 function ignoreLostConnection(): void {}
 
 const users = new WeakMap<pg.Pool, number>();
 
-/** A pool needs a listener while any log uses it: otherwise, an idle connection that is lost ends the process. */
+/** Keeps an `error` listener on a pool while any log uses it. Otherwise, a lost idle connection crashes the process. */
 function countUser(pool: pg.Pool, change: 1 | -1): void {
   const count = (users.get(pool) ?? 0) + change;
   users.set(pool, count);
@@ -66,8 +66,8 @@ function countUser(pool: pg.Pool, change: 1 | -1): void {
 }
 
 /**
- * A connection needs a listener from the moment that the pool hands it out: the server's message that ends the session
- * can come in the same packet as the one that begins it, before a promise of `connect` has resolved.
+ * Takes a connection from the pool, and attaches an `error` listener synchronously. The server can end the session in
+ * the same packet that starts it, before a promise from `connect` would resolve.
  */
 function borrow(pool: pg.Pool): Promise<pg.PoolClient> {
   return new Promise((resolve, reject) => {
@@ -91,7 +91,7 @@ export class PostgresClient {
   readonly pool: pg.Pool;
   readonly timeoutMs: number;
   readonly closing = new Cancellation();
-  /** False while the log is being opened: a standby is then a mistake in the address, not a failover under way. */
+  /** Whether to retry on a standby. False while the log opens: a standby then means a wrong address, not a failover. */
   waitsForPrimary = false;
   readonly #isOwnPool: boolean;
 
@@ -138,7 +138,7 @@ export class PostgresClient {
         if (this.closing.aborted && isUncertain) throw postgresError(error, true);
         if (!isDatabaseFailure(error)) throw error;
         const mayPass = isTransient(error) || (this.waitsForPrimary && isStandby(error));
-        // Ends before the caller's own limit, so that the caller learns the cause.
+        // Give up shortly before the caller's own timeout, so that the caller sees the real cause.
         if (!mayPass || platform.elapsed() + 2 * waitMs > deadline) throw postgresError(error, isUncertain);
         if (error instanceof NoAnswer) limitMs = Math.min(TIMER_MS_MAX, 2 * limitMs);
       }
@@ -192,13 +192,13 @@ export class PostgresClient {
       return await this.#within(limitMs, 'connection', connecting);
     } catch (error) {
       connecting.then((late) => giveBack(late, true), ignoreLostConnection);
-      // pg-pool ends an attempt to connect only after that time. Until then, it takes a place in the pool.
+      // Without this option, pg-pool never abandons a hanging connection attempt, which occupies a slot in the pool.
       if (error instanceof NoAnswer && !this.pool.options.connectionTimeoutMillis) error.message += NO_TIME_LIMIT;
       throw error;
     }
   }
 
-  /** A server that is paused or cut off sends no error. */
+  /** Adds a timeout to a promise, since a paused or unreachable server sends no error. */
   async #within<A>(ms: number, what: string, promise: Promise<A>): Promise<A> {
     let timer: ReturnType<typeof setTimeout> | undefined;
     let stopListening: (() => void) | undefined;
@@ -216,7 +216,7 @@ export class PostgresClient {
   }
 }
 
-/** False for what the work of a caller throws. */
+/** True for errors from `pg` or the network; false for a `MemoirError`, such as one from the caller's `work`. */
 function isDatabaseFailure(error: unknown): boolean {
   return !(error instanceof MemoirError);
 }

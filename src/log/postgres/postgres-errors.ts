@@ -66,8 +66,8 @@ export function isFunctionRefused(error: unknown): boolean {
 }
 
 /**
- * pg-connection-string reads the certificates of a URL for each connection. The socket of a server that is restarting
- * is missing with the same code, but in `connect`.
+ * True if a certificate file named in the URL cannot be read. It checks the system call, because the Unix socket of a
+ * restarting server is reported missing with the same error code, but by `connect`.
  */
 function isUnreadableFile(error: unknown): boolean {
   const { syscall } = (error ?? {}) as { readonly syscall?: unknown };
@@ -76,7 +76,7 @@ function isUnreadableFile(error: unknown): boolean {
   return code === 'EISDIR' || (syscall === 'open' && code !== 'EMFILE' && code !== 'ENFILE');
 }
 
-/** Whether another attempt may succeed although nobody changes a setting. */
+/** Whether a retry may succeed without any change of configuration. */
 export function isTransient(error: unknown): boolean {
   if (error instanceof NoAnswer) return true;
   if (isUnreadableFile(error)) return false;
@@ -88,7 +88,7 @@ export function isTransient(error: unknown): boolean {
 /** @param isUncertain whether the server may have committed an attempt */
 export function postgresError(cause: unknown, isUncertain: boolean): MemoirError {
   const code = codeOf(cause);
-  // That error has the whole connection string, with the password.
+  // Do not attach this error as the cause: it contains the whole connection string, with the password.
   if (code === 'ERR_INVALID_URL') {
     const message = 'connectionString is not a valid URL: percent-encode the special characters of the password';
     return new MemoirError('OptionInvalid', message, { path: 'connectionString' });

@@ -21,12 +21,12 @@ const IDLE_MS = 5000;
  */
 export const LOCK_MS = 2000;
 
-/** 16 hexadecimal digits that stand for some names. */
+/** Hashes a list of names to 16 hexadecimal digits. */
 export function digestOf(...names: readonly string[]): string {
   return createHash('sha256').update(JSON.stringify(names)).digest('hex').slice(0, 16);
 }
 
-/** Begins a transaction that waits for the others with the same digest. Its statements see what those have written. */
+/** Begins a transaction, and takes the advisory lock for `digest`. It sees the writes of earlier lock holders. */
 export async function beginExclusive(query: Query, digest: string): Promise<void> {
   await query(`begin isolation level read committed;
     set local idle_in_transaction_session_timeout = ${IDLE_MS};
@@ -54,7 +54,7 @@ export async function openTables(client: PostgresClient, given: string | undefin
       'select to_regnamespace($1) is not null, to_regclass($2) is not null and to_regclass($3) is not null',
       [quoted, tables.blocks, tables.values],
     )) as [[string, string]];
-    // `if not exists` needs the privilege to create, too, and can fail if two sessions run it at once.
+    // Check first: even `create … if not exists` needs the CREATE privilege, and can fail in concurrent sessions.
     if (hasTables === 't') return;
     await beginExclusive(query, digestOf(schema));
     if (hasSchema !== 't') await query(`create schema if not exists ${quoted}`);
@@ -78,7 +78,7 @@ export async function defaultSchema(client: PostgresClient): Promise<string> {
   throw new MemoirError('LogRefused', message);
 }
 
-/** What a commit means under the settings of the session, by the section "Write Ahead Log" of the manual. */
+/** Derives the durability of a commit from the session's settings. See "Write Ahead Log" in the manual. */
 export async function readDurability(client: PostgresClient): Promise<LogCaps['durability']> {
   const [[fsync, commit, standbys]] = (await client.query(
     `select current_setting('fsync'), current_setting('synchronous_commit'),

@@ -15,9 +15,9 @@ const ADVICE =
   'grant the role EXECUTE on these functions';
 
 /**
- * The cluster, its timeline, and the table: the first differs after a move to another server, the second after a
- * promotion or a point-in-time recovery, the third after a dump was restored. The name of a WAL file begins with the
- * timeline; `pg_control_checkpoint` has the old one until the next checkpoint.
+ * SQL for `<cluster id>/<timeline id>/<table OID>`. These change, respectively, after a move to another server, a
+ * promotion or point-in-time recovery, and the restore of a dump. The timeline id comes from the WAL file name, because
+ * `pg_control_checkpoint` reports the old one until the next checkpoint.
  */
 export function timelineOf(table: string): string {
   return `concat_ws('/', (select system_identifier from pg_control_system()),
@@ -25,7 +25,7 @@ export function timelineOf(table: string): string {
 }
 
 /**
- * The OID of the database, by which alone it differs from its template. In PostgreSQL's manual:
+ * The OID of the database, which is all that distinguishes it from its template. In PostgreSQL's manual:
  * - Each `create database` chooses a new one, so also the restore of a dump into a new database ("CREATE DATABASE").
  * - A standby and a base backup have the same files, and the folder of a database is named by its OID ("Database File
  *   Layout"). So a failover keeps it. A rename changes only `datname` in its row of `pg_database`.

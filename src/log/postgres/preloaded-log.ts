@@ -9,8 +9,8 @@ const VALUES_MAX = 200;
 const BYTES_MAX = 2 ** 18;
 
 /**
- * What opening a small log reads, as of one moment: its first block, its newest blocks and its smallest values. The
- * methods return undefined for what was not loaded.
+ * A consistent prefetch of the data needed to open a small log: its first block, its newest blocks and its smallest
+ * values. The methods return undefined for anything that was not loaded.
  */
 export class PreloadedLog {
   readonly timeline: string;
@@ -30,7 +30,7 @@ export class PreloadedLog {
     this.range = { first: indexes.length === 0 ? 1 : Math.min(...indexes), last: Math.max(0, ...indexes) };
   }
 
-  /** All parts of a statement see the same snapshot: see "Read Committed" in the manual. */
+  /** Loads everything in one statement, so that it comes from one snapshot: see "Read Committed" in the manual. */
   static async read(client: PostgresClient, { blocks, values, name }: LogPlace): Promise<PreloadedLog> {
     const ifRoom = (size: string, column: string): string =>
       `case when ${size} <= ${BYTES_MAX} then encode(${column}, 'base64') end`;

@@ -30,10 +30,10 @@ export interface LoopSettings {
   readonly host: Host;
   readonly everyMs: number;
   readonly lastRoundMs: number;
-  /** Undefined if the folder has no batches. */
+  /** Runs one round of the backup. Returns undefined if the folder has no batches. */
   readonly round: () => Promise<BackupRound | undefined>;
   readonly isRetried: (error: unknown) => boolean;
-  /** Gets a failure that is retried, unless the previous round had the same. */
+  /** Called with each failure that will be retried, unless the previous round failed with the same message. */
   readonly onError: (error: MemoirError) => void;
   /** Called once, if the loop ends before `stop`. */
   readonly onEnd: (error: MemoirError) => void;
@@ -119,7 +119,7 @@ export class BackupLoop {
   #onFailure(error: MemoirError): void {
     const previous = this.#error;
     this.#failures++;
-    // A folder that is being deleted looks damaged for a moment.
+    // Retry after the first `Damaged` error: a folder that is being deleted looks damaged for a moment.
     const isFirstDamage = error.code === 'Damaged' && previous?.code !== 'Damaged';
     if (!isFirstDamage && !this.#settings.isRetried(error)) return this.fail(error);
     this.#state = 'retrying';
@@ -127,7 +127,7 @@ export class BackupLoop {
     if (error.message !== previous?.message) this.#settings.onError(error);
   }
 
-  /** A method, since the state changes during each `await`. */
+  /** A method, so that TypeScript does not narrow `#state`, which can change during any `await`. */
   #hasFailed(): boolean {
     return this.#state === 'failed';
   }

@@ -28,7 +28,7 @@ export interface Generation {
   readonly head: number;
   /** The batch at the head, unless the log had removed it. */
   readonly last: { readonly at: number; readonly checksum: string } | undefined;
-  /** The name that the writer of the backup was given. */
+  /** The `environment` option of the process that wrote this generation. */
   readonly environment: string | undefined;
   /** The fingerprint of the newest schema, which may have no batch yet. */
   readonly schema: string | undefined;
@@ -48,7 +48,7 @@ export interface Chain {
   readonly schemas: Readonly<Record<string, BlobRef>>;
   /** Each generation includes the chain up to its own head. */
   readonly generations: readonly Generation[];
-  /** The releases of the set that the store belongs to. Not a blob, which version 0.7 would collect as garbage. */
+  /** The releases of the store's set. Stored inline, since memoir 0.7 would delete a separate blob as garbage. */
   readonly releases?: SetReleases;
 }
 

@@ -23,7 +23,7 @@ import { lostBatches, lostText, uploadChain, verifyUpload, type LostBatches } fr
 export interface BackupSettings extends HeadSettings {
   readonly dir: string;
   readonly now: () => number;
-  /** Once a backup has a name, it refuses writers with another one or none. */
+  /** The name of the environment. Once a backup records one, it refuses writers with another environment or none. */
   readonly environment?: string | undefined;
   /** Begins with a whole copy, even if the log does not continue the backup. */
   readonly newGeneration?: boolean | undefined;
@@ -58,13 +58,13 @@ const MERGE_AT = 64;
 /** New batches wait while objects are deleted, so a round deletes only this many, unless it collects all garbage. */
 const DELETIONS_PER_ROUND = 8;
 
-/** An idle writer commits this often, so that the age of a backup tells it from a dead one. */
+/** An idle writer commits this often, so that a backup's age shows whether its writer is idle or dead. */
 const HEARTBEAT_MS = 60_000;
 
-/** A request of a dead process can arrive after the collection at the start. */
+/** Garbage collection is repeated at this interval: a dead process's upload can arrive after the first collection. */
 const COLLECTION_INTERVAL_MS = 3_600_000;
 
-/** For rounds during which the program replaces files, or another writer commits. */
+/** Attempts per round. A round can fail because the application replaces files, or because another writer commits. */
 const ATTEMPTS = 3;
 
 /** Keeps the backup of a folder in an object store up to date. */
@@ -152,10 +152,10 @@ export class BackupWriter {
     return { generation: current.number, floor: chain.floor, head: current.head, ...done };
   }
 
-  /** With an object missing, no later batch could be restored. */
+  /** Starts a new generation with a full copy when an object is missing, as no later batch could be restored. */
   async #copyAfterLoss(key: string, source: FrozenLog, checkedAt: number): Promise<void> {
     const { store } = this.#settings;
-    // Another writer may have merged the missing object. A restored log that is only read takes nothing over.
+    // Skip the copy if another writer may have merged the object away, or if this is an unchanged restored log.
     const isCurrent = (await readBackup(store))?.sequence === this.#base!.sequence;
     if (!isCurrent || (await this.#check(source))!.isRestored) return;
     this.#warn(`${store.url}/${key} is missing, so a new generation begins. Check that no rule expires objects`);
@@ -185,7 +185,7 @@ export class BackupWriter {
     const copied = current.head - previous.head;
     const isOld = Math.abs(checkedAt - before.checkedAt) >= HEARTBEAT_MS;
     const isDue = !this.#hasCommitted || isOld || before !== this.#state;
-    // A restored log that is only read takes nothing over.
+    // A restored log does not take over the backup until it has been written to.
     if (isRestored && !(await hasChanged(source.log, previous))) {
       if (isDue && current.environment === previous.environment) await this.#commit({ ...before, checkedAt });
       return { copied, isReplaced: false };
@@ -203,7 +203,7 @@ export class BackupWriter {
   async #maintain(source: FrozenLog): Promise<void> {
     const { store, now, retainMs = Infinity, mergeAt = MERGE_AT } = this.#settings;
     const transfer = this.#transfer(source);
-    // Consumers continue only after a handover, which needs a claim.
+    // Retain batches for consumers only in a claimed backup: their positions survive only a handover of the claim.
     const held = this.#base!.claim === undefined ? Infinity : heldOffset(source);
     let state = await dropBefore(store, this.#state, now() - retainMs, held);
     state = await renewSnapshot(transfer, state, retainMs);
@@ -222,7 +222,7 @@ export class BackupWriter {
     const lost = hasErased ? lostBatches(this.#state, refusal === undefined ? floor : Infinity) : [];
     if (lost.length > 0 && keepHistory === true) throw historyLossError(store, lost);
     await this.#folder.sync();
-    // These files may be older than those that have their names now, so nothing is remembered of them.
+    // Use a fresh snapshot cache: the pinned files may since have been replaced by others with the same names.
     const transfer = { ...this.#transfer(source), snapshots: new SourceSnapshots(host.disk, this.#warn) };
     const state = await uploadChain(transfer, host.token(), {
       id: before?.id ?? host.token(),

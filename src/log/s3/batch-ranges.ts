@@ -57,12 +57,12 @@ export function* decodeRange(
   for (let offset = from; offset <= to; offset++) yield { offset, body: reader.counted(), schema };
 }
 
-/** New batches wait during a merge, so it is due as soon as it would fill half an object. */
+/** A merge is due at `rangesMax` ranges, or once it would fill half an object: longer merges delay new batches. */
 export function isMergeDue({ recent }: BackupState, rangesMax: number): boolean {
   return recent.length >= rangesMax || bytesOf(recent.filter(({ bytes }) => bytes < MERGED_BYTES)) >= OBJECT_BYTES / 2;
 }
 
-/** Moves the recent ranges to the catalog. Small ones are merged, also with the last one there. */
+/** Moves the recent ranges to the catalog. Merges small ones with each other, and with the catalog's last range. */
 export async function mergeRecent(upload: Upload, state: BackupState): Promise<BackupState> {
   const { chain, recent } = state;
   const ranges = chain.ranges.slice(0, -1);

@@ -16,7 +16,7 @@ export interface BlobRef {
 /** Where the objects of one commit go. */
 export interface Upload {
   readonly store: ObjectStore;
-  /** The sequence number of the head that is going to name them. */
+  /** The sequence number of the head object that will reference the uploaded objects. */
   readonly sequence: number;
 }
 

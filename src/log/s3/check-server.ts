@@ -3,7 +3,7 @@ import { createWarning } from '../../platform/warnings.js';
 import { compress, dataKey, encodeJson } from './blobs.js';
 import type { ObjectStore } from './object-store.js';
 
-/** Another writer can collect the object of a test as garbage, so one failure proves nothing. */
+/** The check is retried, because another writer's garbage collection can delete the test object. */
 const ATTEMPTS = 3;
 
 const CONTENT = encodeJson('test');

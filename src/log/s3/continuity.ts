@@ -61,7 +61,7 @@ export async function continuityOf(candidate: Candidate, state: BackupState): Pr
   if (current.environment !== undefined && environment !== current.environment)
     return refuse(`it is written with --environment ${show(current.environment)}`);
   if (await hasOtherEnvironment(log, head, isRestored)) return refuse('the source has recorded another environment');
-  // A program in another environment writes without recording its name, so the caller has to state it.
+  // Require a matching `environment` option: a process in another environment can write without recording its name.
   if (isRestored && current.environment === undefined && (isClaiming || (await hasChanged(log, current)))) {
     const recorded = await recordedEnvironment(log);
     if (recorded !== undefined && recorded !== environment)
@@ -71,12 +71,12 @@ export async function continuityOf(candidate: Candidate, state: BackupState): Pr
   return { isRestored, hasErased, hasGap: !isConnected };
 }
 
-/** The last erasure of a log that the backup has applied. Those of an unrelated log must delete nothing. */
+/** The last erasure of a log that the backup has applied. Infinity for an unrelated log, so that it deletes nothing. */
 function knownErasure(state: BackupState, lineage: string, restored: RestoreRecord | undefined): number {
   const generations = chainsOf(state).flatMap((chain) => chain.generations);
   const own = generations.findLast((one) => isSameLog(one.lineage, lineage));
   if (own !== undefined) return own.erasure;
-  // A restored folder counts from zero. Applying one of its erasures would have deleted the generation it came from.
+  // A restored folder counts erasures from 0. If the generation it came from still exists, none has been applied.
   return generations.some(({ number }) => number === restored?.generation) ? 0 : Infinity;
 }
 
@@ -85,7 +85,7 @@ export async function describeBatch(log: ReadableLog, offset: number): Promise<G
   return entry && { at: timeOf(entry), checksum: checksumOf(entry.body) };
 }
 
-/** Undefined if either side lacks the batch. An erasure can change all of it but its offset and its time. */
+/** Whether the log has the generation's last batch; undefined if unknown. After an erasure, compares only the times. */
 async function hasLastBatch(
   log: ReadableLog,
   { head, last }: Generation,
@@ -96,7 +96,7 @@ async function hasLastBatch(
   return hasErased ? own.at === last.at : own.checksum === last.checksum;
 }
 
-/** True if the environment's name changed after an offset. Only the original log may get its first name then. */
+/** True if the log's environment changed after an offset. For a restored log, getting its first name counts too. */
 async function hasOtherEnvironment(log: ReadableLog, after: number, isRestored: boolean): Promise<boolean> {
   const isOther = (sequences: ReadonlyMap<string, number>): boolean =>
     (environmentChangedAt(sequences) ?? 0) > after || (isRestored && environmentNamedAt(sequences) > after);

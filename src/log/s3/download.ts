@@ -27,7 +27,7 @@ import { markRestored, type RestoreRecord } from './restore-record.js';
 import { StoredGeneration, type GenerationChoice } from './stored-generation.js';
 
 interface DownloadChoice extends GenerationChoice {
-  /** Set it for a restore as a single store. It can throw to cancel that. */
+  /** Called if a tenant that is restored as a single store has missed releases. It can throw to cancel the restore. */
   readonly onMissedReleases?: ((warning: Error) => void) | undefined;
 }
 
@@ -40,7 +40,7 @@ export interface Download {
  * Restores a generation into an empty folder, which opens only once it is complete and verified. Returns undefined if
  * the prefix has no backup.
  *
- * @param kind `backup` for a folder that names its source, as a repair needs it
+ * @param kind `backup` also records the source log in the folder, which a repair needs
  * @throws (rejects) `LogNotEmpty`, `LogLocked`, `LogRefused`, `Damaged`, `FormatUnknown`, `OptionInvalid`
  */
 export async function downloadBackup(
@@ -60,7 +60,7 @@ export async function downloadBackup(
     } catch (error) {
       const key = (isDamage(error) ? error.file?.replace(`${store.url}/`, '') : undefined) ?? '';
       if (sequenceOf(key) === undefined) throw toMemoirError(error, `cannot copy ${store.url} to ${dir}`);
-      // It is no damage if retention or an erasure has deleted the object meanwhile.
+      // Retry from the newer commit if retention or an erasure has deleted the object during the download.
       const newer = await readBackup(store);
       if (newer === undefined || keysOf(newer).has(key)) throw error;
       commit = newer;
@@ -85,7 +85,7 @@ export async function writeGeneration(
 ): Promise<Download> {
   const { number, consumers } = log.generation;
   const positions = decodePositions(new TextEncoder().encode(consumers))!;
-  // A copy into an existing folder is staged within it, where the next attempt removes what a kill has left.
+  // Create the folder first. The copy is then staged inside it, where the next attempt cleans up after a crash.
   await host.disk.makeDir(dir);
   return stageCopy(host, dir, async (staged) => {
     const settings = { host, codecs, isSuccessor: kind === 'handover' };
@@ -114,14 +114,14 @@ export async function restoreThroughFolder<A extends { readonly dir: string | un
     if (download === undefined) return undefined;
     const restored = await restore(copy);
     if (restored.dir === undefined) return restored;
-    // A kill before this leaves a complete folder, whose backup needs a new generation.
+    // After a crash at this point, the folder is complete, but can only be backed up as a new generation.
     const { head, lineage } = await summarizeLog(host, restored.dir);
     await markRestored(host.disk, restored.dir, { ...download.record, head, lineage });
     return restored;
   });
 }
 
-/** Only this user can read the folder. It is removed afterwards. */
+/** Runs `use` with a temporary folder that only the current OS user can read, and removes the folder afterwards. */
 export async function withTemporaryFolder<A>(use: (dir: string) => Promise<A>): Promise<A> {
   const dir = await mkdtemp(join(tmpdir(), 'memoir-download-'));
   try {
@@ -131,7 +131,7 @@ export async function withTemporaryFolder<A>(use: (dir: string) => Promise<A>): 
   }
 }
 
-/** False for what an interrupted restore has left. Rejects if the folder cannot be read, or has many stores. */
+/** Whether a folder has a log, not counting an interrupted restore. Rejects for an unreadable or multi-store folder. */
 export async function hasData(disk: Disk, dir: string): Promise<boolean> {
   const names = await listIfExists(disk, dir);
   refuseRoot(dir, names);

@@ -1,5 +1,5 @@
-// A head names only objects of the head before it, and new ones with its own sequence number. So if a commit does not
-// name an object with its number or a lower one, no later commit does. That holds however old the commit is.
+// A commit references only the previous commit's objects, and new ones with its own sequence number. So if commit n
+// omits an object numbered n or lower, all later commits do too. Garbage collection is thus safe from a stale commit.
 import { DATA_PREFIX, sequenceOf } from './blobs.js';
 import { keysOf, type Commit } from './head.js';
 import { requestEach, type ObjectStore } from './object-store.js';
@@ -11,7 +11,7 @@ export function droppedKeys(before: Commit, after: Commit): readonly string[] {
   return [...keysOf(before)].filter((key) => !named.has(key));
 }
 
-/** Deletes what a commit does not name. It lists all objects, and returns those that the newest chain lacks. */
+/** Deletes the objects that a commit does not reference. Returns the keys of the newest chain's missing objects. */
 export async function collectGarbage(store: ObjectStore, commit: Commit): Promise<readonly string[]> {
   const present = new Set<string>();
   for await (const key of store.list(DATA_PREFIX)) present.add(key);

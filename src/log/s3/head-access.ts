@@ -26,7 +26,7 @@ type ClaimedHead = Commit & { readonly claim: StoredClaim };
 
 const POLL_MS = 500;
 
-/** For a writer without a claim. It is refused while a program renews one. */
+/** Head access for a writer without a claim. It is refused while another process keeps renewing a claim. */
 export function unclaimedHead(settings: HeadSettings): HeadAccess {
   const { store, onWarning } = settings;
   let isChecked = false;
@@ -54,8 +54,8 @@ export function isClaimed(head: Commit | undefined): head is ClaimedHead {
 }
 
 /**
- * Watches a claim, and returns false as soon as the head changes. Only the pauses between reads count: a bucket that is
- * slow to answer this process may be as slow for the holder.
+ * True if the head stays unchanged for the claim's `takeoverMs`. Time spent in requests does not count, because a
+ * bucket that is slow for this process may be just as slow for the claim's holder.
  */
 export async function hasLapsed({ host, store }: HeadSettings, head: ClaimedHead): Promise<boolean> {
   for (let silentMs = 0; silentMs < head.claim.takeoverMs; silentMs += POLL_MS) {

@@ -23,10 +23,10 @@ const FORMAT = 1;
 
 /** Names the only program that may acknowledge writes. */
 export interface StoredClaim {
-  /** The ids of its data folder, and of this opening of it. */
+  /** The id of the holder's data folder, and a random id that changes each time the folder is opened. */
   readonly folder: string;
   readonly process: string;
-  /** For messages. */
+  /** Describes the holding process, for error messages. */
   readonly holder: string;
   /** The claim lapses if the head stays the same for this time. */
   readonly takeoverMs: number;
@@ -41,11 +41,11 @@ interface Head extends Omit<BackupState, keyof Catalog> {
   /** Counts commits. Heads with the same number differ only in their claims. */
   readonly sequence: number;
   readonly catalog: BlobRef;
-  /** The claim is valid only with the head's own sequence number, since version 0.7 copies it into its commits. */
+  /** Valid only if its `sequence` equals the head's, since memoir 0.7 copies a stale claim into its own commits. */
   readonly claim?: StoredClaim & { readonly sequence: number };
 }
 
-/** A state that is, or was, that of the backup. */
+/** A committed state of the backup, current or past. */
 export interface Commit extends Pick<Head, 'sequence' | 'catalog'> {
   readonly state: BackupState;
   readonly etag: string;
@@ -130,7 +130,7 @@ async function replaceHead(store: ObjectStore, etag: string | undefined, next: O
   return { ...next, etag: (await store.putIf(HEAD, bytes, etag)) ?? (await etagIfWritten(store, bytes)) };
 }
 
-/** If an answer is lost, the client repeats the request, whose condition then fails because of its own success. */
+/** After a failed condition, checks whether our write succeeded anyway: a retry conflicts with its own first try. */
 async function etagIfWritten(store: ObjectStore, bytes: Uint8Array): Promise<string> {
   const found = await store.get(HEAD);
   if (found !== undefined && equalBytes(found.bytes, bytes)) return found.etag;

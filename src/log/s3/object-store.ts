@@ -18,8 +18,8 @@ export interface ObjectStore {
   get(key: string): Promise<StoredObject | undefined>;
   put(key: string, bytes: Uint8Array): Promise<void>;
   /**
-   * Writes an object if it has this ETag, or without one, if it does not exist. Returns the new ETag, or undefined if
-   * the condition has failed. That includes a retry whose first attempt has succeeded.
+   * Writes an object if its ETag is `etag`, or, when `etag` is undefined, if it does not exist. Returns the new ETag,
+   * or undefined if the condition failed. It also fails for a retry whose first attempt succeeded.
    */
   putIf(key: string, bytes: Uint8Array, etag: string | undefined): Promise<string | undefined>;
   /** Succeeds if the object does not exist. */

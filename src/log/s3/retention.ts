@@ -10,7 +10,7 @@ import { uploadSnapshot, type Transfer } from './upload-log.js';
 /** The least time between two snapshots that only shorten the start after a restore. */
 const SNAPSHOT_INTERVAL_MS = 600_000;
 
-/** Snapshots kept in each retention period. History is deleted in as many steps. */
+/** Snapshots kept per retention period. Old history is deleted one snapshot interval at a time. */
 const SNAPSHOTS_PER_PERIOD = 4;
 
 /** Adds the source's newest snapshot if retention needs one, or if it is smaller than the batches since the last. */
@@ -41,7 +41,7 @@ export function heldOffset({ log, positions }: FrozenLog): number {
   return Math.min(...held.map(({ offset }) => offset));
 }
 
-/** Drops all that precedes the newest snapshot up to a time and an offset, once that is read back and verified. */
+/** Drops the history before the newest snapshot uploaded by `time` and not after offset `held`. Verifies it first. */
 export async function dropBefore(
   store: ObjectStore,
   state: BackupState,

@@ -10,7 +10,7 @@ interface ClientError {
 /** The bucket, the endpoint or the region is wrong. */
 const WRONG_ADDRESS = ['NoSuchBucket', 'InvalidBucketName', 'PermanentRedirect', 'AuthorizationHeaderMalformed'];
 
-/** Only other credentials help. After other denials, a change of the policy does, too. */
+/** Errors that only new credentials can fix. Other denials can also be fixed by changing the access policy. */
 const WRONG_CREDENTIALS = ['ExpiredToken', 'InvalidToken', 'SignatureDoesNotMatch'];
 
 export const statusOf = (error: unknown): number | undefined =>
@@ -18,7 +18,7 @@ export const statusOf = (error: unknown): number | undefined =>
 
 const nameOf = (error: unknown): string => (error as ClientError | undefined)?.name ?? '';
 
-/** A missing bucket is a 404, too. Without the permission to list, a missing key is a 403. */
+/** Checks the name, not the status: a missing bucket is also a 404, and without list access a missing key is a 403. */
 export const isMissingKey = (error: unknown): boolean => nameOf(error) === 'NoSuchKey';
 
 /** See https://docs.aws.amazon.com/AmazonS3/latest/userguide/conditional-writes.html */

@@ -50,7 +50,7 @@ export class S3Store implements ObjectStore {
   readonly #settings: S3Settings;
   readonly #closing = new AbortController();
   #client: S3Client;
-  /** Undefined until a write with If-Match has succeeded. */
+  /** Whether the server needs ETags without quotes. Undefined until a write with If-Match has succeeded. */
   #stripsQuotes: boolean | undefined;
 
   /** @throws `OptionInvalid` */
@@ -89,7 +89,7 @@ export class S3Store implements ObjectStore {
     this.#settings.onTransfer?.(bytes.length);
   }
 
-  /** Ceph is reported to refuse an ETag in quotes: https://github.com/block/buzz/issues/3002 */
+  /** Also tries the ETag without quotes, which Ceph reportedly needs: https://github.com/block/buzz/issues/3002 */
   async putIf(key: string, bytes: Uint8Array, etag: string | undefined): Promise<string | undefined> {
     if (etag === undefined) return this.#putIf(key, bytes, undefined);
     for (const stripsQuotes of this.#stripsQuotes === undefined ? [false, true] : [this.#stripsQuotes]) {
@@ -159,7 +159,7 @@ export class S3Store implements ObjectStore {
       };
       try {
         closing.throwIfAborted();
-        // The client's search for credentials takes no signal.
+        // Race the request against the signal, since the AWS client's credential lookup cannot be aborted.
         return await unlessAborted(send({ abortSignal }, onProgress), abortSignal, () => abortSignal.reason as Error);
       } catch (error) {
         if (error instanceof MemoirError) throw error;
@@ -176,7 +176,7 @@ export class S3Store implements ObjectStore {
 
   async #onFailure(client: S3Client, what: string, cause: unknown): Promise<MemoirError> {
     const isOwn = this.#settings.client === undefined;
-    // A client never reloads credentials that have no expiry, such as those in a file that is rewritten.
+    // Recreate the client after a denial: it never reloads credentials without an expiry, such as those in a file.
     if (isOwn && isDenied(cause) && client === this.#client) {
       client.destroy();
       this.#client = createClient();
@@ -203,7 +203,7 @@ export function parseS3Url(url: string): { readonly url: string; readonly bucket
 
 /** The client finds its credentials, region and endpoint as in any other program. @throws `OptionInvalid` */
 function createClient(): S3Client {
-  // Other servers rarely have a host name for each bucket, and the client reads no variable for this option.
+  // Default to path-style URLs for custom endpoints, which rarely have bucket hosts. The SDK has no variable for this.
   const hasEndpoint = ['AWS_ENDPOINT_URL_S3', 'AWS_ENDPOINT_URL'].some((name) => Boolean(process.env[name]));
   const pathStyle = process.env['MEMOIR_S3_PATH_STYLE'] ?? String(hasEndpoint);
   if (pathStyle !== 'true' && pathStyle !== 'false')

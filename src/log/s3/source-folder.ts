@@ -56,7 +56,7 @@ export class SourceFolder {
       throw new MemoirError('LogLocked', `the files of ${this.#dir} were replaced while they were read`);
   }
 
-  /** For a whole copy, during which the program may remove files. */
+  /** Reads the folder with all its files held open, since the store may remove files during a full copy. */
   withAllFiles<A>(use: (source: FrozenLog) => Promise<A>): Promise<A> {
     return withFrozenFolder(this.#host, this.#dir, use);
   }
@@ -86,19 +86,19 @@ export class SourceFolder {
   async #follow(): Promise<Follower | undefined> {
     const version = await this.#readVersion();
     if (version === undefined) return undefined;
-    // Without segments, a follower would not notice another lineage.
+    // Also reopen an empty log: without segments, its follower would not notice a change of lineage.
     if (version !== this.#version || this.#follower?.head === 0) await this.close();
     this.#version = version;
     if (this.#follower === undefined) {
       this.#follower = await followFileLog(this.#host, this.#dir);
-      // A follower reports damage at the end once it has seen it three times.
+      // Poll once more, since a follower reports a damaged tail only on its third poll.
       await this.#follower.look();
     }
     await this.#follower.look();
     return this.#follower;
   }
 
-  /** Undefined if a snapshot is ahead of the follower: it may have replaced one that these batches need. */
+  /** Fixes the log at its current head. Undefined if a snapshot is newer: it may have replaced one that is needed. */
   async #freeze(follower: Follower): Promise<FrozenLog['log'] | undefined> {
     const { lineage, floor, head, erasure, retention } = follower;
     const schema = await follower.newestSchema?.();

@@ -16,7 +16,7 @@ export interface SourceSnapshot {
 }
 
 interface SeenFile {
-  /** A release can replace a snapshot by another one with the same name. */
+  /** The file's inode, time and size. They detect that a release has replaced the snapshot under the same name. */
   readonly identity: string | undefined;
   /** Undefined if the snapshot is damaged. */
   snapshot: SourceSnapshot | undefined;

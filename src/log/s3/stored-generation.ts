@@ -76,7 +76,7 @@ export class StoredGeneration implements ReadableLog {
     return schema === undefined ? undefined : await this.#schemaOf(schema);
   }
 
-  /** Follows merges: a long download would never end if each of them made it start over. */
+  /** Downloads the range with `offset`, or its merged replacement. Restarting at each merge might never finish. */
   async #download(offset: number): Promise<{ readonly range: BatchRange; readonly content: Uint8Array }> {
     const hasOffset = ({ from, to }: BatchRange): boolean => from <= offset && offset <= to;
     const range = this.#ranges.find(hasOffset)!;

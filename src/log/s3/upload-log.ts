@@ -34,7 +34,7 @@ export async function generationOf(
   };
 }
 
-/** Returns the same state unless the source is one of many stores, and the releases of its set have changed. */
+/** Updates the recorded releases of a tenant's set. Returns `state` itself if there are none, or they are unchanged. */
 export function withSetReleases(state: BackupState, { releases }: FrozenLog): BackupState {
   if (releases === undefined || isSameList(releases, state.chain.releases)) return state;
   return { ...state, chain: { ...state.chain, releases } };

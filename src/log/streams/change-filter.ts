@@ -65,8 +65,8 @@ function selection(filter: AnyFilter, known: KnownNames, development: boolean): 
     refusePromise('where', isWanted);
     return isWanted;
   };
-  // The batch of an erasure loses its changes of erased rows. A stream of whole tables still gets that batch from
-  // history, as it would have live.
+  // A stored erasure batch lacks the changes of the erased rows. Still deliver it to streams that select an affected
+  // table as a whole, as it would have been delivered live.
   const wholeTables = kinds === undefined && where === undefined ? (tables ?? []) : [];
   const erasesSelected = (batch: AnyBatch): boolean => erasedTables(batch).some((name) => wholeTables.includes(name));
   return (batch) => {

@@ -84,7 +84,7 @@ export class Cursor {
   /** Set only for a background projection. */
   readonly #reachesSource: ((offset: number) => boolean) | undefined;
   #next: number;
-  /** Set while the first batch is searched by its time, and if that has failed. Throws what `take` must throw. */
+  /** Set during the search for the start time, and after it fails. `take` calls it to throw any error. */
   #checkSearch: (() => void) | undefined;
   #skipped = 0;
   #caughtUp: boolean;
@@ -115,7 +115,7 @@ export class Cursor {
     return floor;
   }
 
-  /** Returns the next offset of a cursor of another store. If this log does not go on there, it counts as restored. */
+  /** Resumes from another store's cursor, and returns the next offset. A gap or divergence counts as a restore. */
   #takeOver(before: Cursor, floor: number): number {
     const { head, lineage } = before.#log;
     // Every log continues an empty one.
@@ -134,7 +134,7 @@ export class Cursor {
       if (feed.closed) throw new MemoirError('StoreClosed', 'the store was closed before the stream has begun');
     });
     const [found] = await Promise.allSettled([search]);
-    // A restore has moved the stream.
+    // Discard the search result if a restore has repositioned the stream meanwhile.
     if (this.#checkSearch !== checkOpen) return;
     if (found.status === 'fulfilled') {
       this.#next = found.value;
@@ -166,7 +166,7 @@ export class Cursor {
     return this.#next < this.#log.floor;
   }
 
-  /** False from a restore to other content until `take` has reported it: `next` is then an offset of the old log. */
+  /** False after a restore to different history, until `take` reports it. `next` then refers to the old log. */
   get isInCurrentLog(): boolean {
     return !this.#stamp.hasDiverged;
   }

@@ -27,7 +27,7 @@ export function withErasures(narrow: BatchFilter, options: ErasureOptions, reade
     const batch = narrow(whole);
     const erases = erasesOf(whole);
     if (erases === undefined) return batch;
-    // Only a new batch has the deletions of the erased rows.
+    // The reader misses the erasure if it is filtered out, or read from history: only a live batch has the deletions.
     const isMissed = batch === undefined || (erases.old === undefined && erases.fields === undefined);
     if (isMissed && lacksErasureHandling) warnOfMissed(whole, options, reader);
     if (batch === undefined || erases.old === undefined) return batch;
@@ -40,7 +40,7 @@ export function withErasures(narrow: BatchFilter, options: ErasureOptions, reade
   };
 }
 
-/** A replica needs all changes of its tables. */
+/** True if the filter could be a replica's, because it selects all changes of the erased table. */
 function mayFeedReplica({ tables, events, kinds, where }: AnyFilter, { table }: Erases): boolean {
   return kinds === undefined && where === undefined && (tables?.includes(table) ?? events === undefined);
 }
@@ -50,7 +50,7 @@ function withoutValues(erases: Erases): Erases {
   return rest.fields === undefined ? rest : { ...rest, key };
 }
 
-/** Most readers never look at the values. One that serializes the batch does, for a replica or for a broker. */
+/** Makes `old` a getter that warns when the erased values are read, as they are when a batch is serialized. */
 function withWatchedValues(erases: Erases, options: ErasureOptions, { warn }: ErasureReader): Erases {
   const message = (): string =>
     `a reader of ${nameOf(options)} has copied erased values from \`meta.erases.old\`, which only replicas need. ` +

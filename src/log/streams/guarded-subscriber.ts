@@ -26,7 +26,7 @@ export class GuardedSubscriber<A> extends Subscriber<A> {
   override error(failure: unknown): void {
     if (this.#isDone || this.closed) return;
     this.#isDone = true;
-    // A store reports its own failure.
+    // Do not pass `StoreFailed` to `onError`: the store has already reported its failure.
     const isReported = failure instanceof MemoirError && failure.reason === 'StoreFailed';
     if (this.#observer.error) this.#call(() => this.#observer.error!(failure));
     else if (!isReported) this.#call(() => this.#onError(failure));

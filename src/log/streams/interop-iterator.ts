@@ -5,9 +5,9 @@ import { platform } from '../../platform/platform.js';
 import type { Warn } from '../../platform/warnings.js';
 
 /**
- * An async iterator that RxJS can subscribe to, but not again once a subscription has ended. RxJS's `from` would
- * complete that second subscription, so `retry` would end as if everything had been read. It prefers the method under
- * `Symbol.observable` to the iterator (innerFrom.ts in RxJS 7).
+ * An async iterator that RxJS can subscribe to, and that fails a resubscription. With a plain iterator, `from` would
+ * complete the second subscription, so `retry` would end as if everything had been read. This works because `from`
+ * prefers `Symbol.observable` to the iterator (innerFrom.ts in RxJS 7).
  */
 export abstract class InteropIterator<A> implements AsyncIterableIterator<A> {
   /** Called for each RxJS subscription. */
@@ -47,7 +47,7 @@ export abstract class InteropIterator<A> implements AsyncIterableIterator<A> {
   async #refuse(): Promise<never> {
     const message =
       'the iterator of `follow` can be subscribed to once. To retry, use `changes` with `name` or `initial`';
-    // `retry` hides the error, and without a delay it would take a whole core.
+    // Warn and wait on repeated refusals: `retry` hides the error, and would otherwise spin at full CPU.
     if (this.#refusals++ > 0) this.#warn('SubscriptionStuck', {}, () => message);
     await (this.#refusals > 1 ? platform.wait(100) : platform.pause());
     throw new MemoirError('OptionInvalid', message);

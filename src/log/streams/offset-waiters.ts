@@ -12,7 +12,7 @@ interface Waiter {
   readonly settle: (error?: MemoirError) => void;
 }
 
-/** The callers that wait for batches. A batch costs time only for those that wait for it. */
+/** The callers that wait for an offset. They are keyed by offset, so each batch visits only its own waiters. */
 export class OffsetWaiters implements Listener {
   readonly #log: Log;
   readonly #feed: Feed;

@@ -2,8 +2,8 @@
 export const RELAY = Symbol('relay');
 
 /**
- * Lets a stream continue on another store, after its own has closed. The stream leaves its reader here, and the next
- * stream that gets this object continues behind what that reader has passed, whatever its `from` says.
+ * Lets a stream continue on another store after its own has closed. The stream saves its reader here. The next stream
+ * that gets this object resumes at that reader's position, and ignores its own `from`.
  */
 export interface Relay<Reader = unknown> {
   reader?: Reader;

@@ -80,7 +80,7 @@ export class StreamIterator extends InteropIterator<AnyBatch | Marker> {
     const isOver = this.#ended || this.#tracker?.isClosed === true;
     const item = isOver ? undefined : this.#take();
     if (item === undefined && !isOver && !this.#feed.closed) return undefined;
-    // Otherwise the last batch would stay in memory.
+    // Drop the reference to the last promise, which would keep its batch in memory.
     if (--this.#unanswered === 0) this.#last = ANSWERED;
     if (item !== undefined) return { done: false, value: item };
     const failure = this.#ended ? undefined : this.#feed.failure;
@@ -123,7 +123,7 @@ export class StreamIterator extends InteropIterator<AnyBatch | Marker> {
   async #nextChange(): Promise<void> {
     await new Promise<void>((resolve) => {
       const wake = (): void => {
-        // Otherwise the cursor would prevent the collection of an abandoned iterator.
+        // Clear the callback, or the cursor would keep an abandoned iterator from being garbage-collected.
         this.#wake = this.#cursor.onLoaded = undefined;
         remove();
         resolve();

@@ -34,7 +34,7 @@ export function observeStream(
 class ObservableListener implements Listener {
   readonly #cursor: Cursor;
   readonly #sink: SafeSink<AnyBatch | Marker>;
-  /** Undefined if the store had ended before the subscription, which then completes, so that `retry` ends. */
+  /** Undefined if the store was already closed. The subscription then completes without error, so `retry` stops. */
   readonly #feed: Feed | undefined;
   #busy = false;
   /** True once the store has closed; the subscriber still receives the batches that remain. */

@@ -148,7 +148,7 @@ export class Streams {
   /** The offset at which a stream from a Date begins. A promise if the search has to wait for the stored log. */
   locate(date: Date, catchesUp = true): number | Promise<number> {
     const { offsetSince, mayBeBehind, clock } = this.#times;
-    // Batches before that time may still come.
+    // Refuse a future time: its offset is unknown, since earlier batches may still be committed.
     if (timeOfBound(date) > Math.max(clock(), this.#log.lastAt))
       throw new MemoirError('OffsetInFuture', `a stream cannot begin at ${show(date)}, which is in the future`);
     if (catchesUp && mayBeBehind(date.getTime() - 1)) return this.inSlices!((pacer) => offsetSince(date, pacer));
@@ -160,7 +160,7 @@ export class Streams {
     }
   }
 
-  /** For a reader whose position is stored at once. */
+  /** Resolves a `Date` in `from` to an offset synchronously, for a named follower, whose position is stored at once. */
   #withOffset(options: AnyStreamOptions): AnyStreamOptions {
     if (!(options.from instanceof Date)) return options;
     const from = this.locate(options.from, false);
@@ -181,7 +181,7 @@ export class Streams {
     this.#open = false;
   }
 
-  /** Ends all streams and waits. */
+  /** Ends all streams, and all pending waits for an offset. */
   close(): void {
     this.stop();
     this.#feed.close();
@@ -218,7 +218,7 @@ export class Streams {
   /** @param first the offset at which the reader begins */
   filter(options: AnyStreamOptions, first = 0): BatchFilter {
     const { head } = this.#log;
-    // A reader that begins with the oldest batch gets nothing that was erased before.
+    // Past erasures matter only to a resumed reader. One that starts at the oldest batch never saw the erased rows.
     const isResumed = first > streamFloor(this.source);
     const reader = { firstRelevantOffset: isResumed ? first : head + 1, warn: this.#warn };
     return withErasures(compileFilter(options, this.#known, this.#development), options, reader);

@@ -17,13 +17,13 @@ const NUMBER = 'memoir.setting.release';
 const SINCE = 'memoir.setting.release-since';
 const DIGEST_PREFIX = 'memoir.setting.release.';
 
-/** The release's number follows, because an activation without a checksum leaves these sequences as they are. */
+/** Followed by the release number, so that a release activated without a checksum does not inherit an older one. */
 const CHECKSUM_PREFIX = 'memoir.setting.release-checksum.';
 
 /** The name of the digest that only a release with the option `record` has. */
 export const RECORD_DIGEST = 'option.record';
 
-/** The value for a definition that an earlier release had, since a sequence cannot be deleted. */
+/** The digest that marks a definition as removed, since a sequence cannot be deleted. */
 const REMOVED = 0;
 
 export function activeReleaseIn(sequences: Sequences): ActiveRelease {

@@ -2,9 +2,9 @@ import { entriesUnder, type BatchSequences, type Sequences } from './sequences.j
 
 export const ENVIRONMENT_PREFIX = 'memoir.dependency.environment.';
 
-/** The offset of the batch that has recorded the present name; 0 if the log has none. */
+/** The offset of the batch that recorded the current environment name; 0 if the log has none. */
 const SINCE = `${ENVIRONMENT_PREFIX}since`;
-/** Followed by a name: the offset of the last batch that has recorded it. */
+/** Followed by an environment name. The value is the offset of the last batch that recorded that name. */
 const NAME_PREFIX = `${ENVIRONMENT_PREFIX}name.`;
 const CHANGED = `${ENVIRONMENT_PREFIX}changed`;
 
@@ -12,7 +12,7 @@ export function environmentIn(sequences: Sequences): string | undefined {
   return entriesUnder(sequences, NAME_PREFIX).find(([, offset]) => offset === sequences.get(SINCE))?.[0];
 }
 
-/** The offset of the last batch that has replaced a name. */
+/** The offset of the last batch that changed or removed the log's environment name. */
 export function environmentChangedAt(sequences: Sequences): number | undefined {
   return sequences.get(CHANGED);
 }
@@ -25,18 +25,18 @@ export function isNamed(sequences: Sequences): boolean {
   return environmentNamedAt(sequences) > 0;
 }
 
-/** True if the log has a name, and the program has another one or none. */
+/** True if the log records an environment, and this process has a different environment or none. */
 export function isForeign(environment: string | undefined, sequences: Sequences): boolean {
   if (!isNamed(sequences)) return false;
   return environment === undefined || sequences.get(NAME_PREFIX + environment) !== sequences.get(SINCE);
 }
 
-/** True for the sequences of a batch that records a name. */
+/** True if a batch's sequences record the log's environment name. */
 export function recordsEnvironment(sequences: BatchSequences | undefined): boolean {
   return sequences?.[SINCE] !== undefined;
 }
 
-/** What the batch at an offset records to give the log a name. Nothing if it has that one: effects may be resumed. */
+/** The sequences that record an environment name at `offset`. Empty if unchanged, so resumed effects stay resumed. */
 export function sequencesToName(environment: string | undefined, sequences: Sequences, offset: number): BatchSequences {
   const isChange = isForeign(environment, sequences);
   if (!isChange && (environment === undefined || isNamed(sequences))) return {};

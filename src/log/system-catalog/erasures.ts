@@ -13,7 +13,7 @@ export function recordErasureOffset(tx: CatalogWriter, offset: number): void {
   tx.recordSequence(ERASURE, offset);
 }
 
-/** The offset of the batch with which a projection that follows a store has last removed erased values. */
+/** The offset of the last batch in which a background projection removed erased values. */
 export function correctionOffset(sequences: AnySequences): number | undefined {
   return valueIn(sequences, CORRECTION);
 }
@@ -22,7 +22,7 @@ export function correctionSequences(offset: number): BatchSequences {
   return { [CORRECTION]: offset };
 }
 
-/** The index with which the newest erasure of a cluster ends; 0 if there was none. */
+/** The Raft index at which the cluster's newest erasure ends; 0 if there was none. */
 export function erasedBeforeIn(sequences: AnySequences): number {
   return valueIn(sequences, ERASED_BEFORE) ?? 0;
 }

@@ -5,7 +5,7 @@ const NEWEST = 'memoir.incomplete';
 /** The sequence `memoir.incomplete.<first offset>.<projection>` has the last offset of a range. */
 const RANGE = /^memoir\.incomplete\.(\d+)\.(.+)$/s;
 
-/** The states in which a projection lacks rows, including both ends. */
+/** An inclusive range of offsets at which a projection lacks rows because of an erasure. */
 export interface IncompleteRange {
   readonly projection: string;
   readonly from: number;

@@ -43,8 +43,8 @@ export function withoutUnknownProjections(sequences: Sequences, projections: rea
 }
 
 /**
- * What a stored batch records: the status of projections, those that an activation has converted, and whether it has a
- * kind that releases write at opening.
+ * Summarizes a stored batch's changes to the system catalog: the status of projections, the projections that an
+ * activation converted, and whether it has any sequences that a release writes when it opens the store.
  *
  * @example
  * ```ts ignore it needs a log

@@ -3,7 +3,7 @@ import { entriesUnder, type BatchSequences, type CatalogWriter, type Sequences }
 const PREFIX = 'memoir.missed.';
 const NONE_MISSED = 0;
 
-/** Identifies the mark for an effect and an event type. Readers keep it, since they check every batch. */
+/** The name of the sequence that marks an effect's missed events of one type. Callers cache it to check each batch. */
 export type MissedKey = `${typeof PREFIX}${string}`;
 
 export function missedKey(effect: string, typeId: string): MissedKey {

@@ -58,7 +58,7 @@ export class DependencyEntries {
     this.entries = [this.#options, this.#migrations, this.#definitions, this.#conversions];
   }
 
-  /** The most serious difference from a state. */
+  /** The most serious difference between these dependencies and the stored ones; undefined if there is none. */
   differenceFrom(stored: Sequences): 'migrations' | 'options' | 'definitions' | Mark | undefined {
     if (differsFrom(stored, this.#migrations)) return 'migrations';
     if (differsFrom(stored, this.#options)) return 'options';
@@ -87,7 +87,7 @@ export function outdatedEntry(projection: string, mark: Mark): SequenceEntry {
   return [nameOf('definitions', projection), MARKS[mark]];
 }
 
-/** The offset of the last rebuild that has outdated the tables of earlier states. */
+/** The offset of the last rebuild that invalidated the projection's tables at all earlier offsets. */
 export function validSince(sequences: AnySequences, projection: string): number | undefined {
   return sequences && valueIn(sequences, nameOf('since', projection));
 }
@@ -118,7 +118,7 @@ export function lacksBackfill(sequences: Sequences, projection: string): boolean
   return sequences.get(nameOf('partial', projection)) === BACKFILLS.skipped;
 }
 
-/** Why the rows of a projection are not meant to equal a new fold of the log; undefined if they are. */
+/** Why a projection's rows may legitimately differ from a rebuild from the log; undefined if they must match. */
 export function keptRowsCause(sequences: Sequences, projection: string): string | undefined {
   if (lacksBackfill(sequences, projection)) return `\`skipBackfill\` has applied ${projection} only to later batches`;
   const isSearched = sequences.get(nameOf('partial', projection)) === BACKFILLS.searched;

@@ -10,6 +10,6 @@ export function recoverySequences(lineage: string, offset: number): BatchSequenc
 
 /** The last offset that an earlier lineage shares with the current one; undefined unless a recovery has ended it. */
 export function endOfLineage(earlier: string, current: string, sequences: Sequences): number | undefined {
-  // A restored backup has the sequences, but not the history.
+  // Check that it is the same log: a restored backup inherits these sequences, but not the history.
   return isSameLog(earlier, current) ? sequences.get(PREFIX + earlier) : undefined;
 }

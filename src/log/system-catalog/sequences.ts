@@ -39,7 +39,7 @@ export function valueIn(sequences: AnySequences, name: string): number | undefin
   return isMap(sequences) ? sequences.get(name) : sequences?.[name];
 }
 
-/** The sequences with a prefix, each by the rest of its name. */
+/** The sequences whose names start with `prefix`, with the prefix removed from each name. */
 export function entriesUnder(sequences: AnySequences, prefix: string): SequenceEntry[] {
   const entries: SequenceEntry[] = [];
   for (const name of isMap(sequences) ? sequences.keys() : Object.keys(sequences ?? {}))
@@ -47,7 +47,7 @@ export function entriesUnder(sequences: AnySequences, prefix: string): SequenceE
   return entries;
 }
 
-/** True if a state has another value than an entry. If it has none, that counts as equal. */
+/** True if the stored value of a sequence differs from the entry's value. A missing sequence counts as equal. */
 export function differsFrom(sequences: Sequences, entry: SequenceEntry): boolean {
   return (sequences.get(entry[0]) ?? entry[1]) !== entry[1];
 }

@@ -10,10 +10,10 @@ import {
 const PREFIX = 'memoir.upgrade.';
 const BASE = 'memoir.upgrades-base';
 
-/** While an upgrade runs, its value is the negated number of rows that its portions have covered. */
+/** Stored status values. A running upgrade instead stores the negated number of rows processed so far. */
 const VALUES = { done: 1, notMissed: 0 };
 
-/** `notMissed`: the store was created after the upgrade was removed or rolled back. It runs if it returns. */
+/** `notMissed`: the store was created after the upgrade was removed or rolled back. The upgrade runs if re-added. */
 export function upgradeStatus(sequences: AnySequences, upgrade: string): 'done' | 'notMissed' | 'running' | undefined {
   const value = valueIn(sequences, PREFIX + upgrade);
   if (value === VALUES.done) return 'done';
@@ -31,12 +31,12 @@ export function recordPortion(tx: CatalogWriter, upgrade: string, rows: number |
   tx.recordSequence(BASE, base);
 }
 
-/** The number of rows that the portions of an unfinished upgrade have covered. */
+/** The number of rows that an unfinished upgrade has processed so far. */
 export function upgradedRows(sequences: Sequences, upgrade: string): number {
   return Math.abs(sequences.get(PREFIX + upgrade) ?? 0);
 }
 
-/** The offset of the state before the upgrades in progress; 0 in their last batch, and in other batches. */
+/** For a batch of running upgrades, the offset before they began. 0 for their last batch, and for any other batch. */
 export function upgradesBase(sequences: BatchSequences | undefined): number {
   return sequences?.[BASE] ?? 0;
 }

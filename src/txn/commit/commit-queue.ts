@@ -93,7 +93,7 @@ export class CommitQueue implements Committer {
   #appending: Promise<boolean> | undefined;
   /** True while batches of another process are being applied. */
   #isSuspended = false;
-  /** Why callers no longer wait for the group that is being appended. */
+  /** The timeout error, set while an append is still running after its callers have given up. */
   #unanswered: MemoirError | undefined;
 
   constructor(parts: CommitQueueParts) {
@@ -283,7 +283,7 @@ export class CommitQueue implements Committer {
    * @throws (rejects) `LogRefused` or `OutcomeUnknown` for the caller's own batch; `Aborted` if an earlier one failed
    */
   waitForPending(own: boolean): Promise<void> {
-    // A caller with nothing to wait for takes the same number of turns, or it would overtake earlier callers.
+    // Always return a new promise: a shortcut with fewer microtasks would let this caller overtake earlier ones.
     return new Promise((resolve, reject) => {
       // While a group is being appended, a later caller must not hear of the failure before that group's callers.
       if (this.#failure !== undefined && !this.#writing) reject(logFailedError(this.#failure));
@@ -365,7 +365,7 @@ export class CommitQueue implements Committer {
     this.#size.remove(group);
     this.#isAlone = this.#pending.length === 0;
     feed.drain();
-    // A subscriber that writes may still read the past of its batch.
+    // Do not trim during delivery: a subscriber that has written may still read the state at its current batch.
     if (!feed.draining) retention.trim();
     const waiting = this.#waiters.findIndex(({ offset }) => offset > log.head);
     // One splice for all waiters: each `shift` would move thousands of elements.
@@ -380,7 +380,7 @@ export class CommitQueue implements Committer {
     if (this.#parts.sharing === undefined) {
       this.#failure = failure;
     } else {
-      // Only a conflict shows that a block will arrive. After other failures, the next append finds out.
+      // Suspend only after a conflict, which proves that another block is coming. Otherwise the next append tells.
       if (hasMoved && !this.#isSuspended) this.onConflict();
       this.#isSuspended ||= hasMoved;
       this.#revertFrom(0);

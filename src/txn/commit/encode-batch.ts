@@ -7,8 +7,8 @@ import { projectionStatus } from '../../log/system-catalog/projection-versions.j
 import { MemoirError } from '../../platform/errors.js';
 
 /**
- * The most bytes that a log accepts for this batch. A rebuild names its projection, and records its version. An erasure
- * gets the same limit, because it can write all rows of a rebuilt projection again.
+ * The size limit for a batch. The higher limit applies to a rebuild, recognized by its `meta.projection` and recorded
+ * version, and to an erasure, which can rewrite all rows of a rebuilt projection.
  */
 export function sizeLimitOf(batch: AnyBatch, { bodyBytesMax, rebuildBytesMax }: LogCaps): number {
   const name = batch.meta['projection'];

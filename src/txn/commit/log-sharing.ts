@@ -8,7 +8,7 @@ export interface LogSharing {
   readonly revert: (batches: readonly AnyBatch[]) => void;
   /** Refuses appends until the log is read again, because it may no longer match the state in memory. */
   readonly readAgain: (cause: Error) => void;
-  /** Whether a batch is appended by itself: with others, only a part of the group might be stored. */
+  /** Whether a batch must be appended alone, because a group that contains it might be stored only in part. */
   readonly isSeparate: (offset: number) => boolean;
   /** Why the append in progress has not ended, if that is known. */
   readonly lastFailure: () => Error | undefined;

@@ -24,7 +24,7 @@ export function nextGroup(
   sharing?: LogSharing,
 ): readonly PendingBatch[] {
   const [first] = pending as [PendingBatch];
-  // A group must fit into one block of a shared log: of two blocks, perhaps only the first is stored.
+  // A group must fit into one block of a shared log: if it were split, only the first block might be stored.
   const bytesMax = Math.min(GROUP_BYTES, bodyBytesMax);
   let bytes = 0;
   let count = 0;

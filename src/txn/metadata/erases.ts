@@ -3,7 +3,7 @@ import { erasedTables, erasesOf } from '../../log/erasure-batch.js';
 import { erasureOffset } from '../../log/system-catalog/erasures.js';
 import type { BatchSource } from './find-batch.js';
 
-/** A batch as it is given to a log. What replicas have to erase can be far larger than an entry may be. */
+/** Strips `meta.erases.old` before a batch is logged. These values are for replicas, and can exceed the size limit. */
 export function withoutOldValues(batch: AnyBatch): AnyBatch {
   const erases = erasesOf(batch);
   if (erases === undefined) return batch;

@@ -18,8 +18,8 @@ const CAPACITY_MIN = 256;
 const CAPACITY_FIRST = 16;
 
 /**
- * The ids of recent transactions, by which repeated ones are recognized. An id takes its length and 12 to 20 bytes. Its
- * content can be captured in constant time.
+ * The ids of recent transactions, used to detect retries. Each id takes its length plus 12 to 20 bytes. `capture` takes
+ * a snapshot of all ids in constant time.
  */
 export class RecentTransactionIds {
   // Ids have positions 0, 1, 2 … in the order of their batches.
@@ -51,7 +51,7 @@ export class RecentTransactionIds {
     let newest = -1;
     for (let at = hashOf(id) & mask; this.#table[at] !== 0; at = (at + 1) & mask) {
       const position = this.#tableStart + this.#table[at]! - 1;
-      // A later batch can have the same id, if a log was written with a smaller window.
+      // Take the newest match: an id can occur twice if the log was written with a smaller `idWindow`.
       if (position >= this.#start && position > newest && this.#idAt(position) === id) newest = position;
     }
     return newest === -1 ? undefined : this.#at(newest);

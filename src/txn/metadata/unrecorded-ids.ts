@@ -14,7 +14,7 @@ interface Source {
 interface EmptyRun {
   /** A second hash of the id. */
   readonly check: number;
-  /** The number of reverts so far, if the transaction read pending batches. If they are reverted, it runs again. */
+  /** `committer.reverts` at the time, if batches were pending. After a revert, a rerun is expected: no warning. */
   readonly reverts: number | undefined;
 }
 

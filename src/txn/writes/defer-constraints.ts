@@ -1,7 +1,7 @@
 /** The key of a method for `memoir import`, whose rows may refer to each other in a cycle. */
 export const DEFER_CONSTRAINTS = Symbol.for('memoir.deferConstraints');
 
-/** A table in a transaction. That of an older copy of memoir lacks the method. */
+/** A table writer in a transaction. The method is optional, because older memoir versions lack it. */
 export interface DefersConstraints {
   /** From now on, the constraints between tables are checked at the end of the transaction only. */
   [DEFER_CONSTRAINTS]?(): void;

@@ -18,7 +18,7 @@ import { deleteRows, removeRow, uniqueViolation, writeRow } from './write-row.js
 import { copyToUpdate, warnOfRestoredDefaults } from './updated-row.js';
 import { DEFER_CONSTRAINTS, type DefersConstraints } from './defer-constraints.js';
 
-/** In a smaller row, finding the unchanged values of a put or a patch adds a tenth to its time, and saves little. */
+/** Writes reuse unchanged values only in rows this large. In smaller ones, that takes 10% longer and saves little. */
 const LARGE_BYTES = 256;
 
 /**
@@ -37,7 +37,7 @@ export class UntypedTableWriter extends UntypedTableReader implements DefersCons
     this.#tx.constraintChecks = 'end';
   }
 
-  // A closure for each statement would be an eighth of a write's garbage.
+  // Pass unbound methods: a closure per statement would make up an eighth of a write's allocations.
   /* oxlint-disable typescript/unbound-method -- `#statement` binds them */
 
   insert(row: unknown): Row {
@@ -129,7 +129,7 @@ export class UntypedTableWriter extends UntypedTableReader implements DefersCons
     }
   }
 
-  /** Undoes a statement that threw, and returns its error. A separate method, so that V8 inlines the other one. */
+  /** Undoes a statement that threw, and returns its error. A separate method, so that V8 can inline `#statement`. */
   #undo(error: unknown, savepoint: number, bytes: number, changes: number): unknown {
     const tx = this.#tx;
     if (isStackFull(error)) return tx.abort(error);

@@ -22,8 +22,8 @@ export interface Limits {
 }
 
 /**
- * When the hooks of rows check constraints between tables: `statements` as their definitions say; `end`: all of them at
- * the end, and deletions also at their statements; `none`: never, and deletions have no effect on other rows.
+ * When constraints between tables are checked. `statements`: as each constraint's definition says. `end`: at the end of
+ * the transaction, and for deletions also at the statement. `none`: never, and deletions do not affect other rows.
  */
 export type ConstraintChecks = 'statements' | 'end' | 'none';
 
@@ -69,7 +69,7 @@ export interface WriteContext extends ReadContext {
  */
 export function chargeWrite(tx: WriteContext, table: TableState, slot: number, row: Row | undefined): void {
   const { rowBytesMax, batchChangesMax, batchBytesMax } = tx.limits;
-  // A deleted row keeps its size until it leaves the history.
+  // A deletion counts with the size of the deleted row, which stays in memory as history.
   const bytes = table.rowSize.of(row ?? table.rows.at(slot)!);
   if (row !== undefined && bytes > rowBytesMax) throw rowTooLarge(table.name, bytes, rowBytesMax);
   tx.bytes += bytes;

@@ -26,7 +26,7 @@ export function writeRow(tx: WriteContext, table: TableState, row: Row, key: Key
   const { savepoint } = engine;
   table.prepare(row);
   table.checkKeyLength(row);
-  // A callback of the definition may have written, even this very row.
+  // Look up the slot again if a callback of the table's definition wrote anything, possibly this very row.
   const own = engine.savepoint === savepoint ? slot : table.slotOf(key);
   const conflict = table.findConflict(own, row);
   if (conflict !== undefined)
@@ -38,9 +38,9 @@ export function writeRow(tx: WriteContext, table: TableState, row: Row, key: Key
 }
 
 function guardRow({ warn }: WriteContext, table: TableState, row: Row): void {
-  // Before the callbacks of indexes get the row itself: if they modify it, it differs from its copy.
+  // Make the watched copy before index callbacks get the row, so that any mutation by them can be detected.
   if (table.definition.hasMutableValues) protectWatched(row, { warn, table: table.name });
-  // Last, because remembering the copy of a frozen row costs more.
+  // Freeze the row last, because caching the copy of a frozen row is slower.
   freezePlain(row);
 }
 

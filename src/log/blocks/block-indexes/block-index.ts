@@ -47,7 +47,7 @@ export class BlockIndex {
     this.stored = parts.stored;
   }
 
-  /** What is indexed, oldest first. */
+  /** The block ranges that are indexed, oldest first. */
   get extents(): readonly RunExtent[] {
     const { runs, builder } = this.#cover();
     return builder === undefined ? runs : [...runs, builder.extent];
@@ -74,13 +74,13 @@ export class BlockIndex {
     return [...this.#runs.values()].some(({ pages }) => pages instanceof Uint8Array);
   }
 
-  /** Raises `head` by the runs of other processes, or by the blocks of one run. Concurrent calls share the work. */
+  /** Advances `head` by loading other processes' runs, or by indexing one more run. Concurrent calls share the work. */
   extend(): Promise<void> {
     this.#extending ??= this.#extend().finally(() => (this.#extending = undefined));
     return this.#extending;
   }
 
-  /** Raises `head` by the runs of other processes. */
+  /** Advances `head` by loading the runs that other processes have stored. */
   async addStoredRuns(): Promise<void> {
     const { log, check } = this.#parts;
     const stored = this.#cover().builder?.number === runNumberOf(log.newest!) ? [] : await this.#newStoredRuns();
@@ -89,7 +89,10 @@ export class BlockIndex {
     for (const run of stored) this.#add(run);
   }
 
-  /** The offset in a range by which `count` pages begin with one of the keys, if there is one. It reads nothing. */
+  /**
+   * The offset by which `count` pages in `range` have started with one of `keys`, or undefined if there are fewer such
+   * pages. Uses only the page directories in memory.
+   */
   offsetOfPage(keys: readonly number[], range: OffsetRange, count: number): number | undefined {
     const offsets = new Set<number>();
     for (const { directory } of this.#cover().runs) {
@@ -113,7 +116,7 @@ export class BlockIndex {
     pacer: Pacer,
     found: (entry: EntryLocation) => void,
   ): Steps<void> {
-    // The directories show where the limit is reached at the latest, so one request is enough.
+    // The page directories give an upper bound for the offset of the last match, so one request is enough.
     const last = search.limit === undefined ? undefined : this.offsetOfPage(keys, search, search.limit);
     const range = { ...search, to: last ?? search.to };
     const { runs, builder } = this.#cover();
@@ -185,10 +188,10 @@ export class BlockIndex {
     for await (const [block, bytes] of log.readWithBytes((this.extents.at(-1)?.last ?? log.firstIndex - 1) + 1)) {
       check();
       builder ??= new RunBuilder(source, block);
-      // Blocks of older releases do not count their bytes.
+      // Also limit the postings, since older memoir versions do not record the byte counts that end a run.
       if (builder.number !== runNumberOf(block) || builder.postings > this.stored.postingsMax)
         return await this.#finish(builder, pacer);
-      // A builder with half a block is not used, and a failure discards it.
+      // Unset the builder while adding the block, so that no lookup sees half a block, even after a failure.
       this.#builder = undefined;
       await runSteps(builder.add(block, bytes, await log.entries(block), pacer));
       this.#builder = builder;
@@ -216,7 +219,7 @@ export class BlockIndex {
     this.#runs.set(run.name, run);
   }
 
-  /** The runs to use, and the builder if it continues them. Forgets the runs that they replace. */
+  /** Returns the consecutive runs that cover the log, and the builder if it follows them. Drops superseded runs. */
   #cover(): { readonly runs: readonly Run[]; readonly builder: RunBuilder | undefined } {
     const { firstIndex } = this.#parts.log;
     const runs = coverFrom(firstIndex, this.#runs.values());

@@ -7,7 +7,7 @@ import { sliceBlocks } from '../slices.js';
 import type { IndexedBlocks } from './indexed-blocks.js';
 import type { EntryLocation } from './pages.js';
 
-/** A read ends with this number of entries, or with the entry that takes it to this size. */
+/** A single read stops once it reaches this many entries, or this many bytes. */
 const ENTRIES_MAX = 1000;
 const BYTES_MAX = 2 ** 20;
 

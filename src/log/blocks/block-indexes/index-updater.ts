@@ -24,7 +24,7 @@ export class IndexUpdater {
     if (runNumberOf(newest) > 0) this.#request();
   }
 
-  /** Call for each block of this process. The process whose block ends a run, or outdates the indexes, updates them. */
+  /** Call for each block that this process appends. Updates the indexes if it completes a run or invalidates them. */
   onAppended(block: Block, previous: Block): void {
     if (runNumberOf(block) !== runNumberOf(previous)) this.#request();
     else if (block.erasure !== previous.erasure || !continues(block, previous)) this.check(block);
@@ -53,7 +53,7 @@ export class IndexUpdater {
   }
 }
 
-/** Another process has erased values or restored the log, and updates the indexes itself. */
+/** True if the error means that another process erased values or restored the log, and will update the indexes. */
 function isOvertaken(error: unknown): boolean {
   return error instanceof LogMoved || (error instanceof MemoirError && error.code === 'LineageChanged');
 }

@@ -16,7 +16,7 @@ import { UnreadableRuns } from './run.js';
 /** Aborts the work on indexes when the log's content has been replaced. */
 class Replaced extends Error {}
 
-/** A search for tables indexes up to this many runs of entries itself. If more are missing, a scan is faster. */
+/** A search by table builds up to this many missing index runs. If more are missing, a scan is faster. */
 const MISSING_RUNS_MAX = 2;
 
 /** The indexes of one version of a log's content. */
@@ -26,7 +26,7 @@ interface Indexes {
   readonly written: BlockIndex;
   /** The additional keys that migration steps give to entries. Covers the log only as far as entries need migration. */
   readonly migrated: BlockIndex;
-  /** The keys of tables. */
+  /** The index by table. */
   readonly tables: BlockIndex;
   /** Whether other indexes have been removed from the database. */
   isAlone: boolean;
@@ -39,7 +39,7 @@ export class LogIndexes implements AsyncIndex {
   readonly #indexer: Indexer;
   #indexes: Indexes | undefined;
   #isClosed = false;
-  /** Called when a lookup has built or missed runs that the database lacks. */
+  /** Called when a lookup finds that the database lacks index runs, whether or not it has built them in memory. */
   onUnsavedRuns: () => void = () => undefined;
 
   constructor(store: BlockStore, log: IndexedBlocks, indexer: Indexer) {
@@ -100,7 +100,7 @@ export class LogIndexes implements AsyncIndex {
     return firstOf(found, search);
   }
 
-  /** Extends an index over a search. Returns the keys, and the last offset at which migration steps can change them. */
+  /** Extends `index` to `to`. Returns the search keys, and the last offset whose entry may need migration. */
   *#keysIn(index: BlockIndex, { from, to, keysIn }: KeySearch): Steps<{ keys: number[]; lastMigrated: number }> {
     const keys = new Set<number>();
     let lastMigrated = 0;
@@ -130,7 +130,7 @@ export class LogIndexes implements AsyncIndex {
     for (const [fingerprint, last] of lastOffsetsOfSchemas(written))
       if (this.#indexer.migrated(await this.#log.schemaOf(fingerprint))) lastMigrated = Math.max(lastMigrated, last);
     await saveUpTo(migrated, Math.min(lastMigrated, this.#log.head));
-    // The index of tables lacks the runs that memoir 0.4 has built.
+    // memoir 0.4 does not write the index by table, so that index may have to catch up.
     await saveUpTo(tables, written.headOfRuns);
   }
 
@@ -173,7 +173,7 @@ export class LogIndexes implements AsyncIndex {
     };
     const { written, tables: ofTables } = this.#indexer;
     const migrated = this.#indexer.allMigrated();
-    // memoir 0.4 removes all other folders, and other runs beside its own, but leaves a folder within its own alone.
+    // Nest the index by table under the prefix of `written`: memoir 0.4 deletes unknown runs anywhere else.
     const tables = indexOf(ofTables, `${written.id}/${ofTables.id}`);
     this.#indexes = {
       content,
@@ -201,7 +201,7 @@ async function saveUpTo(index: BlockIndex, offset: number, tables?: BlockIndex):
   } while (index.head < offset);
 }
 
-/** By fingerprint, an offset after which no indexed entry has the schema. */
+/** Maps each schema fingerprint to an upper bound for the offsets of the indexed entries with that schema. */
 function lastOffsetsOfSchemas({ extents }: BlockIndex): ReadonlyMap<string, number> {
   return new Map(extents.flatMap(({ schemas, to }) => schemas.map((schema) => [schema, to] as const)));
 }

@@ -98,7 +98,7 @@ export function pagesWith(directory: Directory, key: number, { from, to }: Offse
   return { start: startOf(pagesUpTo(directory, key, from) - 1), end: startOf(pagesUpTo(directory, key, to)) };
 }
 
-/** The first offsets of the pages that begin with a key between two offsets. */
+/** Yields the first offset of each page whose first posting has `key` and an offset in [from, to]. */
 export function* pageStarts(directory: Directory, key: number, { from, to }: OffsetRange): Generator<number> {
   const end = pagesUpTo(directory, key, to);
   for (let page = pagesUpTo(directory, key, from - 1); page < end; page++) yield directory[3 * page + 1]!;

@@ -80,7 +80,7 @@ export class RunBuilder {
     return this.#runOf(this.#postings, pacer);
   }
 
-  /** The run of the same blocks for the index of tables. */
+  /** Builds the run that covers the same blocks in the index by table. */
   finishTables(pacer: Pacer): Steps<Run> {
     return this.#runOf(this.#tablePostings, pacer);
   }

@@ -12,19 +12,19 @@ import { RUN_SIZES } from './run-sizes.js';
 import { lastBlockOf, UnreadableRuns, type Run } from './run.js';
 
 /**
- * Indexes have hashes of values, so an erasure must remove them. Every release does so with all parts that belong to no
- * large value, in the transaction of the erasure. Parts that do not begin with a time never count as abandoned.
+ * Indexes contain hashes of values, so an erasure must remove them. They are stored under `PARTS`, because every memoir
+ * version deletes unreferenced parts when it erases. `deleteAbandoned` skips them, as their names have no timestamp.
  */
 const INDEXES = `${PARTS}index/`;
 
-/** Values that one transaction writes or removes. An erasure waits for it, and so does an append on a pool of one. */
+/** The maximum number of writes per transaction. A long one delays erasures, and appends on a one-connection pool. */
 const WRITES_AT_ONCE = 8;
 
 export interface PageRange extends ByteRange {
   readonly run: Run;
 }
 
-/** The content of a log that an index describes, and the id of its keys. */
+/** Identifies an index: the version of the log that it covers, and the id of its `KeySource`. */
 export interface IndexIdentity {
   readonly generation: string;
   readonly erasure: number;
@@ -47,7 +47,7 @@ export class RunStore {
     this.#chunks = `${this.#folder}pages/`;
   }
 
-  /** The most postings of a run. Its header, which is one value, takes a quarter of a byte for each. */
+  /** The maximum number of postings in a run. The header takes 0.25 bytes per posting, and must fit in one value. */
   get postingsMax(): number {
     return Math.min(RUN_SIZES.postings, this.#store.bytesMax);
   }
@@ -89,7 +89,7 @@ export class RunStore {
     run.pages = { chunkBytes };
   }
 
-  /** Removes the other runs that end at or before a block, and what failed processes have left of such runs. */
+  /** Removes all runs that end at or before block `last`, except `runs`. Includes partly written runs. */
   async keepOnly(runs: readonly Run[], last: number): Promise<void> {
     const kept = new Set(runs.map(({ name }) => name));
     for (const folder of [this.#headers, this.#chunks]) {
@@ -143,7 +143,7 @@ function encodeHeader({ directory, ...rest }: Run): Uint8Array {
   return header.bytes.slice(0, header.at);
 }
 
-/** Undefined if it is damaged. */
+/** Decodes the header of a run. Returns undefined if the header is damaged. */
 function decodeHeader(bytes: Uint8Array): Run | undefined {
   try {
     const content = readChecked(new ByteReader(bytes));

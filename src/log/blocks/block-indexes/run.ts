@@ -37,14 +37,14 @@ export class UnreadableRuns extends Error {
 
 export function finishRun(extent: RunExtent, level: number, writer: PageWriter): Run {
   const content = writer.finish();
-  // A checksum of pages that end with their own checksums would not depend on their content.
+  // Hash only the page checksums: a CRC over pages that end with their own CRCs would not depend on their content.
   const { pages, directory } = content;
   let checksum = 0;
   for (let i = 2; i < directory.length; i += 3) checksum = crc32c(pages, directory[i]! - 4, directory[i], checksum);
   return { ...extent, ...content, level, name: `${extent.first}-${extent.last}-${checksum}` };
 }
 
-/** The index of the last block of the run that a name begins with. */
+/** Parses the index of a run's last block from the run's name. */
 export function lastBlockOf(name: string): number {
   return Number(name.split('-')[1]);
 }
@@ -58,7 +58,7 @@ export function* postingsOf(run: Run, pages: Uint8Array): Generator<Posting, und
   }
 }
 
-/** The runs that cover the blocks from an index on, as far as there is no gap. None lies within another. */
+/** Selects runs that cover the blocks from `first` up to the first gap. Omits runs contained in other runs. */
 export function coverFrom(first: number, runs: Iterable<Run>): readonly Run[] {
   const cover: Run[] = [];
   for (const run of [...runs].sort((a, b) => a.first - b.first || b.last - a.last)) {

@@ -1,5 +1,5 @@
-// Each file of a partial copy can be valid by itself. The manifest tells whether all are there, and belong together.
-// Updates only add to what it requires, so it holds for the folder at any later time, until all files are replaced.
+// A partial backup can consist of valid files only, so a manifest records which files it needs. Incremental updates
+// never remove required data, so a manifest stays valid until all files of the backup are replaced.
 import { crc32c } from '../../../codecs/bytes/crc32c.js';
 import { openIfExists, readRange } from '../files/atomic-write.js';
 import { CONSUMERS, segmentsIn, SET_RELEASES, snapshotsIn } from '../files/file-names.js';
@@ -10,11 +10,11 @@ export interface BackupManifest {
   readonly head: number;
   /** The files that cannot be derived from others. */
   readonly files: readonly string[];
-  /** A checksum for the name of each snapshot: an erasure changes snapshots, but not their names. */
+  /** Maps each snapshot's file name to a checksum: an erasure changes the content of snapshots, but not their names. */
   readonly snapshots: Readonly<Record<string, number | undefined>>;
 }
 
-/** The last bytes of a snapshot include the checksum of all others. */
+/** How many bytes to hash at the end of a snapshot. They include the checksum of the rest of the file. */
 const TAIL_BYTES = 64;
 
 export async function manifestOf(disk: Disk, dir: string, head: number): Promise<BackupManifest> {
@@ -38,12 +38,12 @@ export async function missingFiles(disk: Disk, dir: string, manifest: BackupMani
   return missing;
 }
 
-/** Describes the batches of the manifest that follow the end of a log. */
+/** Describes the batches that the manifest requires, but that are missing from a log that ends at `head`. */
 export function missingBatches(head: number, manifest: BackupManifest | undefined): string[] {
   return manifest !== undefined && head < manifest.head ? [`the batches ${head + 1} to ${manifest.head}`] : [];
 }
 
-/** The snapshots that are not those of the manifest, and that no later update can have added. */
+/** The snapshots that do not match the manifest, and are too old to have been added by a later update. */
 async function foreignSnapshots(disk: Disk, dir: string, { snapshots }: BackupManifest): Promise<readonly string[]> {
   const newest = snapshotsIn(Object.keys(snapshots)).at(-1)?.[0] ?? -1;
   const foreign: string[] = [];

@@ -31,7 +31,7 @@ export async function readBackupRecord(disk: Disk, dir: string): Promise<BackupR
   throw new MemoirError('Damaged', `${file} is damaged: back up to a new folder`, { file, byte: 0 });
 }
 
-/** Records that a folder has all of its source. @param written the record that it has now */
+/** Marks a backup as complete by writing its manifest. @param written the record that it has now */
 export async function completeBackup(
   disk: Disk,
   dir: string,
@@ -43,7 +43,7 @@ export async function completeBackup(
     await writeBackupRecord(disk, dir, { ...source, manifest });
 }
 
-/** The record, if it has a manifest. A damaged one is no reason to refuse intact data. */
+/** Reads the backup record if it has a manifest. Ignores a damaged record, since the data may still be intact. */
 export async function readCompletedBackup(disk: Disk, dir: string): Promise<BackupRecord | undefined> {
   try {
     const record = await readBackupRecord(disk, dir);
@@ -54,7 +54,7 @@ export async function readCompletedBackup(disk: Disk, dir: string): Promise<Back
   }
 }
 
-/** Call before anything but an update changes the files of a folder. */
+/** Call before changing a folder's files, unless the change is a backup update. */
 export async function removeManifest(disk: Disk, dir: string): Promise<void> {
   const record = await readCompletedBackup(disk, dir);
   if (record !== undefined) await writeBackupRecord(disk, dir, { ...record, manifest: undefined });

@@ -43,12 +43,15 @@ export function isCatchingUp({ log, isOfNode }: FrozenLog, backup: Pick<BackupRe
   return isOfNode === true && log.head < backup.head && (log.head === 0 || isSameLog(log.lineage, backup.lineage));
 }
 
-/** The lineage is not enough: a crash keeps a part of it, and a disk that is rolled back keeps all of it. */
+/**
+ * Checks that the source contains the backup's last entry. Comparing lineages is not enough: entries can be lost in a
+ * crash, which keeps part of the lineage, or in a disk rollback, which keeps all of it.
+ */
 async function hasLastEntry(source: FrozenLog, { record, end }: FoundBackup): Promise<boolean> {
   const { entry, last } = end;
   const { lineage, erasure } = originOf(source);
   const original = await entryAt(source.log, last.offset);
   if (entry === undefined || original === undefined) return last.offset === 0 || lineage === record.lineage;
-  // An erasure can change all of a batch but its offset and its time.
+  // After an erasure, compare only the times: an erasure can change everything in a batch except offset and time.
   return erasure === record.erasure ? equalBytes(entry.body, original.body) : timeOf(entry) === timeOf(original);
 }

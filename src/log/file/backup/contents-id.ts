@@ -16,7 +16,7 @@ export async function contentsId(disk: Disk, dir: string): Promise<string | unde
   return header === undefined ? '' : `${header.lineage} ${header.erasure}`;
 }
 
-/** The folder to copy from: while the files of a backup are being replaced, that with the new ones. */
+/** The folder to copy from: `dir`, or the subfolder with the new files while a backup is being replaced. */
 export async function contentsFolder(disk: Disk, dir: string): Promise<string> {
   return (await disk.list(dir)).includes(NEXT_BACKUP) ? `${dir}/${NEXT_BACKUP}` : dir;
 }
@@ -32,7 +32,7 @@ export async function newestHeader(
   try {
     return await readSegmentHeader(file, await file.size());
   } catch (error) {
-    // A damaged header says nothing. `verify` reports it.
+    // Treat a damaged header as absent. `verify` reports the damage.
     if (error instanceof ValueError) return undefined;
     throw error;
   } finally {

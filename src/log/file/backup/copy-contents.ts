@@ -22,7 +22,7 @@ export interface FrozenLog {
   /** In the folder of a node: grows with each deletion of history, which a backup treats as an erasure. */
   readonly deletions?: number;
   readonly isOfNode?: boolean;
-  /** Set if the log is one of many stores, or a backup of one. */
+  /** The releases of the set of stores (tenants) that this log or backup belongs to, if any. */
   readonly releases?: SetReleases | undefined;
   /** Set if the log is a backup itself. */
   readonly record?: BackupRecord | undefined;
@@ -131,7 +131,7 @@ export function positionsFor(
   return positions.map((one) => (isValid(one) ? { ...one, lineage } : one));
 }
 
-/** The entries of a group have the same schema. */
+/** Splits entries into groups of up to `GROUP_BYTES`, each with a single schema. */
 async function* inGroups(entries: AsyncIterable<LogEntry>): AsyncGenerator<readonly LogEntry[]> {
   let group: LogEntry[] = [];
   let bytes = 0;
@@ -148,7 +148,7 @@ async function* inGroups(entries: AsyncIterable<LogEntry>): AsyncGenerator<reado
   if (group.length > 0) yield group;
 }
 
-/** The Avro schema also describes the frame around a batch, which differs in format 1 and after an erasure. */
+/** Regenerates the Avro schema for the current frame layout. Format 1 and erased logs frame batches differently. */
 function withCurrentFrames(schema: WrittenSchema, codecs: readonly ByteCodec[]): WrittenSchema {
   const { notes } = schema;
   const codec = codecs.find(({ name }) => name === notes['memoir.codec']) ?? codecOf(notes, avro);

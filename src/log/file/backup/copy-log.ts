@@ -24,7 +24,7 @@ import type { CopyKind } from './write-folder.js';
 
 const CHUNK_BYTES = 2 ** 20;
 
-/** Attempts to copy a log whose writer removes or replaces files meanwhile, and the time between two of them. */
+/** How often to try a copy when the writer removes or replaces files during it, and the wait between attempts. */
 const ATTEMPTS = 5;
 const WAIT_MS = 50;
 
@@ -135,7 +135,7 @@ async function copyUntilConsistent({ host }: FileLogSettings, from: string, to: 
   throw new Error(isReplacing(await disk.list(from)) ? advice : `the files of ${from} change too fast`);
 }
 
-/** Damage is reported for the original, since the copy has been removed. */
+/** Rewrites the paths in an error to name the original folder, since the failed copy has been removed. */
 function inOriginal(error: unknown, copy: string, from: string): unknown {
   if (!(error instanceof MemoirError) || error.file?.includes(copy) !== true) return error;
   const { code, message, summary, cause, byte, offset, file } = error;
@@ -160,10 +160,10 @@ async function copyFiles(disk: Disk, from: string, to: string): Promise<CopiedLo
   const names = await disk.list(from);
   refuseRoot(from, names);
   const { segments, snapshots, start } = logFilesOf(names, marker);
-  // Consumers are told that their positions are invalid in the copy. Without this file, they would start over.
+  // Copy the positions, so that consumers find theirs invalid in the copy instead of silently starting over.
   await copyIfExists(disk, `${from}/${CONSUMERS}`, `${to}/${CONSUMERS}`);
-  // Snapshots first: the segments, copied later, then hold the entries up to them. The newest files first, since the
-  // writer removes the oldest ones.
+  // Copy snapshots before segments, so that the copied segments reach every copied snapshot. Copy the newest files
+  // first, since the writer removes the oldest ones.
   const states: number[] = [];
   for (const [offset, name] of snapshots.toReversed())
     if (await copyIfExists(disk, `${from}/${name}`, `${to}/${snapshotName(offset)}`)) states.push(offset);

@@ -18,7 +18,7 @@ import type { FolderEnd } from './folder-end.js';
 /** A segment is kept in memory until it has this size. */
 const SEGMENT_BYTES = 2 ** 23;
 
-/** A larger file is not written again to add entries to it. */
+/** The largest segment file that is rewritten to append entries. Beyond this size, a new segment is started. */
 const CONTINUED_BYTES_MAX = 2 ** 20;
 
 /**
@@ -40,7 +40,7 @@ export class CopyWriter implements CopyTarget {
   /** All bytes of the newest segment; none if its file is up to date. */
   #chunks: Uint8Array[] = [];
 
-  /** @param erasure for the header of the first segment */
+  /** @param erasure the erasure number to record in the header of the first segment */
   constructor(host: Host, dir: string, end: FolderEnd, erasure = 0) {
     this.#erasure = erasure;
     this.#host = host;

@@ -1,5 +1,5 @@
-// A shortened log can have batches before its oldest snapshot. A state among them is that snapshot with the later
-// batches reverted. There are no definitions here, so all tables are kept as a store keeps those that it lacks.
+// A compacted log can retain batches older than its oldest snapshot. To get the state at such an offset, this reverts
+// batches from that snapshot. No table definitions are available here, so every table is handled as an `UnknownTable`.
 import { avro } from '../../../codecs/avro/avro-codec.js';
 import { concatBytes } from '../../../codecs/bytes/byte-arrays.js';
 import { ByteReader } from '../../../codecs/bytes/byte-reader.js';
@@ -35,7 +35,7 @@ import { readIntactSnapshot } from './verify-contents.js';
 
 export interface EarlierSnapshot {
   readonly bytes: Uint8Array;
-  /** The projections whose rows are incomplete, because a later rebuild has given their tables another form. */
+  /** The projections whose rows are incomplete, because a later rebuild changed the schema of their tables. */
   readonly lostProjections: readonly string[];
 }
 
@@ -48,7 +48,7 @@ interface Rebuilds {
 }
 
 /**
- * A snapshot of the state at an offset, made from a later one, whose releases it knows.
+ * Builds a snapshot at `offset` from the snapshot at `later`. It keeps the release history of the later snapshot.
  *
  * @throws (rejects) `Damaged`; `SchemaIncompatible` if it would have rows from before and after a migration step
  */
@@ -100,7 +100,7 @@ class EarlierState {
     for (const _ of steps);
   }
 
-  /** Call for the batches after the state, newest first. */
+  /** Reverts a batch. Call for each batch after the target offset, newest first. */
   takeBack({ body, schema: { fingerprint, notes } }: LogEntry): void {
     const schema = schemaInNotes(notes);
     const createDecoder = (): BatchDecoder => new BatchDecoder(unconvertedReaders(codecOf(notes, avro), schema));
@@ -133,22 +133,22 @@ class EarlierState {
     }
   }
 
-  /** Call afterwards for the batches up to the state, oldest first. */
+  /** Recovers ids and sequence values. Call after `takeBack`, for each batch up to the target offset, oldest first. */
   recall({ body, schema }: LogEntry): void {
     const { offset, at, id, hasGeneratedId, sequences = {} } = readBatchHead(new ByteReader(body));
     this.#at = at;
     this.#schema = schemaInNotes(schema.notes);
     if (id !== undefined && !hasGeneratedId) this.#ids.set(id, { id, offset, at });
     const recalled = new Map(Object.entries(sequences));
-    // A rebuild by another release may lack the rows that it replaced. Without a version, they are rebuilt.
+    // A rebuild by another release may not record the rows that it replaced. Drop the version to force a rebuild.
     for (const name of currentProjections(sequences))
       if (this.#rebuilt.has(name) && !this.#isSameRelease(this.#schema)) forgetVersion(recalled, name);
     for (const [name, last] of recalled) if (this.#uncertain.has(name)) this.#sequences.set(name, last);
   }
 
   /**
-   * Call last. A rebuild does not say which version it has replaced, so its own is noted for the store that opens the
-   * state. Returns the projections that lack the rows for that.
+   * Call last. A rebuild does not record the projection version that it replaced, so this stores the rebuild's own
+   * version for the store that opens the snapshot. Returns the projections whose earlier rows cannot be recovered.
    */
   markRebuilds(): readonly string[] {
     const textOf = (table: TableSchema): string => schemaText({ tables: [table], events: undefined });
@@ -186,7 +186,7 @@ class EarlierState {
     return concatBytes([...chunks].filter((chunk) => chunk !== undefined));
   }
 
-  /** By stored name, without the dropped ones. Rows of the snapshot's release can be written again as they are. */
+  /** A schema's tables by stored name, except dropped ones. Rows of the snapshot's release need no conversion. */
   #tablesOf(schema: StoreSchema): ReadonlyMap<string, UnknownTable> {
     return getOrInsert(this.#tables, schema, () => {
       const mapping = SchemaMapping.of(schema, this.#noDefinitions);

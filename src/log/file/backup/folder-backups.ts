@@ -16,8 +16,8 @@ export interface RestoreBackupOptions {
   /** The offset of the last batch to restore, or a time. Default: all batches. */
   readonly at?: number | Date | undefined;
   /**
-   * Required if the backup knows releases after `at`: `'keep'` to go on with the newest program, or `'forget'` to go
-   * back to the program of that moment. The backup of a node forgets them unless you choose. Default: none.
+   * Required if the backup records releases after `at`: `'keep'` to continue with the newest release, or `'forget'` to
+   * return to the release that ran at that time. A node's backup assumes `'forget'`. Default: none.
    */
   readonly laterReleases?: 'keep' | 'forget' | undefined;
   /**

@@ -11,7 +11,7 @@ import { readSegmentHeader } from '../segments/segment-header.js';
 import { SegmentList } from '../segments/segment-list.js';
 import { Segment } from '../segments/segment.js';
 
-/** What it takes to continue the log in a folder. */
+/** The information that a writer needs to append to the log in a folder. */
 export interface FolderEnd {
   readonly lineage: string;
   readonly floor: number;

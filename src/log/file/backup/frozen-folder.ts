@@ -20,7 +20,7 @@ import { causeOfDamage, checkComplete } from './source-damage.js';
  * Reads a folder as it is now. All files are opened first: an open file stays readable when the writer removes or
  * replaces it.
  *
- * @param first the first entry that is needed, if not all are. Then only what is read or not indexed is verified.
+ * @param first the first offset that the caller needs. If given, indexed entries are verified only when read.
  * @throws (rejects) `Damaged`, `FormatUnknown`, `LogRefused`
  */
 export async function withFrozenFolder<A>(
@@ -42,7 +42,7 @@ export async function withFrozenFolder<A>(
         const { record, missing } = files;
         checkComplete(path, missing);
         const log = await followFileLog({ ...host, disk: files.asDisk() }, dir);
-        // A reader takes damage in the newest segment for a running append, until it has seen it three times.
+        // Poll twice more: a follower reports a damaged tail only on its third poll, as an append may be in progress.
         await log.look();
         await log.look();
         checkComplete(path, missingBatches(log.head, record?.manifest));
@@ -84,7 +84,7 @@ class PinnedFiles {
       this.record = await readCompletedBackup(disk, dir);
       this.missing = await missingFiles(disk, dir, this.record?.manifest);
       await this.#openIfExists(SHUTDOWN_MARKER);
-      // Snapshots first: the segments that are listed later have the entries up to them.
+      // List snapshots before segments, so that the listed segments reach every listed snapshot.
       const { snapshots } = logFilesOf(await disk.list(dir), await readShutdownMarker(this.asDisk(), dir));
       const all = segmentsIn(await disk.list(dir));
       const segments = all.filter((_, i) => (all[i + 1]?.[0] ?? Infinity) > (first ?? 0));
@@ -103,7 +103,7 @@ class PinnedFiles {
     if (file !== undefined) this.#byName.set(name, file);
   }
 
-  /** A disk on which the folder has only these files. */
+  /** A `Disk` that shows only the pinned files in the folder. */
   asDisk(): Disk {
     const open = (path: string): Promise<DiskFile> => {
       const file = this.#byName.get(path.slice(this.#dir.length + 1));

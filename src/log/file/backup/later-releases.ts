@@ -11,8 +11,8 @@ import { upgradesIn } from '../../system-catalog/upgrade-progress.js';
 import { readIntactSnapshot } from './verify-contents.js';
 
 /**
- * The schema that records the later releases in a log restored up to an offset; undefined if they are to be forgotten.
- * Either choice gives some program wrong values, so there is no default.
+ * For a restore up to `offset`, returns the schema that records the later releases, or undefined to forget them. There
+ * is no default, since each choice gives wrong values to either the old or the new release.
  *
  * @throws (rejects) `OptionInvalid`, `Damaged`
  */
@@ -33,7 +33,7 @@ export async function schemaToKeep(
   throw new MemoirError('OptionInvalid', message, { offset });
 }
 
-/** True if a node has written the log. Its states name their release, and it can go on only with that one. */
+/** True if a cluster node wrote the log. A node can resume a state only with the release recorded in that state. */
 export async function isLogOfNode(log: ReadableLog): Promise<boolean> {
   const newest = await log.newestSchema?.();
   const releases = newest && schemaInNotes(newest.notes).record?.history.releases;
@@ -52,7 +52,7 @@ export async function snapshotsUpTo(log: ReadableLog, offset: number, snapshots:
   return known;
 }
 
-/** True if a snapshot knows a release after an offset that has a `drop` or a migration step for rows. */
+/** True if the snapshot records a release after `offset` that drops data or has a migration step for rows. */
 export async function hasLostValues(log: ReadableLog, offset: number, snapshot: Uint8Array): Promise<boolean> {
   const history = readSnapshotHeader(snapshot, [avro, json]).schema.record?.history;
   if (history === undefined) return false;
@@ -81,7 +81,7 @@ async function schemaAt(log: ReadableLog, offset: number): Promise<StoreSchema> 
   return schemaInNotes((await entryAt(log, Math.max(offset, log.floor)))!.schema.notes);
 }
 
-/** A later upgrade would have to run again, without the data that its own release or a later one has dropped. */
+/** Throws if a data upgrade ran after `offset`. It would have to rerun, but later releases may drop its input. */
 async function refuseLaterUpgrade(log: ReadableLog, offset: number): Promise<void> {
   for await (const entry of log.read(offset + 1)) {
     const [name] = upgradesIn(new Map(sequencesOf(entry)));

@@ -1,4 +1,4 @@
-// Only a set of stores applies the releases that one of them has missed. A restore as a single store skips them.
+// A tenant catches up on missed releases only within its set of stores. Restored as a single store, it skips them.
 import { inferHistory } from '../../../codecs/schema-history/add-release.js';
 import { digestsOf, digestText, newestIn, type ListedRelease } from '../../../codecs/schema-history/listed-release.js';
 import { RecordedReleases } from '../../../codecs/schema-history/release-records.js';
@@ -18,7 +18,7 @@ export function recordsOf(releases: SetReleases = {}): ReadonlyMap<number, strin
   return new Map(Object.entries(releases).map(([position, text]) => [Number(position), text]));
 }
 
-/** The releases of its set that a store has missed, and whose definitions it does not know. */
+/** The releases of a set that one of its stores has missed, except those with definitions that the store has seen. */
 async function missedReleases(log: ReadableLog, records: ReadonlyMap<number, string>): Promise<ListedRelease[]> {
   if (records.size === 0) return [];
   const schema = (await newestSchema(log)) ?? (await snapshotSchema(log))?.schema;

@@ -12,7 +12,7 @@ import { missingStateError, usableSnapshots } from './verify-contents.js';
 
 /** A log as it was at a past moment, without any later batches. */
 export interface LogUntil extends FrozenLog {
-  /** The projections from whose tables at that moment a later erasure has removed rows. */
+  /** The projections that lack rows at the restored offset, because a later erasure removed those rows. */
   readonly staleProjections: readonly string[];
 }
 
@@ -51,9 +51,9 @@ export async function logUntil(
     throw new MemoirError('OffsetCompacted', message, { requested: head, floor, head: log.head });
   }
   const earlier = head < oldest ? await stateBefore(log, oldest, head, choice) : undefined;
-  // A later release may have saved the snapshot at the head, and built those at older offsets.
+  // Omit the head's snapshot, and with 'forget' all but the oldest: a later release may have written them.
   const before = usable.filter((offset) => offset > oldest && offset < head);
-  // An activation builds projections without a batch, so a node's state cannot do without the snapshots since.
+  // A node keeps the snapshots of releases up to the head: an activation builds projections without a batch.
   const newer = choice !== 'forget' ? before : isOfNode ? await snapshotsUpTo(log, head, before) : [];
   const snapshots = earlier ? [head] : usable.filter((offset) => offset === oldest || newer.includes(offset)).reverse();
   if (at instanceof Date && head === log.head) await warnIfEndsBefore(log, at, onWarning);
@@ -86,7 +86,7 @@ async function offsetOfMoment(log: ReadableLog, at: number | Date): Promise<numb
   throw new MemoirError('OffsetCompacted', message, { requested: offset, floor, head });
 }
 
-/** A backup cannot tell whether its source was idle after the last batch, or has written more. */
+/** Warns if the backup ends before `at`, since the source may have written more batches in between. */
 async function warnIfEndsBefore(log: ReadableLog, at: Date, onWarning: (warning: MemoirError) => void): Promise<void> {
   const { head, lastBatchAt } = await momentReached(log);
   if (lastBatchAt === undefined || lastBatchAt >= at) return;
@@ -96,7 +96,7 @@ async function warnIfEndsBefore(log: ReadableLog, at: Date, onWarning: (warning:
   onWarning(createWarning('MomentNotReached', { head }, message));
 }
 
-/** The snapshot for an offset before the oldest one. */
+/** Builds a snapshot for an offset that precedes the oldest stored snapshot. */
 async function stateBefore(log: ReadableLog, oldest: number, offset: number, choice: unknown): Promise<Uint8Array> {
   const { floor, head } = log;
   const refusal = (cause: string): MemoirError => {

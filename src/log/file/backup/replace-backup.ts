@@ -33,7 +33,7 @@ export async function finishReplacingBackup(disk: Disk, dir: string): Promise<vo
   const names = await disk.list(dir);
   const next = `${dir}/${NEXT_BACKUP}`;
   const staged = `${dir}/${STAGED_BACKUP}`;
-  // What follows relies on names that an interrupted update may not have synced.
+  // Sync the folder first: the next steps rely on renames that an interrupted update may not have synced.
   await disk.syncDir(dir);
   await removeCopy(disk, staged);
   if (!names.includes(NEXT_BACKUP)) return;
@@ -48,7 +48,7 @@ export async function finishReplacingBackup(disk: Disk, dir: string): Promise<vo
   await removeCopy(disk, staged);
 }
 
-/** Without hard links, `link` copies the file, and does not sync it. */
+/** Links a file and syncs it. The sync is needed because `link` makes a copy where hard links are unavailable. */
 async function linkDurably(disk: Disk, from: string, to: string): Promise<void> {
   await disk.link(from, to);
   const file = await disk.open(to, 'change');

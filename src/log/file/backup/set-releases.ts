@@ -1,4 +1,4 @@
-// A closed store of a set has not recorded the releases that it has missed, so its backup takes the set's list along.
+// A tenant does not record releases deployed while it is closed, so its backup includes the release list of its set.
 // See "Many stores" and "Backups" in docs/internals/format.md.
 import { basename, dirname, resolve } from 'node:path';
 

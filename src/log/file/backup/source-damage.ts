@@ -26,7 +26,7 @@ export function damagedFileError({ dir, files, floor, head }: LogReport): Memoir
   return new MemoirError('Damaged', `${file} ${message}, at byte ${byte}. ${advice}`, { file, byte, offset });
 }
 
-/** The error for a damaged file of a source that has neither batches nor a snapshot. */
+/** The error for a damaged file that is neither a segment nor a snapshot. */
 export function otherFaultError({ dir, faults: [fault] = [] }: LogReport): MemoirError | undefined {
   if (fault === undefined) return undefined;
   const file = `${dir}/${fault.file}`;

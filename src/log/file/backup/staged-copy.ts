@@ -1,6 +1,6 @@
 // A copy of a log is written to a folder of its own, and appears in its target only once it is complete.
 //
-// A new target is that folder, renamed. An existing one stays, since it may be a mount point, a link or the working
+// A new target is created by a rename. An existing one is reused, since it may be a mount point, a link or the working
 // folder, and its owner and permissions protect the data. It is locked, and has the file `UNFINISHED` from before the
 // copy begins until all files are in place. After a crash, the folder does not open, and the next copy clears it.
 import { dirname, join } from 'node:path';

@@ -57,7 +57,7 @@ export async function updateBackup(settings: UpdateSettings, read: ReadSource, d
   try {
     const names = await listIfExists(host.disk, dir);
     checkTarget(dir, names);
-    // A wrong source must not leave a folder behind.
+    // Check the source before creating the backup folder, so that a wrong source leaves no empty folder behind.
     if (names.length === 0) await read((source) => Promise.resolve(checkExists(source)), Number.MAX_SAFE_INTEGER);
     await host.disk.makeDir(dir);
     const lock = await acquireWriterLock(host, dir).catch((error: unknown) => {
@@ -90,7 +90,7 @@ function checkExists({ log }: FrozenLog): void {
 }
 
 function checkTarget(dir: string, names: readonly string[]): void {
-  // An interrupted first update leaves these.
+  // Accept a folder that holds only the leftovers of an interrupted first update.
   if (contentsIn(names).every((name) => name === STAGED_BACKUP || name === UNFINISHED)) return;
   if (isUnfinishedCopy(names)) throw unfinishedCopyError(dir);
   if (names.includes(BACKUP_RECORD) || names.includes(NEXT_BACKUP)) return;
@@ -158,7 +158,7 @@ async function copyNew(
   return { dir, floor: end.floor, head: log.head, copied: log.head - end.last.offset, isReplaced: false };
 }
 
-/** Copies newer snapshots. They replace those that the source has removed, but for the one that the history needs. */
+/** Copies newer snapshots. Then removes those that the source has removed, except the backup's base snapshot. */
 async function updateSnapshots(
   settings: FolderCopySettings,
   { log }: FrozenLog,

@@ -11,7 +11,7 @@ export interface ContentsReport {
   readonly floor: number;
   readonly head: number;
   readonly isWhole: boolean;
-  /** Why the entries cannot be read, or lead to no state. */
+  /** Why the entries cannot be read, or why no state can be rebuilt from them. */
   readonly fault?: string;
   /** The batches that the log no longer has. */
   readonly skipped?: readonly Skipped[];
@@ -35,7 +35,7 @@ export async function verifyContents(log: ReadableLog, onRead: (bytes: number) =
   return { lineage, floor, head, isWhole, ...entries, ...skippedField(skippedBefore(floor)), snapshots };
 }
 
-/** The offsets of the snapshots that the entries continue, oldest first. */
+/** The offsets of the snapshots from which the retained entries can be replayed, oldest first. */
 export async function usableSnapshots(log: ReadableLog): Promise<readonly number[]> {
   const offsets = await log.shelf.list();
   return offsets.filter((offset) => offset >= log.floor - 1 && offset <= log.head).reverse();

@@ -22,7 +22,7 @@ export interface FolderCopySettings extends CopySettings {
   readonly isSuccessor?: boolean;
 }
 
-/** Only a backup can be updated later. */
+/** The purpose of a copy. Only a `backup` can be updated later. */
 export type CopyKind = 'backup' | 'restore';
 
 /**
@@ -38,7 +38,7 @@ export async function writeFolder(
 ): Promise<LogReport> {
   const { host } = settings;
   const fill = async (dir: string): Promise<LogReport> => {
-    // A folder without a lock file would get another lineage when it is opened.
+    // Create a lock file: a folder without one is treated as a copy, and gets a new lineage when it is opened.
     await (await acquireWriterLock(host, dir)).release();
     const skipped: Skipped[] = [];
     const report = await fillFolder({ ...settings, ...(kind === 'backup' && { skipped }) }, from, dir);

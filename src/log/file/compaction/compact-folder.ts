@@ -63,7 +63,7 @@ async function removeOldFiles(
   { keep, ignoreConsumers = false }: CompactOptions,
 ): Promise<CompactedLog> {
   const { disk } = host;
-  // A killed writer may not have synced the names of the files that stay.
+  // Sync the folder first: a killed writer may not have synced the directory entries of the files that we keep.
   await disk.syncDir(dir);
   await finishReplacement(disk, dir);
   await cleanUpFolder(disk, dir);

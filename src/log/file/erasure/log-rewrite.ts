@@ -26,7 +26,7 @@ import { Segment } from '../segments/segment.js';
 import type { FileSnapshotStore } from '../snapshots/file-snapshot-store.js';
 import { sealed } from './sealed-schema.js';
 
-/** A larger segment is not written again while others wait, only to add an entry to it. */
+/** The largest segment that is rewritten just to append the erasure's entry. Other appends wait during that rewrite. */
 const CONTINUED_BYTES_MAX = 2 ** 20;
 
 export interface LogRewriteParts {
@@ -44,7 +44,7 @@ export interface AppendedEntry {
   readonly schema: WrittenSchema;
   readonly lineage: string;
   readonly policy: FsyncPolicy;
-  /** The entry before. */
+  /** The entry that precedes the appended one. */
   readonly last: EntryRef;
   readonly isKept: boolean;
   readonly retain: string | undefined;
@@ -94,7 +94,7 @@ export class FolderRewrite {
     }
   }
 
-  /** Writes the rest, and replaces the files of the log. Returns the new segments. */
+  /** Rewrites the remaining segments, appends `entry`, and replaces the log's files. Returns the new segments. */
   async commit(
     entry: AppendedEntry,
   ): Promise<{ readonly segments: readonly Segment[]; readonly files: RewrittenFiles }> {

@@ -6,7 +6,7 @@ const SEAL = { name: 'seal', type: { type: 'fixed', name: 'memoir.Seal', size: 1
 /** A cache, because each append asks for the schema of its entries. */
 const known = new WeakMap<WrittenSchema, WrittenSchema>();
 
-/** The schema of entries with a seal, given that of entries without or with one. */
+/** Adds the seal field to the Avro schema of entries, unless the schema already has it. */
 export function sealed(schema: WrittenSchema): WrittenSchema {
   if (!known.has(schema)) known.set(schema, { ...schema, avro: sealedSchema(schema.avro) });
   return known.get(schema)!;

@@ -80,7 +80,7 @@ export function* ignoringErrors(act: () => Steps<unknown>): Steps<void> {
   try {
     yield* act();
   } catch {
-    // The caller has an error that matters more.
+    // Ignore the error: the caller is already handling a more important one.
   }
 }
 

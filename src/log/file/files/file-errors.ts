@@ -58,7 +58,7 @@ function isAccessError(error: unknown): boolean {
   return hasCode(error, 'EBUSY', 'EPERM', 'EACCES', 'EMFILE', 'ENFILE', 'ENOMEM');
 }
 
-/** For a reader that goes on without a damaged file. @throws `LogRefused` if the error does not show damage */
+/** Call before skipping an unreadable file as damaged. @throws `LogRefused` if the error does not show damage */
 export function checkAccess(path: string, error: unknown): undefined {
   if (isAccessError(error)) throw unreadableError(path, error);
 }

@@ -2,7 +2,7 @@
 
 const DIGITS = 16;
 
-/** The names that files get by a rename. Other programs may use the same suffixes as memoir, so these are checked. */
+/** The final names of memoir's temporary files. Matching them protects other programs' files with the same suffix. */
 const FINAL_NAME = [
   /(?:log|snapshot|cut)-\d{16}\.avro|index-\d{16}(?:\.migrated)?|begin-[0-9a-f]{32}\.avro/.source,
   'clean|consumers|memoir-node|memoir-erased|backup-of|restored-from',
@@ -13,7 +13,7 @@ const REPLACED_NAME = new RegExp(String.raw`^(${FINAL_NAME})\.replaced$`);
 
 /** The suffix of a file that is still being written. */
 export const TEMPORARY_SUFFIX = '.tmp';
-/** On Windows, the suffix of a file while another one takes its name. */
+/** On Windows, the suffix given to the old file while a rename replaces it. */
 export const REPLACED_SUFFIX = '.replaced';
 /** On Windows, a file gets a temporary name that begins with this before it is removed. */
 export const REMOVED = 'removed';
@@ -25,20 +25,20 @@ export const CONSUMERS = 'consumers';
 export const NODE_MARK = 'memoir-node';
 /** In the folder of a node, a file with a number that grows with each erasure. */
 export const ERASURE_MARK = 'memoir-erased';
-/** A folder with the history of another node, while the old files are removed, and while its own are moved. */
+/** The names of a subfolder with another node's history: while old files are removed, then while new ones move in. */
 export const REPLACING_HISTORY = 'history-replacing';
 export const NEXT_HISTORY = 'history-next';
 /** The file that says of which log a folder is a backup. */
 export const BACKUP_RECORD = 'backup-of';
 /** The file that says from which backup in S3 a folder was restored. */
 export const RESTORE_RECORD = 'restored-from';
-/** The file with what a folder knows of its claim on a backup in S3. */
+/** The file that stores the state of the folder's claim on a backup in S3. */
 export const CLAIM_FILE = 'claim';
-/** In the backup of one of many stores, the file with the releases of its set. */
+/** In a tenant's backup, the file that lists the releases of the tenant's set of stores. */
 export const SET_RELEASES = 'set-releases';
 /** A folder with a whole copy, which is replacing the files of a backup. */
 export const NEXT_BACKUP = 'backup-next';
-/** An empty file with this name is a damaged segment, so what a killed process leaves does not open as a log. */
+/** Marks an unfinished copy. The empty file looks like a damaged segment, so the folder cannot be opened as a log. */
 export const UNFINISHED = segmentName(0);
 
 export function segmentName(base: number): string {
@@ -54,12 +54,12 @@ export function snapshotName(offset: number): string {
   return `snapshot-${padded(offset)}.avro`;
 }
 
-/** The snapshot of a log that is being reset, until all old files have been removed; `digest` identifies the reset. */
+/** The name of a reset's snapshot until all old files have been removed. `digest` identifies the reset. */
 export function resetSnapshotName(digest: string): string {
   return `begin-${digest}.avro`;
 }
 
-/** What is left of a segment whose first entries are deleted, until all older files have been removed. */
+/** The temporary name of a segment whose first entries were cut off, used until all older files are removed. */
 export function cutName(base: number): string {
   return `cut-${padded(base)}.avro`;
 }
@@ -76,7 +76,7 @@ export function temporaryFilesIn(names: readonly string[]): readonly string[] {
   return names.filter((name) => TEMPORARY_NAME.test(name) || isRemovedFile(name));
 }
 
-/** True for the files of a folder into which a copy is being made, or was when its process ended. */
+/** True if the file names show that a copy into the folder is in progress, or was interrupted. */
 export function isUnfinishedCopy(names: readonly string[]): boolean {
   return names.includes(UNFINISHED) && !names.includes(NEXT_BACKUP);
 }

@@ -8,7 +8,7 @@ import { segmentsIn, snapshotsIn } from './file-names.js';
  */
 const GRACE_MS = 60_000;
 
-/** Obsolete files are removed earlier if they take more bytes than this, and than this share of the other files. */
+/** Obsolete files are removed early if their size exceeds both this many bytes and this share of the other files. */
 const SPACE_BYTES = 2 ** 19;
 const SPACE_SHARE = 1 / 8;
 
@@ -19,8 +19,8 @@ interface LogFile {
 }
 
 /**
- * Removes segments or snapshots that are no longer needed, except for those that were needed a short time ago. That
- * follows from the times of the snapshots, so a restart makes no difference.
+ * Removes obsolete segments or snapshots, except those within their grace period. That period is computed from the
+ * timestamps of the snapshot files, so it survives a restart.
  *
  * @param obsolete names, oldest first
  * @returns the names of the removed files

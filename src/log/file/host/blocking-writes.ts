@@ -6,7 +6,7 @@ import { resolvedNow } from '../../../platform/async/steps.js';
 /** Captured at load: a test's fake timers can replace the import, and a commit would then wait for them. */
 const inNextTurn = setImmediate;
 
-/** If the timers were fake at load already, no write blocks: it could not let the event loop turn. */
+/** False if timers were already fake at load. Writes then never block, as they could not yield to the event loop. */
 const canTurn = hasRealTimers();
 
 /**
@@ -26,18 +26,18 @@ const GAP_MAX = 1;
 const WEIGHT = 1 / 16;
 
 /**
- * Longer gaps count as this long, so that a single pause does not end the blocking. The average starts at this value,
- * and is reset to it by a write that must not block: some 15 writes then follow before one does.
+ * The cap on each measured gap, so that a single pause does not disable blocking writes. The average starts at this
+ * value, and is reset to it by a write that must not block. About 15 quick writes then re-enable blocking.
  */
 const LONG_GAP = 2.5 * GAP_MAX;
 
 /** The event loop is idle while its turns have no I/O and are shorter than this, in ms. An empty one takes 0.05. */
 const IDLE_TURN = 0.1;
 
-/** An idle event loop turns after the first blocking write that ends this long after the last turn, in ms. */
+/** The longest run of blocking writes before they yield to an idle event loop, in ms. */
 const SLICE_MAX = 1;
 
-/** The most writes between two turns, since a test's fake timers can stop the clock. */
+/** The maximum number of writes between yields to the event loop, in case a test's fake timers stop the clock. */
 const SLICE_WRITES_MAX = 16;
 
 /** Writes in progress, to any file. */
@@ -62,7 +62,7 @@ export class BlockingWrites {
   #duration = DURATION_MAX;
   #gap = LONG_GAP;
   #lastEnd: number;
-  /** The I/O events up to the last turn of the event loop, and whether that turn had any besides the end of a write. */
+  /** The I/O event count at the last event loop turn, and whether that turn had I/O other than our own write. */
   #events = 0;
   #hadIo = false;
   /** When the event loop last had other work, and when it has to turn again. */
@@ -79,8 +79,8 @@ export class BlockingWrites {
 
   run({ blocking, inPool }: Write): Promise<number> {
     const start = this.#elapsed();
-    // Other writes and other I/O overlap with a write in the pool. If they are rare, as the heartbeats of the lock are,
-    // they hardly change the average.
+    // Count concurrent writes or I/O as a long gap, since the pool lets them overlap with this write. Rare I/O, such as
+    // the lock's heartbeat, hardly changes the average.
     const gap = running > 0 || this.#hadIo ? LONG_GAP : Math.min(LONG_GAP, start - this.#lastEnd);
     this.#gap = blocking === undefined ? LONG_GAP : average(this.#gap, gap);
     if (blocking === undefined || !canTurn) return this.#runInPool(inPool, undefined);
@@ -116,7 +116,7 @@ export class BlockingWrites {
   /** Lets timers and I/O run before a write ends. Transactions that arrive meanwhile form the next group. */
   #afterTurn(count: number): Promise<number> {
     running++;
-    // A turn with `node:timers/promises` takes half as long again.
+    // Use a callback: yielding through `node:timers/promises` takes 50% longer.
     return new Promise((resolve) => {
       inNextTurn(() => {
         running--;
@@ -126,7 +126,7 @@ export class BlockingWrites {
     });
   }
 
-  /** Call after a turn. New work then waits no longer than the event loop has been idle, and for one more write. */
+  /** Call after a yield, to schedule the next. New work waits at most as long as the loop was idle, plus one write. */
   #scheduleTurn(): void {
     const now = this.#elapsed();
     this.#checkIo(0);
@@ -147,7 +147,10 @@ function average(before: number, value: number): number {
   return before + (value - before) * WEIGHT;
 }
 
-/** Node returns an instance of its class `Immediate`: see https://nodejs.org/api/timers.html#class-immediate. */
+/**
+ * Detects fake timers. The real `setImmediate` returns an `Immediate`: see
+ * https://nodejs.org/api/timers.html#class-immediate.
+ */
 function hasRealTimers(): boolean {
   const probe = inNextTurn(() => {});
   clearImmediate(probe);

@@ -28,7 +28,7 @@ export interface Disk {
   removeEmptyDir?(path: string): Promise<void>;
   /** The absolute path of a folder, with symbolic links resolved. */
   realPath?(path: string): Promise<string>;
-  /** Tells a file from another one that has replaced it. Rejects with `ENOENT` if there is no file. */
+  /** Returns metadata that distinguishes a file from a replacement. Rejects with `ENOENT` if there is no file. */
   identity?(path: string): Promise<FileIdentity>;
   /** Whether a file exists; false if that is unknown. Returns no promise, because each append calls it. */
   exists?(path: string): boolean;

@@ -59,7 +59,7 @@ export const nodeDisk: Disk = {
       return resolve(path);
     }
   },
-  // The system has the answer in memory, so it takes 3 µs, instead of 50 µs through the thread pool of Node.
+  // Synchronous, since the OS caches this metadata: the call takes 3 µs, against 50 µs through Node's thread pool.
   identity: (path) => new Promise((found) => found(nodeSyncDisk.identity(path))),
   exists: (path) => nodeSyncDisk.exists(path),
   async space(path) {

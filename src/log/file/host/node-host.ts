@@ -43,7 +43,7 @@ const sleep: Sleep = {
 const TICK_MS = 25;
 
 function every(ms: number, then: () => void): () => void {
-  // Fake timers that a test installs later would end the heartbeats.
+  // Capture the timer functions now, so that fake timers installed later by a test do not stop the heartbeats.
   const { setTimeout, clearTimeout } = globalThis;
   const schedule = (): NodeJS.Timeout => setTimeout(run, ms - Math.floor(performance.now() % TICK_MS)).unref();
   const run = (): void => {

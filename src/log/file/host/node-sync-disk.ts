@@ -34,8 +34,8 @@ export function folderFlags(): string {
 }
 
 /**
- * NTFS syncs a folder: see "Server Requests Flushing Cached Data" in Microsoft's [MS-FSA]. Other file systems of
- * Windows refuse that by various codes, and so does a parent folder that the process may not change.
+ * True if Windows has merely declined to sync a folder, as it does without write access and on file systems other than
+ * NTFS. For NTFS, see "Server Requests Flushing Cached Data" in Microsoft's [MS-FSA].
  */
 export function isFolderSyncRefused(error: unknown): boolean {
   return process.platform === 'win32' && !hasCode(error, 'EIO', 'ENOSPC');

@@ -34,7 +34,7 @@ function describeProcess(): Omit<Owner, 'host'> {
   };
 }
 
-/** Whether the process of an owner is running; undefined if its id does not tell. */
+/** Whether the owner's process is running; undefined if that cannot be determined from its pid. */
 export async function isAlive(owner: Owner, me: Owner): Promise<boolean | undefined> {
   const isOther = (mine?: string, theirs?: string): boolean =>
     mine !== undefined && theirs !== undefined && mine !== theirs;
@@ -50,7 +50,7 @@ export async function isAlive(owner: Owner, me: Owner): Promise<boolean | undefi
   } catch (error) {
     if (hasCode(error, 'ESRCH')) return false;
   }
-  // Unless it has started at the same time, it may be another process that has the same id now.
+  // Compare the start times, since another process may have reused the pid.
   return owner.psStart !== undefined && owner.psStart === (await psStartOf(owner.pid)) ? true : undefined;
 }
 
@@ -69,7 +69,7 @@ function ps(pid: number): [string, string[], ExecFileSyncOptionsWithStringEncodi
   return ['ps', args, { env, encoding: 'utf8', stdio: 'pipe', timeout: PS_TIMEOUT_MS }];
 }
 
-/** Undefined for a zombie. */
+/** Extracts the start time from the output of `ps`. Undefined for a zombie process. */
 function startIn(output: string): string | undefined {
   return /^[^Z]\S*\s+(.+)$/.exec(output.trim())?.[1];
 }

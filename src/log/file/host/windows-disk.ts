@@ -26,7 +26,7 @@ export interface Sleep {
   now(ms: number): void;
 }
 
-/** Makes a disk with the rules of Windows keep the promises of `Disk`. */
+/** Wraps a disk with Windows file semantics so that it meets the contract of `Disk`. */
 export function windowsDisk(disk: Disk, sleep: Sleep): Disk {
   const files = new WindowsFiles(disk, (ms) => sleep.later(ms));
   return {
@@ -182,7 +182,7 @@ function withReplacedFiles(names: readonly string[]): readonly string[] {
   return [...new Set([...names, ...replacedFilesIn(names)])];
 }
 
-/** Syncs a file that is open for reading. Without permission to write, this fails as the sync of that file does. */
+/** Syncs a read-only file by reopening it for writing. If that is not possible, it tries the read-only handle. */
 async function syncByPath(disk: Disk, path: string, file: DiskFile): Promise<void> {
   const writable = await disk.open(path, 'change').catch(() => undefined);
   try {

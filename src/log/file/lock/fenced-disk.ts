@@ -16,8 +16,8 @@ export function syncAccessTo(disk: SyncDisk, lock: WriterLock): Access {
 }
 
 /**
- * The disk of the writer of a folder. It changes names of files only while the lock is held, so that a writer that was
- * taken over while it was paused does not replace or remove the files of the new one.
+ * Wraps a disk so that it renames, links and removes files only while the lock is held. A writer that lost the lock
+ * during a pause thus cannot replace or remove the new writer's files.
  */
 export function fencedDisk(disk: Disk, lock: WriterLock): Disk {
   return {
@@ -26,7 +26,7 @@ export function fencedDisk(disk: Disk, lock: WriterLock): Disk {
   };
 }
 
-/** A disk that runs a check before each asynchronous change of a name. */
+/** Wraps a disk so that it runs `check` before each asynchronous rename, link or removal. */
 export function guardedDisk(disk: Disk, check: () => Promise<void>): Disk {
   const fenced = async (change: () => Promise<void>): Promise<void> => {
     await check();

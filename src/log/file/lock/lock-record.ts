@@ -13,7 +13,7 @@ export interface FoundFolder {
 /** The content of a lock file. */
 export interface LockRecord extends Owner {
   readonly token: string;
-  /** Counts heartbeats. The releases that wrote format 1 first send none, and have no such field. */
+  /** The heartbeat counter. Absent in locks of the earliest memoir versions (format 1), which send no heartbeats. */
   readonly beat?: number;
   /** The inode of the lock file. In a copy of the folder, the file has another inode or creation time. */
   readonly inode?: string;

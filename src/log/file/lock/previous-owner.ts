@@ -12,8 +12,8 @@ const POLL_MS = 250;
 const SILENCE_MS = 6000;
 
 /**
- * A released lock file that has another inode, and was changed this much later, was copied, in ms. FAT stores times in
- * steps of two seconds, and some file systems give a file another inode now and then, so neither is enough by itself.
+ * A released lock file counts as a copy if its inode differs and it changed this many ms after its release. Neither
+ * sign is enough alone: FAT stores times in steps of two seconds, and some file systems reassign inodes.
  */
 const COPY_MS = 3000;
 
@@ -39,7 +39,7 @@ export async function inspectLock(host: Host, path: string, takesOver = false): 
     const hasBeat = first !== undefined && !equalBytes(bytes, first);
     if (takesOver && record?.beat !== undefined && isAlive !== false) return foundBy(record, identity, true);
     if (record !== undefined && (isAlive === true || hasBeat)) throw lockedError(host, path, record);
-    // Releases without a heartbeat do not notice that they are taken over, so their files must not be written to.
+    // memoir versions without heartbeats cannot notice a takeover, so their files must not be written to.
     if (isAlive === false) return foundBy(record, identity, record!.beat === undefined);
     if (waited >= SILENCE_MS) return foundBy(record, identity, true);
     first ??= bytes;
@@ -62,7 +62,7 @@ function foundBy(
   };
 }
 
-/** Returns undefined if only heartbeats can tell. */
+/** Whether the lock's owner is alive. Undefined if that can only be decided by watching its heartbeats. */
 export async function isOwnerAlive(
   host: Host,
   record: LockRecord,
@@ -81,7 +81,7 @@ export async function isOwnerAlive(
   return (record.thread ?? 0) === 0 || isThisThread ? true : undefined;
 }
 
-/** For locks of releases that send no heartbeat: they live as long as their process, on this boot of the machine. */
+/** For memoir versions without heartbeats: the owner is alive if its process is, and the machine has not rebooted. */
 async function isOldOwnerAlive(host: Host, record: LockRecord): Promise<boolean> {
   const isSameBoot = record.boot === undefined || host.me.boot === undefined || record.boot === host.me.boot;
   return isSameBoot && (await host.isAlive(record)) !== false;

@@ -7,8 +7,8 @@ import { inspectLock } from './previous-owner.js';
 import { lockNumbers, lockPath } from './writer-lock.js';
 
 /**
- * Replaces the lock on a disk that has no room for a lock file. It cannot keep a writer out, so it yields: it changes
- * names of files only until a process takes the lock or sends a heartbeat.
+ * A substitute for the lock on a disk too full for a lock file. It cannot exclude writers. Instead, the returned disk
+ * refuses renames, links and removals once another process takes the lock or sends a heartbeat.
  *
  * @throws (rejects) `LogLocked`
  */

@@ -19,7 +19,7 @@ import { inspectLock } from './previous-owner.js';
 /** Time between two heartbeats, in ms. */
 const HEARTBEAT_MS = 1000;
 
-/** Attempts to create a lock file while others do the same. Each time, one of them succeeds. */
+/** The maximum number of attempts to create a lock file under contention. One process wins each round. */
 const ATTEMPTS = 100;
 
 /**
@@ -56,7 +56,7 @@ async function createLock(disk: Disk, dir: string, number: number, record: LockR
     await disk.link(temporary, lockPath(dir, number));
     return true;
   } catch (error) {
-    // The winner removes temporary files.
+    // `ENOENT` also means that another process won the lock, since the winner removes temporary files.
     if (hasCode(error, 'EEXIST', 'ENOENT')) return false;
     throw error;
   } finally {
@@ -97,7 +97,7 @@ async function openLock(host: Host, dir: string, number: number): Promise<DiskFi
   return undefined;
 }
 
-/** Leaves a lock file that its process could not use, so that others need not wait for the end of the process. */
+/** Empties or removes a lock file that this process failed to use, so that others need not wait for it to exit. */
 async function giveUp({ disk }: Host, path: string, file: DiskFile | undefined): Promise<void> {
   await (file === undefined ? disk.remove(path) : file.truncate(0)).catch(() => undefined);
   await file?.close().catch(() => undefined);
@@ -165,7 +165,7 @@ export class WriterLock {
     const { disk } = this.#host;
     const identity = await disk.identity?.(this.#path).catch(() => undefined);
     if (identity !== undefined && otherFile(this.#record, identity) === undefined) return true;
-    // Some file systems give a file another inode now and then. A copy does not get the next heartbeat.
+    // Some file systems reassign inodes. To rule out a copy, write a heartbeat and read it back by path.
     await this.#renew();
     return this.#isUnchanged();
   }
@@ -193,7 +193,7 @@ export class WriterLock {
       try {
         const found = new Uint8Array(file.size());
         file.read(found, 0);
-        // A write that began before the program left the event loop may not have reached the file yet.
+        // A mismatch is harmless while an asynchronous write of the lock file is still pending.
         if (!equalBytes(found, this.#written)) return this.#writes.size > 0;
         this.#record = { ...this.#record, beat: this.#record.beat! + 1 };
         runStepsNow(this.#writeTo(file));
@@ -201,7 +201,7 @@ export class WriterLock {
         file.close();
       }
     } catch {
-      // As in `#beat`.
+      // Ignore the failure, as `#beat` does: the disk may recover.
     }
     return true;
   }
@@ -210,7 +210,7 @@ export class WriterLock {
     try {
       const identity = disk.identity(this.#path);
       if (otherFile(this.#record, identity) === undefined) return true;
-      // Some file systems give a file another inode now and then. The next heartbeat detects a copy.
+      // Some file systems reassign inodes, so compare the token instead. The next heartbeat detects a copy.
       const file = disk.open(this.#path, 'read');
       try {
         const found = new Uint8Array(identity.bytes);
@@ -269,7 +269,7 @@ export class WriterLock {
     }
   }
 
-  /** A quick check that reads the open file, if that is still the one at the path. False if it cannot tell. */
+  /** Checks quickly, through the open handle, that the lock file is in place and unchanged. False if uncertain. */
   async #isIntact(): Promise<boolean> {
     try {
       const identity = await this.#host.disk.identity?.(this.#path);
@@ -312,7 +312,7 @@ export class WriterLock {
     }
   }
 
-  /** Notes which file this is, so that a copy of it is recognised. Returns when it was changed. */
+  /** Records the lock file's inode and creation time, so that a copy can be detected. Returns its change time. */
   async #identify(): Promise<number | undefined> {
     const identity = await this.#host.disk.identity?.(this.#path).catch(() => undefined);
     if (identity === undefined) return undefined;

@@ -29,7 +29,7 @@ export async function finishCut(disk: Disk, dir: string): Promise<void> {
   }
 }
 
-/** One at a time, oldest first: after a crash, the log must not have a gap. */
+/** Removes segments one at a time, oldest first, so that a crash leaves no gap in the log. */
 export async function removeSegmentsBefore(disk: Disk, dir: string, base: number): Promise<void> {
   for (const [, name] of segmentsIn(await disk.list(dir)).filter(([first]) => first < base)) {
     await removeIfExists(disk, `${dir}/${name}`);

@@ -1,4 +1,4 @@
-// The subfolders that a node has while its cluster erases. See ADR 101.
+// The subfolders that a node uses during a cluster-wide erasure. See ADR 101.
 
 import type { ErasureFiles } from '../../node-log.js';
 import { copyContents } from '../backup/copy-contents.js';
@@ -49,7 +49,7 @@ export function erasureFiles(settings: FileLogSettings): ErasureFiles {
         await removeCopy(disk, `${dir}/${INCOMPLETE}`);
       }
     },
-    // A backup that is updated between the two marks accepts the new files, and is replaced again afterwards.
+    // Raise the mark at the start and at the end, so that a backup updated in between is replaced again afterwards.
     markStarted: (index) => raiseMark(disk, dir, ERASURE_MARK, 2 * index - 1),
     async markFinished(index) {
       if ((await readMark(disk, dir, ERASURE_MARK)) >= 2 * index) return;

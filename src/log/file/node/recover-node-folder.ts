@@ -9,8 +9,8 @@ import { isDamage, newestIntactSnapshot } from './node-snapshots.js';
 import { finishStagedHistory } from './staged-history.js';
 
 /**
- * Recovers the folder of a node. The cluster can send whatever it lacks, so it is repaired if need be. Its log is
- * always a prefix of the cluster's history, so neither a repair nor a copy changes its lineage.
+ * Recovers a node's folder, and repairs damage automatically, since the cluster can resend lost entries. A node's log
+ * is always a prefix of the cluster's history, so neither a repair nor a copy changes its lineage.
  */
 export async function recoverNodeFolder(settings: FileLogSettings, found: FoundFolder): Promise<RecoveredFolder> {
   const { host, dir, codecs, node } = settings;

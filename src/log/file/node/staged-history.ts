@@ -63,7 +63,7 @@ export async function finishStagedHistory(disk: Disk, dir: string): Promise<void
   } else if (!names.includes(NEXT_HISTORY)) return;
   const staged = await disk.list(`${dir}/${NEXT_HISTORY}`);
   const segments = segmentsIn(staged);
-  // The first segment may replace an empty one.
+  // The first staged segment may replace an empty segment of the same name, so remove that segment's indexes.
   const outdated = indexesIn(names)
     .filter(([base]) => base === segments[0]?.[0])
     .map(([, name]) => name);

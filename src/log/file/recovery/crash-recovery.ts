@@ -69,7 +69,7 @@ export async function recoverLog(
     }
   }
   await indexes.removeOthers(disk, dir, names, segments);
-  // the files found may never have been synced
+  // Without a clean shutdown, the directory entries may never have been synced.
   if (marker === undefined) await disk.syncDir(dir);
   const last = segments.at(-1)?.last ?? start ?? { offset: 0, digest: NO_DIGEST };
   if (isCopy && marker !== undefined && marker.offset !== last.offset) {
@@ -180,12 +180,12 @@ async function rewriteTail(
   await writeAll(target, headerBytes(segment.header), 0);
   try {
     const hasFreeSpace = await segment.scan(file, size, host.digest, (bytes, at) => writeAll(target, bytes, at));
-    // The end of a copy can be newer than the free space before it.
+    // Skip the check for a copy of a live log: its end may have been copied later than the free space before it.
     if (hasFreeSpace && !isCopy) await checkFreeSpace(file, segment, size);
   } catch (error) {
     if (!mayBeTorn || !(error instanceof SegmentError) || error.cause !== undefined) throw error;
     let rest = await readRange(file, segment.size, size);
-    // Of free space, perhaps only the first bytes were copied before it was overwritten. No block begins with 0.
+    // A copy may have caught only the start of free space before an append overwrote it. No block begins with 0.
     if (isCopy && rest[0] === 0) rest = rest.subarray(0, 0);
     const tail = recoverTornWrite(rest, segment, host.digest);
     // Not a torn write: more than one append is damaged.

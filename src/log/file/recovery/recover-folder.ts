@@ -58,7 +58,7 @@ async function findLossOfBackup({ disk }: Host, dir: string, { last }: Recovered
   return missing.length === 0 ? undefined : `is a backup that lacks ${missing.join(', ')}`;
 }
 
-/** What a folder lacks, or undefined if a store can be opened with all that was written. */
+/** Describes the data that a folder has lost. Undefined if everything that was written can be recovered. */
 function findLoss(
   log: RecoveredLog | undefined,
   snapshots: readonly number[],

@@ -7,7 +7,7 @@ import { hasCode, listIfExists, type Disk } from '../host/disk.js';
 const UNFINISHED = /^replace-[0-9a-f]{32}\.tmp$/;
 const FINISHED = /^replace-([0-9a-f]{32})$/;
 
-/** Says that the new files erase values: neither the old ones may remain, nor what was set aside earlier. */
+/** A file that marks a replacement as an erasure: the old files, and any set aside earlier, must be deleted. */
 export const ERASED = 'erased';
 
 /** The names of damaged files and of folders with replaced ones. */
@@ -78,7 +78,7 @@ async function removeFolder(disk: Disk, path: string): Promise<void> {
   });
 }
 
-/** Moves files to a folder. Unless they erase values, those that they replace get a second name in `aside`. */
+/** Moves files to a folder. Except in an erasure, it first links the files that they replace into `aside`. */
 async function moveFiles(disk: Disk, from: string, to: string, aside: string): Promise<void> {
   const names = await disk.list(from);
   if (!names.includes(ERASED)) await setAside(disk, names, to, aside);

@@ -7,7 +7,7 @@ import { recoverTornWrite } from './torn-write.js';
 /** An invalid tail is examined after this many polls without progress. Until then, it may be a running append. */
 const POLLS = 2;
 
-/** Tells damage at the end of a segment from an append that is running or was interrupted. */
+/** Distinguishes damage at the end of a segment from an append that is in progress or was interrupted. */
 export class TailFault {
   #segment: Segment | undefined;
   /** The last valid position when the fault was first seen, and the size of the file. */

@@ -20,7 +20,7 @@ interface Tail {
 }
 
 /**
- * Whether the valid frames from a position on, if there are any, can all be those of one interrupted append.
+ * True if all valid frames from byte `from` on could belong to a single interrupted append.
  *
  * @param after frames up to this offset are ignored
  */
@@ -36,10 +36,10 @@ export function isOneAppend(tail: Tail, from: number, after: number): boolean {
   }
 }
 
-/** Whether a range touches a sector that is as free space has left it, with or without a sync marker at its end. */
+/** Whether a byte range touches a sector that still holds free space. Ignores any sync marker at the sector's end. */
 function hasUnwrittenSector({ bytes, position }: Tail, from: number, to: number): boolean {
   for (let start = from - ((position + from) % SECTOR_BYTES); start < to; start += SECTOR_BYTES) {
-    // Never an empty range, which would match.
+    // Check at least one byte, since `every` is true for an empty range.
     const first = Math.max(0, start);
     const end = Math.max(1, start + SECTOR_BYTES - SYNC_BYTES);
     if (bytes.subarray(first, end).every((byte, i) => canBeInFreeSpace(byte, first + i))) return true;
@@ -55,7 +55,7 @@ function hasBlockEnd({ bytes, position, syncMarker }: Tail, from: number, to: nu
   return false;
 }
 
-/** Where the entries of the append end at the latest. */
+/** An upper bound for the position at which the interrupted append's entries end. */
 function endOfEntries(tail: Tail): number {
   if (hasUnwrittenSector(tail, 0, COUNT_AND_SIZE_BYTES)) return OVERWRITE_BYTES_MAX;
   const reader = new ByteReader(tail.bytes);

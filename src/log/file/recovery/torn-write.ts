@@ -47,7 +47,7 @@ export function recoverTornWrite(
 ): { readonly block: Uint8Array; readonly last: EntryRef } | undefined {
   const last = new HashChain(before, digest);
   const { block, at } = salvageEntries(bytes, last, syncMarker);
-  // Without a valid entry, the count and size before it may be invalid, too, or still be those of free space.
+  // If no entry was salvaged, search from byte 0: the block's count and size may be torn or unwritten, too.
   const from = block.length === 0 ? 0 : at;
   const after = from === 0 && bytes[0] === 0 ? last.offset + 1 : last.offset;
   return isOneAppend({ bytes, position: size, syncMarker }, from, after) ? { block, last } : undefined;
@@ -64,7 +64,7 @@ export async function checkFreeSpace(file: DiskFile, { size, last }: Segment, to
   if (findFrame(rest, 0, last.offset + 1) !== undefined) throw new SegmentError('lacks entries', size);
 }
 
-/** A segment is damaged if this many scans fail at the same position. Fewer may have met a running append. */
+/** A segment is damaged if this many scans fail at the same position. An append in progress can fail fewer scans. */
 const SCANS = 3;
 
 /** Verifies a segment up to its end, while its writer may append to it. @throws SegmentError, as `Segment.scan` does */

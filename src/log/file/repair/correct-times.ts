@@ -22,7 +22,7 @@ import { encodeGroup } from '../segments/segment-writer.js';
 import { runInSlices } from './file-report.js';
 
 /**
- * Dates the batches of a valid log that are later than `latest` at this time, and gives the log a new lineage.
+ * Lowers all batch times later than `latest` to `latest`, and gives the log a new lineage. The log must be valid.
  *
  * @param token names the folder for the original files
  * @returns the names of these files

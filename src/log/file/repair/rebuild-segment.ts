@@ -20,12 +20,12 @@ export interface Rebuild {
   readonly backup: ReadableLog & RetentionRecorder;
 }
 
-/** What is left of a segment. */
+/** The readable parts of a possibly damaged segment. */
 export interface Remains {
   readonly header: SegmentHeader;
   readonly bytes: Uint8Array;
   readonly frames: ReadonlyMap<number, Frame>;
-  /** The last entry before the next file, or that of a closed log. After a crash, the newest file ends at Infinity. */
+  /** The entry at which the segment must end. Its offset is Infinity for the newest segment after a crash. */
   readonly end: { readonly offset: number; readonly digest?: Uint8Array | undefined };
 }
 
@@ -69,7 +69,7 @@ async function* mergedEntries(backup: ReadableLog, { header, frames, end }: Rema
   }
 }
 
-/** The original salt is lost. As after an erasure, the seal is then the digest that its successor names. */
+/** Frames an entry from the backup. Its salt is lost, so the seal is the digest that the next entry has recorded. */
 function restoredFrame(host: Host, remains: Remains, { offset, body }: LogEntry, previous: Uint8Array): Uint8Array {
   const { header, bytes, frames, end } = remains;
   const next = frames.get(offset + 1);

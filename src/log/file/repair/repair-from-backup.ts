@@ -79,14 +79,14 @@ async function stageBatches(rebuild: Rebuild, source: FrozenLog, { files }: LogR
   }
   const { last, isLastOwn } = await restoreSegments({ ...rebuild, ...origin }, found, marked);
   if (marker === 'unreadable' || (marker === undefined && !isLastOwn)) {
-    // Nothing tells whether readers have seen later entries.
+    // Start a new lineage, since readers may have seen later entries that are now lost.
     const lineage = lineageAfterCrash(origin.lineage, host.token());
     await writeShutdownMarker(host.disk, staged, { ...last, lineage, isReset: false });
   }
   return { floor: found[0]!.offset, head: last.offset };
 }
 
-/** Returns the lineage and the last erasure of the log, if the backup has the same. */
+/** Returns the log's lineage and last erasure. Throws if those of the backup do not match. */
 async function checkOrigin(
   { host, dir }: Rebuild,
   source: FrozenLog,

@@ -107,7 +107,7 @@ async function restoreDamaged(host: Host, dir: string, codecs: readonly ByteCode
 
 async function prepareFolder(host: Host, dir: string): Promise<void> {
   const { disk } = host;
-  // A repair would make a log of the part that is there.
+  // Refuse an unfinished copy: a repair would make its partial data look like a complete log.
   if (isUnfinishedCopy(await disk.list(dir))) throw unfinishedCopyError(dir);
   await finishReplacement(disk, dir);
   await refuseUnknownFiles(host, dir);

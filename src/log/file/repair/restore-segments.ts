@@ -15,7 +15,7 @@ export interface FoundSegment extends FileReport {
   readonly intact: Segment | undefined;
 }
 
-/** With the lineage and the last erasure of the log, for the headers that it has lost. */
+/** Adds the log's lineage and last erasure, which are needed to recreate lost segment headers. */
 interface Restore extends Rebuild {
   readonly lineage: string;
   readonly erasure: number;
@@ -54,7 +54,7 @@ async function readRemains(
   before: EntryRef | undefined,
   end: Remains['end'],
 ): Promise<Remains> {
-  // Without a known end, zeros would pass for an interrupted append.
+  // Read bad pages as zeros only if the segment's end is known. Otherwise they would look like an interrupted append.
   const bytes = await readDamagedFile(host.disk, `${dir}/${file}`, end.offset < Infinity);
   if (intact !== undefined) return { header: intact.header, bytes, frames: intactFrames(bytes, intact.header), end };
   const schema = (await entryAt(backup, base))?.schema ?? (await backup.newestSchema?.());
@@ -65,19 +65,22 @@ async function readRemains(
   const retention = { isKept: true, retain: backup.retention?.text };
   const header = encodeSegmentHeader({ ...layout, ...retention, base, previous, lineage, erasure, policy: 'always' });
   const original = originalHeader(bytes, header);
-  // Under an unknown header, entries may have another schema, or follow an erasure that the backup has missed.
+  // Discard the entries if their header is lost: they may have another schema, or an erasure that the backup lacks.
   const frames = original ? intactFrames(bytes, original) : new Map<number, Frame>();
   return { header: original ?? header, bytes, frames, end };
 }
 
-/** The digest that the oldest segment continues. After a reset, as of a node's folder, even entry 1 has one. */
+/** The digest that precedes the oldest segment in the hash chain. After a reset, even entry 1 follows a digest. */
 function digestBefore(bytes: Uint8Array, base: number): Uint8Array | undefined {
   const first = findFrame(bytes, 0, base - 1);
   if (first?.offset === base) return previousOf(bytes, first);
   return base === 1 ? NO_DIGEST : undefined;
 }
 
-/** The lineage is not enough: a crash keeps a part of it, and a disk that is rolled back keeps all of it. */
+/**
+ * Throws if an intact entry differs from the backup's. Comparing lineages is not enough: entries can be lost in a
+ * crash, which keeps part of the lineage, or in a disk rollback, which keeps all of it.
+ */
 async function compareWithBackup({ dir, backup }: Restore, { header, frames, end }: Remains): Promise<void> {
   const first = Math.max(header.base, backup.floor);
   if (first > backup.head) return;

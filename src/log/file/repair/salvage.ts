@@ -1,4 +1,4 @@
-// Reads what is left of a damaged segment, also after the damage.
+// Reads the intact parts of a damaged segment, including those that follow the damage.
 import { SYNC_BYTES } from '../../../codecs/bytes/avro-container.js';
 import { ValueError } from '../../../codecs/bytes/value-error.js';
 import { readFrame, type Frame } from '../../format/frame.js';
@@ -49,8 +49,8 @@ export function intactFrames(bytes: Buffer, { size, syncMarker }: SegmentHeader)
 }
 
 /**
- * Finds the original of a damaged header, if the given fields are right but for the fsync policy and `isKept`. The
- * sync marker proves it: it is derived from the header, and ends every block.
+ * Reconstructs a damaged header from `fields` by trying each fsync policy and value of `isKept`. A candidate is right
+ * if the file contains its sync marker, which is derived from the header and ends every block.
  */
 export function originalHeader(bytes: Buffer, fields: SegmentHeaderFields): SegmentHeader | undefined {
   return (['always', 'timed', 'never'] as const)

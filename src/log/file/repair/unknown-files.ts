@@ -36,7 +36,7 @@ async function checkSnapshot(host: Host, path: string, offset: number): Promise<
   if (bytes === undefined) return;
   const problem = unknownSnapshotFormat(bytes);
   if (problem === undefined) return;
-  // A newer format counts as valid if its checksum matches. If not, it may only have another kind of checksum.
+  // A newer format is valid if its checksum matches. Otherwise refuse the repair: it may use another kind of checksum.
   const { fault } = await runInSlices(host, scanSnapshot(bytes, offset, []));
   if (fault !== undefined) throw damagedError(new NewerFormatError(problem), path, offset);
 }

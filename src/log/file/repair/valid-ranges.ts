@@ -51,7 +51,7 @@ export async function inspectFiles(
       continue;
     }
     const discontinuity = found.part && faultBetween(growing.at(-1)!, found.part.segment);
-    // After a fault, the next segment cannot continue the range; that is no fault of its own.
+    // A segment that follows a fault cannot continue the range, so do not report that gap as a second fault.
     const fault: FileReport['fault'] = (isBroken ? undefined : discontinuity) ?? found.report.fault;
     reports.push({ ...found.report, ...(fault !== undefined && { fault }) });
     if (discontinuity !== undefined || found.part === undefined) growing.push({ parts: [], last: undefined });
@@ -72,7 +72,7 @@ export async function inspectFiles(
   };
 }
 
-/** Of the ranges that a store can be opened from, the one that reaches the newest entry, and of equals the longest. */
+/** Among the ranges from which a store can be opened, picks the one with the newest entry. Ties go to the longest. */
 export function newestRange({ ranges, snapshots }: Inspection, token: string): ValidRange {
   const snapshotsOnly = snapshots.map((offset): ValidRange => ({
     segments: [],

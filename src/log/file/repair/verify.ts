@@ -62,7 +62,7 @@ export interface InspectedLog {
 
 /** Verifies a log whose files an erasure or an update may replace meanwhile. @throws (rejects) `LogRefused` */
 export function verifyLiveLog(host: Host, dir: string, codecs: readonly ByteCodec[]): Promise<LogReport> {
-  // What cannot be read is left to the report.
+  // Do not throw on read errors here: the report lists them.
   const identify = () => contentsId(host.disk, dir).catch(messageOf);
   return retryReading(host, dir, async () => {
     const contents = await identify();
@@ -71,7 +71,7 @@ export function verifyLiveLog(host: Host, dir: string, codecs: readonly ByteCode
     return contents === (await identify()) ? { value } : undefined;
   }).catch(async (error: unknown) => {
     checkAccess(dir, error);
-    // After an interrupted erasure or repair, the report says what the folder has.
+    // If an erasure or repair was interrupted, report on the files as they are instead of failing.
     if (!isReplacing(await host.disk.list(dir).catch(() => []))) throw error;
     return verifyFileLog(host, dir, codecs);
   });
@@ -161,12 +161,12 @@ function skippedRows({ file, isChecksumOnly }: FileReport): readonly Skipped[] {
   return isChecksumOnly === true ? [{ reason: 'UnknownFormat', message, name: file }] : [];
 }
 
-/** The offset of the first entry. It goes by the names, since a writer may remove files. */
+/** The offset of the first entry. It is taken from the file names, since a writer may remove the files meanwhile. */
 function firstOffset({ segments, start }: LogFiles): number {
   return segments[0]?.[0] ?? (start?.offset ?? 0) + 1;
 }
 
-/** Describes what a store lacks before the first entry. */
+/** Describes the missing base state of a log that starts after offset 1 and has no snapshot to start from. */
 function missingStart(files: LogFiles, range: ValidRange): readonly string[] {
   const before = firstOffset(files) - 1;
   if (before <= 0 || files.snapshots.some(([offset]) => offset >= before)) return [];

@@ -42,7 +42,7 @@ export class FolderIndexes {
   /** Removes the index files that do not match the segments: they may have keys that were erased. */
   async removeOthers(disk: Disk, dir: string, names: readonly string[], segments: readonly Segment[]): Promise<void> {
     const sizes = new Map(segments.map(({ base, size }) => [base, size]));
-    // Recovery can have cut off entries.
+    // Also remove indexes that cover more than their segment, which recovery may have truncated.
     const others = indexesIn(names).filter(
       ([base, name]) => (this.#heads.get(name)?.extent.size ?? Infinity) > (sizes.get(base) ?? 0),
     );

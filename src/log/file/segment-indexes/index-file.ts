@@ -12,7 +12,7 @@ const PAGE_BYTES = PAGE_PAIRS * PAIR_BYTES;
 /** The most pages per read. */
 const PAGES_PER_READ = 2 ** 9;
 
-/** Most lookups read one page or two. */
+/** A reusable read buffer of two pages, which is enough for most lookups. */
 const SCRATCH = new Uint8Array(2 * PAGE_BYTES);
 
 /** The saved index of a segment. Its methods throw a `ValueError` `Damaged`, or the errors of the disk. */
@@ -24,7 +24,7 @@ export class IndexFile {
   readonly #directoryAt: number;
   #positions: Float64Array | undefined;
   #directory: Uint32Array | undefined;
-  /** For each page, its first entry plus 1, once a search has read it. */
+  /** Caches the first entry number of each page, plus 1. A 0 means that it has not been read yet. */
   #firstEntries: Uint32Array | undefined;
 
   constructor(files: OpenFiles, name: string, head: StoredHead) {
@@ -70,7 +70,11 @@ export class IndexFile {
     return found;
   }
 
-  /** The first page that can have a key with an entry from this one on. @param end the page after those of the key */
+  /**
+   * The first page that can list `key` with an entry number of at least `entry`.
+   *
+   * @param end the page after those of the key
+   */
   #firstPage(key: number, entry: number, end: number): number {
     const start = pairsUpTo(this.#loadDirectory(), key - 1);
     const next = entry === 0 ? start : binarySearch(start, end, (page) => this.#firstEntryOf(page) >= entry);
@@ -131,7 +135,7 @@ export interface IndexContent extends Pick<StoredHead, 'erasure' | 'source' | 'e
   readonly postings: Uint32Array;
 }
 
-/** The parts of an index file. */
+/** Encodes an index file, as a list of chunks. */
 export function* encodeIndex(content: IndexContent, pacer: Pacer): Steps<readonly Uint8Array[]> {
   const pairs = yield* sortByKey(content.postings, pacer);
   const positions = bytesOf(content.positions);

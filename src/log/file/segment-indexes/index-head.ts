@@ -15,12 +15,12 @@ const CRC_BYTES = 4;
 const FIRST_READ_BYTES = 2 ** 12;
 const HEAD_BYTES_MAX = 2 ** 24;
 
-/** The keys that an index has: 1 for those of rows and streams, 2 for those of tables, too. */
+/** The version of the key set: 1 indexes rows and streams, and 2 also indexes tables. */
 export const KEYS_VERSION = 2;
 
 /** The size of a pair of an offset and a position. */
 export const POSITION_BYTES = 16;
-/** The size of a key with an entry, and of a pair of the directory: the first key of a page, and its checksum. */
+/** The size of a (key, entry) pair, and also of a directory item: a page's first key and its checksum. */
 export const PAIR_BYTES = 8;
 /** Pairs of a key and an entry per page. A lookup reads and verifies whole pages. */
 export const PAGE_PAIRS = 64;
@@ -50,13 +50,13 @@ export interface IndexHead {
 export interface StoredHead extends IndexHead {
   /** The length of the head in the file. */
   readonly bytes: number;
-  /** From the trailer. */
+  /** The file's `KEYS_VERSION`, read from its trailer. */
   readonly keysVersion: number;
 }
 
 /**
- * The end of an index file. memoir 0.4 does not read it, and leaves it out when it extends a file. In the head, it
- * would change the length of what 0.4 overwrites at an erasure.
+ * Encodes the trailer, which stores the keys version. memoir 0.4 ignores it, and drops it when it extends the file. The
+ * version cannot go in the head, because 0.4 overwrites the head in place, in its own layout, during an erasure.
  */
 export function encodeTrailer(keysVersion: number): Uint8Array {
   const to = new ByteWriter();
@@ -134,7 +134,7 @@ export function matchingHead(files: OpenFiles, name: string, segment: string, er
     const { size } = head.extent;
     if (head.erasure >= erasure && equalBytes(files.read(segment, size - TAIL_BYTES, size), head.tail)) return head;
   } catch {
-    // The segment is read instead, which reports faults of its own.
+    // Ignore an unreadable index. The caller reads the segment instead, and reports any faults in that.
   }
   files.forget(name);
   return undefined;

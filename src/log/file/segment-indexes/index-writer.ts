@@ -25,7 +25,7 @@ const CLOSING_BYTES_MIN = 2 ** 18;
 const CLOSING_BYTES_MAX = 2 ** 23;
 
 export interface IndexWriterParts extends IndexedSegmentsParts {
-  /** Makes the entries durable: an index must not have more than a crash leaves. */
+  /** Syncs the log, so that a saved index never covers entries that a crash could lose. */
   readonly syncLog: () => Promise<void>;
 }
 
@@ -53,7 +53,7 @@ export class IndexWriter {
     };
   }
 
-  /** Call when the store is open. If opening fails, nothing has been written. */
+  /** Starts indexing. Call only once the store is open, so that a failed open writes no index files. */
   begin(): void {
     this.#hasBegun = true;
     this.#start();
@@ -86,7 +86,7 @@ export class IndexWriter {
     });
   }
 
-  /** Ends the work. @param saves true to save what a short time allows, so that the log opens faster */
+  /** Stops indexing. @param saves true to save what a short time allows, so that the log opens faster */
   async close(saves: boolean): Promise<void> {
     this.#isClosed = true;
     await this.#queue.whenIdle();
@@ -145,7 +145,7 @@ export class IndexWriter {
   async #save(segment: Segment, index: SegmentIndex, pacer: Pacer, isClosing = false): Promise<void> {
     const { host, dir, list, syncLog } = this.#parts;
     const { erasure } = list;
-    // Closing has no time to read a whole segment.
+    // Do not rebuild an outdated index while closing: reading the whole segment would take too long.
     const chunks = await runSteps(index.isOutdated && !isClosing ? index.rebuild(pacer) : index.encode(pacer));
     await this.#queue.run(async () => {
       const isOvertaken = erasure !== list.erasure || !list.all.includes(segment) || this.#isClosed !== isClosing;
@@ -178,7 +178,7 @@ export class IndexWriter {
     }
   }
 
-  /** Reports a failure, unless the segment was removed or replaced while it was read. Readers index it themselves. */
+  /** Leaves a segment for readers to index. Reports the error, unless the segment was removed or replaced. */
   async #giveUp(segment: Segment, error: unknown): Promise<void> {
     const { dir, list, indexer } = this.#parts;
     this.#done.add(segment);
@@ -186,7 +186,7 @@ export class IndexWriter {
     if (list.all.includes(segment)) indexer.onError(damagedError(error, `${dir}/${segment.name}`, segment.base));
   }
 
-  /** If this fails, the index is built again when the log is next opened. */
+  /** Writes the newest erasure into an index file's head. On failure, the index is rebuilt at the next open. */
   async #recordErasure({ name, head }: SegmentIndex): Promise<void> {
     const { host, dir, list } = this.#parts;
     if (head === undefined) return;

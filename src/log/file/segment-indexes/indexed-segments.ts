@@ -42,7 +42,7 @@ export interface IndexedSegment {
 export class IndexedSegments implements IndexedLog {
   readonly files: OpenFiles;
   readonly #parts: IndexedSegmentsParts;
-  /** By the segments of the list. */
+  /** Keyed by the `Segment` objects of the segment list. */
   readonly #known = new WeakMap<Segment, IndexedSegment>();
   /** What reads of entries have loaded from index files since the last release. */
   #loadedBytes = 0;
@@ -112,7 +112,7 @@ export class IndexedSegments implements IndexedLog {
     return [...offsets].sort((a, b) => a - b).slice(0, limit);
   }
 
-  /** Frees the indexes of a segment if others have used up the memory. Returns the size of what remains. */
+  /** Drops a segment's cached indexes if they would exceed the cache limit. Returns the bytes that stay cached. */
   #keepCached(segment: Segment, usedBytes: number): number {
     const { written, migrated } = this.of(segment);
     const bytes = written.cachedBytes + (migrated?.cachedBytes ?? 0);

@@ -49,14 +49,14 @@ export class OpenFiles {
     }
   }
 
-  /** Call when a file was replaced or removed: while it is open, its old content is read, and takes space. */
+  /** Closes a cached handle. Call after replacing or removing the file: the handle keeps its old content alive. */
   forget(name: string): void {
     const file = this.#open.get(name);
     this.#open.delete(name);
     try {
       file?.close();
     } catch {
-      // It was only read, so nothing is lost.
+      // Ignore a failure to close: the file was only read, so nothing is lost.
     }
   }
 
@@ -71,7 +71,7 @@ export class OpenFiles {
   }
 
   #add(name: string): SyncDiskFile {
-    // A search visits all files in the same order. Evicting the oldest file would make every lookup a miss.
+    // Evict the newest file. Searches visit files in the same order, so evicting the oldest would always miss.
     if (this.#open.size === OPEN_FILES_MAX) this.forget([...this.#open.keys()].at(-1)!);
     const file = this.#disk.open(this.pathOf(name), 'read');
     this.#open.set(name, file);

@@ -22,7 +22,7 @@ export function rescanSegment(files: OpenFiles, known: Segment): Segment | undef
     }
     return segment.header.lineage === known.header.lineage ? segment : undefined;
   } catch {
-    // The caller reports what it has found wrong.
+    // Ignore this error: the caller reports the one that caused the rescan.
     return undefined;
   }
 }

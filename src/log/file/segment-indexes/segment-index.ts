@@ -28,7 +28,7 @@ export class SegmentIndex {
   readonly #parts: SegmentIndexParts;
   #file: IndexFile | undefined;
   #builder: IndexBuilder;
-  /** The head of the file that could not be read last. */
+  /** The head of the last index file that could not be read, so that it is not loaded again. */
   #damaged: StoredHead | undefined;
 
   constructor(parts: SegmentIndexParts) {
@@ -93,7 +93,7 @@ export class SegmentIndex {
     }
   }
 
-  /** The offsets of the entries with these keys, in any order. Those that the limit allows are among them. */
+  /** The offsets of entries with these keys, in any order. Includes at least the first `limit` matches. */
   *find(keys: readonly number[], search: KeySearch, pacer: Pacer): Steps<number[]> {
     const { base } = this.#parts.segment;
     const range = entryRange(search, base);
@@ -104,7 +104,7 @@ export class SegmentIndex {
       yield* this.indexUpTo(search.to, pacer);
       entries = search.isForTables === true && this.isOutdated ? this.#allInFile(range) : this.#findInFile(keys, range);
     }
-    // The builder has later entries. With several keys, an entry can be there twice.
+    // Add the newer, unsaved entries unless the limit is certainly reached: `entries` may list an entry once per key.
     if (entries.length < range.limit * keys.length)
       for (const key of keys) entries = entries.concat(this.#builder.postings.find(key, range));
     return entries.map((entry) => base + entry);
@@ -117,7 +117,7 @@ export class SegmentIndex {
     while (this.#builder.end.last.offset < last) yield* this.#builder.indexUpTo(last, pacer);
   }
 
-  /** The parts of a file with all that is indexed; undefined if there is nothing new, or the old file is damaged. */
+  /** Encodes the saved and the new entries as one index file. Undefined if nothing is new or the file is damaged. */
   *encode(pacer: Pacer): Steps<readonly Uint8Array[] | undefined> {
     const file = this.#file;
     const builder = this.#builder;
@@ -130,7 +130,7 @@ export class SegmentIndex {
     return yield* this.#encode(saved, builder, file?.head.keysVersion ?? KEYS_VERSION, pacer);
   }
 
-  /** The parts of a file that is built from the whole segment. The present one stays in use meanwhile. */
+  /** Encodes a new index file from the whole segment. The current file stays in use meanwhile. */
   *rebuild(pacer: Pacer): Steps<readonly Uint8Array[] | undefined> {
     const builder = new IndexBuilder(this.#parts, undefined);
     yield* builder.indexUpTo(this.#parts.segment.last.offset, pacer);
@@ -191,7 +191,7 @@ export class SegmentIndex {
     return [...offsetsIn({ from, to: Math.min(to, last, from + limit - 1) })];
   }
 
-  /** The file is damaged, or the writer has replaced it. */
+  /** Drops an unreadable index file. Loads its replacement if the writer saved one, or else calls `onDamage`. */
   #dropFile(): undefined {
     this.#damaged = this.head;
     this.#use(undefined);

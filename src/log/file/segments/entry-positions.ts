@@ -24,7 +24,7 @@ export function pairsUpTo(positions: Positions, offset: number): number {
 const SPAN_BYTES_MAX = 2 ** 20;
 
 /**
- * The range that has the entry `first`, and those up to `last` as far as its size allows.
+ * The byte range that contains entry `first`, and the following entries up to `last` or the size limit.
  *
  * @param end the position after the last entry that `positions` cover
  */

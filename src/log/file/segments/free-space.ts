@@ -16,11 +16,11 @@ export const SECTOR_BYTES = 512;
 /** The largest block that is written over free space. With larger ones, it costs too much to write all bytes twice. */
 export const OVERWRITE_BYTES_MAX = 2 ** 15;
 
-/** The bytes at the beginning that identify free space, at most: count, size and `MARK`. */
+/** The maximum size of the prefix that identifies free space: block count, block size and `MARK`. */
 export const FREE_SPACE_HEAD_BYTES = 6 + MARK.length;
 export const FREE_SPACE_BYTES_MIN = FREE_SPACE_HEAD_BYTES + SYNC_BYTES;
 
-/** The first bytes of free space of this length, less than 128 MiB. All others are zeros, up to the sync marker. */
+/** Encodes the prefix for `length` bytes of free space (under 128 MiB). The rest is zeros, then the sync marker. */
 export function freeSpaceHead(length: number): Uint8Array {
   // A size of four or five bytes leaves an even number of remaining bytes.
   const sizeBytes = length % 2 === 0 ? 5 : 4;
@@ -39,7 +39,7 @@ export function isFreeSpace(bytes: Uint8Array, at: number): boolean {
   return MARK.every((byte, i) => bytes[from + 1 + i] === byte);
 }
 
-/** Whether free space of some length has this byte at this distance from its beginning, before its sync marker. */
+/** Whether `byte` could occur at position `at` of a free space of any length, not counting its sync marker. */
 export function canBeInFreeSpace(byte: number, at: number): boolean {
   if (at === 0 || at >= FREE_SPACE_HEAD_BYTES) return byte === 0;
   // `MARK` begins at byte 5 or 6, so bytes 7 to 19 are always its 0x80s. The rest of the head depends on the length.

@@ -22,7 +22,7 @@ export interface NextEntry {
   /** As in the header. */
   readonly isKept: boolean;
   readonly retain: string | undefined;
-  /** Only for the first segment of a folder. The others inherit it. */
+  /** The newest erasure. Needed only for the first segment of a folder, since later segments inherit it. */
   readonly erasure?: number;
 }
 
@@ -38,9 +38,9 @@ export function nextSegment(newest: Segment | undefined, isFull: boolean, entry:
 }
 
 /**
- * Adds an empty segment of format 2 to a log of format 1 whose files are about to be replaced. If this process dies
- * before all of them are, a release that knows only format 1 would ignore the new ones, and append to the old ones,
- * which are then lost.
+ * Adds an empty segment of format 2, so that memoir versions that know only format 1 refuse the log. Call before
+ * replacing its files: after a crash midway, such a version would append to the old files, and those appends would be
+ * lost.
  */
 export async function endFormat1(disk: Disk, dir: string, entry: NextEntry): Promise<void> {
   const { name, header } = nextSegment(undefined, false, entry);

@@ -18,7 +18,7 @@ export function isNoSpace(error: unknown): boolean {
   return NO_SPACE.some((code) => hasCode(error, code));
 }
 
-/** Free space is made after this many small blocks in a row. */
+/** Free space is preallocated after this many small blocks in a row. */
 const SMALL_BLOCKS = 4;
 
 /**
@@ -47,8 +47,8 @@ export class SegmentFile {
   }
 
   /**
-   * Writes a block at a position, where the entries before it end. Makes free space only where a write also syncs, on
-   * Linux, since that is where it was measured to help.
+   * Writes a block at `at`, the end of the existing entries. Preallocates free space only for write-through files
+   * (Linux), the case in which it was measured to help.
    *
    * @param mayBlock whether a write over free space may block the event loop
    */

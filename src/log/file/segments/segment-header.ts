@@ -42,7 +42,7 @@ export interface SegmentHeader extends SegmentHeaderFields {
 export const SEGMENT_FORMAT = '2';
 /** The format of all segments since the first erasure. The digests of its entries are salted. */
 export const SALTED_FORMAT = '3';
-/** The format numbers that replace 2 and 3 if the store has streams as state. The byte layout is the same. */
+/** The format numbers that replace 2 and 3 if the store keeps event streams in its state. The layout is the same. */
 const WITH_STREAMS: Readonly<Record<string, string>> = { [SEGMENT_FORMAT]: '4', [SALTED_FORMAT]: '5' };
 /** The format numbers if the entries need their schema history, with or without streams as state. */
 const WITH_IDS: Readonly<Record<string, string>> = { [SEGMENT_FORMAT]: '6', [SALTED_FORMAT]: '7' };
@@ -104,7 +104,7 @@ function formatName({ format, schema }: SegmentHeaderFields): string {
 /** The fields that all entries of a segment share. */
 type SharedFields = Pick<SegmentHeaderFields, 'format' | 'lineage' | 'policy' | 'schema' | 'isKept' | 'retain'>;
 
-/** True if entries of a segment with the one header can be appended to a segment with the other. */
+/** True if entries that need the header fields `next` can be appended to a segment with the fields `present`. */
 export function canContinue(present: SharedFields, next: SharedFields): boolean {
   return (
     present.format === next.format &&

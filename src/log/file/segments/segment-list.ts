@@ -88,7 +88,7 @@ export class SegmentList {
     return this.#segments.findLast(({ base }) => base <= offset)!;
   }
 
-  /** True if the newest segment is large enough to start another one: there are never many small ones. */
+  /** True if the newest segment is large enough to start a new one. The threshold avoids many small segments. */
   get isNewestLarge(): boolean {
     const bytes = this.#segments.reduce((sum, { size }) => sum + size, 0);
     return this.newest !== undefined && this.newest.size >= Math.max(LARGE_BYTES_MIN, bytes * LARGE_SHARE);

@@ -6,7 +6,7 @@ import { readRange } from '../files/atomic-write.js';
 import { FREE_SPACE_HEAD_BYTES, isFreeSpace } from './free-space.js';
 
 const CHUNK_BYTES = 2 ** 20;
-/** The bytes that tell the size of a block, two numbers of at most ten bytes, or that there is free space. */
+/** The bytes needed to read a block's count and size (up to ten bytes each), or to recognize free space. */
 const HEAD_BYTES = Math.max(20, FREE_SPACE_HEAD_BYTES);
 
 /** A fault in a segment, at a position in the file. */
@@ -105,7 +105,7 @@ export class SegmentReader {
     } catch (cause) {
       throw new SegmentError('cannot be read', from, cause);
     }
-    // A running writer may have removed free space: the blocks before it are complete.
+    // Accept a short read that still covers the next block: a running writer may have truncated free space.
     if (bytes.length < Math.min(this.#needed, to - from))
       throw new SegmentError('became shorter while it was read', from + bytes.length);
     this.#base = from;

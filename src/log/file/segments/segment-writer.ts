@@ -22,7 +22,7 @@ import { isNoSpace, SegmentFile } from './segment-file.js';
 import { saltFor, type Salt } from './segment-header.js';
 import type { Segment } from './segment.js';
 
-/** How long appends may go to a file that was replaced before one notices it, in ms. */
+/** The interval at which appends check that the segment file has not been replaced, in ms. */
 const REPLACED_MS = 10;
 
 /** The entries of one append, encoded. */
@@ -106,7 +106,7 @@ export class SegmentWriter {
     if (this.isAtPath()) return undefined;
     try {
       if ((yield* settled(this.#disk.identity!(this.path))).inode === this.#inode) return undefined;
-      // Some file systems give a file another inode now and then.
+      // Some file systems reassign inodes, so check whether the file at the path contains the written block.
       const file = yield* settled(this.#disk.open(this.path, 'read'));
       try {
         const written = new Uint8Array(block.length);
@@ -122,8 +122,8 @@ export class SegmentWriter {
   }
 
   /**
-   * A quick check for each append; if it fails, `findLoss` tells why. It looks only now and then whether it is the same
-   * file, since that takes as long as all else that an append does.
+   * Checks quickly, on each append, that the file is still at its path. If not, `findLoss` tells why. Only every
+   * `REPLACED_MS` does it check that the file is the same one, since that doubles the cost of an append.
    */
   isAtPath(): boolean {
     if (this.#inode === undefined) return true;
@@ -137,8 +137,8 @@ export class SegmentWriter {
   /** Removes what a failed write left; returns true if that is certain. */
   *undoWrite(cause: unknown): Steps<boolean> {
     this.#blocks.forgetFreeSpace();
-    // Other errors may be those of the sync, and later ones may report success without having written anything. XFS
-    // passes on what the device reports, such as ENODATA or ETIMEDOUT: see `blk_errors` in Linux.
+    // With write-through, any error but a full disk may be a failed sync, after which syncs may falsely report success.
+    // XFS passes on device errors, such as ENODATA or ETIMEDOUT: see `blk_errors` in Linux.
     if (this.writesThrough && !isNoSpace(cause)) return false;
     try {
       yield* settled(this.#file.truncate(this.segment.size));

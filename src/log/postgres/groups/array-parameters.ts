@@ -20,8 +20,8 @@ export function byteaArray(elements: readonly Uint8Array[]): Buffer {
 }
 
 /**
- * The rows of some arrays. Subqueries hide their length from the planner: with thousands of rows, the estimated cost
- * would exceed `jit_above_cost`, and the server would compile the statement each time ("When to JIT?" in the manual).
+ * Builds an `unnest` call. Subqueries hide the array lengths from the planner: with thousands of rows, the estimated
+ * cost would exceed `jit_above_cost`, and the server would compile every statement ("When to JIT?" in the manual).
  */
 export function unnest(...arrays: readonly string[]): string {
   return `unnest(${arrays.map((array) => `(select ${array})`).join(', ')})`;

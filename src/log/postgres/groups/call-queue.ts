@@ -14,9 +14,9 @@ const STATEMENTS_MAX = 2;
 export interface GroupStatement<R, A> {
   /** Whether a call runs alone if no other one is waiting. */
   readonly skipsSingle?: boolean;
-  /** From this number of calls on, an idle queue sends two halves, so that the server and the process overlap. */
+  /** An idle queue splits this many calls or more into two statements, so that client and server work in parallel. */
   readonly splitFrom?: number;
-  /** How much of a statement a request takes, between 0 and 1. */
+  /** The fraction of a statement's capacity that a request uses, between 0 and 1. */
   shareOf(request: R): number;
   /** Returns an answer for each request; undefined for those that it has skipped. */
   run(query: Query, requests: readonly R[]): Promise<readonly (A | undefined)[]>;
@@ -129,7 +129,7 @@ export class CallQueue<R, A> {
         return;
       }
       rejectAll(group, error, isUncertain);
-      // A long queue must not keep the waiting calls beyond their time limits.
+      // Fail the queued calls too, so that a long queue does not hold them beyond their time limits.
       rejectAll(this.#waiting.splice(0), error, false);
     }
   }

@@ -5,7 +5,7 @@ import type { LogTables } from '../postgres-tables.js';
 import { byteaArray, unnest } from './array-parameters.js';
 import type { GroupStatement } from './call-queue.js';
 
-/** An idle store makes three requests at each tick. */
+/** The maximum number of reads per statement. An idle store makes three at each tick. */
 const READS_MAX = 15_000;
 
 /** Larger values are skipped. */
@@ -21,7 +21,7 @@ export type ReadRequest = { readonly log: string } & (
 /** False for a value that does not exist. */
 export type ReadAnswer = Uint8Array | boolean;
 
-/** The reads that idle stores repeat. There are no rows for the usual answers: no value, a match, and no new block. */
+/** Combines the periodic reads of idle stores. The usual results (no value, a match, no new block) return no rows. */
 export function groupReads({ blocks, values }: LogTables): GroupStatement<ReadRequest, ReadAnswer> {
   // With `limit`, each subquery stays a lookup by the primary key. A join could be planned as a scan.
   const text = `select 'get', place, case when length(value) <= ${VALUE_BYTES} then encode(value, 'base64') end

@@ -10,7 +10,7 @@ import type { GroupStatement } from './call-queue.js';
 export const GROUPED_BLOCK_BYTES = 2 ** 17;
 export const GROUPED_VALUE_BYTES = 128;
 
-/** A statement ends with this number of blocks, or with the block that takes it to this size. */
+/** A statement is full once it reaches this many blocks, or this many bytes. */
 const APPENDS_MAX = 500;
 const APPEND_BYTES = 2 ** 20;
 
@@ -41,7 +41,7 @@ const APPENDED: AppendAnswer = { found: undefined };
  * deadlock with one.
  */
 export function groupAppends({ blocks }: LogTables): GroupStatement<AppendRequest, AppendAnswer> {
-  // The index is looked up because `on conflict` would wait for an erasure that is replacing the block there.
+  // Check for an existing block first: `on conflict` would wait for an erasure that is replacing that block.
   const text = `with added as (
       insert into ${blocks} (log, index, block) select log, index, block
       from unnest($1::text[], $2::bigint[], $3::bytea[], $4::bytea[], $5::text[])
@@ -107,7 +107,7 @@ export function groupPuts({ values }: LogTables): GroupStatement<PutRequest, tru
   };
 }
 
-/** Two stores of a process may write to the same log, but a statement can write a row only once. */
+/** Keeps the first request per key. Two stores may write to one log, but a statement can write a row only once. */
 function firstOfEach<R>(requests: readonly R[], keyOf: (request: R) => string): readonly R[] {
   const keys = new Set<string>();
   return requests.filter((request) => keys.size < keys.add(keyOf(request)).size);

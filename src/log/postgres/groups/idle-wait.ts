@@ -4,7 +4,7 @@ import type { ReadAnswer } from './group-reads.js';
 import type { SharedTables } from './shared-pool.js';
 import type { Ticker } from './ticker.js';
 
-/** A follower expects that the log has not reached an index. */
+/** Adds `reaches`: a follower's poll for the block at `index`, which it expects not to exist yet. */
 export type PostgresIdleCall = IdleCall | { readonly kind: 'reaches'; readonly index: number };
 
 export interface IdleLog {
@@ -40,7 +40,7 @@ export class IdleWait {
   end(): void {
     this.#isEnded = true;
     this.#cancelTick();
-    // The caller's next write must not overtake this one.
+    // If a `put` is in flight, end only after it has finished, so that the caller's next write cannot overtake it.
     if (this.#call?.kind !== 'put') this.#onEnd();
   }
 

@@ -11,7 +11,7 @@ import { groupReads, type ReadAnswer, type ReadRequest } from './group-reads.js'
 import { groupAppends, groupPuts, type AppendAnswer, type AppendRequest, type PutRequest } from './group-writes.js';
 import { Ticker } from './ticker.js';
 
-/** What the logs of a pool share that have the same schema and time limit. */
+/** The state shared by those logs of a pool that have the same PostgreSQL schema and time limit. */
 export interface SharedTables {
   readonly tables: LogTables;
   readonly durability: LogCaps['durability'];
@@ -29,7 +29,7 @@ interface LogGroup {
 
 const pools = new WeakMap<pg.Pool, SharedPool>();
 
-/** What the open logs of a pool share. It ends with the last of them. */
+/** The resources shared by the open logs of a pool. They are released when the last log closes. */
 export class SharedPool {
   readonly listener: AppendListener;
   readonly ticker = new Ticker();
@@ -42,7 +42,7 @@ export class SharedPool {
     pools.set(pool, this);
   }
 
-  /** Call `join` at once. */
+  /** Returns the `SharedPool` for a pool, and creates it if needed. Call `join` on it immediately. */
   static of(pool: pg.Pool): SharedPool {
     return pools.get(pool) ?? new SharedPool(pool);
   }

@@ -10,7 +10,7 @@ interface Tick {
 export class Ticker {
   /** By the time at which they are due. */
   readonly #ticks = new Map<number, Tick>();
-  /** A timer may fire a little early. */
+  /** The due time of the last tick. A timer may fire slightly early, so the clock may still be before this time. */
   #reached = 0;
 
   /** Calls `act` when the clock reaches the next multiple of a period. Returns a function that cancels the call. */

@@ -34,7 +34,7 @@ export function findLogs(connectionString: string): Promise<FoundLogs> {
     for (const [schema] of schemas) {
       if (forbidden.includes(schema)) continue;
       const { blocks } = tablesIn(schema);
-      // One step in the index for each log, where `distinct` would read all blocks.
+      // A loose index scan, with one lookup per log. `select distinct` would read all blocks.
       const names = await query(`with recursive logs (name) as (
           select min(log) from ${blocks}
           union all select (select min(log) from ${blocks} where log > name) from logs where name is not null)

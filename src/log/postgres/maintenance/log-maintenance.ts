@@ -65,7 +65,7 @@ export class LogMaintenance {
     return this.#read((log, store) => summarizeBlocks(store, log));
   }
 
-  /** In bytes. It takes a scan of the log's rows. */
+  /** The size of the log in bytes. Scans all of the log's rows. */
   size(): Promise<number> {
     return this.#read((_, store) => store.size());
   }

@@ -9,7 +9,7 @@ import { postgresError } from '../postgres-errors.js';
 const CONNECT_MS = 10_000;
 const STATEMENT_MS = 120_000;
 
-/** Verifying a large snapshot takes time between two statements. After this long, the client is taken to be gone. */
+/** Raises the idle timeout of a transaction, since verifying a large snapshot takes time between two statements. */
 export const ALLOW_PAUSES = `set local idle_in_transaction_session_timeout = '10min'`;
 
 /**
@@ -41,7 +41,7 @@ export async function withPooledConnection<A>(client: PostgresClient, work: (que
   }
 }
 
-/** `pg` deprecates sending a statement while another one runs. */
+/** Serializes queries, because `pg` deprecates sending a statement while another one runs. */
 function inOrder(query: Query): Query {
   const queue = new SerialQueue();
   return async (text, values) => {
@@ -60,7 +60,7 @@ async function connect(connectionString: string): Promise<pg.Client> {
     query_timeout: STATEMENT_MS,
     fallback_application_name: 'memoir',
   });
-  // The next statement fails, too.
+  // Ignore connection errors here: they also make the next statement fail.
   client.on('error', () => undefined);
   try {
     await client.connect();

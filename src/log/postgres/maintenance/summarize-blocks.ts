@@ -9,7 +9,7 @@ import type { WrittenSchema } from '../../byte-log.js';
 import { HISTORY_NOTE } from '../../format/schema-notes.js';
 import type { TransactionStore } from './transaction-store.js';
 
-/** What a few blocks say about a log. */
+/** A summary of a log, computed from only a few of its blocks. */
 export interface BlocksSummary {
   readonly lineage: string;
   readonly floor: number;
@@ -51,8 +51,8 @@ export async function summarizeBlocks(store: TransactionStore, log: BlockReader)
 }
 
 /**
- * The blocks at which the schema changes, by bisection. It misses a schema between two blocks with the same one, but
- * the history in the later one describes that, too.
+ * Finds the blocks at which the schema changes, by bisection. It misses a change that is reverted between two sampled
+ * blocks, but the later block's schema history describes that change too.
  */
 async function schemaChanges(store: TransactionStore, low: Block, high: Block): Promise<readonly Block[]> {
   if (low.schema === high.schema) return [];

@@ -63,7 +63,7 @@ export class TransactionStore extends LogStatements implements BlockStore {
     return Number(row![0]) + Number(row![1]);
   }
 
-  /** Undefined unless this is one of many stores, whose logs are named `<set>/<id>`. */
+  /** The releases of this tenant's set of stores. Undefined unless the log has a tenant's name, `<set>/<id>`. */
   async releasesOfSet(): Promise<SetReleases | undefined> {
     const { values, name } = this.#place;
     const set = /^(.+)\/[\da-f]{32}$/.exec(name)?.[1];

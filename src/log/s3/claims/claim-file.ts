@@ -8,13 +8,13 @@ import { encodeJson } from '../blobs.js';
 export interface ClaimFile {
   /** A random id, by which a claim names the folder. */
   readonly folder: string;
-  /** The offset of a clean end, until the folder has the claim again. Another folder may have continued from there. */
+  /** The offset at the last clean close, kept until the claim is retaken. Another folder may have continued from it. */
   readonly closedAt?: number;
   /** True if the backup has refused the folder at their last contact. */
   readonly isRefused?: true;
 }
 
-/** A folder with a damaged file gets a new id, and waits for its own claim to lapse. */
+/** Undefined if the file is missing or damaged. The folder then gets a new id, and waits for its old claim to lapse. */
 export async function readClaimFile(disk: Disk, dir: string): Promise<ClaimFile | undefined> {
   const text = new TextDecoder().decode(await readIfExists(disk, `${dir}/${CLAIM_FILE}`));
   const file = parseOrUndefined(text) as Partial<ClaimFile> | null | undefined;

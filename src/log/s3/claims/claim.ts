@@ -13,12 +13,12 @@ export interface ClaimSettings extends HeadSettings {
   /** The id of the data folder. */
   readonly folder: string;
   readonly takeoverMs: number;
-  /** The state with which the folder takes the claim from a head. Rejects if it does not continue that backup. */
+  /** Returns the backup state to write when taking the claim. Rejects if the folder does not continue the backup. */
   readonly stateAfter: (head: Commit | undefined) => Promise<BackupState>;
   readonly onLost: (error: MemoirError) => void;
 }
 
-/** A tick renews the claim unless the head was written since the previous one. So four renewals can fail. */
+/** Renewal ticks per `takeoverMs`, so four can fail. A tick is skipped if the head was written since the last one. */
 const TICKS_PER_TAKEOVER = 6;
 
 /** One process's claim on a backup. */
@@ -54,7 +54,7 @@ export class Claim implements HeadAccess {
     await this.#queue.run(() => this.#take(head, state));
   }
 
-  /** A program that has started during an outage takes its claim here. @throws (rejects) `LineageChanged` */
+  /** Reads the head. Also takes the claim if the store opened during an outage. @throws (rejects) `LineageChanged` */
   read(): Promise<Commit> {
     return this.#queue.run(() => this.#ownHead());
   }
@@ -67,13 +67,13 @@ export class Claim implements HeadAccess {
     });
   }
 
-  /** Lets the next program start without a wait. Can be repeated after a failure. */
+  /** Releases the claim, so that the next process can start without waiting. Can be retried after a failure. */
   async release(end: NonNullable<StoredClaim['end']>): Promise<void> {
     this.stopRenewing();
     try {
       await this.#replace((head) => writeClaim(this.#settings.store, head, { ...this.#describe(), end }));
     } catch (error) {
-      // An earlier attempt may have succeeded, and a successor has then taken the claim.
+      // Ignore a lost claim: an earlier attempt may have released it, and a successor may have taken it since.
       if (error !== this.#loss) throw error;
     }
   }
@@ -139,7 +139,7 @@ export class Claim implements HeadAccess {
     try {
       await this.#replace((head) => writeClaim(this.#settings.store, head, this.#describe()));
     } catch {
-      // This detects a takeover. The next round reports an outage.
+      // Reread the head to detect a takeover. Ignore errors: the next backup round reports an outage.
       await this.read().catch(() => undefined);
     }
   }

@@ -35,7 +35,7 @@ import { checkEnvironment, endOfGeneration, forkLineage, isHandover, stateAfter 
 export interface ClaimedFolderSettings extends BackupSettings, Omit<LoopSettings, 'round' | 'isRetried'> {
   readonly log: FileLogSettings;
   readonly takeoverMs: number;
-  /** Ends the opening, until it begins to take the claim. */
+  /** Aborts opening the folder. It has no effect once the process has begun to take the claim. */
   readonly signal: Abort | undefined;
   /** Fails the running requests to the bucket, and all later ones. */
   readonly disconnect: () => void;
@@ -66,7 +66,7 @@ export class ClaimedFolder {
     this.loop = new BackupLoop({
       ...settings,
       round: () => this.#round(),
-      // Even a deleted bucket is only an outage to a program that has its data.
+      // Retry all refusals: the store has its data locally, so even a deleted bucket counts as an outage.
       isRetried: (error) => isRefusal(error) || isTransient(error),
       onEnd: (error) => this.#fence(error),
     });
@@ -79,7 +79,7 @@ export class ClaimedFolder {
     const hasFiles = file !== undefined && !isUnfinishedCopy(await listIfExists(host.disk, dir));
     const isEmpty = !(await hasData(host.disk, dir)) && !hasFiles;
     const folder = new ClaimedFolder(settings, file?.folder ?? host.token());
-    // Once it has the claim, the program has to open and close the store to pass it on.
+    // Ignore an abort once the claim is being taken: only opening and closing the store releases it again.
     const stopListening = onAbort(settings.signal, () => {
       if (!folder.#isTaking && !folder.#claim.isTaken) settings.disconnect();
     });
@@ -128,7 +128,7 @@ export class ClaimedFolder {
   async #restore(head: Commit | undefined): Promise<void> {
     const settings = this.#settings;
     const { host, store, dir, lastRoundMs } = settings;
-    // Repeated, because the next download would find the mark of a clean end cleared by a write that had no answer.
+    // Retry just this write. An unanswered attempt may have cleared the clean-end mark, which a new download needs.
     const take = (state: Commit['state']) => retryFor(host, lastRoundMs, () => this.#take(head, state), isRefusal);
     await this.#claim.prepare();
     if (head === undefined || !hasBatches(head.state)) return take(await stateAfter(settings, head));
@@ -171,7 +171,7 @@ export class ClaimedFolder {
     const { folder } = this.#file;
     await this.#note({ ...(await readClaimFile(host.disk, dir)), folder });
     let log = recovered;
-    // A successor may have shown its readers batches that this folder lacks.
+    // Start a new lineage after a handover: the successor may have shown its readers batches that this folder lacks.
     const forkIfHandedOver = async (): Promise<void> => {
       if (this.#file.closedAt !== undefined && log === recovered) log = await forkLineage(host, dir, recovered);
     };
@@ -226,7 +226,7 @@ export class ClaimedFolder {
     }
   }
 
-  /** Returns the error for the caller, and keeps a refused folder from starting during an outage. */
+  /** Builds the caller's error. Records a refusal in the folder, so that it cannot start during a bucket outage. */
   async #endWith(error: unknown, log: Pick<ByteLog, 'lineage' | 'head'>): Promise<unknown> {
     if (!(error instanceof MemoirError)) return error;
     const isRefused = error.code === 'LineageChanged';

@@ -1,4 +1,4 @@
-// Which folder may follow which, and under which lineage.
+// Decides whether a folder may take over a backup from another folder, and which lineage its log then gets.
 import { MemoirError, show } from '../../../platform/errors.js';
 import { originOf, positionsFor } from '../../file/backup/copy-contents.js';
 import { filePositionStore } from '../../file/files/file-position-store.js';
@@ -29,8 +29,8 @@ export function isHandover({ environment }: Settings, { claim, state }: Commit):
 }
 
 /**
- * The state with which a folder takes the claim. A restored one begins its generation even if it never writes, or its
- * clean end would pass on the lineage from before the restore.
+ * Returns the backup state to write when a folder takes the claim. A restored folder starts a new generation even if it
+ * never writes. Otherwise a clean close would hand over the lineage from before the restore.
  *
  * @throws (rejects) `LineageChanged` if the folder does not continue the backup
  */
@@ -81,7 +81,7 @@ export async function forkLineage(host: Host, dir: string, log: RecoveredLog): P
   return { ...log, lineage, hasShutdownMarker: true };
 }
 
-/** The last offset that the backup has of a log, if another generation has followed that log's. */
+/** The last backed-up offset of the log with this lineage, if another log has since taken over the backup. */
 export function endOfGeneration(head: Commit | undefined, lineage: string): number | undefined {
   if (head === undefined || isSameLog(head.state.current.lineage, lineage)) return undefined;
   const generations = chainsOf(head.state).flatMap((chain) => chain.generations);
