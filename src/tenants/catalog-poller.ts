@@ -64,7 +64,7 @@ export class CatalogPoller {
       this.#settings.warn('AddressShared', { path: 'address' }, () => sharedAddressMessage(sharedAddress));
     if (deleted.length === 0) this.#reported = undefined;
     for (const slot of cache.openSlots) if (!slot.resident!.claim.isValid()) slot.reclaim();
-    // The answer may be old by now, so the slot asks again whether its store is deleted.
+    // The poll's result may be stale, so `reclaim` asks the catalog again whether the store is deleted.
     for (const name of [...ownerless, ...deleted]) cache.find(name)?.reclaim();
     for (const name of deleted) this.#purge(name);
     this.#due = [...due];

@@ -19,7 +19,7 @@ export interface CatalogReader extends Pick<Catalog, 'list' | 'close'> {
   find(name: string): Promise<Pick<Claim, 'id' | 'log'> | undefined>;
 }
 
-/** The part of a catalog that keeps numbered texts about its releases. A text never changes. */
+/** The part of a catalog that stores its release records, as numbered, immutable strings. */
 export interface ReleaseRecords {
   /** Loads the records from a number on, in any order. */
   load(from: number): Promise<ReadonlyMap<number, string>>;
@@ -28,8 +28,8 @@ export interface ReleaseRecords {
 }
 
 /**
- * Knows which stores exist, which process owns each open one, and when each closed one must wake up. A store that was
- * claimed by a process which has died is due at once.
+ * Tracks which stores exist, which process owns each open one, and when each closed one must wake up. A store whose
+ * owner has died is due to wake up at once.
  *
  * Callers pass checked names, have at most one claim for a name, and do not claim and release it at the same time.
  */
@@ -52,7 +52,7 @@ export interface Catalog {
   /** Claims a store only if it has no owner, and is due at this time. */
   claimDue(name: string, time: number): Promise<Claim | undefined>;
   /**
-   * From now on, the store does not exist for callers, also after a crash. Returns false if there is none.
+   * Durably marks a store as deleted, which hides it from callers. Returns false if there is no such store.
    *
    * @throws (rejects) `LogLocked` while it is being replaced
    */
@@ -80,16 +80,16 @@ export interface Elsewhere {
 
 /** The record that this process has a store open. */
 export interface Claim {
-  /** Differs for a store that another process has deleted and created again. */
+  /** Identifies the store. It changes if another process deletes the store and creates it again. */
   readonly id: string;
   readonly log: LogPlan;
   /** False for a guest, which reads and writes, but leaves effects and requests to the owner. */
   readonly isOwner: boolean;
   /** The wake-up time that the store had before this claim. */
   readonly wakeAtBefore: number;
-  /** False if other processes may take this one for dead. The store must then be claimed again. */
+  /** False if other processes may consider this process dead. The store must then be claimed again. */
   isValid(): boolean;
-  /** Call when the database has gone back in time: it may have lost this claim, or the whole store. */
+  /** Call when the database has reverted to an earlier state: it may have lost this claim, or the whole store. */
   invalidate?(): void;
   /** Makes the owner a guest. Unless another process claims the store, it wakes up at the given time. */
   resign?(wakeAt: number): Promise<void>;
@@ -108,7 +108,7 @@ export interface PollRequest {
   /** Asks for up to `limit` stores that are due at this time. */
   readonly time: number;
   readonly limit: number;
-  /** The number of this process's release. Stores that older ones have left become due, if `limit` is not 0. */
+  /** This process's release number. Stores with work that older releases left become due, unless `limit` is 0. */
   readonly release?: number;
   /** The stores in which this process is a guest. */
   readonly guestIn: readonly string[];

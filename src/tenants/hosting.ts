@@ -27,7 +27,7 @@ export interface ReachOptions {
   readonly isBackground?: boolean;
 }
 
-/** What the server, metrics and tools need of many stores. */
+/** The internal API of `openStores`, for the server, metrics and tools. */
 export interface Hosting {
   /**
    * Holds a store, or says where to forward its requests. The address can be outdated. With `never`, or if the

@@ -98,7 +98,7 @@ export class NamedStores implements Stores<HostedStore>, HasHosting {
     const { copies } = this.#catalog;
     return this.#call(name, async () => {
       checkFolderPath(dir);
-      // Another set has other releases, so the store catches up. One that is refused is copied as it is.
+      // Open the store first to catch up on releases, which the target may not list. If that fails, copy it as it is.
       const { readOnly, releases } = this.#settings;
       if (!readOnly && !releases.order.mayBeScript) (await this.#visit(name).catch(() => undefined))?.release();
       const report = await copies.export(name, dir);
@@ -165,7 +165,7 @@ export class NamedStores implements Stores<HostedStore>, HasHosting {
     return this.#cache.slot(name).reach(staysHere ? { ...options, forwarding: 'owner' } : options);
   }
 
-  /** Asks the callers of a marked store to leave, and purges it. Returns false if they take too long. */
+  /** Asks the callers of a deleted store to release it, and purges it. Returns false if they take too long. */
   async #purge(name: string): Promise<boolean> {
     const slot = this.#cache.find(name);
     slot?.end('deleted');

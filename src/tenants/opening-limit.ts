@@ -1,7 +1,7 @@
 import { settlesWithin } from '../platform/async/settles-within.js';
 
 const AT_ONCE = 16;
-/** After this time, in ms, a store no longer counts, so that slow ones cannot hold up all others. */
+/** After this many ms, a store that is still opening stops counting against the limit, so it cannot block others. */
 const SLOW_MS = 1000;
 
 /**
@@ -17,7 +17,7 @@ export class OpeningLimit {
     return new Promise((resolve) => this.#waiting.add(() => resolve(this.count(work()))));
   }
 
-  /** Counts work that does not wait for its turn. */
+  /** Counts work that is already running against the limit, without queueing it. */
   count<A>(running: Promise<A>): Promise<A> {
     this.#running++;
     void settlesWithin(SLOW_MS, running).then(() => this.#startNext());

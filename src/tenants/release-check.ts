@@ -61,7 +61,10 @@ export class ReleaseCheck {
     }
   }
 
-  /** Releases after the last accepted one count, too: creating a store does not record that it accepts the release. */
+  /**
+   * True if the new release can read its predecessors' schemas, back to the last one recorded as accepted. Later ones
+   * count too, because creating a store does not record that it accepts the release.
+   */
   async #readsPredecessors(): Promise<boolean> {
     for (const release of this.#predecessors.toReversed()) {
       const log = unlessIncompatible(() => logOfReleases(this.#listed.slice(0, this.#listed.indexOf(release) + 1)));
@@ -71,7 +74,7 @@ export class ReleaseCheck {
     return true;
   }
 
-  /** Leaves out stores that are empty, damaged or unavailable. Opening them reports their errors. */
+  /** Compares a sample of stores with the new release. Skips empty, damaged or unavailable ones. */
   async #sample(catalog: CatalogReader): Promise<readonly SampledStore[]> {
     const stores: SampledStore[] = [];
     let examined = 0;
@@ -99,7 +102,7 @@ export class ReleaseCheck {
     });
   }
 
-  /** A log can have a schema in which no data were written, so only loading it proves that it cannot open. */
+  /** Loads a store to confirm that it cannot open: its incompatible schema may have no data written under it. */
   async #tryToLoad({ name, log: plan }: SampledStore): Promise<void> {
     try {
       await this.#reading(plan, (settings, log) => {
@@ -128,8 +131,8 @@ export class ReleaseCheck {
 }
 
 /**
- * The stores of the last release that has opened any. None if the new release reads one of them, or an older store
- * that the last release cannot read: it then corrects that release.
+ * The sampled stores of the last release that opened any. Returns none if the new release can read one of them, or can
+ * read an older store that the last release cannot, in which case the new release is a fix for it.
  */
 function unreadableAmong(stores: readonly SampledStore[]): readonly SampledStore[] {
   const last = Math.max(...stores.map(({ release }) => release));

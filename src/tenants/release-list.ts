@@ -59,7 +59,7 @@ export class ReleaseList {
     await this.#add(() => this.#startRecord(options.wake));
   }
 
-  /** Records how this release has fared with a store that has data. Catching up cannot try a release on the rows. */
+  /** Records whether a non-empty store accepted this release. Catching up relies on it, since it checks no rows. */
   report(outcome: 'accepted' | 'refused'): Promise<void> {
     return this.#add(() => {
       const { listed, own } = this.order;
@@ -74,14 +74,14 @@ export class ReleaseList {
   #startRecord(wake: boolean): string | undefined {
     const { own } = this.order;
     const { all, nextNumber } = this.#recorded;
-    // Where no process wakes stores, those that do not are the program, and no scripts.
+    // A process with `wake: false` is a script, not a release, but only if some recorded release wakes stores.
     if (!wake && all.some(({ wakes }) => wakes)) return undefined;
     const known = all.find((one) => one.wakes === wake && isSameRelease(one, own));
     if (known === undefined) return releaseToJson({ ...own, number: nextNumber, wakes: wake });
     return this.#recorded.hasStartedLast(known) ? undefined : remarkText('returnsTo', known);
   }
 
-  /** @param record returns the text to add, if any. It is called again if another record has come first */
+  /** Appends a record. @param record returns the text to add, if any. Called again if another append came first */
   async #add(record: () => string | undefined): Promise<void> {
     for (let text = record(); text !== undefined; text = record()) {
       const position = this.#next;

@@ -23,14 +23,14 @@ const STUCK_MS = 3000;
 
 type Internals = Pick<WritableStoreParts, 'parts' | 'effects'> & { readonly election?: WriterElection };
 
-/** A script may lack the definitions by which the program's work is due, so it does not put off a wake-up. */
+/** The latest wake-up time to set. A script may lack the application's definitions, so it never postpones one. */
 export function latestWakeAt({ wakeAtBefore }: Claim, { wake }: StoresSettings): number {
   return wake ? Infinity : wakeAtBefore;
 }
 
 /**
- * When a store wakes up for deliveries of an effect that is gone, or waits for `resume`: as soon as they are old enough
- * to be reported, and then at growing intervals. Going back to an older release may also bring the effect back.
+ * When a store wakes up for deliveries whose effect was removed, or waits for `resume`: as soon as they are old enough
+ * to be reported, and then at growing intervals, since a rollback may bring the effect back.
  *
  * @param oldest the time of the oldest one; Infinity if there is none
  */
@@ -41,7 +41,7 @@ function reportWakeAt(oldest: number, now: number): number {
     : now + Math.min(age, ORPHAN_SLEEP_MS_MAX);
 }
 
-/** A timer that a script fires would not reach the effects that the script lacks. */
+/** True if this process is a script that must not fire timers, because their events would miss effects it lacks. */
 function leavesTimers({ wake, releases, ofStore }: StoresSettings): boolean {
   return !wake && ofStore.timers !== 'manual' && releases.order.lacksCurrentEffects;
 }
@@ -50,11 +50,11 @@ function optionsOf(settings: StoresSettings): StoresSettings['ofStore'] {
   const { ofStore, readOnly } = settings;
   if (!readOnly) return leavesTimers(settings) ? { ...ofStore, timers: 'manual' } : ofStore;
   const forReading = Object.entries(ofStore).filter(([name]) => !WRITE_OPTIONS.includes(name));
-  // `ReadOnlyStores` shows users only the methods that such a store has.
+  // The cast is safe, because `ReadOnlyStores` exposes only the methods of a read-only store.
   return Object.fromEntries([...forReading, ['readOnly', true]]) as typeof ofStore;
 }
 
-/** An open store, with what decides when it closes and wakes up. */
+/** An open store, with the state that determines when it closes and wakes up. */
 export class ResidentStore {
   readonly store: HostedStore;
   claim: Claim;
@@ -77,7 +77,7 @@ export class ResidentStore {
   }
 
   static async open(name: string, claim: Claim, settings: StoresSettings): Promise<ResidentStore> {
-    // A release that has started after this process must reach the store, too.
+    // Refresh the releases, so that the store also catches up with those that started after this process.
     await settings.releases.refresh();
     const log = { ...claim.log, runsEffects: 'manual', listedReleases: settings.releases.order.listed };
     let resident: ResidentStore | undefined = undefined;
@@ -87,14 +87,14 @@ export class ResidentStore {
     };
     resident = new ResidentStore(await openStore({ ...optionsOf(settings), log, onError }), claim, settings);
     const { parts, effects } = resident.#internals;
-    // Handlers begin in a later turn of the event loop.
+    // Setting the name here is early enough, since effect handlers start in a later turn of the event loop.
     if (parts.settings.outbox !== undefined) parts.settings.outbox.store = name;
     if (resident.buildFailure === undefined) effects?.setActive(claim.isOwner);
     else await resident.setClaim(claim).catch(onError);
     return resident;
   }
 
-  /** Goes on under a new claim. A new owner first reads what the old one has written. */
+  /** Switches to a new claim. A new owner first catches up with the previous owner's writes. */
   async setClaim(claim: Claim): Promise<void> {
     this.claim = claim;
     if (claim.isOwner) await (this.buildFailure === undefined ? this.sync() : this.#resign());
@@ -106,7 +106,7 @@ export class ResidentStore {
     return this.#internals.election?.failure;
   }
 
-  /** Goes on as a guest, so that other processes stop forwarding their requests to this one. */
+  /** Gives up ownership and continues as a guest, so that other processes stop forwarding requests here. */
   async #resign(): Promise<void> {
     this.claim = { ...this.claim, isOwner: false };
     await this.claim.resign?.(this.#settings.clock() + WAKE_AGAIN_MS);
@@ -117,7 +117,7 @@ export class ResidentStore {
     await (this.store as Partial<Pick<SharedStore<never>, 'sync'>>).sync?.();
   }
 
-  /** True if its log has failed, a caller has closed it, or its timers must start. Only opening it again helps. */
+  /** True if the store must be reopened: its log has failed, a caller has closed it, or its timers must start. */
   get hasFailed(): boolean {
     if (this.leavesTimers && !leavesTimers(this.#settings)) return true;
     const { streams, committer } = this.#internals.parts;
@@ -161,7 +161,7 @@ export class ResidentStore {
     const { hasFailed } = this;
     const now = parts.settings.clock();
     const isStuck = !hasFailed && this.#isStuck();
-    // After a failure, the state may differ from the log, so only opening it tells what is due.
+    // Wake up at once by default: after a failure, the state may differ from the log, so what is due is unknown.
     let wakeAt = 0;
     let leftBy: number | undefined;
     try {
@@ -182,7 +182,7 @@ export class ResidentStore {
     }
   }
 
-  /** With other definitions than the program's, a script cannot tell what work its writes have caused. */
+  /** True if a script has written to the store. Its definitions may differ, so it cannot tell what work is due. */
   #hasScriptWritten(): boolean {
     const { wake, releases } = this.#settings;
     return !wake && releases.order.mayBeScript && this.#internals.parts.log.head > this.#firstHead;

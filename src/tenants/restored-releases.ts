@@ -1,4 +1,4 @@
-// A store that was closed during some releases can only catch up in a set that lists them. See ADR 062.
+// A tenant that was closed during some releases can catch up only in a catalog that lists them. See ADR 062.
 import { digestsOf, type ListedRelease } from '../codecs/schema-history/listed-release.js';
 import type { RestoreBackupOptions } from '../log/file/backup/folder-backups.js';
 import { contentsFolder } from '../log/file/backup/contents-id.js';
@@ -11,8 +11,8 @@ import type { ReleaseRecords } from './catalog.js';
 import { loadReleases } from './release-list.js';
 
 /**
- * Call before a backup is restored as a store. A new set gets the backup's releases, and so does one that has only the
- * first of them, if the store needs the others.
+ * Copies a backup's release records to the catalog, before the backup is restored as a store. It does so if the catalog
+ * has no records, or has only a prefix of the backup's and the store needs the rest.
  *
  * @throws (rejects) `SchemaIncompatible` if the store needs releases, and the set has had different ones
  */

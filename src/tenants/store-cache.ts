@@ -66,7 +66,7 @@ export class StoreCache {
     return this.#slots.get(name);
   }
 
-  /** Call regularly. */
+  /** Closes idle stores, and evicts others if a limit is exceeded. Call regularly. */
   sweep(): void {
     for (const slot of this.#slots.values()) this.#review(slot);
     this.#makeRoom();
@@ -135,7 +135,7 @@ export class StoreCache {
     else this.#visited.delete(slot);
   }
 
-  /** A store that exceeds the limit alone counts half of it. Otherwise, it would keep all others closed. */
+  /** The memory charged for a store. One that alone exceeds the limit is charged half the limit, so others can open. */
   #countedBytes(slot: StoreSlot): number {
     const { memoryBytesMax: limit, report } = this.#settings;
     const actual = slot.resident!.memoryBytes;

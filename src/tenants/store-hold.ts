@@ -7,7 +7,7 @@ export class CallerHold implements Hold {
   readonly #resident: ResidentStore;
   #onRelease: (() => void) | undefined;
   #listener: (() => void) | undefined;
-  /** Created on first use: it would take most of the time of a short `use`. */
+  /** Created lazily, because creating it would take most of the time of a short `use`. */
   #controller: AbortController | undefined;
 
   constructor(name: string, resident: ResidentStore, onRelease: () => void) {

@@ -1,6 +1,6 @@
 import { MemoirError, show } from '../platform/errors.js';
 
-/** Escaped, and with a wake-up time, such a name still fits into the 255 bytes of a file name. */
+/** The longest store name. Percent-encoded and with a wake-up time, it still fits a file name of 255 bytes. */
 const NAME_BYTES_MAX = 80;
 
 export function isStoreName(name: unknown): name is string {

@@ -1,8 +1,8 @@
-// The life of one name in this process: claim, open, close, release.
+// The lifecycle of one named store in this process: claim, open, close, release.
 //
 // Invariants:
-// - These steps run one at a time, so a store opens once however many ask.
-// - A caller counts from its call on. A store with callers closes only if it has failed.
+// - These steps run one at a time, so a store opens only once, however many callers ask for it.
+// - A caller is counted from the start of its call. A store with callers closes only if it has failed.
 // - Every claim is released, after its store has closed or failed to open.
 
 import { detached } from '../platform/async/async-context.js';
@@ -110,7 +110,7 @@ export class StoreSlot {
     if (resident !== undefined) void this.#inBackground(() => this.#parts.limit.count(resident.close(isEvicted)));
   }
 
-  /** Asks the callers to leave, and closes the store when they have. */
+  /** Asks the callers to release their holds, and closes the store once they have. */
   end(why: 'deleted' | 'closing'): void {
     this.#ending ??= why;
     this.#abortHolds();
@@ -240,7 +240,7 @@ export class StoreSlot {
   readonly #report = (error: unknown): void => this.#parts.settings.report(error, this.name);
 }
 
-/** Whether the log was unavailable, or a process of a newer release could open it. */
+/** True for a transient failure: the log was unavailable, or a process of a newer release could open it. */
 function mayPass(error: unknown): boolean {
   if (!(error instanceof MemoirError)) return false;
   return error.reason === 'ReleaseTooOld' || ['LogRefused', 'LogLocked', 'OutcomeUnknown'].includes(error.code);

@@ -16,7 +16,7 @@ import { defaultWindow, startingEmpty } from '../store/recovery/history-window.j
 import { replayLog } from '../store/recovery/recover-store.js';
 import { attemptRead } from '../store/replication/log-follower.js';
 
-/** What the log of one of many stores says about its release, and about work that does not go on by itself. */
+/** What a tenant's log says about its release, and about work that is parked or waits for another release. */
 export interface StoreStatus {
   /** The number of the newest listed release that has reached the store; undefined if none has. */
   readonly release: number | undefined;
@@ -36,7 +36,7 @@ export interface StoreStatus {
  */
 export async function readStatus(plan: LogPlan, listed: readonly ListedRelease[]): Promise<StoreStatus | undefined> {
   const tables = { ...outboxTables(), [TIMERS_TABLE]: timersTable() };
-  // Recovery reports a damaged snapshot, and goes on without it.
+  // Ignore `onError`: recovery reports a damaged snapshot there, but continues without it.
   const options = { tables, mode: 'production', keep: { batches: 1 }, retain: 'all', onError() {} } as const;
   const settings = settingsWith(plan, options, true);
   return attemptRead(
@@ -81,7 +81,7 @@ function rowsOf<R>({ engine }: FullParts, table: string): readonly R[] {
   );
 }
 
-/** The effects that the release which has written last lacks, and a later one has. */
+/** The effects that the log's last writer lacks, and a newer release has. */
 function newerEffects({ history, newest }: FoundHistory): readonly string[] {
   const since = history.releases.slice(newest?.record?.release ?? -1);
   const [own = [], ...later] = since.map(({ handlers = [] }) => handlers.map(([effect]) => effect));

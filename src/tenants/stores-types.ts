@@ -37,7 +37,7 @@ export interface StoresOptions<S extends Tables, E extends Events, IsShared exte
   readonly onError?: (error: unknown, store: string | undefined) => void;
 }
 
-/** Options of `openStores` for a report. Those that only concern writing, such as `limits`, are ignored. */
+/** Options of a read-only `openStores`. Options that only concern writing, such as `limits`, are ignored. */
 export interface ReadOnlyStoresOptions<S extends Tables, E extends Events> extends Omit<
   StoresOptions<S, E>,
   'readOnly'
@@ -48,7 +48,7 @@ export interface ReadOnlyStoresOptions<S extends Tables, E extends Events> exten
 
 export type AnyStoresOptions = StoresOptions<Tables, Events> | ReadOnlyStoresOptions<Tables, Events>;
 
-/** Many stores that were opened with `readOnly`. Neither `create` of `use` nor `job` of `forEach` is possible. */
+/** The result of `openStores` with `readOnly`. The options `create` of `use` and `job` of `forEach` are refused. */
 export type ReadOnlyStores<Store> = Omit<Stores<Store>, 'create' | 'delete' | 'import'>;
 
 /** Options of `use` and `hold`. */

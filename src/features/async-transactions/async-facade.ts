@@ -20,8 +20,8 @@ export interface AsyncTransactionMembers {
 }
 
 /**
- * The `tx` that the body of `transactAsync` gets. It is not a `PublicTransaction`, because V8 optimises the tables of
- * that one best if only one class of objects is behind them.
+ * The `tx` that the body of `transactAsync` gets. It is not a `PublicTransaction`, because V8 optimises that class's
+ * table getters best if they only ever see one class of transaction.
  */
 export class AsyncFacade implements HasTimerStatements {
   readonly #tx: AsyncTransactionMembers;

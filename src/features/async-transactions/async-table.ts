@@ -36,7 +36,7 @@ export class AsyncTable extends UntypedTableReader {
     this.#context = context;
   }
 
-  /** Statements on other tables may have written this one, too. */
+  /** The transaction's writes to this table. A statement on another table can write here too, by a cascade. */
   get #own(): OwnTable | undefined {
     this.#written ??= this.#context.writtenTable(this.table.name);
     return this.#written;
@@ -186,7 +186,7 @@ export class AsyncTable extends UntypedTableReader {
     const stored = this.table.keyOf(row);
     const others = this.#rowsWithSameKey(own, row);
     if (key === undefined || compareKeys(key, stored) !== 0 || others.length > 0) {
-      // The statement ran without rows that it depends on. With them, it may be refused.
+      // The statement ran before the rows that it depends on were loaded. Rerun it with them: it may now fail.
       all.undoTo(mark);
       this.#load(own, stored, isKeyRead);
       for (const other of others) all.load(own, other);
@@ -194,7 +194,7 @@ export class AsyncTable extends UntypedTableReader {
       row = all.run(() => run.again(own, row));
     }
     this.#followReferences(own, mark, (references) => {
-      // Unless the row was read, the commit may find it gone, and then checks even references that are the same here.
+      // If the row was not read, it may be deleted before the commit, so check even its unchanged references.
       loadReferenced(this.#context, references, this.table.name, isKeyRead ? before : undefined, row);
       checkWrittenRow(all.tx, references, own.table, before, row);
     });
@@ -223,7 +223,7 @@ export class AsyncTable extends UntypedTableReader {
     }
   }
 
-  /** The rows of the view with the same key in a unique index that the transaction has neither written nor loaded. */
+  /** Finds committed rows that share a unique key with `row`, except those already written or loaded. */
   #rowsWithSameKey(own: OwnTable, row: Row): readonly Row[] {
     const found: Row[] = [];
     const { table } = this;
@@ -232,7 +232,7 @@ export class AsyncTable extends UntypedTableReader {
       const index = this.indexNamed(unique.plan.name);
       for (const full of unique.keysOf(row)) {
         const interval = prefixInterval(full.slice(0, full.length - table.definition.primaryKey.length));
-        // Another row with this key conflicts, but not a change of the row itself, which `put` does not read.
+        // Record the unique key's range as read, except for the row's own entry: `put` does not read that row.
         readSet.add(index, { low: interval.low, high: { parts: full, side: -1, isPrefix: false } });
         readSet.add(index, { low: { parts: full, side: 1, isPrefix: false }, high: interval.high });
         const plan = { table, index, interval, reverse: false, limit: 1, version, filter: undefined };
@@ -243,7 +243,7 @@ export class AsyncTable extends UntypedTableReader {
     return found;
   }
 
-  /** Copies the row of a key to the own writes, unless it is there. */
+  /** Copies the committed row with this key to the transaction's overlay, unless the overlay has it. */
   #load(own: OwnTable, key: Key, isRead = true): void {
     const { table } = this;
     if (isRead) this.#context.readSet.add(table.primary, prefixInterval(key));

@@ -27,7 +27,7 @@ interface Call {
   readonly options: AsyncOptions;
   /** The number of batches that `nextId` has appended. */
   taken: number;
-  /** The call's `meta` must not bring back what these have erased. */
+  /** The erasures since the call began. The call's `meta` must not reintroduce the erased values. */
   readonly erased: ErasuresSince;
   readonly scanned: Map<string, ScannedStream>;
 }
@@ -37,13 +37,13 @@ type Outcome = { readonly conflict: ReadConflict } | { readonly conflict?: undef
 /** The longest wait before a body runs again, unless `retry.firstMs` is longer. */
 const WAIT_MAX_MS = 1000;
 
-/** The length of a slice of the time in which batches are compared with what a body has read. */
+/** How long the conflict check runs before it yields to the event loop, in ms. */
 const CHECK_SLICE_MS = 5;
 
 /**
- * Runs bodies that may await. A body reads the state at its begin, and its writes are kept aside. When it has ended,
- * its reads are compared with the batches since. If they are up to date, a synchronous transaction repeats the writes;
- * otherwise, the body runs again.
+ * Runs async transaction bodies with optimistic concurrency control. A body reads the state as of its start, and its
+ * writes are buffered. Afterwards, its reads are checked against the batches committed meanwhile. If none conflicts, a
+ * synchronous transaction applies the writes; otherwise, the body runs again.
  */
 export class AsyncTransactionRunner {
   readonly #parts: AsyncTransactionParts;
@@ -94,7 +94,7 @@ export class AsyncTransactionRunner {
     const { signal, commit } = call.options;
     this.#writer.checkWritable();
     if (signal?.aborted === true) throw abortedError(signal);
-    // A time that is refused must not delete rows.
+    // Validate `at` first, so that an invalid time does not expire any rows.
     if (commit.at !== undefined) transactions.prepare({ ...commit, expect: undefined });
     this.#deleteExpired(call);
     const options = { ...commit, expect: afterOwnBatches(commit.expect, call.taken) };
@@ -125,7 +125,7 @@ export class AsyncTransactionRunner {
       while (conflict === undefined && !check.isDone) conflict = check.step();
       conflict ??= check.last() ?? erasedReads(this.#parts, tx);
       if (conflict !== undefined) return { conflict };
-      // A row that has expired meanwhile is in no batch if it could not be deleted.
+      // Check the reads for expired rows that could not be deleted: no batch reveals that they have expired.
       const guard = expirer.guard(Infinity);
       if (guard !== undefined) for (const { index, interval } of tx.readSet.reads()) guard.add(index, interval);
       const expect = afterOwnBatches(commit.expect, call.taken);
@@ -151,7 +151,7 @@ export class AsyncTransactionRunner {
     transactions.clock.datedAt(options.at, () => expirer.deleteDue());
   }
 
-  /** Takes a number in a batch of its own: a number that was only promised could be given out again after a crash. */
+  /** Commits a sequence's next number in a separate batch, so that it cannot be issued again after a crash. */
   #takeId(call: Call, name: string, options: unknown): number {
     const { transactions } = this.#parts;
     this.#writer.checkWritable();
@@ -168,8 +168,8 @@ export class AsyncTransactionRunner {
 }
 
 /**
- * Waits for the commit. If another process was first, the body runs again: it may have read batches that were reverted,
- * also if it has thrown an error.
+ * Waits for the commit. Returns a conflict if another process appended first, even if the body threw an error: the body
+ * may have read batches that were then reverted.
  */
 async function settled(attempt: Promise<Outcome>): Promise<Outcome> {
   try {
@@ -182,8 +182,8 @@ async function settled(attempt: Promise<Outcome>): Promise<Outcome> {
 }
 
 /**
- * Adapts an expected head to the batches of `nextId`: the head may be as many batches further, and then it is certain
- * that there are no others.
+ * Advances the `expect` option by the number of batches that this call's `nextId` has appended, so that only other
+ * transactions' batches fail the expectation.
  */
 function afterOwnBatches(expect: unknown, taken: number): unknown {
   if (taken === 0) return expect;

@@ -10,7 +10,7 @@ interface Reads {
   readonly hasReadStream: boolean;
 }
 
-/** Finds an erasure of what a transaction may have read. It changes old events without moving their streams. */
+/** Finds an erasure of data that a transaction may have read. Stream positions do not reveal erased events. */
 export function erasedReads(
   { pending, committer, log }: StoreParts,
   { offset, readSet, hasReadStream }: Reads,

@@ -4,19 +4,23 @@ import type { TableIndex } from '../../engine/indexes/table-index.js';
 import type { ScanPlan } from '../../engine/views/scan-iterator.js';
 
 interface HiddenRange extends KeyInterval {
-  /** The transaction had replaced all its rows by this savepoint. */
+  /** The savepoint by which the transaction had replaced or deleted all rows in this range. */
   readonly savepoint: number;
 }
 
 /**
- * Remembers where the last scan of each index began with rows of the view that the transaction has replaced or deleted.
- * A body that takes the first row of a queue and deletes it, n times, would otherwise skip n² rows.
+ * Remembers, per index, the range at the start of the last scan whose rows the transaction has replaced or deleted. A
+ * body that takes the first row of a queue and deletes it, n times, would otherwise skip n² rows.
  */
 export class HiddenRanges {
   readonly #forward = new Map<TableIndex, HiddenRange>();
   readonly #backward = new Map<TableIndex, HiddenRange>();
 
-  /** The interval of a scan without the hidden rows at its start. @param savepoint that of the writes which it sees */
+  /**
+   * Removes the hidden range from the start of a scan's interval.
+   *
+   * @param savepoint the last write that the scan sees
+   */
   narrow({ index, interval, reverse }: ScanPlan, savepoint: number): KeyInterval {
     const hidden = (reverse ? this.#backward : this.#forward).get(index);
     const { low, high } = interval;

@@ -11,13 +11,13 @@ import type { OwnTable } from './own-writes.js';
 /** The state that an asynchronous transaction reads, and its own writes. */
 export interface ReferenceContext extends ReadContext {
   readonly readSet: ReadSet;
-  /** A table as it was at the begin of the transaction, if read at its version. */
+  /** The store's table. Read it at `version` to get its state at the start of the transaction. */
   viewedTable(name: string): TableState;
   /** The part of a table that the transaction has written; created if there is none. */
   ownTable(name: string): OwnTable;
 }
 
-/** Copies the rows that a written row refers to. @param before the row that it replaces */
+/** Loads the rows that `row` references into the transaction's overlay. @param before the row that `row` replaces */
 export function loadReferenced(
   context: ReferenceContext,
   references: References,
@@ -38,7 +38,7 @@ export function loadReferenced(
   }
 }
 
-/** Copies the rows that refer to deleted ones, and those that refer to these if they will be deleted, too. */
+/** Loads the rows that reference the deleted keys into the transaction's overlay, following cascading deletes. */
 export function loadReferrers(
   context: ReferenceContext,
   references: References,

@@ -266,7 +266,7 @@ export class OpenAsyncTransaction implements AsyncTableContext, AsyncTransaction
     const at = this.#start.at ?? Math.max(Math.trunc(clock()), committer.lastAt);
     const { lineage, offset } = this;
     const labels = { lineage, offset: offset + 1, at, id, meta };
-    // No hooks for rows: `AsyncTable` follows references itself, because it must first load the rows at their ends.
+    // No row hooks: `AsyncTable` enforces foreign keys itself, because it must first load the rows involved.
     const hooks = { openEvents: (open: OpenTransaction) => new TransactionEvents(open, events) };
     const tx = new OpenTransaction({
       engine: own,

@@ -14,7 +14,7 @@ export type Write =
   | { readonly table: string; readonly row: Row }
   | { readonly table: string; readonly row: undefined; readonly keys: readonly Key[] };
 
-/** How far a transaction had come, to return to. */
+/** A point in a transaction to which its writes can be rolled back. */
 export interface Mark {
   readonly savepoint: number;
   readonly bytes: number;
@@ -34,7 +34,7 @@ export class OwnTable {
     readonly writer: UntypedTableWriter,
   ) {}
 
-  /** True if the transaction had written, or loaded, the row of this key by a version of its engine. */
+  /** True if the transaction had written or loaded the row with this key, as of `version` of its private engine. */
   has(key: Key, version = Infinity): boolean {
     const slot = this.table.slotOf(key);
     if (slot < 0) return false;
@@ -44,9 +44,9 @@ export class OwnTable {
 }
 
 /**
- * What a transaction has written and not committed, in an engine of its own. Besides rows that it has written, the
- * engine has copies of those that its statements need: the row that an `update` changes, or one with the same unique
- * key. So the statements are those of any transaction.
+ * A transaction's uncommitted writes, kept in a private engine. That engine also has copies of the committed rows that
+ * the statements need, such as the row that an `update` changes, or one with the same unique key. So statements run
+ * with the same code as in a synchronous transaction.
  */
 export class OwnWrites implements BodyWrites {
   readonly #tables = new Map<string, OwnTable>();
@@ -113,7 +113,7 @@ export class OwnWrites implements BodyWrites {
     this.#forgetSince(mark);
   }
 
-  /** Runs a statement. If it fails, it has undone itself and the statements within it, which are then forgotten. */
+  /** Runs a statement. A failed statement rolls itself back, so this discards its recorded loads and writes. */
   run<A>(statement: () => A): A {
     const mark = this.mark();
     try {

@@ -58,7 +58,7 @@ export class ReadCheck {
     return change && changed(change, batch);
   }
 
-  /** Compares what is not found in batches. Call when `isDone`, right before the commit. */
+  /** Checks for reverts, schema changes and stream conflicts. Call when `isDone`, right before the commit. */
   last(): ReadConflict | undefined {
     const { engine, committer, reverts, indexes, streams } = this.#parts;
     if (committer.reverts !== reverts) return REVERTED;

@@ -45,7 +45,7 @@ export class StreamReads implements StreamHeads {
   conflict(): ReadConflict | undefined {
     for (const [stream, head] of this.#read) {
       const actual = this.#present.get(stream) ?? 0;
-      // A stream that was forgotten can reach the same position again.
+      // Compare offsets too: a stream that was forgotten and restarted can reach the same position again.
       if (actual !== head || this.#lastOffset(stream, actual) > this.#offset) return conflictWith(stream, head, actual);
     }
     return undefined;

@@ -12,7 +12,7 @@ export type VersionsOf = (slot: number) => VersionList;
 
 export interface CheckedIndex {
   readonly index: TableIndex;
-  /** The first version for which it is compared. */
+  /** The oldest engine version at which the index is checked. */
   readonly since: number;
 }
 
@@ -45,7 +45,7 @@ export function checkAgainstRows(indexes: readonly CheckedIndex[], slots: number
     for (const { index, since, sums } of all) addExpected(index, slot, versions, since, sums);
   }
   for (const { index, since, sums } of all) {
-    // Rows that were mutated from outside differ as well.
+    // Compare the differing slots in detail: a checksum also differs if the application has mutated a row.
     const different = sums.different();
     if (different.size > 0) compareEntries(index, different, versionsOf, since);
   }

@@ -20,7 +20,7 @@ function checkTable(table: TableState, floor: number): void {
   checkVersions(table);
   for (const { index, hasConflicts, indexedRowAt } of registry.builds) {
     if (!hasConflicts) checkIndex(index, table);
-    // The versions of the entries are not those of the rows, so only the current state is compared.
+    // An index being built does not have the rows' version numbers, so compare only the current state.
     checkAgainstRows([{ index, since: Number.MAX_SAFE_INTEGER }], rows.length, (slot) => [[0, indexedRowAt(slot)]]);
   }
   for (const index of table.indexes) checkIndex(index, table);
@@ -68,7 +68,7 @@ function checkVersions(table: TableState): void {
 
 function checkIndex(index: TableIndex, { rows, definition }: TableState): void {
   const { tree, hashedKeys } = index;
-  // First, since the check of the tree inserts pending entries, which invalidates leaves.
+  // Check the cache first: `checkTree` inserts pending entries, which invalidates cached leaves.
   checkCachedRows(tree.leaves, rows);
   checkTree(tree);
   checkHistory(index.history);

@@ -43,7 +43,7 @@ export function* partitionEntries(partition: HistoryPartition<unknown>): Generat
   }
 }
 
-/** The entries that some version sees, oldest first. */
+/** The queued entries that are visible in at least one version, oldest first. */
 export function* queueEntries<S>(queue: Queue<S>): Generator<Removal<S>> {
   for (const chunk of queue.chunks) {
     for (let at = chunk.start; at < chunk.end; at++) {

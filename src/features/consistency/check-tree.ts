@@ -67,7 +67,7 @@ function checkLeaf(tree: OrderedTree, index: number): void {
   }
 }
 
-/** Compares the cache of a tree whose refs are slots with its leaves and the rows. */
+/** Checks that the cached rows of each leaf are current. Only for trees whose entries refer to row slots. */
 export function checkCachedRows(leaves: Leaves, rows: ChunkedArray<Row>): void {
   let size = 0;
   for (let index = 0; index < leaves.length; index++) {

@@ -32,7 +32,7 @@ export function firstUnacknowledged({ offset, status }: ConsumerPosition, { floo
 export function lagOf(position: ConsumerPosition, log: LogBounds): Omit<ConsumerStats, 'ageMs'> & { oldest: number } {
   const { name, offset } = position;
   const first = firstUnacknowledged(position, log);
-  // Each attempt to read stores `held`, even if the batches are gone.
+  // Do not trust a stored `held`: each attempt to read stores that status, even if the batches are gone.
   const status = first < log.floor ? 'released' : (position.status ?? 'held');
   return { name, status, offset, lag: Math.max(0, log.head + 1 - first), oldest: Math.max(first, log.floor) };
 }
@@ -92,7 +92,7 @@ export class ConsumerLag {
     });
   }
 
-  /** Sets the time before it returns, if the log can be read synchronously. */
+  /** Updates `time` with the commit time of the batch at `offset`; synchronously, if the log allows it. */
   async #refresh(time: StoredTime, offset: number): Promise<void> {
     const { retained, streams } = this.#parts;
     const batch = `${retained.version} ${offset}`;

@@ -28,11 +28,11 @@ export interface ConsumerRequest {
 export type PositionEdit = (position: ConsumerPosition) => PositionPatch | 'remove';
 export type PositionPatch = Partial<Pick<ConsumerPosition, 'offset' | 'checkpoint'>>;
 
-/** The positions of a log, for an operator. */
+/** Lets an operator read and edit the consumer positions that a log stores. */
 export interface EditablePositions {
   /** The newest positions, with their checkpoints. */
   read(): Promise<readonly ConsumerPosition[]>;
-  /** Ends the term of the consumer's reader, and stores the edit. Returns the previous position. */
+  /** Revokes the current reader's ownership of the name, and stores the edit. Returns the previous position. */
   edit(name: string, edit: PositionEdit): Promise<ConsumerPosition>;
   /** @throws `OptionInvalid` if the name has a reader that cannot be interrupted */
   checkEditable?(name: string): void;
@@ -81,7 +81,10 @@ export interface ConsumerRegistry extends EditablePositions {
   claim(request: ConsumerRequest): ConsumerClaim;
   list(): readonly ConsumerPosition[];
   remove(name: string): Promise<void>;
-  /** Appends must wait for this: a new consumer that a crash loses would restart at the head, and skip them. */
+  /**
+   * Resolves when new consumers are stored. Appends must wait for it: a consumer that is lost in a crash would restart
+   * at the head, and skip the appended batches.
+   */
   whenNamesStored(): Promise<unknown> | undefined;
   /** Ends the iterations, and writes the positions for the last time. */
   close(): Promise<void>;

@@ -29,7 +29,7 @@ export interface ConsumerParts {
   /** Creates the buffer for batches that arrive while the handler is busy. */
   readonly pending: () => PendingBatches;
   readonly handler: AnyHandler;
-  /** Watches the promises of the handler, by the offsets of their items. */
+  /** Detects handler calls that hang. Each call is identified by the offset of its item. */
   readonly calls: HangWatch<number>;
   /** Receives what the handler has returned, or what its promise has resolved with. */
   readonly onResult: (result: unknown) => void;
@@ -178,7 +178,7 @@ export class Consumer implements Listener, Consumption {
         if ('marker' in item && item.marker === 'caughtUp') return cursor.postponeCaughtUp();
         const erasure = 'marker' in item ? item.erasure : erasesOf(item);
         if (erasure !== undefined && cursor.hasMarkers) this.#erasures.push(item.offset);
-        // Other progress markers are for streams that receive no batches; this consumer is busy with one.
+        // Do not buffer markers: progress markers are only needed by streams that receive no batches.
         if (!('marker' in item)) this.#pending.add(item);
       }
     } catch (error) {

@@ -89,7 +89,7 @@ export class NamedConsumer {
     return this.#offset + 1;
   }
 
-  /** A reader begins. @throws `OptionInvalid` */
+  /** Registers a new reader of this consumer. @throws `OptionInvalid` */
   begin(limit: HoldLimit): void {
     this.#refuseIfFollowing();
     this.#isFollowing = true;
@@ -98,7 +98,7 @@ export class NamedConsumer {
     if (this.#status !== 'invalid') this.#enter('held');
   }
 
-  /** The iterator has finished the current log up to an offset. Returns whether the position has changed. */
+  /** Records that the reader has processed the log up to `offset`. Returns whether the position has changed. */
   advance(offset: number): boolean {
     if (this.#isRemoved || (offset === this.#offset && this.#status !== 'invalid')) return false;
     this.#lineage = this.#parts.log.lineage;
@@ -172,7 +172,7 @@ export class NamedConsumer {
     const { log, retention, settings } = this.#parts;
     const { maxBytes, maxAgeMs } = this.#limit;
     if (retention.isLogComplete) return false;
-    // Beyond `pinnedBytesMax`, writes would fail.
+    // Cap the limit at `pinnedBytesMax`, since pinning more would make writes fail.
     if (retention.pinnedBytesFrom(this.#offset) > Math.min(maxBytes, settings.pinnedBytesMax)) return true;
     const oldest = Math.max(this.#offset + 1, log.floor);
     return maxAgeMs < Infinity && oldest <= log.head && retention.times.newest - retention.times.of(oldest) > maxAgeMs;

@@ -112,7 +112,7 @@ export class NamedConsumers implements ConsumerRegistry {
     return before;
   }
 
-  /** Stores a position that is maintained elsewhere, so that it holds batches here and shows in the lists. */
+  /** Stores a copy of a position that is maintained elsewhere, so that it pins batches here and is listed. */
   mirror(position: Omit<ConsumerPosition, keyof HoldLimit>, limit = holdLimitOf(this.#parts!)): void {
     const known = this.#consumers.get(position.name);
     this.#consumers.set(position.name, new NamedConsumer(this.#parts!, { ...position, ...limit }));
@@ -154,7 +154,11 @@ export class NamedConsumers implements ConsumerRegistry {
     await this.#closed;
   }
 
-  /** A reader begins. @param offset the position of the consumer if it is new */
+  /**
+   * Registers a reader, and creates its consumer if necessary.
+   *
+   * @param offset the position of the consumer if it is new
+   */
   #begin({ name, limit, hasAfter }: ConsumerRequest, offset: number): NamedConsumer {
     const parts = this.#parts!;
     const known = this.#consumers.get(name);
@@ -162,7 +166,7 @@ export class NamedConsumers implements ConsumerRegistry {
     consumer.begin(limit);
     consumer.hasAfter = hasAfter;
     this.#consumers.set(name, consumer);
-    // If a crash lost a new consumer without `from`, it would skip all batches up to the restart.
+    // Save a new consumer before the next commit. If a crash lost it, it could restart at the head and skip batches.
     if (known === undefined) this.#saver?.saveBeforeCommits();
     // Save again later: the reader has not set its checkpoint yet, so a synchronous save has missed it.
     this.#saver?.saveLater();

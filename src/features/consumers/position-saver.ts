@@ -45,13 +45,13 @@ export class PositionSaver {
     void this.save().catch(this.#onError);
   }
 
-  /** Writes a change before the log gets another batch. A failure is reported, and does not stop the commits. */
+  /** Saves the positions before the log gets another batch. A failure is reported, and does not block commits. */
   saveBeforeCommits(): void {
     if (this.#isSync) {
       try {
         return this.#storage.saveSync!(this.#positions());
       } catch {
-        // The next attempt reports its error.
+        // Retry with the asynchronous save below, which reports its error.
       }
     }
     const barrier = this.save()

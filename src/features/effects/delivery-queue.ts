@@ -12,13 +12,13 @@ export interface QueuedDelivery {
   isRemoved: boolean;
   /** The number of attempts that this process has made. */
   attempts: number;
-  /** The next one of its lane. */
+  /** The next delivery in the same lane. */
   next: QueuedDelivery | undefined;
 }
 
 /**
- * The deliveries of one stream, oldest first. An event without a stream has a lane of its own. They are linked: to take
- * the first one from an array would move all others.
+ * The deliveries of one stream, oldest first. An event without a stream has a lane of its own. A lane is a linked list,
+ * because removing the first element of an array would move all others.
  */
 interface Lane {
   readonly stream: string | undefined;
@@ -45,9 +45,9 @@ export interface QueueEntry {
 }
 
 /**
- * The deliveries of one effect in their order. Those of one stream run one after the other. A parked one stops its
- * stream, as in Axon's sequenced dead-letter queue, because the later ones may depend on it. So does one that is left
- * to a newer release.
+ * The ordered deliveries of one effect. Deliveries of the same stream run serially. A parked delivery blocks its
+ * stream, as in Axon's sequenced dead-letter queue, because later ones may depend on it. A delivery that only a newer
+ * release can handle also blocks its stream.
  */
 export class DeliveryQueue {
   readonly #deliveries = new Map<string, QueuedDelivery>();
@@ -57,10 +57,10 @@ export class DeliveryQueue {
   #next = 0;
   #parked = 0;
   #open = 0;
-  /** The number of deliveries that are left to a newer release. */
+  /** The number of deliveries that only a newer release can handle. */
   #left = 0;
 
-  /** Deliveries that are neither over nor parked, including those that wait for a parked one. */
+  /** The number of pending deliveries that are not parked, including those blocked behind a parked one. */
   get due(): number {
     return this.#deliveries.size - this.#parked;
   }
@@ -130,7 +130,7 @@ export class DeliveryQueue {
       const lane = this.#listed[this.#next];
       if (lane === undefined) return undefined;
       this.#next++;
-      // `shift` would move all that follow.
+      // Drop the consumed lanes in bulk: calling `shift` for each would move the whole array.
       if (this.#next >= 1024 && this.#next * 2 >= this.#listed.length) {
         this.#listed = this.#listed.slice(this.#next);
         this.#next = 0;
@@ -143,7 +143,7 @@ export class DeliveryQueue {
     }
   }
 
-  /** Takes a delivery that is running already, after the queue was filled again. */
+  /** Marks a delivery that is already running as taken, after the queue was rebuilt. */
   retake({ key, attempts }: QueuedDelivery): QueuedDelivery | undefined {
     const delivery = this.#deliveries.get(key);
     if (delivery === undefined) return undefined;
@@ -192,7 +192,7 @@ function canRun(delivery: QueuedDelivery | undefined): boolean {
   return delivery !== undefined && !delivery.isParked && !delivery.isLeft;
 }
 
-/** Adds a delivery to its lane in the order of the events. It is the last, unless an older release has missed it. */
+/** Inserts a delivery into its lane in event order: at the end, unless an older release missed its event. */
 function link(lane: Lane, delivery: QueuedDelivery): void {
   const isEarlier = (other: QueuedDelivery | undefined): other is QueuedDelivery =>
     other !== undefined && (other.offset - delivery.offset || other.place - delivery.place) <= 0;

@@ -4,7 +4,7 @@ import { backoffMs, type Backoff } from '../../platform/scheduling/backoff.js';
 import type { OutboxChange } from './outbox-change.js';
 import type { OutboxLog } from './outbox-writer.js';
 
-/** The result of a delivery that is over, or was given up. */
+/** The result of a delivery that has succeeded or is to be parked. */
 export interface DeliveryOutcome {
   readonly key: string;
   /** Undefined if the delivery succeeded. The error text is built when it is written, to omit erased values. */
@@ -14,7 +14,7 @@ export interface DeliveryOutcome {
 export interface DeliveryRecorderParts {
   readonly effect: string;
   readonly writer: OutboxLog;
-  /** False if another process runs the effect now. It repeats what this one could not record. */
+  /** False if another process runs the effect now. That process repeats deliveries with unrecorded outcomes. */
   readonly isActive: () => boolean;
   readonly onError: (error: unknown) => void;
 }
@@ -22,9 +22,7 @@ export interface DeliveryRecorderParts {
 /** The backoff for retrying outcomes that could not be written to the log. */
 const BACKOFF: Backoff = { firstMs: 100, maxMs: 10_000 };
 
-/**
- * Writes the outcomes of deliveries to the outbox. Those that end while a batch is being written share the next one.
- */
+/** Writes the outcomes of deliveries to the outbox. Outcomes that arrive during a write share the next batch. */
 export class DeliveryRecorder {
   readonly #parts: DeliveryRecorderParts;
   readonly #closing = new AbortController();
@@ -43,7 +41,7 @@ export class DeliveryRecorder {
     return recorded;
   }
 
-  /** From now on, outcomes that the log does not take are not written again. */
+  /** Stops retrying failed writes of outcomes. */
   finish(): void {
     this.#closing.abort();
   }
@@ -81,7 +79,7 @@ export class DeliveryRecorder {
           return false;
         }
         await platform.wait(backoffMs(BACKOFF, failures), this.#closing.signal);
-        // A restore aborts what is pending, and the log reports its own failures at the next attempt.
+        // Do not report `Aborted`: a restore causes it, or a log failure that the next attempt reports.
         const isHarmless = isExpected || (error instanceof MemoirError && error.code === 'Aborted');
         if (isReported || isHarmless || !isActive()) continue;
         isReported = true;

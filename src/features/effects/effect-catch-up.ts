@@ -14,12 +14,12 @@ import { marksOf, type MissedMark } from './missed-events.js';
 import type { OutboxWriter } from './outbox-writer.js';
 import type { Outbox } from './outbox.js';
 
-/** The deliveries for at most this many batches are added in one batch. */
+/** The maximum number of old batches whose missed deliveries are added in one transaction. */
 const PORTION_MAX = 256;
 
 const BACKOFF: Backoff = { firstMs: 100, maxMs: 10_000 };
 
-/** Codes of errors after which the log is read again without a report: it has changed meanwhile. */
+/** Error codes that mean the log has changed during a read. The read is retried, and the error is not reported. */
 const OVERTAKEN = ['Conflict', 'Aborted', 'OffsetCompacted', 'LineageChanged'];
 
 export interface EffectCatchUpParts {
@@ -37,7 +37,7 @@ interface OpenMark extends MissedMark {
   readonly from: number;
 }
 
-/** The marked batches among those up to an offset. */
+/** A chunk of the log: the batches before `next` that are marked as having missed events. */
 interface Portion {
   readonly marks: readonly OpenMark[];
   readonly batches: AnyBatch[];
@@ -67,12 +67,12 @@ export class EffectCatchUp {
     return first;
   }
 
-  /** True if a batch of an older release has marked events for the effect, or if a batch has added their deliveries. */
+  /** True if the batch changes a missed-event mark of this effect, by missing events or by catching up on them. */
   concerns({ sequences }: AnyBatch): boolean {
     return sequences !== undefined && this.#marks.some(({ key }) => hasMissedMark(sequences, key));
   }
 
-  /** Begins in another turn of the event loop, if there is something to do. */
+  /** Starts catching up in a later turn of the event loop, if deliveries are missing. */
   wake(): void {
     if (!this.#isRunning && this.#isDue()) void detached(() => this.#run());
   }
@@ -149,7 +149,7 @@ export class EffectCatchUp {
     while (portion.next >= log.floor && portion.next <= log.head && batches.length < this.#portionMax)
       this.#take(portion, log.at(portion.next));
     for (const batch of batches) outbox.addMissed(tx, definition.name, batch, missedTypes(batch, marks));
-    // Pending batches are those of this process, which has the handlers.
+    // Pending batches need no catch-up: this process wrote them, and it has the handlers.
     const isComplete = portion.next > log.head;
     for (const { key, from } of marks) setFirstMissed(tx, key, isComplete ? Infinity : Math.max(from, portion.next));
   }

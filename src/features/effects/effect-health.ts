@@ -42,17 +42,17 @@ export class EffectHealth {
     const ms = now - this.#failingSince;
     if (delivery.attempts >= warnAfter.attempts)
       this.#warnOfFailure(`has failed ${delivery.attempts} times for one delivery`, delivery, cause);
-    // In a long queue of slow failures, no delivery gets its second attempt for hours.
+    // Also warn by elapsed time: in a long queue of slow failures, no delivery gets a second attempt for hours.
     else if (ms >= warnAfter.ms) this.#warnOfFailure(`has had no success for ${showDuration(ms)}`, delivery, cause);
   }
 
-  /** The message may quote an erased value in any form. */
+  /** Redacts the last error's whole message, since it may quote an erased value in any form. */
   erase(): void {
     this.lastError &&= { at: this.lastError.at, message: 'erased' };
     this.#oldestFailed = undefined;
   }
 
-  /** A store that is only ever open for a moment, as an evicted one can be, reaches neither limit of `noteRetry`. */
+  /** Warns if an old delivery still fails. A tenant that is only opened briefly never reaches `noteRetry`'s limits. */
   close(): void {
     this.handlers.stop();
     const delivery = this.#oldestFailed;

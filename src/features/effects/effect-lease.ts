@@ -14,11 +14,11 @@ export interface EffectLeaseParts {
 }
 
 /**
- * Decides which process runs an effect if all of them write to the log. The table of effects names it, so the order of
- * the log decides between processes that claim an effect at the same time. It sends heartbeats, which are not part of
- * the log. If it closes or falls silent, another process takes over.
+ * Elects the process that runs an effect when several processes write to the log. The runner is recorded in the effects
+ * table, so log order decides between concurrent claims. The runner sends heartbeats outside the log. If it closes or
+ * its heartbeats stop, another process takes over.
  *
- * A process with deliveries that only a newer release handles gives the effect up once, and lets others claim it first.
+ * A runner with deliveries that only a newer release handles releases the effect once, and lets others claim it first.
  */
 export class EffectLease {
   readonly #parts: EffectLeaseParts;
@@ -37,7 +37,7 @@ export class EffectLease {
     this.#watching = this.#watch();
   }
 
-  /** Ends without a message to the others. */
+  /** Stops without notifying the other processes. */
   stop(): void {
     this.#closed.abort();
   }
@@ -101,7 +101,7 @@ export class EffectLease {
       const heartbeat = runner === undefined ? '' : `${runner} ${await log.readHeartbeat(runner)}`;
       if (!this.#silence.check(effect, heartbeat)) return;
     }
-    // A newer process would have claimed it by now.
+    // Claim the effect: a process of a newer release would have done so by now.
     this.#offered.set(effect, runner === undefined ? left : 0);
     await this.#pass(effect, runner, log.process);
     this.#silence.forget(effect);
@@ -118,7 +118,7 @@ export class EffectLease {
     else if (isIdle) await this.#pass(effect, log.process, undefined);
   }
 
-  /** Makes another process run an effect, unless that has changed meanwhile. */
+  /** Changes an effect's runner from `from` to `to`, by compare-and-set. */
   async #pass(effect: string, from: string | undefined, to: string | undefined): Promise<void> {
     await this.#parts.writer.write(effect, (tx) => {
       const effects = tx.writer(EFFECTS_TABLE);

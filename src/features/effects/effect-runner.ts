@@ -60,7 +60,7 @@ export class EffectRunner {
   readonly #parts: EffectRunnerParts;
   readonly #runs = new Set<Run>();
   readonly #retries = new RetrySchedule((delivery) => this.#release(delivery));
-  /** Deliveries that wait because an earlier event of their stream may have no delivery yet, and for which batch. */
+  /** Deliveries deferred until catch-up passes the offset `#deferredFor`: it may add earlier ones to their stream. */
   readonly #deferred: QueuedDelivery[] = [];
   #deferredFor = Infinity;
   #isScheduled = false;
@@ -94,13 +94,13 @@ export class EffectRunner {
     this.wake();
   }
 
-  /** Ends the waits between attempts. Resolves when no handler is running. */
+  /** Cancels the retry delays. Resolves when no handler is running. */
   async finish(): Promise<void> {
     this.#retries.end();
     await Promise.all(Array.from(this.#runs, ({ ended }) => ended));
   }
 
-  /** Tells all handlers to stop, and ends the waits. */
+  /** Aborts the signals of all running handlers, and cancels the retry delays. */
   stop(): void {
     this.#parts.health.endFailures();
     this.#retries.end();
@@ -158,7 +158,7 @@ export class EffectRunner {
       health.noteError(storedMessage(failure.error, erased));
       if (this.#canRetry(failure, attempt)) {
         if (run.delivery !== undefined) health.noteRetry(run.delivery, erased().length > 0 ? undefined : failure.error);
-        // If there will be no other attempt here, the store need not wait to close.
+        // Back off only if this process may retry, so that closing the store is not delayed.
         if (mayRun()) waitMs = this.#waitAfter(attempt);
       } else await this.#park(run.key, failure, attempt, erased);
     }
@@ -225,7 +225,8 @@ export class EffectRunner {
   async #park(key: string, { error, isFinal }: Failure, attempts: number, erased: ErasuresSince): Promise<void> {
     const { definition, recorder, owner, onError } = this.#parts;
     const { name } = definition;
-    // A rollback of a cluster is a newer release, so it cannot leave deliveries pending as that of a store does.
+    // On a node, tag deliveries that this release cannot handle. Unlike a store, a cluster cannot leave them pending
+    // for a newer release, because a rollback itself counts as the newest release.
     const prefix = isFinal && owner === 'node' ? LEFT_PREFIX : '';
     const text = (): string => prefix + storedMessage(error, erased);
     // If parking is not recorded, the delivery is due again when the store is next opened.

@@ -56,7 +56,7 @@ export interface EffectOptions<E extends Events> {
   readonly warnAfter?: {
     /** The failed attempts of one delivery. Default: 6, about half a minute with the default delays. */
     readonly attempts?: number;
-    /** How long one handler runs, or all attempts fail. Default: five minutes. */
+    /** How long one handler may run, or all attempts may keep failing, in ms. Default: five minutes. */
     readonly ms?: number;
   };
 }

@@ -7,7 +7,7 @@ import { OutboxReader } from './outbox-reader.js';
 import type { Outbox } from './outbox.js';
 
 export interface EffectSettings {
-  /** Undefined if the store has no effects. Its tables are among the definitions. */
+  /** Undefined if the store has no effects. The outbox's tables are included in the store's table definitions. */
   readonly outbox: Outbox | undefined;
   /** True if the store imports past events: they cause no deliveries, and no effect runs. */
   readonly importing: boolean;
@@ -26,7 +26,7 @@ interface ReleaseSettings {
 type Needed = StoreParts & { readonly settings: EffectSettings & EnvironmentSettings & ReleaseSettings };
 export type EffectParts = Needed & Outboxes & { readonly erasures: Erasures; readonly metadata: StoredMetadata };
 
-/** Stores what is due for effects with each batch. */
+/** Makes each transaction store the deliveries for its events in the outbox. */
 export function addEffects({ settings, log, metadata, feed, views, transactions }: Needed): Outboxes {
   const { outbox, releases, environment } = settings;
   if (!settings.importing) {

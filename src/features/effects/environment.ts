@@ -1,5 +1,5 @@
-// A program can name where it runs, and the log records the first name. The record is part of the state, so every copy
-// has it, however it was made. A process with another name changes nothing about it until it is told to.
+// The `environment` option names where a program runs, and the log records the first such name. The name is part of the
+// state, so every copy of the data has it. A process with another name replaces it only on `confirmEnvironment`.
 
 import type { StoreParts } from '../../core/store-parts.js';
 import type { StoreWriter } from '../../core/store-writer.js';
@@ -17,7 +17,7 @@ import { invalidDefinition as invalid, show } from '../../platform/errors.js';
 import type { OpenTransaction } from '../../txn/transaction.js';
 
 export interface EnvironmentSettings {
-  /** Undefined if the program names none. */
+  /** Undefined if the `environment` option is not set. */
   readonly environment: string | undefined;
 }
 
@@ -32,7 +32,7 @@ export function environmentSettings({ environment }: { readonly environment?: un
   throw invalid('environment', `must be a name such as 'production', got ${show(environment)}`);
 }
 
-/** A log without a name gets that of the program with the next batch; that of a node gets it from the leader. */
+/** Records the environment with the next batch, if the log has none. In a cluster, the leader records it instead. */
 export function addEnvironment({ transactions, settings: { environment, machine } }: Needed): void {
   if (environment === undefined || machine !== undefined) return;
   transactions.hooks.add('stamp', (tx) => {
@@ -40,7 +40,7 @@ export function addEnvironment({ transactions, settings: { environment, machine 
   });
 }
 
-/** Names a log that has data at once, since it may be copied before the program writes to it. */
+/** Records the environment in a non-empty log right away, since the log may be copied before the next write. */
 export async function nameLog(parts: Needed, writer: Pick<StoreWriter, 'commit'>): Promise<void> {
   const { transactions, metadata, log, settings } = parts;
   const { environment } = settings;
@@ -60,7 +60,7 @@ export async function confirmEnvironment(parts: Needed, writer: Pick<StoreWriter
   await writer.commit(() => transactions.append(replace, { environment: environment ?? null }));
 }
 
-/** Says why effects and mirrors wait, and what to do. Undefined unless the log is foreign. */
+/** Says why effects and mirrors are paused, and what to do. Undefined unless the log belongs to another environment. */
 export function environmentMismatch(environment: string | undefined, sequences: Sequences): string | undefined {
   if (!isForeign(environment, sequences)) return undefined;
   const recorded = show(environmentIn(sequences));
@@ -80,7 +80,7 @@ export function effectLineage(lineage: string, sequences: Sequences): string {
   return changedAt === undefined ? lineage : derivedCopy(lineage, changedAt);
 }
 
-/** True if the log has become a copy after a position, so that the effects of that time wait for `resume`. */
+/** True if the log was copied or changed its environment after `position`. Older deliveries then wait for `resume`. */
 export function isCopySince(position: Position, lineage: string, sequences: Sequences): boolean {
   return !isSameLog(position.lineage, lineage) || (environmentChangedAt(sequences) ?? 0) > position.offset;
 }

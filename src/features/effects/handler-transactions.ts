@@ -15,7 +15,7 @@ export class HandlerTransactions {
     this.#warn = warn;
   }
 
-  /** Takes the result of a transaction, and returns what its caller gets. */
+  /** Counts a transaction's promise as pending for the running handler. Returns the result for the caller. */
   track<A>(result: A): A {
     const current = this.#current;
     if (current === undefined || !(result instanceof Promise)) return result;

@@ -17,7 +17,7 @@ export interface EffectReleases {
   newerEffects(): NewerEffects;
 }
 
-/** How older releases mark the events of a type that an effect has missed. */
+/** Identifies the system catalog entry in which older releases record that an effect missed events of a type. */
 export interface MissedMark {
   readonly key: MissedKey;
   /** The name of the type in this release. */
@@ -32,7 +32,7 @@ export function markMissedEvents(tx: OpenTransaction, events: readonly AnyEvent[
   }
 }
 
-/** The marks that older releases can have left for an effect: one for each id that the history has for a type. */
+/** The missed-event marks that older releases may have set for an effect: one per id of each handled event type. */
 export function marksOf({ name, handlers }: EffectDefinition, record: SchemaRecord | undefined): readonly MissedMark[] {
   return [...handlers.keys()].flatMap((type) => {
     const ids = (record && rootIdentityOf(type, 'events', record))?.ids ?? [];

@@ -42,12 +42,12 @@ export function watchMissingEffects(
   else if (formerEffects(parts).length > 0) parts.feed.add(new MissingEffectWatch(parts, log));
 }
 
-/** The time of the oldest delivery that is due for an effect which is gone. Infinity if there is none. */
+/** The time of the oldest pending delivery of a removed effect. Infinity if there is none. */
 export function oldestOrphanAt(parts: EffectParts): number {
   return Math.min(...formerEffects(parts).map((effect) => backlogOf(parts, effect).oldest ?? Infinity));
 }
 
-/** With several writers, another process may have the effect. So this warns only of old deliveries without a runner. */
+/** Warns of old deliveries that no process runs. With several writers, another process may still define the effect. */
 class MissingEffectWatch implements Listener {
   readonly #parts: EffectParts;
   readonly #log: BlockLog;
@@ -111,7 +111,7 @@ function runnerOf(parts: EffectParts, effect: string): string | undefined {
   return (keptRows(parts, EFFECTS_TABLE) as readonly EffectRow[]).find(({ name }) => name === effect)?.runner;
 }
 
-/** A release without effects has no outbox. It keeps those rows as it does for any table that it does not define. */
+/** Reads outbox rows in a release without effects, which preserves them like those of any undefined table. */
 function keptRows({ metadata }: EffectParts, table: string): readonly Row[] {
   return (metadata.capture().unknown.rowsOf(table) ?? []).map((row) => withUnknownFields(row));
 }

@@ -1,5 +1,5 @@
-// The changes of the outbox are plain data, so that a state machine can replicate them. There, one can be applied
-// twice, or long after it was proposed, so each checks that it still has something to do.
+// Outbox changes are plain data, so that a state machine can replicate them. A replicated change can be applied twice,
+// or long after it was proposed, so each change first checks that it still applies.
 
 import { DELIVERIES_TABLE, EFFECTS_TABLE } from '../../codecs/schema/table-roles.js';
 import { isSameLog } from '../../log/lineage.js';
@@ -17,7 +17,7 @@ interface Outcome {
 
 interface Resumption {
   readonly kind: 'resume';
-  /** The log in which the effect was waiting. A later restore makes it wait again. */
+  /** The log's lineage when `resume` was called. A later restore pauses the effect again. */
   readonly lineage: string;
   /** The time of the oldest event to deliver. */
   readonly from: number;
@@ -32,7 +32,7 @@ export type OutboxChange =
 export const NO_LIMITS: Limits = { rowBytesMax: Infinity, batchChangesMax: Infinity, batchBytesMax: Infinity };
 
 export function applyOutboxChange(tx: OpenTransaction, outbox: Outbox, effect: string, change: OutboxChange): void {
-  // A delivery whose outcome is refused would be repeated for ever.
+  // Lift the limits: a delivery whose outcome is refused would be repeated for ever.
   tx.limits = NO_LIMITS;
   const deliveries = tx.writer(DELIVERIES_TABLE);
   switch (change.kind) {
@@ -61,7 +61,7 @@ function recordOutcome(tx: OpenTransaction, { key, parked }: Outcome): void {
 function resume(tx: OpenTransaction, outbox: Outbox, effect: string, { lineage, from }: Resumption): void {
   const present = effectLineage(tx.lineage, tx.storedSequences);
   if (!isSameLog(lineage, present)) return;
-  // Other effects that have had no event keep waiting.
+  // Give every effect a row first, so that those without any event so far stay paused.
   for (const { name } of outbox.effects) outbox.register(tx, name);
   const effects = tx.writer(EFFECTS_TABLE);
   const row = effects.get(effect) as EffectRow | undefined;

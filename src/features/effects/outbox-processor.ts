@@ -26,7 +26,7 @@ export interface OutboxHost {
   readonly wait?: typeof platform.wait;
 }
 
-/** How long `close` waits for the log to take note that other processes may run the effects, in ms. */
+/** How long `close` waits for the release of its effect leases to be written to the log, in ms. */
 const HANDOVER_MS = 5000;
 
 /** Decides which process runs an effect. */
@@ -119,7 +119,7 @@ export class OutboxProcessor implements Listener {
     if (isActive === this.#isActive || this.#parts.settings.importing) return;
     this.#isActive = isActive;
     if (!isActive) return this.#stop();
-    // Later, since `onError` may use the store, which the program does not have before it is open.
+    // Report asynchronously: `onError` may use the store, which the application has only after opening.
     void platform.pause().then(() => this.#reportWaiting());
     this.#wake();
   }
@@ -149,7 +149,7 @@ export class OutboxProcessor implements Listener {
 
   reset(): void {
     for (const { runner, health } of this.#effects) {
-      // The new state may follow an erasure whose batch this process never gets.
+      // Redact the last error: the restored state may include an erasure whose batch this process never gets.
       health.erase();
       runner.reset();
     }
@@ -170,7 +170,7 @@ export class OutboxProcessor implements Listener {
     this.#advanced();
   }
 
-  /** Lets running handlers finish, and records what they have done. Nothing else begins. */
+  /** Lets running handlers finish, and records their outcomes. No new delivery starts. */
   close(): Promise<void> {
     this.#closing ??= this.#close();
     return this.#closing;
@@ -195,7 +195,7 @@ export class OutboxProcessor implements Listener {
 
   #onEnvironmentRecorded(): void {
     this.#advanced();
-    // After `confirmEnvironment`, the caller knows that they wait.
+    // Report only an environment mismatch: a caller of `confirmEnvironment` knows that effects are paused.
     if (this.#reader.isForeign) this.#reportWaiting();
   }
 

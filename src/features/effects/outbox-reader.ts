@@ -90,7 +90,7 @@ export class OutboxReader implements Listener {
   }
 
   end(): void {
-    // The store can still be read.
+    // Nothing to release: a closed store can still be read.
   }
 
   queueOf(effect: string): DeliveryQueue {
@@ -102,7 +102,7 @@ export class OutboxReader implements Listener {
     return this.read(DELIVERIES_TABLE, (rows) => rows.get(key)) as DeliveryRow | undefined;
   }
 
-  /** Undefined if the effect never had anything to do. */
+  /** The effect's row in the effects table. Undefined if the effect never had a delivery. */
   rowOf(effect: string): EffectRow | undefined {
     return this.#current.effects.get(effect);
   }
@@ -119,13 +119,13 @@ export class OutboxReader implements Listener {
     return isForeign(this.#parts.environment, this.#parts.metadata.sequences);
   }
 
-  /** Says why no effect runs, if the log is foreign. */
+  /** Says why no effect runs, if the log belongs to another environment. */
   environmentMismatch(): string | undefined {
     const mismatch = environmentMismatch(this.#parts.environment, this.#parts.metadata.sequences);
     return mismatch && `effects wait, because ${mismatch}`;
   }
 
-  /** The log in which an effect was running, if the store has been restored or copied since, or is foreign. */
+  /** The lineage in which an effect last ran, if a restore, a copy or an environment mismatch has paused it. */
   formerLog(effect: string): string | undefined {
     const { outbox, lineage: present } = this;
     const row = this.rowOf(effect);
@@ -145,14 +145,14 @@ export class OutboxReader implements Listener {
     });
   }
 
-  /** Reads one of its tables in the state that all readers see. */
+  /** Reads an outbox table in the committed state. */
   read<A>(table: string, query: (rows: UntypedTableReader) => A): A {
     return this.#parts.views.read((db) =>
       query((db as unknown as Readonly<Record<string, UntypedTableReader>>)[table]!),
     );
   }
 
-  /** A release is recorded before it stores a delivery, so the answer is known when the row arrives. */
+  /** True if only a newer release handles the delivery. A release is always recorded before its first delivery. */
   #isLeft({ effect, type }: DeliveryRow): boolean {
     return this.#parts.newerEffects().get(effect)?.has(type) === true;
   }

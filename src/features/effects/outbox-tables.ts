@@ -8,7 +8,7 @@ import { DELIVERIES_TABLE, EFFECTS_TABLE } from '../../codecs/schema/table-roles
 // The tables are in the store like any others, so that snapshots, replicas and exports have them. Only the store writes
 // them. A user's table cannot have their names in a store that has effects.
 
-/** There is a row for each effect that has ever had something to do, or was waiting when one was resumed. */
+/** One row for each effect that has ever had a delivery, or was paused when any effect was resumed. */
 const EffectRow = t.strict({
   name: t.string,
   /** The log in which the effect runs. After a restore, the log has another lineage, and the effect waits. */

@@ -34,14 +34,15 @@ export class OutboxWriter implements OutboxLog {
   }
 
   /**
-   * Commits the outbox writes that state machines do not have. If `work` throws, nothing is written.
+   * Commits an outbox write that is not an `OutboxChange`, and that state machines therefore do not support. If `work`
+   * throws, nothing is written.
    *
    * @param effect recorded in the `meta` of the batch
    */
   async write(effect: string, work: (tx: OpenTransaction) => void): Promise<void> {
     const { transactions } = this.#parts;
     const changes = (tx: OpenTransaction): readonly AnyChange[] => {
-      // The first batch of a log records the versions of its projections.
+      // Run the projections' hook, because the first batch of a log must record their versions.
       if (tx.offset === 1) transactions.hooks.derive?.(tx, []);
       work(tx);
       return tx.engine.changes(changeOf);

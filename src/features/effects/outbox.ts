@@ -17,7 +17,7 @@ const ORIGINAL = 'original';
 /** The batch that has an event. */
 type Origin = Pick<AnyBatch, 'offset' | 'at' | 'meta'> & { readonly id: string };
 
-/** Stores what the effects of a store have to do, in the batch that has the events. */
+/** Stores the pending deliveries of a store's effects, in the same batch as their events. */
 export class Outbox {
   readonly effects: readonly EffectDefinition[];
   readonly events: ReadonlyMap<string, EventDefinition>;
@@ -25,7 +25,7 @@ export class Outbox {
   readonly tables: ReadonlySet<string> = new Set([EFFECTS_TABLE, DELIVERIES_TABLE]);
   /** The id of this process, if several write to the log. Then one of them runs an effect. */
   process: string | undefined;
-  /** The name of the store, if it is one of many. Their batches can have equal ids, so keys begin with it. */
+  /** The tenant's name, if any. It prefixes delivery keys, since batches of different tenants can have equal ids. */
   store: string | undefined;
   /** The names of the effects that handle an event type. */
   readonly #byType = new Map<string, string[]>();
@@ -38,7 +38,7 @@ export class Outbox {
       for (const type of handlers.keys()) getOrInsert(this.#byType, type, () => []).push(name);
   }
 
-  /** Stores what is due for the events of a transaction. Returns the given changes, followed by those of its tables. */
+  /** Stores the deliveries for a transaction's events. Returns `changes`, followed by the outbox's changes. */
   record(tx: OpenTransaction, changes: readonly AnyChange[]): readonly AnyChange[] {
     const { engine, events } = tx;
     if (events === undefined || this.#skipped.has(tx)) return changes;
@@ -58,7 +58,7 @@ export class Outbox {
     this.#skipped.add(tx);
   }
 
-  /** Stores what is due for the events of an earlier batch that have one of these types. */
+  /** Stores the deliveries for those events of an earlier batch whose type is in `types`. */
   addMissed(tx: OpenTransaction, effect: string, batch: AnyBatch, types: ReadonlySet<string>): void {
     const origin = originOf(batch);
     for (const [i, event] of batch.events.entries())
@@ -66,10 +66,10 @@ export class Outbox {
   }
 
   /**
-   * The log to which an effect without a row belongs. In a copy, that is the original until the other effects have been
-   * resumed: the copy has then taken its place.
+   * The lineage to assume for an effect that has no row yet. In a copied log, it is `ORIGINAL`, which pauses the
+   * effect, until all other effects have been resumed.
    *
-   * @param rows those of all effects
+   * @param rows all rows of the effects table
    */
   firstLineage(lineage: string, rows: Iterable<EffectRow>): string {
     if (!isCopiedLog(lineage)) return lineage;
@@ -105,19 +105,19 @@ export class Outbox {
 }
 
 function originOf({ id, offset, at, meta }: Pick<AnyBatch, keyof Origin>): Origin {
-  // In memory, most batches have no id.
+  // Generate an id if the batch has none, as is usual in an in-memory store.
   return { id: id ?? platform.lineage(), offset, at, meta: withoutRecording(meta) };
 }
 
 /**
- * The key by which a receiver knows a delivery. Offsets and lineages are not part of it, because a restore reuses the
- * first and renews the second. An id that a caller gave can be used again later, so the time is.
+ * The idempotency key of a delivery. It omits the offset and the lineage, because a restore reuses offsets and changes
+ * the lineage. It includes the time, because a caller can reuse a transaction id later.
  */
 function deliveryKey(effect: string, id: string, at: number, place: number): string {
   return `${encodeURIComponent(effect)}:${at}:${place}:${inHeader(id)}`;
 }
 
-/** Encodes a text that HTTP headers do not allow. Others stay readable, also for an erasure that looks for words. */
+/** Percent-encodes a text only if it is unsafe in an HTTP header, so that people and erasures can search the rest. */
 function inHeader(text: string): string {
   return /^[!-$&-~]([ -$&-~]*[!-$&-~])?$/.test(text) ? text : encodeURIComponent(text);
 }

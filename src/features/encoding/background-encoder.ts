@@ -38,7 +38,7 @@ export class BackgroundEncoder implements Listener {
   }
 
   end(): void {
-    // Without new batches, there is no need to save memory, and the work would delay what the program does next.
+    // Stop encoding: a closed log does not grow, and the work would delay what the program does next.
     this.#isClosed = true;
   }
 

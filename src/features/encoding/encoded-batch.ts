@@ -21,7 +21,7 @@ export class EncodedBatch {
     this.#decode = decode;
   }
 
-  /** The time of the batch, which follows its offset. */
+  /** The time of the batch, which is encoded right after its offset. */
   get at(): number {
     const from = new ByteReader(this.body);
     from.long();

@@ -11,7 +11,7 @@ const UNENCODED_SEGMENTS = 4;
 /** Segments with a larger batch are not encoded: encoding it would block the event loop. */
 const CHANGES_MAX = 1024;
 
-/** Encoding a batch or a change saves less than this many bytes of objects. */
+/** Upper bounds on the heap memory that encoding frees per batch and per change, in bytes. */
 const SAVED_PER_BATCH = 512;
 const SAVED_PER_CHANGE = 256;
 
@@ -109,7 +109,7 @@ export class EncodedLog extends MemoryLog {
     this.#nextToEncode = segment + 1;
   }
 
-  /** All batches that are not encoded, and those whose bytes may have what is searched for. */
+  /** Yields all unencoded batches, and the encoded batches whose bytes pass `isWanted`. */
   *search(isWanted: (bytes: Uint8Array) => boolean): Generator<AnyBatch> {
     const searches = this.#segmentNumbers().map(
       (segment) => this.#encoded.get(segment)?.search(isWanted) ?? searchObjects(this.segments.get(segment)!, isWanted),
@@ -128,7 +128,7 @@ export class EncodedLog extends MemoryLog {
     for (const segment of this.#segmentNumbers()) {
       const encoded = this.#encoded.get(segment);
       const stored = this.segments.get(segment);
-      // A segment that is being encoded is encoded again.
+      // Discard any partial encoding, which may contain erased values.
       this.#encoding = undefined;
       this.#bytes.delete(segment);
       if (encoded !== undefined) this.#encoded.set(segment, encoded.rewrite(change, mayChange));
@@ -153,7 +153,7 @@ export class EncodedLog extends MemoryLog {
     this.lineage = lineage;
   }
 
-  /** Replaces the content: the log continues after another batch, perhaps under another lineage. */
+  /** Empties the log, which then continues after `after.head`, possibly under another lineage. */
   reset(lineage: string, after: LogOrigin, isReplaced = false): void {
     if (isReplaced || lineage !== this.lineage || after.head < this.head) this.historyChanges.discontinuities++;
     this.lineage = lineage;

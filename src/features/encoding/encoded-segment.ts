@@ -57,7 +57,7 @@ export class EncodedSegment {
     return batch;
   }
 
-  /** The batches whose bytes may have what is searched for. */
+  /** Decodes the batches whose bytes pass `isWanted`. */
   *search(isWanted: (bytes: Uint8Array) => boolean): Generator<AnyBatch | undefined> {
     for (const index of this.#indexesOf(isWanted)) yield this.batch(index);
   }
@@ -135,15 +135,15 @@ export class SegmentEncoder {
   }
 }
 
-/** Bytes under the present schema would not say that the batch has events which this release does not define. */
+/** True if the batch has events that this release does not define. Encoding it again would lose that fact. */
 function hasUnknownEvents({ events }: AnyBatch): boolean {
   return (omittedFrom(events)?.typeIds.size ?? 0) > 0;
 }
 
-/** The most bytes of a segment that are kept beside its batches. */
+/** The maximum size of the encoded bytes that are kept for a segment in addition to its batch objects. */
 const KEPT_BYTES_MAX = 1 << 20;
 
-/** The bytes of the batches in a segment that is being filled, as a durable log needs them anyway. */
+/** Collects a segment's batches as they were encoded for the durable log, to avoid encoding them twice. */
 export class SegmentBytes {
   readonly #fingerprint: string;
   readonly #to = new ByteWriter();
@@ -160,7 +160,7 @@ export class SegmentBytes {
     this.#countMax = count;
   }
 
-  /** Returns false if the bytes of a batch before are missing, or have another schema, or all of them are too many. */
+  /** Adds an encoded batch. Returns false after a gap, for a different schema, or above `KEPT_BYTES_MAX`. */
   add(index: number, body: Uint8Array, fingerprint: string): boolean {
     const isNext = index === this.#count && fingerprint === this.#fingerprint;
     if (!isNext || this.#to.at + body.length > KEPT_BYTES_MAX) return false;

@@ -108,7 +108,7 @@ export function markMigrated(
   );
 }
 
-/** Lets a server ask the definitions of tables for their former names, and whether they are those of projections. */
+/** Adds to each table definition its former names, and whether it belongs to a projection. Servers need both. */
 export function withHistory(
   definitions: ReadonlyMap<string, TableDefinition>,
   current: CurrentSchema,
@@ -210,7 +210,7 @@ function cachedBySchema<A>(engine: Engine, settings: EncodingSettings, compute: 
   let known = 0;
   let cached: A | undefined;
   return () => {
-    // All three only grow.
+    // The sum works as a version number, because none of its terms ever decreases.
     const version = engine.tables.size + unknownFields.version + (releases?.version ?? 0);
     if (cached === undefined || version !== known)
       cached = compute(currentSchema({ ...settings, definitions: definitionsOf(engine) }));

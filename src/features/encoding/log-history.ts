@@ -15,7 +15,7 @@ export async function loadHistory(releases: Releases | undefined, log: Log): Pro
     const newest = await newestSchema(log);
     releases.start(newest === undefined ? [] : [newest]);
     if (newest?.record !== undefined) return;
-    // If this release has written the log last, older schemas are not worth reading entries or a snapshot for.
+    // Skip the costly search for older schemas if this release was the last to write to the log.
     const known = new Set(log.schemas?.().map(({ schema }) => schema.notes[SCHEMA_NOTE]));
     if (newest !== undefined && releases.toStore() === undefined && known.size <= 1) return;
     releases.start([...(await olderSchemas(log)), ...(newest === undefined ? [] : [newest])]);
@@ -24,7 +24,10 @@ export async function loadHistory(releases: Releases | undefined, log: Log): Pro
   }
 }
 
-/** Records a new release, a rollback or a writer note, unless the log is empty or can only do that with a batch. */
+/**
+ * Records a new release, a rollback or a writer note in the log's schema. Does nothing if the log is empty, or can
+ * store a schema only together with a batch.
+ */
 export async function recordRelease(log: ByteLog, schema: WrittenSchema): Promise<void> {
   const newest = await log.newestSchema?.();
   if (newest === undefined && log.head === 0) return;

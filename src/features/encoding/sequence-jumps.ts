@@ -1,15 +1,15 @@
 import type { Log } from '../../log/log.js';
 import { getOrInsert } from '../../platform/collections/maps.js';
 
-/** So many batches with jumps are recorded between two trims. */
+/** The number of batches with jumps that are recorded between two trims. */
 const TRIM_EVERY = 1024;
 
 /** The memory of the jumps of one batch, in bytes. */
 const BATCH_BYTES = 230;
 
 /**
- * Tells the value that a sequence had before a batch, which has only the new one. Most batches add one, so only the
- * others are recorded, for as long as they are in memory.
+ * Finds the value that a sequence had before a batch, since a batch stores only the new value. Most batches increment
+ * by 1, so only other changes (jumps) are recorded, for as long as their batches are in memory.
  */
 export class SequenceJumps {
   /** Nothing is recorded before there is a log. */
@@ -45,7 +45,10 @@ export class SequenceJumps {
     return offset > this.#start && offset >= (this.#log?.floor ?? Infinity);
   }
 
-  /** Undefined if the batch began the sequence. For a batch that is not covered, the highest value of a counter. */
+  /**
+   * A sequence's value before the batch at `offset`; undefined if that batch created the sequence. Assumes an increment
+   * of 1 if no jump is recorded.
+   */
   before(offset: number, name: string, after: number): number | undefined {
     const jumps = this.#before.get(offset);
     return jumps?.has(name) === true ? jumps.get(name) : previous(after);

@@ -1,13 +1,13 @@
 /** The memory of the entry of a stream, in bytes. */
 const STREAM_BYTES = 270;
 
-/** The events that were skipped, as far as they have been read, because the definitions lack their types. */
+/** Tracks the events that were skipped while reading the log, because this release does not define their types. */
 export class SkippedEvents {
   /** The position of the last skipped event, by stream and by the id of the event type. */
   readonly #streams = new Map<string, Map<string, number>>();
   readonly #inherited: SkippedEvents | undefined;
 
-  /** @param inherited those of another store, through which this one reads old batches */
+  /** @param inherited the skipped events of the store through which this store reads old batches */
   constructor(inherited?: SkippedEvents) {
     this.#inherited = inherited;
   }
@@ -21,7 +21,7 @@ export class SkippedEvents {
     this.#streams.set(stream, types.set(id, Math.max(position, types.get(id) ?? 0)));
   }
 
-  /** The ids of the types that a stream has events of from a position on. */
+  /** The type ids of a stream's skipped events at or after the position `from`. */
   typesIn(stream: string, from: number): readonly string[] {
     const own = [...(this.#streams.get(stream) ?? [])].filter(([, last]) => last >= from).map(([id]) => id);
     return [...own, ...(this.#inherited?.typesIn(stream, from) ?? [])];

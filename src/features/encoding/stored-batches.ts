@@ -71,7 +71,7 @@ export function entryDecoder(parts: EntryDecoderParts): (entry: LogEntry) => Any
   return (entry) => read(entry).decode();
 }
 
-/** A batch of a log. It can stay encoded if the log was written with the present schema, which has no events. */
+/** A batch read from a log. It can stay encoded if it has the current schema, and that schema has no event types. */
 export class StoredBatch extends EncodedBatch {
   readonly #reader: BatchReader;
 
@@ -86,8 +86,8 @@ export class StoredBatch extends EncodedBatch {
 }
 
 /**
- * Reads the entries from an offset up to the newest snapshot, newest first. Call it before the snapshot is loaded, if
- * they will stay in memory: V8 marks all objects again after every 64 MiB of new buffers.
+ * Reads the entries from an offset up to the newest snapshot, newest first. If they will stay in memory, call this
+ * before the snapshot fills the heap: V8's garbage collector marks all objects after every 64 MiB of new buffers.
  */
 export async function readBeforeSnapshot(log: ReadableLog, from: number): Promise<LogEntry[]> {
   const newest = (await log.shelf.list()).find((offset) => offset <= log.head) ?? 0;
@@ -109,7 +109,7 @@ export async function* readStoredBatches(
   const { durableLog } = parts;
   const read = entryReader(parts);
   let next = from;
-  // A snapshot that is older than expected can need earlier entries.
+  // Use `known` only if it starts at `from`: an unexpectedly old snapshot needs earlier entries.
   while (known.at(-1)?.offset === next) {
     yield read(known.pop()!);
     next++;

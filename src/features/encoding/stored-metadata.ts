@@ -31,7 +31,7 @@ export interface MetadataContent {
   readonly sequences: ReadonlyMap<string, number>;
   /** The last position of each event stream. */
   readonly streams: ReadonlyMap<string, number>;
-  /** The remembered ids that callers gave, oldest first. */
+  /** The caller-supplied transaction ids that are remembered for deduplication, oldest first. */
   readonly ids: Iterable<RememberedId>;
   /** The newest batch, if it is known. */
   readonly newest: AnyBatch | undefined;
@@ -67,11 +67,11 @@ export class StoredMetadata extends StoreMetadata {
   #sequencesCaptured = false;
   #unknown = new UnknownTables();
   #unknownCaptured = false;
-  /** The batch that was decoded last of those that changed tables which the definitions lack. */
+  /** The offset of the most recently decoded batch that changed a table which this release does not define. */
   lastPartial = 0;
-  /** The readable batches that did so: their changes are incomplete. */
+  /** The offsets of readable batches that changed undefined tables. Their `changes` are incomplete. */
   readonly partial = new Set<number>();
-  /** The projections that were up to date in the state that this began with. */
+  /** The projections that were up to date in the state that `reset` loaded. */
   storedProjections: readonly string[] = [];
   /** The sequences that are settings. The map is replaced when one of them changes. */
   settings: ReadonlyMap<string, number> = new Map();
@@ -79,7 +79,7 @@ export class StoredMetadata extends StoreMetadata {
   streamPrefixes: readonly string[] = [];
   readonly #durable: StoredMetadata | undefined;
 
-  /** @param durable if this includes pending batches: the metadata of the durable ones, which remembers their ids */
+  /** @param durable set if this instance includes pending batches: the durable metadata, which has the older ids */
   constructor(idWindow: number, hasHash = false, durable?: StoredMetadata) {
     super(idWindow);
     const hash = hasHash ? new StateHashHistory() : undefined;
@@ -91,14 +91,14 @@ export class StoredMetadata extends StoreMetadata {
     if (hash !== undefined) this.#forgotten = (id) => hash.replace('id', hashedId(id), undefined);
   }
 
-  /** Keeps what is known of past states for as long as a log has their batches. */
+  /** Keeps the state hashes and sequence values of past offsets for as long as `log` retains their batches. */
   follow(log: Pick<Log, 'floor'>): void {
     this.#log = log;
     if (this.hash !== undefined) this.hash.log = log;
     this.jumps.startAfter(this.head, log);
   }
 
-  /** Replaces everything. More ids may be given than are remembered here. */
+  /** Replaces all metadata. `ids` may have more transaction ids than the deduplication window keeps. */
   reset({ head, sequences, streams, ids, newest, rows, unknown }: MetadataStart): void {
     this.partial.clear();
     this.#digests.clear();
@@ -132,12 +132,12 @@ export class StoredMetadata extends StoreMetadata {
     return this.#committedHeads.bytes;
   }
 
-  /** The memory of what recognizes repeated transactions. */
+  /** The memory used to deduplicate transactions, in bytes. */
   get idBytes(): number {
     return this.ids.bytes + this.#generated.bytes + ENTRY_BYTES * this.#digests.size;
   }
 
-  /** The memory of the sequences, and of what is known of past states. */
+  /** The memory used by the sequences and by the metadata of past offsets, in bytes. */
   get otherBytes(): number {
     const past = (this.hash?.bytes ?? 0) + this.jumps.bytes + OFFSET_BYTES * this.partial.size;
     return ENTRY_BYTES * this.lastValues.size + past;
@@ -156,11 +156,11 @@ export class StoredMetadata extends StoreMetadata {
    */
   recover(batch: AnyBatch, head: number, hashed?: AnyBatch): void {
     this.#rememberGeneratedId(batch, head);
-    // Skips ids that the window will not include at the end. A state hash needs every state on the way.
+    // Skip ids that will have left the deduplication window by `head`, unless state hashes need every state.
     this.apply(batch, this.hash === undefined ? head : batch.offset, hashed);
   }
 
-  /** Keeps what a repeated transaction would find in a batch that leaves the memory early. */
+  /** Keeps the generated id and input digest of a batch that is evicted from memory, to recognize retries. */
   rememberEvicted(batch: AnyBatch): void {
     this.#rememberGeneratedId(batch, this.head);
     const digest = inputDigestOf(batch.meta);
@@ -210,7 +210,7 @@ export class StoredMetadata extends StoreMetadata {
     for (const offset of this.partial) if (offset < floor) this.partial.delete(offset);
   }
 
-  /** Returns to the metadata of the durable batches and of those still pending, after the ones behind were reverted. */
+  /** Undoes the reverted `batches`, leaving the metadata of the durable batches and of those still `pending`. */
   revert(batches: readonly AnyBatch[], pending: Iterable<AnyBatch>): void {
     const durable = this.#durable!;
     this.#useSettings(durable.settings);
@@ -225,7 +225,7 @@ export class StoredMetadata extends StoreMetadata {
     for (const batch of pending) this.apply(batch);
   }
 
-  /** Without a batch, only sequences outside the state hash may be set. */
+  /** Sets a sequence's value. Outside a batch, call it only for sequences that the state hash does not cover. */
   setSequence(name: string, last: number): void {
     if (this.#sequencesCaptured) this.lastValues = new Map(this.lastValues);
     this.#sequencesCaptured = false;
@@ -269,8 +269,10 @@ export class StoredMetadata extends StoreMetadata {
   }
 
   /**
-   * Erases values from the metadata. @param batch returns a batch without them @param isGone whether a stream or an id
-   * is named after one
+   * Erases values from the metadata.
+   *
+   * @param batch returns a batch without the erased values
+   * @param isGone whether a stream name or a transaction id contains an erased value
    */
   erase(batch: (batch: AnyBatch) => AnyBatch, isGone: (name: string) => boolean): void {
     this.newest = this.newest && batch(this.newest);
@@ -291,7 +293,7 @@ export class StoredMetadata extends StoreMetadata {
     return true;
   }
 
-  /** The current content, in constant time. It stays as it is while this changes. */
+  /** Returns a copy-on-write snapshot of the metadata, in constant time. */
   capture(): MetadataContent {
     this.#unknownCaptured = true;
     this.#sequencesCaptured = true;
@@ -314,7 +316,7 @@ export class StoredMetadata extends StoreMetadata {
     this.hash?.replace(tableLabel(table.general.schema.name), before, after);
   }
 
-  /** Removes the rows of a table that has got a definition. */
+  /** Drops the preserved rows of an undefined table, once the table is defined. */
   forgetUnknown(table: string): void {
     this.#unknown = this.#unknown.copy();
     const rows = this.#unknown.delete(table);

@@ -6,10 +6,10 @@ const HEAD_BYTES = 64;
 /** Entries of batches that have become durable are not removed before there are this many entries. */
 const TRIMMED_MIN = 1024;
 
-/** The heads after the batches that are in the log. */
+/** The last position of each event stream, counting only committed batches. */
 export class CommittedHeads {
   #positions: ReadonlyMap<string, number> = new Map();
-  /** The same map, unless others read it: then it must be copied before it changes. */
+  /** The same map as `#positions`. Undefined while that map is shared, and must be copied before a write. */
   #writable: Map<string, number> | undefined;
   #bytes = 0;
 
@@ -44,7 +44,7 @@ export class CommittedHeads {
     for (const stream of positions.keys()) this.#bytes += HEAD_BYTES + stream.length;
   }
 
-  /** The current heads, which stay as they are. */
+  /** Returns a copy-on-write snapshot of the stream positions. */
   capture(): ReadonlyMap<string, number> {
     this.#writable = undefined;
     return this.#positions;

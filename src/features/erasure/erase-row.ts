@@ -17,10 +17,10 @@ import { PreparedErasure, type ErasureAttempt } from './prepared-erasure.js';
 import { ProjectionCorrections } from './refolding/projection-corrections.js';
 import type { StoredErasure } from './storage/stored-log-change.js';
 
-/** Attempts to erase a row that others change meanwhile. */
+/** The maximum number of attempts to erase a row that is changed concurrently. */
 const ATTEMPTS = 10;
 
-/** Later attempts ignore the values that other rows get meanwhile, which could prevent the erasure for ever. */
+/** After this many attempts, concurrent writes to other rows are ignored, since they could starve the erasure. */
 const ATTEMPTS_WITH_OTHERS = 3;
 
 /** The copies of data that no store's erasure can reach. */
@@ -76,7 +76,7 @@ async function dryRun(attempt: ErasureAttempt, erasureLog: ErasureLog): Promise<
   return { ...receipt, at: parts.transactions.now(), files: cloneData(NO_FILES), preview: preview as never };
 }
 
-/** Writes the log again, and commits the erasure. Returns undefined if it must be prepared again. */
+/** Rewrites the log, and commits the erasure. Returns undefined if the erasure must be prepared again. */
 async function erase(
   attempt: ErasureAttempt,
   erasureLog: ErasureLog,
@@ -99,7 +99,7 @@ async function erase(
   const { files, at, end } = committed;
   try {
     history.close();
-    // Followers that wait for the batch get it as it was committed.
+    // Yield first, so that waiting followers get the erasure's batch before it is scrubbed in memory.
     await platform.pause();
     await forEachInSlices(eraseFromMemory(parts, scrubber, scrubber.last));
   } finally {
@@ -178,7 +178,7 @@ function isTooLarge(error: unknown): error is MemoirError {
   return error instanceof MemoirError && error.code === 'BatchTooLarge' && error.reason === undefined;
 }
 
-/** An erasure cannot be split, as the error of a transaction advises. */
+/** Replaces the error of an oversized transaction, whose advice to split it does not apply to an erasure. */
 function tooLargeError({ table, key }: ErasureRequest, cause: MemoirError): MemoirError {
   const { limit, actual } = cause;
   const message =

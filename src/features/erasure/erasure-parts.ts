@@ -30,7 +30,7 @@ export function erasureSettings({ personalMeta }: { readonly personalMeta?: unkn
   return { personalMeta: personalRules('personalMeta', personalMeta) };
 }
 
-/** Makes an expected query conflict with later erasures, whose batches do not say which rows are gone. */
+/** Makes a query in `expect` conflict with later erasures of its tables, since their batches omit the erased rows. */
 export function addErasure({ transactions, pending, committer, retained }: StoreParts): void {
   const source = { metadata: pending, committer, log: retained };
   transactions.hooks.set('checkReads', 'erasure', (reads, since) => {

@@ -71,7 +71,7 @@ export interface ErasureReceipt {
    * `holders` and `notReached`.
    */
   readonly isComplete: boolean;
-  /** False if neither a row nor declared values had the key: it is wrong, or was erased before. */
+  /** False if no row and no declared personal field had the key: the key is wrong, or was erased before. */
   readonly isFound: boolean;
   /** The offset of the batch that erased the row; in a dry run, the offset that this batch would have. */
   readonly offset: number;
@@ -107,7 +107,10 @@ export interface ErasureReceipt {
   readonly remaining: readonly { readonly table: string; readonly key: unknown }[];
   /** The rows of the tables in `keep` that were linked to the row, and would be in `remaining`; at most 1,000. */
   readonly kept: readonly { readonly table: string; readonly key: unknown }[];
-  /** The event types, commands and properties of `meta` about the row that keep values which no search can judge. */
+  /**
+   * The event types, commands and `meta` properties about the row that may hold personal data which a string search
+   * cannot recognise, and that declare no personal fields.
+   */
   readonly undeclared: readonly UndeclaredData[];
   /** The stored tables that this release does not define. They were only searched for the erased strings. */
   readonly undefinedTables: readonly string[];

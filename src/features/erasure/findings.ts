@@ -4,7 +4,7 @@ import type { ProjectionDefinition } from '../../projections/definition/projecti
 import type { ErasureDoubt } from './erasure-types.js';
 import { rowId } from './targets/erasure-plan.js';
 
-/** The limit of each list in a receipt; for doubts, of those with the same `reason` and `isReplaced`. */
+/** The maximum length of each list in a receipt. For `unsure`, it applies per `reason` and `isReplaced`. */
 export const LISTED_MAX = 1000;
 
 export type Place = Pick<ErasureDoubt, 'offset' | 'place' | 'event'>;
@@ -14,13 +14,13 @@ interface ListedRow {
   readonly key: unknown;
 }
 
-/** What an erasure has found in the batches and rows that it has seen. Seeing one again adds nothing. */
+/** What an erasure has found in the scanned batches and rows. Scanning the same data again adds no duplicates. */
 export class Findings {
   /** The offsets of the batches that have changed, other than in the tables of projections that are folded again. */
   readonly changed = new Set<number>();
-  /** For each input of folds that has changed, the first state that it affects. */
+  /** For each projection input (such as a table or an event type) that the erasure changes, the first offset. */
   readonly touched = new Map<string, number>();
-  /** True if a declaration has led to values of the row. */
+  /** True if a declared personal field held values of the erased row. */
   hasDeclaredValues = false;
   /** The tables whose rows are meant to stay if they were linked to the erased row. */
   keptTables: readonly string[] = [];
@@ -29,7 +29,7 @@ export class Findings {
   readonly #linked = new Set<string>();
   readonly #doubts = new Map<string, Map<string, ErasureDoubt>>();
 
-  /** Rows that have one of the texts, or refer to a row that goes, and stay as they are. */
+  /** Unchanged rows that contain an erased string, or reference an erased row. */
   get remaining(): readonly ListedRow[] {
     return this.#listed(false);
   }
@@ -49,12 +49,12 @@ export class Findings {
   }
 
   addRemaining(table: string, key: unknown): void {
-    // Kept rows must not take the places of others, and their links may be seen later.
+    // With `keep`, apply no limit yet: some of these rows may later turn out to belong in `kept`.
     if (this.#remaining.size < LISTED_MAX || this.keptTables.length > 0)
       this.#remaining.set(rowId(table, key), { table, key });
   }
 
-  /** Notes that a row has referred to one that goes, or is linked to the erased row in another way. */
+  /** Records that a row has referenced an erased row, or is linked to it in another way. */
   addLink(table: string, key: unknown): void {
     if (this.keptTables.includes(table)) this.#linked.add(rowId(table, key));
   }
@@ -77,7 +77,7 @@ export class Findings {
     this.touch(`event ${type}`, offset);
   }
 
-  /** The id or the `meta` of a batch has changed, which the folds of all its changes and events get. */
+  /** Records that a batch's id or `meta` has changed. That affects the folds of all its changes and events. */
   touchLabels({ offset, changes, events }: AnyBatch): void {
     for (const { table } of changes) this.touch(`labels of table ${table}`, offset);
     for (const { type } of events) this.touch(`labels of event ${type}`, offset);

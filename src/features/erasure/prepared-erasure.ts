@@ -53,7 +53,7 @@ export class PreparedErasure {
   readonly #input: PlanInput;
   readonly #referrers: Referrers;
   readonly #plan: ErasurePlan;
-  /** True if a batch was rewritten before it was known that it has a row of a projection that goes. */
+  /** True if an already rewritten batch turned out to contain a projection row that must be removed. */
   #isLate = false;
   #rewritten = 0;
 
@@ -81,7 +81,7 @@ export class PreparedErasure {
   }
 
   /**
-   * Changes nothing.
+   * Reads the history and plans the erasure, without changing anything.
    *
    * @param onChange gets each batch that changes, other than in the projections that are folded again
    * @throws (rejects) the errors of `transact`, and those of replacements that do not fit
@@ -119,7 +119,7 @@ export class PreparedErasure {
     return scrubbed;
   }
 
-  /** Rows can be older than the oldest batch. */
+  /** Searches the current rows, since they can be older than the oldest retained batch. */
   async #searchRows(): Promise<void> {
     const { parts, history } = this.#attempt;
     for (const name of history.tables) {
@@ -139,7 +139,7 @@ export class PreparedErasure {
     this.#rewritten = Math.max(this.#rewritten, offset);
   }
 
-  /** Reads the batches that were appended since. Yields after each. */
+  /** Processes the batches that were appended since the history was read. Yields after each. */
   *catchUp(to = Infinity): Generator<undefined> {
     const { projections } = this.#attempt;
     const { removedCount } = projections;
@@ -149,9 +149,9 @@ export class PreparedErasure {
   }
 
   /**
-   * False if batches that were appended since call for other changes. Nothing else may run from here to `append`.
+   * False if newly appended batches invalidate the plan. Nothing else may run between this call and `append`.
    *
-   * @param comparesOthers whether the values that other rows have got since count
+   * @param comparesOthers whether to consider the values written to other rows since the history was read
    */
   isCurrent(comparesOthers: boolean): boolean {
     const { parts, request, history, projections } = this.#attempt;
@@ -159,7 +159,7 @@ export class PreparedErasure {
     const { texts } = this.#input;
     this.scrubber.last = Infinity;
     this.scrubber.checkWith(checkReplacements(parts));
-    // Also finds a replacement that does not fit, which the log must not find out while it appends.
+    // Catching up also detects invalid replacements, which must not first fail while the log appends.
     for (const _ of this.catchUp());
     for (let offset = history.head + 1; offset <= committer.head; offset++) {
       const batch = committer.find(offset)!;
@@ -173,7 +173,7 @@ export class PreparedErasure {
     return equalPlain(this.#plan, planErasure(parts, request, this.#input));
   }
 
-  /** Commits the transaction that changes the row and what was made from it. */
+  /** Commits the transaction that erases the row and the data derived from it. */
   append(): AnyBatch {
     const { parts, request } = this.#attempt;
     const { table, key, fields } = request;
@@ -228,7 +228,7 @@ async function collectTexts({ parts, request, history }: ErasureAttempt): Promis
   const texts = new OldTexts(request, replacements);
   texts.addRow(history.row(table.name, key));
   await history.forEachBatch((batch) => texts.addBatch(batch), rowSearch([request]));
-  // Converted rows lack what was dropped or migrated away.
+  // Also read the rows as originally written: converted rows lack the fields that were dropped or migrated away.
   const hasOthers = history.hasOtherDefinitions;
   if (hasOthers) await history.forEachWrittenRow(table.name, (row) => texts.addWritten(row), rowSearch([request]));
   const { compared } = texts;

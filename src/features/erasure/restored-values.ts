@@ -3,7 +3,7 @@ import type { Position } from '../../log/position.js';
 import { erasureOffset } from '../../log/system-catalog/erasures.js';
 import type { ErasureParts } from './erasure-parts.js';
 
-/** Call before a snapshot replaces the state, after which the store no longer knows of its later erasures. */
+/** Warns if restoring a snapshot undoes an erasure. Call before the restore, which discards the erasure's record. */
 export function warnOfUndoneErasure({ log, metadata, settings }: ErasureParts, snapshot: Position): void {
   const offset = erasureOffset(metadata.sequences) ?? 0;
   if (offset <= snapshot.offset || !isSameLog(snapshot.lineage, log.lineage)) return;

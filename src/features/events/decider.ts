@@ -151,7 +151,7 @@ export function decideOn<E extends Events, S, C, F extends FactOf<E>>(
   return { events, state, position: found.head + events.length };
 }
 
-/** Refuses a saved state that is ahead of the stream, and so cannot be of this one. */
+/** Refuses a saved state whose position is beyond the stream's head, since it cannot belong to this stream. */
 function checkSavedState(from: object, { name, head }: { readonly name: string; readonly head: number }): void {
   checkOptions('from', from, ['position', 'state']);
   const { position } = from as { readonly position?: unknown };

@@ -64,9 +64,9 @@ export class EmittedEvents {
   }
 
   /**
-   * Adds an event. If it is refused, the transaction is as before and can go on.
+   * Adds an event. If it is refused, the transaction is unchanged and can continue.
    *
-   * @param check `normalize` for data that a Standard Schema has returned, and need not accept
+   * @param check `normalize` for the output of a Standard Schema, which that schema may reject as input
    */
   emit(
     type: unknown,
@@ -105,7 +105,7 @@ export class EmittedEvents {
     const data = this.#normalize(type as string, definition[check], given);
     checkStack(data);
     this.#charge(data);
-    // Only now: a getter in the data may itself have emitted an event.
+    // Assign the position after copying the data: a getter in the data may itself have emitted an event.
     const position = stream === undefined ? undefined : this.headOf(stream) + 1;
     const event: AnyEvent = { type: type as string, data, stream, position };
     if (development) freezePlain(event);

@@ -15,7 +15,7 @@ export interface StreamSource {
   readonly head: number;
   /** The newest events, which are not in the log yet, in order. */
   readonly tail: Pick<readonly AnyStreamEvent[], 'at'>;
-  /** Removes values from a batch that are erased, but that the log may still have. */
+  /** Removes erased values from a batch that the log has not rewritten yet. */
   readonly scrubbed?: (batch: AnyBatch) => AnyBatch;
 }
 
@@ -23,7 +23,7 @@ export interface StreamSource {
 export interface StreamScan {
   /** What `Archive.scanStream` has found. */
   readonly found: ScannedStream | undefined;
-  /** Called if events are needed that it does not have; may throw. */
+  /** Called if a read needs events that `found` lacks; may throw. */
   readonly onMissing?: () => void;
 }
 
@@ -53,7 +53,7 @@ export class LoggedStream {
     this.#lineage = log.lineage;
   }
 
-  /** Gives a stream the result of a scan. It is static, since users get these objects. */
+  /** Gives a stream the result of a scan. Static, so that users do not see the method on their stream objects. */
   static useScan(stream: LoggedStream, scan: StreamScan): void {
     stream.#scan = scan;
   }
@@ -67,7 +67,7 @@ export class LoggedStream {
     return archived?.firstPosition(first - 1) ?? first;
   }
 
-  /** `head + 1` if no event is. */
+  /** The position of the first event in memory; `head + 1` if there is none. */
   get #firstInMemory(): number {
     const first = streamIndexOf(this.#log.memory).atOrAfter(this.name, 1)?.position ?? this.#tail.at(0)?.position;
     return Math.min(first ?? Infinity, this.head + 1);
@@ -82,7 +82,7 @@ export class LoggedStream {
       return this.#indexed;
     }
     const { found, onMissing } = this.#scan ?? {};
-    // Later batches can have left the memory since, but this stream may have no events in them.
+    // The scan is still complete if the batches evicted since then have no events of this stream.
     const isComplete =
       found?.stamp.isValid === true &&
       (found.to >= memory.floor - 1 || found.atOrAfter(this.#firstInMemory - 1, Infinity) !== undefined);
@@ -175,6 +175,6 @@ function explainMissingEvents({ memory, archive }: RetainedLog): { cause: string
 export function streamEvent(batch: Pick<AnyBatch, 'offset' | 'at' | 'id' | 'meta'>, event: AnyEvent): AnyStreamEvent {
   const { offset, at, id, meta } = batch;
   const { type, data, position } = event;
-  // Copies: deciders often build their state from these objects, and then change it.
+  // Copy `meta` and `data`: deciders often build their state from these objects, and then mutate it.
   return { offset, at, id, meta: cloneData(withoutRecording(meta)), type, data: cloneData(data), position: position! };
 }

@@ -1,5 +1,5 @@
-// A synchronous transaction cannot wait for a shared log. Its caller can run it, load the events that it has missed,
-// and run it again.
+// A synchronous transaction cannot await reads from a shared log. So its caller runs the transaction, loads any events
+// that were not in memory, and reruns it.
 
 import type { ScannedStream } from '../../log/archive.js';
 import type { HistoryStamp } from '../../log/history-stamp.js';
@@ -11,9 +11,9 @@ import { SlicedRead } from '../past-states/sliced-read.js';
 import type { EventParts } from './events-feature.js';
 import { eventsOf } from './transaction-events.js';
 
-/** The events outside the memory that were loaded for the runs of one transaction. */
+/** The old events that were loaded from the log for the attempts of one transaction. */
 export interface OldEvents {
-  /** Lets a run read them. It adds to `missing` each stream of which it needs more, and must then not be committed. */
+  /** Gives `tx` the loaded events. If `tx` needs more, it adds their streams to `missing`, and must not commit. */
   provide(tx: object, missing: Set<string>): void;
   /**
    * @param onSize gets an estimate of the memory of all loaded events while it grows, and can throw to end the load
@@ -66,7 +66,7 @@ class LoadedStreams implements OldEvents {
     this.#dropIfOutdated();
     const earlier = this.#streams.get(name);
     if (earlier !== undefined) {
-      // New events have left the memory since the earlier load. In a busy stream, that could happen after every load.
+      // More events were evicted since the last load. Pin new batches, or a busy stream could need loads for ever.
       const next = retained.head + 1;
       this.#unpin ??= retention.pinBatches('a command that loads events', () => next);
     }
@@ -77,7 +77,7 @@ class LoadedStreams implements OldEvents {
     onSize(this.#bytes);
   }
 
-  /** No event outlives an erasure or a restore. */
+  /** Discards the loaded events after an erasure or a restore. */
   #dropIfOutdated(): void {
     if (this.#stamp.isValid) return;
     this.release();

@@ -11,7 +11,7 @@ export class PendingEvents {
   /** Indexes are keyed by the oldest pending batch, so each is dropped when that batch is logged or reverted. */
   readonly #indexes = new WeakMap<PendingBatch, Index>();
 
-  /** @param pending the array that its owner adds batches to and removes them from */
+  /** @param pending the live array of pending batches, which the committer mutates */
   constructor(pending: readonly PendingBatch[]) {
     this.#pending = pending;
   }
@@ -40,7 +40,7 @@ export class PendingEvents {
 
 interface Index {
   readonly byStream: Map<string, AnyStreamEvent[]>;
-  /** The number of batches that it has, and the newest of them. */
+  /** The number of indexed batches, and the newest of them. */
   count: number;
   newest: PendingBatch | undefined;
 }

@@ -39,7 +39,7 @@ export function fittingDefinition(
     return own.map((schema) => ({ schema, writer: PlacedDefinition.of(schema, kind, record) }));
   });
   const newest = new Map(all.map((one) => [one.schema.version, one]));
-  // Within a version, only a table without rows can get another key.
+  // Ignore schemas with an outdated key: without a new version, only an empty table can change its primary key.
   const stored = all.filter((one) => hasSameKey(one, newest.get(one.schema.version)!));
   const last = lastVersion(identity, newest);
   const reader = new PlacedDefinition({ ...last, identity, release: Infinity });
@@ -64,7 +64,12 @@ function hasSameKey(older: Stored, newer: Stored): boolean {
   return isSameKey(sides, older.schema.primaryKey ?? [], newer.schema.primaryKey ?? []);
 }
 
-/** @param newest by version. It counts if it has another key, since a new key alone is no new release. */
+/**
+ * The definition of the highest version.
+ *
+ * @param newest the newest stored schema of each version. It takes precedence if its primary key differs, since a key
+ *   change alone is not recorded as a release
+ */
 function lastVersion(identity: RootIdentity, newest: ReadonlyMap<number, Stored>): RecordedVersion {
   const last = identity.versions.reduce((a, b) => (a.version > b.version ? a : b));
   const stored = newest.get(last.version);
@@ -83,7 +88,7 @@ function recordedDefinition(identity: RootIdentity, last: RecordedVersion, isTyp
   const dropped = new Map(identity.versions.map((one) => [one.version, droppedFields(identity, one)]));
   const about = { name: identity.name, version, dropped, ...(primaryKey && { primaryKey, bare: bare! }) };
   const live = identity.fields?.filter((field) => field.dropped === undefined && field.version > 0) ?? [];
-  // Migration steps have moved the values of the others, unless the files still have rows from before them.
+  // Omit older versions' fields, whose values migration steps have moved, unless the files have unmigrated rows.
   const fields = live.filter((field) => !isTyped || field.version === version).map(plainField);
   if (row.kind !== 'record' && isTyped) return { ...about, row };
   const record = (row.kind === 'union' ? row.branches[0] : row) as RecordShape;

@@ -13,7 +13,10 @@ export interface SkippedCheckSettings {
 /** Checks a stream that was read from a position on for events that were skipped. @throws `SchemaIncompatible` */
 export type CheckSkipped = (stream: string, from: number) => void;
 
-/** A decision without the events of a newer release would be wrong. Other types may have been removed on purpose. */
+/**
+ * Returns a check that refuses to decide on a stream with events that only a newer release defines. Other undefined
+ * event types are not refused, since they may have been removed on purpose.
+ */
 export function skippedCheck({ releases, skippedEvents, warn }: SkippedCheckSettings): CheckSkipped {
   return (stream, from) => {
     if (releases === undefined) return;

@@ -28,7 +28,7 @@ export interface StoredDefinitions {
   readonly migrate: Migrate<Tables>;
 }
 
-/** A version is the number of migration steps and one; more of them than this are damage. */
+/** A version is the number of migration steps plus 1. A version above this limit indicates a damaged file. */
 const VERSION_MAX = 2 ** 16;
 
 const storedTables = new WeakSet<Table>();
@@ -88,7 +88,7 @@ function schemaOf(file: string | StoredFile): readonly StoreSchema[] {
   return [{ ...readSchema(schema), record: history === undefined ? undefined : recordFromJson(history) }];
 }
 
-/** A table whose primary key has changed later, and nothing else, had no rows. */
+/** Omits tables that differ from the newest schema at most in their primary key. Only empty tables can change it. */
 function withoutFormerKeys(schema: StoreSchema, i: number, all: readonly StoreSchema[]): StoreSchema {
   const newest = i === all.length - 1 ? [] : all.at(-1)!.tables;
   const isReplaced = (old: TableSchema): boolean =>
@@ -173,7 +173,7 @@ function joinVersions<T extends RowSchema>(all: readonly [T, ...T[]], key: reado
   return { ...newest, row: row ?? plainFields(newest.name, [...others.values()].reverse(), key) };
 }
 
-/** Fields that the writing program did not know are as good as others. */
+/** Treats the fields that the writing release did not define as ordinary fields. */
 function knownToAll(row: Shape): Shape {
   if (row.kind !== 'record') return row;
   const fields = row.fields.filter(({ name }) => name !== UNKNOWN_FIELD.name);

@@ -7,7 +7,7 @@ import { MemoirError, show } from '../../platform/errors.js';
 import { refusal, type EventDefinitions } from './emitted-events.js';
 import type { EventOrigin } from '../../codecs/evolution/migration-steps.js';
 
-/** Begins the stored error of a timer or a delivery that a release has parked because it lacks a definition. */
+/** The prefix of the stored error of a timer or delivery that was parked because the release lacks a definition. */
 export const LEFT_PREFIX = 'left to another release: ';
 
 /** An event as it is stored in a row. */

@@ -2,7 +2,7 @@ import { checkOptions, MemoirError, show } from '../../platform/errors.js';
 import { checkStream } from './emitted-events.js';
 import type { EventContext } from './transaction-events.js';
 
-/** Returns false if the expectation is not about a stream. @throws `Conflict`, `OptionInvalid` */
+/** Checks a stream expectation. Returns false for other kinds of expectation. @throws `Conflict`, `OptionInvalid` */
 export function checkStreamExpectation(given: object, { heads, streamState, rows }: EventContext): boolean {
   if (!('stream' in given)) return false;
   checkOptions('expect', given, ['stream', 'is']);

@@ -4,7 +4,7 @@ import type { EventIndex, MemoryLog } from '../../log/memory/memory-log.js';
 import { assert } from '../../platform/assert.js';
 import { binarySearch } from '../../platform/collections/binary-search.js';
 
-/** The index of a log that was created with one. */
+/** The event stream index of a log, which must have one. */
 export function streamIndexOf({ eventIndex }: MemoryLog): StreamIndex {
   assert(eventIndex instanceof StreamIndex, 'a log with events has an index of their streams');
   return eventIndex;
@@ -33,7 +33,7 @@ export class StreamIndex implements EventIndex {
       const { stream, position } = events[at]!;
       if (stream === undefined) continue;
       const entries = this.#byName.get(stream);
-      // The name of a forgotten stream can begin a new one.
+      // Position 1 starts a new stream, which may reuse the name of a forgotten one.
       if (entries === undefined || position === 1) this.#byName.set(stream, new StreamEntries(position!, offset, at));
       else entries.push(position!, offset, at);
       this.#order.push(stream);

@@ -18,7 +18,7 @@ export interface StreamMethods<E extends Events> {
   streamAsync(name: string, options?: ReadOptions): Promise<EventStream<E>>;
 }
 
-/** Implements `stream`. `stream` reads from `logged` the events that are not part of the state. */
+/** Implements `store.stream`. The returned `stream` reads events that are not in the state from `logged`. */
 export function openStream(parts: EventParts, name: unknown) {
   parts.liveQueries.refuseUntrackedRead();
   checkStream(name);
@@ -35,7 +35,7 @@ export async function scanStream(parts: EventParts, name: unknown, signal: Abort
     if (archive === undefined || archive.isSync || stream.floor === 1) return;
     LoggedStream.useScan(logged, { found: yield* archive.scanStream(logged.name, pacer) });
   });
-  // The scan may be waiting for that of another caller.
+  // Watch the signal here too: this scan may be queued behind another caller's scan.
   await unlessAborted(scanned, signal, readAbortedError);
   return stream;
 }

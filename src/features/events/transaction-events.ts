@@ -23,7 +23,7 @@ export interface EventContext {
   readonly openStream: OpenStream;
   readonly streamState: StreamReader;
   readonly checkSkipped: CheckSkipped;
-  /** Reads the rows of streams that are state. */
+  /** Reads the rows of the `streamsAsState` tables. */
   readonly rows: ReadRow;
 }
 
@@ -85,7 +85,7 @@ export class TransactionEvents implements BatchEvents {
     const { heads, rows } = this.#context;
     const head = this.emitted.headOf(stream);
     if (head === 0) return;
-    // The batch would have no change that names the stream.
+    // Refuse a stream without a row: no change in the batch would record which stream was forgotten.
     if (rows(STREAMS_TABLE, [stream]) === undefined && (heads.get(stream) ?? 0) > 0) {
       const problem = `the stream ${show(stream)} has not been written to since \`streamsAsState\` was set`;
       throw new MemoirError('OptionInvalid', `${problem}: delete it, and forget it in a later transaction`, { stream });

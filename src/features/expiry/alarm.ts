@@ -6,20 +6,20 @@ import { seededRandom } from '../../txn/seeded-random.js';
 import type { StoreWriter } from '../../core/store-writer.js';
 import type { StoreParts } from '../../core/store-parts.js';
 
-/** Writes that a store makes when their time has come. */
+/** Scheduled writes of a store, such as expiring rows or firing timers. */
 export interface DueWork {
   /** The pause after an attempt that has failed or written nothing, in ms. It doubles with each failure in a row. */
   readonly retryMs: number;
   /** When the next write is due, in ms since 1970; Infinity if there is none. */
   next(): number;
-  /** The time that counts for a transaction with this time: an earlier one after a jump of the clock. */
+  /** The time up to which work is due for a transaction at `at`. Earlier than `at` after a clock jump. */
   timeFor(at: number): number;
   /** Commits a portion of what is due at a time. Returns a promise if the log is outside the process. */
   runDue(time: number): unknown;
 }
 
 /**
- * The longest time between two looks at the clock, in ms: it can be set, and timers stand still while a machine is
+ * The longest interval between clock checks, in ms. The clock can be adjusted, and timers pause while a machine is
  * suspended. `setTimeout` could not wait longer than 2^31 ms anyway.
  */
 const CHECK_MS = 60_000;
@@ -27,7 +27,7 @@ const CHECK_MS = 60_000;
 /** How often a store that accepts no writes at present is checked again, in ms. */
 const WRITABLE_MS = 1000;
 
-/** Processes that write to one log wait up to this time, in ms, so that usually only one of them does the work. */
+/** The maximum jitter for processes that share a log, in ms, so that usually only one of them does the work. */
 const SPREAD_MS = 200;
 
 /** Runs work as soon as it is due, with one timer of the platform. */
@@ -45,7 +45,7 @@ export class Alarm implements Listener {
   #failures = 0;
   #isRunning = false;
   #isClosed = false;
-  /** Until then, by the same clock, work that is due waits. */
+  /** Due work is paused until this time, by the store's clock. */
   #resumeAt = -Infinity;
 
   constructor(parts: StoreParts, writer: StoreWriter, work: DueWork) {
@@ -84,7 +84,7 @@ export class Alarm implements Listener {
     const now = settings.clock();
     // The time of a transaction can be ahead of the clock, if that was set back.
     const end = Math.max(next <= committer.lastAt ? now : next, this.#resumeAt);
-    // The clock can reach the end before the timer of the platform does.
+    // Reschedule if the store's clock has reached the due time before the platform's timer has fired.
     const isOvertaken = end <= now && this.#end > this.#setAt;
     if (end >= this.#end && !isOvertaken) return;
     this.#cancel();
@@ -129,18 +129,18 @@ export class Alarm implements Listener {
         if (this.#isWritable()) settings.onError(error);
       }
     } else if (settings.clock() === this.#setAt) {
-      // A simulated clock may stand still, and would be read all the time. Timers can also end a little too early.
+      // Back off, to avoid busy polling of a simulated clock that stands still. Timers can also fire slightly early.
       pauseMs = backoffMs({ firstMs: 1, maxMs: CHECK_MS }, this.#standstills++);
     } else {
       this.#standstills = 0;
     }
     this.#resumeAt = pauseMs === 0 ? -Infinity : settings.clock() + pauseMs;
     this.#isRunning = false;
-    // A pending batch may have removed what was due, and no listener is called if a shared log refuses that batch.
+    // Check again soon: a pending batch may have removed due work, and no listener is called if the log refuses it.
     this.#schedule(committer.pending.length > 0 ? now + WRITABLE_MS : Infinity);
   }
 
-  /** Either the clock has jumped and the work is not due yet, or it cannot be done. Both have been reported. */
+  /** The delay after a run that wrote nothing, because of a clock jump or a failure. Both are already reported. */
   #pauseWithoutProgress(time: number): number {
     const { retryMs } = this.#work;
     const dueInMs = Math.ceil(this.#work.next() - time);

@@ -17,14 +17,14 @@ export interface ExpirerParts extends ExpiryClockParts {
   readonly engine: Engine;
   readonly transactions: TransactionRunner;
   readonly committer: Committer;
-  /** `transactions` if rows may only be deleted by the next transaction, and by its time. */
+  /** With `transactions`, no timer runs: only the next transaction deletes expired rows, as of its own time. */
   readonly expiry: 'timer' | 'transactions';
 }
 
-/** The most expired rows that are deleted in the batch of a transaction. If there are more, others go before it. */
+/** The most expired rows that a transaction deletes in its own batch. Any excess is deleted in earlier batches. */
 const ROWS_MAX = 1024;
 
-/** A batch that only deletes expired rows ends when it has as many changes, or this size in bytes. */
+/** A batch that only deletes expired rows ends at `ROWS_MAX` changes, or at this size in bytes. */
 const BYTES_MAX = 2 ** 20;
 
 /** The body of a transaction that only deletes expired rows. */
@@ -58,7 +58,7 @@ export class Expirer {
     return this.#stuck.length > 0;
   }
 
-  /** Lets the rows of these tables expire, too, as their definitions say. */
+  /** Starts enforcing the `expires` option of these tables. */
   enforce(definitions: ReadonlyMap<string, TableDefinition>): void {
     const added = [...definitions].flatMap(([name, { expires }]) =>
       expires === undefined ? [] : [new ExpiringTable(name, expiryIndexName(expires))],
@@ -66,7 +66,7 @@ export class Expirer {
     this.#tables = [...this.#tables, ...added].sort((a, b) => compareStrings(a.name, b.name));
     if (!this.isActive) return;
     const { hooks } = this.#parts.transactions;
-    // A transaction that expects a state must not find rows in it that have expired.
+    // If the transaction has `expect`, delete all expired rows first, so that the expectation cannot see them.
     hooks.set('beforeTransaction', 'expiry', (body, hasExpectations) =>
       body === NO_BODY ? undefined : this.deleteDue(hasExpectations ? 0 : this.#rowsMax),
     );
@@ -74,11 +74,11 @@ export class Expirer {
   }
 
   /**
-   * Deletes expired rows in batches of their own, until only some are left.
+   * Deletes expired rows in separate batches, until at most `left` remain.
    *
-   * @param left how many may be left
+   * @param left how many expired rows may remain
    * @param batches the most batches to make
-   * @returns the time at which no more than those are due; undefined if no rows can expire
+   * @returns the time as of which the rows were expired; undefined if no rows can expire
    */
   deleteDue(left = 0, batches = Infinity): number | undefined {
     if (!this.isActive || this.#isPaused) return undefined;
@@ -93,7 +93,7 @@ export class Expirer {
     }
   }
 
-  /** Lets transactions run that must find the rows which were there a moment ago. */
+  /** Runs `work` with expiry suspended, for transactions that must see the same rows as a preceding read. */
   pauseDuring<A>(work: () => A): A {
     this.#isPaused = true;
     try {
@@ -121,7 +121,7 @@ export class Expirer {
     return next;
   }
 
-  /** True if more rows than this are due at the time of a transaction. */
+  /** True if more than `rows` rows are expired for a transaction with the time `at`. */
   #hasMore(rows: number, at: number): boolean {
     if (this.next() > at || rows === Infinity) return false;
     const { engine } = this.#parts;
@@ -170,7 +170,7 @@ export class Expirer {
     return this.#stuck.length === 0 ? undefined : new StuckRowGuard(this.#stuck, version);
   }
 
-  /** Deletes a row and applies the `onDelete` of references. If that fails, the row remains, so that others can run. */
+  /** Deletes a row and applies its references' `onDelete`. On failure, the row stays and the transaction continues. */
   #delete(tx: OpenTransaction, table: TableState, slot: number): void {
     const row = table.rows.at(slot)!;
     const key = table.keyOf(row);
@@ -190,7 +190,7 @@ export class Expirer {
     }
   }
 
-  /** The time by which rows expire in a transaction with this time. */
+  /** The expiry cutoff for a transaction with the time `at`. */
   timeFor(at: number): number {
     return this.#clock?.timeFor(at) ?? at;
   }
@@ -208,7 +208,7 @@ function* dueSlots(
     const slots = expiring.due(tables, time, kept);
     if (slots.length === 0) return;
     for (const slot of slots) {
-      // The deletion of another row may have caused that of this one.
+      // Skip a row that a cascade has already deleted.
       if (rows.at(slot) === undefined) continue;
       yield slot;
       if (rows.at(slot) !== undefined) kept++;

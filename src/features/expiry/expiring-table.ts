@@ -5,7 +5,7 @@ import type { TableState } from '../../engine/tables/table-state.js';
 
 type TableStates = ReadonlyMap<string, TableState>;
 
-/** Entries read from an index at a time. */
+/** A reusable buffer for reading index entries. */
 const refs = new Int32Array(1024);
 
 /** The latest time that a Date can represent. */
@@ -13,7 +13,7 @@ const DATE_MAX = 8.64e15;
 
 /** A table whose rows expire. */
 export class ExpiringTable {
-  /** The time of the first entry of an index, and the newest change of that index then. */
+  /** The cached earliest expiry time. It is valid while the index's `changedAt` stays the same. */
   #first: { readonly index: TableIndex; readonly changedAt: number; readonly time: number } | undefined;
 
   /** @param index the name of an index that begins with the time at which a row expires */

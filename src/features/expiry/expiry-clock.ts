@@ -13,8 +13,8 @@ export interface ExpiryClockParts {
 }
 
 /**
- * Decides by which time rows expire, or timers fire. A clock that is set to a wrong date would do that long before
- * they are due, so a jump counts only once it has been confirmed.
+ * Decides the time up to which rows expire, or timers fire. A clock set to a wrong date would trigger both far too
+ * early, so a forward jump is ignored until it has been confirmed.
  */
 export class ExpiryClock {
   readonly #parts: ExpiryClockParts;
@@ -25,14 +25,14 @@ export class ExpiryClock {
   /** The date of the log when it was last reported to be ahead of the clock. */
   #reportedDate: number | undefined;
 
-  /** @param consequence what the report of a jump says is held back */
+  /** @param consequence says in the report of a clock jump what is suspended, such as 'No rows expire' */
   constructor(parts: ExpiryClockParts, consequence: string) {
     this.#consequence = consequence;
     this.#parts = parts;
     this.follow();
   }
 
-  /** Takes the present time for right. Call it when there was nothing to expire, so that nobody has read the clock. */
+  /** Accepts the clock's current time as correct. Call after a period with nothing to expire, when it was not read. */
   follow(): void {
     const { clock, steadyClock } = this.#parts;
     this.#lead = Math.max(this.#lead, clock() - steadyClock());
@@ -44,10 +44,10 @@ export class ExpiryClock {
     const steady = steadyClock();
     const expected = steady + this.#lead;
     if (at <= expected) {
-      // The store dates its own transactions by the old time while the jump lasts.
+      // Test the clock, not `at`: during a jump, the store dates its own transactions by the time before the jump.
       this.#hasJumped &&= Math.trunc(clock()) > expected;
     } else if (!this.#hasJumped) {
-      // The steady clock stands still while the machine is suspended, so that short times add up.
+      // Accept a small lead. The steady clock stops during system sleep, so short sleeps would add up to a jump.
       if (at <= expected + clockJumpMax) this.#lead = at - steady;
       else {
         this.#hasJumped = true;
@@ -57,7 +57,7 @@ export class ExpiryClock {
     return this.#hasJumped ? Math.min(expected, at) : at;
   }
 
-  /** Lets rows expire by the present time, after a jump to it. A date that only the log has is not confirmed. */
+  /** Accepts a clock jump, but only up to the clock's current time, even if the log has a later timestamp. */
   confirm(at: number): void {
     const { clock, steadyClock } = this.#parts;
     this.#lead = Math.max(0, Math.min(at, clock()) - steadyClock());

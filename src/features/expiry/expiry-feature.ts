@@ -26,7 +26,7 @@ export function addExpiry(parts: Needed): Pick<ExpiryParts, 'expirer'> {
   return { expirer };
 }
 
-/** Deletes rows as soon as they expire, while no transaction does. */
+/** Starts the timer that deletes expired rows while no transactions run. */
 export function startExpiryAlarm(parts: ExpiryParts, writer: StoreWriter): Alarm {
   const { expirer, transactions } = parts;
   return new Alarm(parts, writer, {

@@ -5,8 +5,7 @@ import { compileIndex } from '../../codecs/definitions/index-definition.js';
 import { rowFields } from '../../codecs/definitions/row-fields.js';
 
 /**
- * Adds the index that has the rows of a table in the order in which they expire, if they do. Rows without a time are
- * not in it.
+ * Adds an index by expiry time to a table with `expires`. Rows without an expiry time are not indexed.
  *
  * @throws `DefinitionInvalid`
  */

@@ -31,7 +31,7 @@ export class StuckRowGuard extends ReadSet {
   readonly #stuck: readonly StuckRow[];
   readonly #version: number;
 
-  /** @param version that of the state which is read */
+  /** @param version the engine version that the transaction reads */
   constructor(stuck: readonly StuckRow[], version: number) {
     super();
     this.#stuck = stuck;
@@ -57,7 +57,7 @@ export class StuckRowGuard extends ReadSet {
       const { table, key, row } = stuck;
       if (table.name !== index.place.table || table.rowByKey(key, this.#version) !== row) continue;
       if (!index.keysOf(row).some(isInRange)) continue;
-      // A body can catch the error, which then is a result of its read.
+      // Record the read before throwing: a body can catch the error, and then depends on this range.
       super.add(index, { low, high });
       throw stuckRowError(stuck);
     }

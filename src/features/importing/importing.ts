@@ -13,7 +13,7 @@ import type { OpenTransaction } from '../../txn/transaction.js';
 
 type Needed = EffectParts & ExpiryParts & TimerParts & { readonly settings: { readonly machine: unknown } };
 
-/** A clock that goes back further, in ms, is probably being set to date batches. */
+/** If `clock` goes back by more than this many ms, the application is probably using it to backdate batches. */
 const BACK_MAX_MS = 3_600_000;
 
 /** The settings for `importing`, which override the settings of expiry and timers. @throws `DefinitionInvalid` */
@@ -33,7 +33,7 @@ export function hasTime(options: unknown): boolean {
   return (options as AnyTransactOptions | null)?.at !== undefined;
 }
 
-/** Runs in place of a body, so that the writer throws or rejects as it does for other errors. */
+/** Replaces the body of a transaction without `at`, so that the error is thrown or rejected like any other. */
 export function refuseUndated(): never {
   const message = 'a store with `importing: true` needs `at` in each transaction. After the import, open it without';
   throw new MemoirError('OptionInvalid', message, { path: 'at' });
@@ -56,7 +56,7 @@ function ownWork({ settings, expirer }: Needed, tx: OpenTransaction): string | u
   return undefined;
 }
 
-/** Warns of a batch that has got a later time than the clock has returned, because the clock has gone far back. */
+/** Warns if `clock` has gone far back, so that a batch gets a later time than `clock` returned. */
 function watchClock({ settings, transactions }: Needed): void {
   let latestReading = -Infinity;
   transactions.hooks.add('stamp', ({ at, offset }) => {

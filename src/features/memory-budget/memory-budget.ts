@@ -1,8 +1,8 @@
-// One budget for the default windows of all stores. See ADR 076.
-// - The windows that are caches always share a part of the heap's limit.
-// - The others have no size in bytes until the heap is nearly full.
-// - Each full collection that finds it nearly full lowers the budget. It grows again while half of the heap is free.
-// - Each such collection also empties the caches of all stores, at the next check or read of the past. See ADR 092.
+// One memory budget for the default windows of all stores. See ADR 076.
+// - Windows that only cache a log on disk always share a fixed fraction of the heap limit.
+// - Other windows have no limit in bytes until the heap is nearly full.
+// - Each full GC that leaves the heap nearly full lowers the budget. It grows again while half of the heap is free.
+// - Each such GC also empties the caches of all stores, at the next check or read of the past. See ADR 092.
 
 import type { MemoryUsage } from '../../log/memory-usage.js';
 import { WeakMembers } from '../../platform/collections/weak-members.js';
@@ -73,7 +73,7 @@ function shrinkWindows(stores: readonly BudgetParts[], kind: WindowKind, budget:
     left -= bytes;
     if (shrinkWindow(store, bytes)) shrunk.push(store);
   }
-  // A store removes them with its next commit, or when it is idle.
+  // A store removes the marked batches with its next commit, or when it is idle.
   for (const { retention } of shrunk) retention.onMaintenanceNeeded();
   return shrunk;
 }

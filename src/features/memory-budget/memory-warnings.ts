@@ -4,7 +4,7 @@ import { memoryStats, rowBytes, tableBytes, totalBytes, windowBytes } from './me
 import { windowKind, type BudgetParts } from './store-window.js';
 import { heapSetting } from '../../platform/runtime/heap-limits.js';
 
-/** The share of the heap that the advised `limits.bytes` lets the process fill. */
+/** The fraction of the heap limit that the `limits.bytes` suggested in the warning aims for. */
 const ADVISED_SHARE = 0.6;
 
 const TABLES_MAX = 3;
@@ -26,7 +26,7 @@ export function warnOfReducedWindow({ settings, log, retention, retained }: Budg
 }
 
 /**
- * Warns the largest store of a nearly full heap, unless smaller windows may be enough.
+ * Warns of a nearly full heap through the largest store, unless shrinking the windows may free enough.
  *
  * @param live the bytes in use after a full collection
  */
@@ -73,7 +73,7 @@ function streamHeads({ metadata: { streams, headBytes } }: BudgetParts): string 
   );
 }
 
-/** @param factor by which the rows should shrink */
+/** Suggests a value for `limits.bytes`. @param factor the fraction of their size that the rows should shrink to */
 function limitAdvice({ engine }: BudgetParts, factor: number): string {
   const bytes = [...engine.tables.values()].reduce((sum, table) => sum + rowBytes(table), 0);
   const advised = Number((bytes * Math.min(1, factor)).toPrecision(2));
@@ -85,7 +85,7 @@ function heldHistory(store: BudgetParts): string | undefined {
   const { retention, settings, log } = store;
   const much = HEAP_SHARE * heap.limit;
   const own = windowBytes(store);
-  // Followers of a complete log read it from the disk.
+  // Ignore followers that are behind the window: they read a complete log from the disk, and hold no memory.
   const holder = retention
     .holders()
     .find(({ kind, offset }) => offset >= (kind === 'view' ? retention.versions.base : log.floor - 1));

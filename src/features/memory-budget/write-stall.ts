@@ -2,12 +2,12 @@ import { settlesWithin } from '../../platform/async/settles-within.js';
 import { isTooMuchForHeap } from '../../platform/runtime/heap.js';
 import { historyBytes, windowBytes, type EstimatedParts } from './memory-estimate.js';
 
-/** The longest stall, in ms. The work may itself wait for a transaction. */
+/** The longest write stall, in ms. It is bounded because the awaited work may itself wait for a transaction. */
 const STALL_MS_MAX = 1000;
 
 /**
- * A snapshot or an erasure holds all that is written while it runs. If that is too much for the heap, this returns a
- * promise that writers should wait for.
+ * A snapshot or an erasure pins all batches that are written while it runs. If they take too much of the heap, this
+ * returns a promise that writers should wait for.
  *
  * @param whenDone returns a promise that settles when the work ends
  */

@@ -15,7 +15,7 @@ export function checkDefinitions(
   for (const event of new Set(events.map(({ type }) => type)))
     if (eventVersion(parent, event) !== eventVersion(parts, event))
       throw refusal(`defines the event ${event} otherwise`, { event });
-  // The parent would run the upgrade again, on the upgraded rows.
+  // Refuse upgrades that only the fork has run: the parent would run them again, on the upgraded rows.
   for (const name of upgradesIn(new Map(sequences)))
     if (upgradeStatus(parent.pending.sequences, name) === undefined) throw refusal(`has run the upgrade ${name}`);
 }

@@ -25,7 +25,7 @@ export interface FoundConflicts {
   readonly resolved: AnyConflict[];
 }
 
-/** @param refusal what cannot be done */
+/** The error for unresolved conflicts. @param refusal the start of the message, which names the refused operation */
 export function conflictError(refusal: string, conflicts: readonly AnyConflict[]): MemoirError {
   const { table, key, kind, fields } = conflicts[0]!;
   const causes = {

@@ -19,7 +19,7 @@ export function isExpired({ definition }: TableState, row: Row | undefined, at: 
   return until !== undefined && until !== null && Number(until) <= at;
 }
 
-/** The references by which the rows of a table are deleted or changed with others. */
+/** A table's references with the given `onDelete` action. */
 export function referencesFrom(
   { references }: RelatedTables,
   table: string,
@@ -50,8 +50,8 @@ export function rowsDeletedByExpiry(
 }
 
 /**
- * The changes that the body of a batch made, from the rows as it found them. A batch also has those of the rows that
- * had expired by `at`, merged with the body's if both changed a row.
+ * The changes that a transaction's body made, relative to the state after expiry. Its batch also contains the changes
+ * of expiry at `at`, combined with the body's where both changed the same row.
  */
 export function changesOfBody(related: RelatedTables, changes: AnyBatch['changes'], at: number): readonly AnyChange[] {
   const deleted = rowsDeletedByExpiry(related, changes, at);

@@ -27,7 +27,7 @@ interface MissingRow {
 /** From this number of rows on, their deletions are searched for in one pass over the batches, not row by row. */
 const ONE_PASS_MIN = 16;
 
-/** The missing rows that retained batches show to have expired, alone or with a row to which they referred. */
+/** The missing rows that the retained batches show were deleted by expiry, directly or by cascade. */
 export function deletedByExpiry<A extends MissingRow>(parts: MergeParts, missing: readonly A[]): ReadonlySet<A> {
   const related = relatedTables(parts);
   const rows = missing.filter(({ table }) => canExpireWithOthers(related, table.name));
@@ -66,7 +66,7 @@ function newestBatches(committer: Committer, rows: readonly MissingRow[]): Reado
   return found;
 }
 
-/** True if a row refers to a missing one with which it would have been deleted. */
+/** True if a row has a `cascade` reference to a missing row. */
 export function isOrphan(related: RelatedTables, { name }: TableState, row: Row): boolean {
   return referencesFrom(related, name, 'cascade').some((one) => missingKey(related.tables, one, row) !== undefined);
 }

@@ -41,7 +41,7 @@ export async function readFork(link: ForkLink, { origin, withEvents, signal }: R
       : [];
   let changes: readonly AnyChange[];
   if (link.base === origin && retained.memory.floor <= origin + 1) {
-    // The upgrades that a fork begins with belong to its base.
+    // Compare from `headAtBase`: the upgrades that ran when the fork was created are not its changes.
     changes = await read.run((pacer) => diff(retained.reader(pacer), link.headAtBase, head));
   } else {
     const base = await link.parentAt(link.base, signal).catch(explainCompacted(baseGone(link.base)));
@@ -59,7 +59,7 @@ export async function readFork(link: ForkLink, { origin, withEvents, signal }: R
   };
 }
 
-/** The usual advice, to start at a later batch, is of no use to a merge. */
+/** Replaces the message of `OffsetCompacted`, whose advice to start at a later batch does not apply to a merge. */
 function explainCompacted(message: string): (cause: unknown) => never {
   return (cause) => {
     if (!isCompacted(cause)) throw cause;
@@ -76,7 +76,7 @@ function* newEventsOf(link: ForkLink, head: number, pacer: Pacer): Steps<readonl
   return events;
 }
 
-/** Only the parent fires timers for real. */
+/** The events of a fork's batch that a merge emits. None if it fired a timer: the parent fires its own timers. */
 export function mergedEvents(batch: AnyBatch): readonly AnyEvent[] {
   return batch.changes.some((change) => isFiring(batch, change)) ? [] : batch.events;
 }

@@ -12,7 +12,7 @@ export type HasForkLink<Parts> = { readonly [FORK_LINK]: ForkLink<Parts> };
 
 /** What merges and replays need of a fork. */
 export interface ForkLink<Parts = EncodingParts> {
-  /** Compare it with the parts of a store to tell whether that is the parent. */
+  /** The parent store. Compare it by identity to check that a store is this fork's parent. */
   readonly parent: Parts;
   readonly parts: Parts;
   /** True if the fork was given definitions of its own. */
@@ -30,7 +30,7 @@ export interface ForkLink<Parts = EncodingParts> {
   readonly warnings: ReplayWarning[];
   /** The fork's events up to `headAtBase` that the parent has not emitted. */
   readonly newEvents: AnyEvent[];
-  /** Set by each replay, with its commands. */
+  /** Replays the parent's later batches. Each replay sets it, bound to that replay's command handlers. */
   replayLater?: ReplayLater;
   /** Call after each wait. @throws `StoreClosed`; `LineageChanged` if the fork was restored */
   check(): void;
@@ -38,7 +38,7 @@ export interface ForkLink<Parts = EncodingParts> {
   readonly parentBatches: (pacer: Pacer) => BatchReader;
   /** A batch of the parent under the fork's definitions. */
   readonly convert: (batch: AnyBatch) => AnyBatch;
-  /** Another fork with this base, and the state at `headAtBase`, or the oldest one after. The caller must close it. */
+  /** Copies the fork as of `headAtBase`, or its oldest retained state if later. The caller must close the copy. */
   copy(signal?: Abort): Promise<ForkLink<Parts>>;
   /** Another fork of the parent, with the same definitions. The caller must close it. */
   parentAt(offset: number, signal?: Abort): Promise<ForkLink<Parts>>;

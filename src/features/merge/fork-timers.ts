@@ -6,10 +6,10 @@ import type { OpenTransaction } from '../../txn/transaction.js';
 import type { TheirChange } from './merge-changes.js';
 import { changedFields, withFields } from './merge-fields.js';
 
-/** The key of a timer that was set without one. Both sides count the same numbers. */
+/** Matches generated timer keys. The fork and its parent generate the same numbers, so these keys can collide. */
 export const GENERATED_KEY = /^memoir\.\d+\+*$/;
 
-/** The fork's changes of timers, as if this transaction set the timers, in their order. */
+/** Renumbers the timers that the fork has set, in their order, as if this transaction had set them. */
 export function renumberTimers(tx: OpenTransaction, changes: readonly TheirChange[]): readonly TheirChange[] {
   const serialOf = ({ after }: TheirChange): number => Number(after?.['serial'] ?? 0);
   const renumbered: TheirChange[] = [];
@@ -21,7 +21,7 @@ export function renumberTimers(tx: OpenTransaction, changes: readonly TheirChang
   return renumbered;
 }
 
-/** Only the parent's firings count. To merge one of the fork would lose its event, or risk emitting it twice. */
+/** The error for merging the timers of a fork that has fired one. Its event would be lost, or emitted twice. */
 export function firedTimersError(): MemoirError {
   const message =
     'the timers of a fork that has fired one cannot be merged: merge without `timers`, or set them in a new fork, ' +

@@ -10,7 +10,7 @@ import type { LaterBatches } from './fork-link.js';
 const ATTEMPTS_MAX = 50;
 
 /**
- * Runs `work` in a turn in which all batches are replayed.
+ * Replays all later batches, then runs `work` in the same event loop turn as the last of them.
  *
  * @param writer undefined if `work` commits nothing
  */
@@ -20,7 +20,7 @@ export async function afterLaterBatches(
   writer: StoreWriter | undefined,
   work: () => unknown,
 ): Promise<unknown> {
-  // On a shared log, a pending batch can be reverted, which the copy could not repeat.
+  // On a shared log, do not replay pending batches: they can be reverted, which the fork's copy cannot follow.
   const mayRevert = (): boolean => writer?.commitAlone !== undefined && committer.pending.length > 0;
   const attempt = (): unknown => (!mayRevert() && later.finish() ? work() : undefined);
   for (let attempts = 0; attempts < ATTEMPTS_MAX; attempts++) {

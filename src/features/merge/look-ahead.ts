@@ -8,7 +8,7 @@ import { changesOfExpiry } from './expired-changes.js';
 import { relatedTables, type MergeParts } from './expired-rows.js';
 import { mergeFields } from './merge-fields.js';
 
-/** Notes what expires in a fork whose clock is ahead. A merge leaves that out: the parent has its own clock. */
+/** Records the rows that expire in a fork whose clock was advanced, so that a merge can omit those changes. */
 export class LookAhead implements Listener {
   readonly #parts: MergeParts;
   /** The changes that expiry made to each row, oldest first. References may be set to null before a deletion. */
@@ -32,7 +32,7 @@ export class LookAhead implements Listener {
     this.#expired.clear();
   }
 
-  /** The net changes of the fork, as if nothing had expired since it began to look ahead. */
+  /** The net changes of the fork, as if nothing had expired since its clock was first advanced. */
   withoutExpiry(changes: readonly AnyChange[]): readonly AnyChange[] {
     const net = new NetChanges();
     net.add(changes);

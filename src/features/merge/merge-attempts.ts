@@ -3,7 +3,7 @@ import type { MergeParts } from './expired-rows.js';
 
 /** The merges of one fork. Their transaction ids reveal one that is still pending, or whose outcome was unknown. */
 export class MergeAttempts {
-  /** The batch that has merged the fork. Ids alone would not do: a store forgets them after a while. */
+  /** The offset of the batch that merged the fork. Kept here, because a store forgets old transaction ids. */
   offset: number | undefined;
   /** By id, the offsets of the attempts that have written their rows, and so may have been committed. */
   readonly #written = new Map<string, number>();
@@ -45,7 +45,7 @@ export class MergeAttempts {
     const { pending, committer, retained } = this.#parent;
     const tried = this.#written.get(id);
     if (tried === undefined) return undefined;
-    // A cluster replaces the id by the index of the entry, but commits at this offset or not at all.
+    // Check by offset first: a cluster replaces the id with the Raft index, but commits at this offset or not at all.
     if (retained.find(tried)?.meta['merges'] === this.#lineage) return tried;
     const offset = pending.find(id)?.offset;
     const batch = offset === undefined ? undefined : committer.find(offset);

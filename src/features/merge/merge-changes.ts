@@ -16,7 +16,7 @@ type FoundVersions = Versions & Pick<RowWrite, 'hasExpiredWithOthers'>;
 
 export interface MergeRules {
   readonly resolve: AnyResolve | undefined;
-  /** Whether a missing row that would have expired by now can come back, whatever has deleted it. */
+  /** Whether to assume that a missing row past its expiry time was deleted by expiry, and so may be restored. */
   readonly presumesExpiry: boolean;
 }
 
@@ -64,7 +64,7 @@ export function planMerge(
   return { ...found, writes };
 }
 
-/** An expired row must not come back unnoticed: we may have changed or deleted it before it expired. */
+/** True if their changes could revive an expired row, which we may have changed or deleted before it expired. */
 function mayLive(steps: readonly Versions[], at: number): boolean {
   return steps.some(({ table, theirs }) => theirs !== undefined && !isExpired(table, theirs, at));
 }

@@ -128,7 +128,7 @@ function linkOf(fork: AnyFork | undefined, parent: Parts): ForkLink<Parts> {
   return link;
 }
 
-/** Runs in the transaction, since an erasure, a restore or another merge may have come first. */
+/** Checks that the fork can be merged. Runs in the transaction, to see any earlier erasure, restore or merge. */
 function checkMergeable(link: ForkLink<Parts>, attempts: MergeAttempts): void {
   link.check();
   if (link.parent.erasures.isRunning)

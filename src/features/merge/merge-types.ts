@@ -54,7 +54,7 @@ export interface MergePreview<S extends Tables, E extends Events = NoEvents> {
   readonly violations: readonly MemoirError[];
 }
 
-/** A batch because of which a merge after a replay may give other rows than the mended code would have. */
+/** Warns of a batch that may make a merge after a replay give different rows than the fixed code would have. */
 export interface ReplayWarning {
   readonly kind:
     | 'outcome'
@@ -93,8 +93,8 @@ export interface MergeOptions<S extends Tables, E extends Events = NoEvents> ext
   /** Merges the timers that the fork has set or cancelled. It must not have fired any. Default: as for `events`. */
   readonly timers?: boolean;
   /**
-   * After a replay: also corrects the commands that have come since, up to the commit. Default: false, so that they
-   * refuse the merge if they would have written differently.
+   * After a replay: also replays and corrects the commands that the parent has run since, up to the merge's commit.
+   * Default: false, so the merge is refused if one of those commands would have written different rows.
    */
   readonly catchUp?: boolean;
   /** The warnings of a replay that you accept: their kinds, or a test for each. Any other refuses the merge. */

@@ -4,7 +4,7 @@ import { MemoirError } from '../../platform/errors.js';
 import type { ForkLink } from './fork-link.js';
 import type { ReplayWarning } from './merge-types.js';
 
-/** The warnings of a fork's replays. Another correction can be merged at any time, so that is looked up now. */
+/** The warnings of a fork's replays, plus one if a replay that ends after the fork's origin is already merged. */
 export function warningsOf(
   parent: ForkLink['parent'],
   { base, warnings }: { readonly base: number; readonly warnings: readonly ReplayWarning[] },

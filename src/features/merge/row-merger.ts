@@ -59,7 +59,7 @@ export class RowMerger {
     return this.#decide(versions, { kind: 'update', fields, merged }, sides);
   }
 
-  /** The fields of two valid rows can together break a refinement, or mix the branches of a union. */
+  /** Validates a merged row: the fields of two valid rows can together break a refinement, or mix union branches. */
   #validated(versions: Versions, merged: Row): Row | undefined {
     try {
       return normalForm(this.#tx, versions.table, merged);

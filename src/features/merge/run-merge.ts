@@ -42,7 +42,7 @@ export function previewMerge(parts: MergeParts, writer: StoreWriter, merge: Merg
       found = { conflicts, resolved };
       writeRows(parts, tx, writes, tx.violations);
     } catch (error) {
-      // Like a refused statement, which a dry run reports.
+      // Treat the error like a refused statement: roll back, and report it in the dry run's `violations`.
       tx.engine.rollback(savepoint);
       if (error instanceof MemoirError && error.code !== 'OptionInvalid') tx.violations.push(error);
       throw error;

@@ -16,14 +16,14 @@ export interface RowWrite {
   readonly key: Key;
   /** The row in normal form; undefined to delete the row. */
   readonly row: Row | undefined;
-  /** True if the row was deleted with an expired row that it refers to. It is restored only if that row is. */
+  /** True if the row was deleted by cascade from an expired row. It is restored only together with that row. */
   readonly hasExpiredWithOthers: boolean;
 }
 
 /**
- * Writes a set of rows at once. Unique indexes are checked when all rows are written: keys may be swapped, which no
- * order of single statements can do. References are checked at the end of the transaction, and a deletion does not
- * cascade: rows that are not in the set are somebody else's.
+ * Writes a set of rows at once. Unique indexes are checked after all rows are written, so that rows can swap keys.
+ * References are checked at the end of the transaction. Deletions do not cascade, because a merge must not change rows
+ * outside the set.
  *
  * @param violations in a dry run, collects each `UniqueViolation` instead
  * @throws `UniqueViolation`, `RowTooLarge`, `BatchTooLarge`; the transaction must then be rolled back
@@ -50,7 +50,7 @@ export function normalForm(
   try {
     // Use the same limit as for rows from callers: the maximum row size, at 8 bytes or more per object.
     const walk = new TraversalLimits('RowInvalid', 'RowTooLarge', limits.rowBytesMax / 8);
-    // A Standard Schema gets a copy of what is in `base`. A codec would trust it.
+    // Pass the row as `base` only for a Standard Schema, which validates a copy. A codec would trust `base` unchecked.
     const isSchema = definition.validate !== definition.normalize;
     const row = definition.validate(given, walk, isSchema ? given : undefined) as Row;
     keepUnknownFields(given, row);
@@ -75,7 +75,7 @@ function writeUnchecked(tx: OpenTransaction, { table, key, row }: RowWrite): voi
 }
 
 function deleteExpired(parts: MergeParts, tx: OpenTransaction, writes: readonly RowWrite[]): void {
-  // `expire` takes all writes so far for housekeeping, which alone makes no batch.
+  // Preserve `housekeeping`: `expire` marks all writes so far as housekeeping, which alone commits no batch.
   const { housekeeping } = tx;
   parts.expirer.expire(tx);
   tx.housekeeping = housekeeping;

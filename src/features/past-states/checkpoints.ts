@@ -111,7 +111,7 @@ export class Checkpoints implements Listener {
       retention.trim();
       this.trim();
       await scheduler.pause();
-      // A closed store may need maintenance for ever, since nothing completes its indexes.
+      // Stop once the store is closed: nothing completes its indexes then, so the loop might never end.
     } while (retention.needsMaintenance && !this.#hasEnded);
   }
 

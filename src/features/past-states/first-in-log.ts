@@ -45,7 +45,7 @@ export async function firstInLog(
   throw lineageChangedError(log, lineage);
 }
 
-/** Searches the states from the empty one on, made by applying batches to tables beside those of the store. */
+/** Searches all states from offset 0 on, by applying the batches to a temporary engine. */
 async function searchReplayed(
   parts: PastStateParts,
   condition: Condition,
@@ -53,7 +53,7 @@ async function searchReplayed(
 ): Promise<AnyFirstState | undefined> {
   checkCondition(condition);
   const replay = new Engine(definitionsOf(parts.engine), parts.engine.filterRows);
-  // An index may have become unique after these batches.
+  // Allow duplicate keys, since an index may have become unique after these batches.
   trackDuplicates(replay);
   let reads!: ConflictCheck;
   const holdsAt = (offset: number): boolean => {

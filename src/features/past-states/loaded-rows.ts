@@ -8,20 +8,20 @@ import type { Engine } from '../../engine/tables/engine.js';
 /** The memory overhead of a row in a table, in bytes. */
 const ROW_BYTES = 100;
 
-/** Keeps the load of a past state from filling the heap. Pass each row through it that was read for the load. */
+/** Limits the memory used to load a past state. Pass every loaded row through `row`. */
 export class LoadedRows {
   readonly #engine: Engine;
   readonly #sharedFrom = (HEAP_SHARE * heap.limit) / 4;
   readonly #limit = new ResultLimit('past state');
   #bytes = 0;
 
-  /** @param engine that of the store */
+  /** @param engine the store's engine, which has the current rows */
   constructor(engine: Engine) {
     this.#engine = engine;
   }
 
   /**
-   * Once the load is large, returns the current row in place of an equal one.
+   * Counts a row's memory. Once the load is large, returns the store's current row object if it is equal.
    *
    * @throws `HistoryFull` if the load does not fit into the heap
    */

@@ -22,7 +22,7 @@ export function* checkSingleRow(
 ): Steps<void> {
   const [first] = changes;
   if (first === undefined || row.table.definition.isMigrated !== true) return;
-  // From the empty state on, the check reads nothing.
+  // With `from` at 1, skip `isAmbiguous`: the check starts at the empty state, and needs no reads.
   if (from > 1 && !(yield* isAmbiguous(parts, row.table, first.offset, pacer))) return;
   let [present] = yield* rowsAt(parts, [row], from - 1, pacer);
   for (const { offset, before, after } of changes) {
@@ -31,7 +31,11 @@ export function* checkSingleRow(
   }
 }
 
-/** Like `diff`, but right if rows had the same key on the way. @throws `SchemaIncompatible` if they have at an end */
+/**
+ * Like `diff`, but also correct if migrated rows shared a primary key between the two offsets.
+ *
+ * @throws `SchemaIncompatible` if rows share a key at `from` or `to`
+ */
 export function* migratedDiff(
   parts: PastStateParts,
   from: number,
@@ -92,7 +96,7 @@ function* netOfChains(
   return net.list();
 }
 
-/** The states in the store's own tables have unique keys. */
+/** True if migrated rows may share a key before `batch`. The states in the store's own engine have unique keys. */
 function* isAmbiguous(
   { retained, retention }: PastStateParts,
   table: TableState,
@@ -114,7 +118,7 @@ function* rowsAt(
   const past = new PartialState(parts.reconstruction, 'a read of migrated rows', pacer);
   try {
     return yield* past.run(offset, function* ({ readerOf, version }) {
-      // A run that follows a wait continues with the row that it has waited for.
+      // This function reruns after each asynchronous load, and resumes at the row that needed the load.
       while (rows.length < refs.length) {
         const { table, key } = refs[rows.length]!;
         rows.push(readerOf === undefined ? table.rowByKey(key, version) : past.row(table, key));

@@ -12,8 +12,8 @@ import type { PastStateParts } from './past-states-feature.js';
 import { SlicedRead } from './sliced-read.js';
 
 /**
- * Work on a view of the past. It is ended by an exception and begun again whenever a part of the state has to be
- * loaded, so it must keep nothing from a run but its result.
+ * Work on a view of the past. It is aborted by an exception and restarted whenever a part of the state has to be
+ * loaded, so it must have no side effects.
  *
  * @param heldBytes estimates the memory that the view takes, or keeps the store from freeing
  */
@@ -21,9 +21,9 @@ export type PastWork<A> = (view: ViewFacade, heldBytes: () => number) => Steps<A
 
 export interface PastWorkOptions {
   readonly signal?: Abort | undefined;
-  /** Names the reader among the holders of history. */
+  /** The reader's name in `store.holders()`. */
   readonly label: string;
-  /** Tables that are loaded beforehand, with all their indexes. Reading them never ends a run. */
+  /** Tables that are loaded beforehand, with all their indexes. Reading them never restarts the work. */
   readonly preloaded?: readonly string[];
   /** True if the caller limits `heldBytes` itself. The history that it pins then makes no write fail. */
   readonly isMetered?: boolean;

@@ -44,7 +44,7 @@ export class ReplayedRange {
     this.#versions = [engine.version];
   }
 
-  /** The size of the rows of its other states, beside those of the last one. */
+  /** The size of the row versions kept for all states but the last, in bytes. */
   get versionBytes(): number {
     return this.#bytes;
   }
@@ -61,7 +61,7 @@ export class ReplayedRange {
     return offset >= this.oldest && offset <= this.newest;
   }
 
-  /** True if the range, extended to an offset, has no more than `batchesMax` batches, and likely fits. */
+  /** True if the range, extended to `offset`, has at most `batchesMax` batches and probably fits in `bytesMax`. */
   canReach(offset: number, batchesMax: number): boolean {
     const length = this.#isForward ? offset - this.#start : this.#start - offset;
     const meanBytes = this.#bytes / Math.max(1, this.#versions.length - 1);
@@ -77,7 +77,7 @@ export class ReplayedRange {
     return { version: this.versionOf(offset), offset, tables: this.engine.tables, release: () => {} };
   }
 
-  /** If a batch fails, the range keeps the states before it. */
+  /** Extends the range to `offset`. If a batch fails, the range keeps the states before that batch. */
   *extendTo(offset: number, batches: BatchReader): Steps<void> {
     while (!this.has(offset)) this.#step(yield* batches.at(this.#nextBatch));
   }

@@ -8,7 +8,7 @@ import { platform } from '../../platform/platform.js';
 import { checked, runSteps, type Steps } from '../../platform/async/steps.js';
 import type { StoreParts } from '../../core/store-parts.js';
 
-/** Ends an attempt whose batches have been replaced by the same ones without erased values. */
+/** Aborts a read attempt whose batches an erasure has rewritten. */
 class Outdated extends Error {}
 
 export function readAbortedError(): MemoirError {
@@ -58,7 +58,7 @@ export class SlicedRead {
           if (!stamp.isValid) throw new Outdated();
         });
       } catch (error) {
-        // An erasure or a restore changes the log before the store knows of it.
+        // Wait before checking the stamp: an erasure or a restore changes the log before the store learns of it.
         if (error instanceof MemoirError && error.code !== 'WaitAborted') yield streams.stored?.whenStable();
         const isOvertaken = isCompacted(error) && retained.archive?.floor !== floor;
         if (stamp.isValid && !isOvertaken) throw error;

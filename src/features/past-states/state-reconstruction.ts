@@ -59,7 +59,7 @@ export class StateReconstruction implements Listener {
     return this.#ranges;
   }
 
-  /** The state at an offset; the log must have the next batch. It shares no tables with the store: release nothing. */
+  /** The state at an offset; the log must have the next batch. It pins nothing, so it needs no release. */
   stateAt(offset: number): PinnedState {
     return runStepsNow(this.rebuild(offset, SYNC));
   }
@@ -78,8 +78,8 @@ export class StateReconstruction implements Listener {
   }
 
   /**
-   * Runs work that calls the callbacks of table definitions, which must not start such work themselves. Work that
-   * pauses has its range to itself, so nothing can disturb it.
+   * Runs a reconstruction, and refuses a nested one from a callback of a table definition. Asynchronous work needs no
+   * such guard, because it has exclusive use of its range.
    */
   *#withoutCallbacks<A>(work: Steps<A>, { isSync }: Pacer): Steps<A> {
     if (!isSync) return yield* work;
@@ -123,7 +123,7 @@ export class StateReconstruction implements Listener {
   }
 
   end(): void {
-    // A closed store can still be read.
+    // Keep the caches: a closed store can still be read.
   }
 
   #keep(ranges: readonly ReplayedRange[]): void {
@@ -144,7 +144,7 @@ export class StateReconstruction implements Listener {
     const oldest = oldestSource(this.parts, offset, pacer);
     const near = ranges.find((one) => one.newest >= oldest && one.canReach(offset, checkpointEvery));
     if (near === undefined) return yield* this.#newRange(offset, checkpointEvery, pacer);
-    // No other reader may extend it meanwhile.
+    // Take the range out of the cache, so that no other reader extends it meanwhile.
     this.#ranges = this.#ranges.filter((other) => other !== near);
     yield* near.extendTo(offset, this.#batchReader(pacer));
     return near;
@@ -160,7 +160,7 @@ export class StateReconstruction implements Listener {
     this.parts.retained.usage.beforeCaching();
     const cached = { ranges: this.#ranges, checkpoints: this.checkpoints.all };
     const indexes = this.#indexesAt(offset);
-    // Rows from before an index was added may not fit it; they were gone when it was added.
+    // Skip sources from before an index was added: their rows, deleted since, may not fit that index.
     const sources = (yield* stateSources(this.parts, cached, offset, pacer)).filter(
       (source) => source.offset >= offset || this.#indexesAt(source.offset).length >= indexes.length,
     );
@@ -207,7 +207,7 @@ function isSame(some: readonly TableIndex[], others: readonly TableIndex[]): boo
   return some.length === others.length && some.every((index, i) => index === others[i]);
 }
 
-/** Lets the indexes of the current table decide which ones of its reconstruction at an offset can be read. */
+/** Makes a reconstructed table look up indexes through the current table, which knows which ones are readable. */
 function delegate(registry: IndexRegistry, current: IndexRegistry, offset: number): void {
   const pairs = readableAt(current, offset).map((index, i) => [index, registry.all[i]!] as const);
   const own = new Map(pairs);

@@ -74,8 +74,8 @@ export function* stateSources(
 }
 
 /**
- * The oldest state from which batches lead to the one at an offset. A node rebuilds projections without a batch, so
- * the way must not begin before a rebuild.
+ * The oldest offset from which replaying batches gives the state at `offset`. A node rebuilds projections without
+ * writing a batch, so the replay must not cross a rebuild.
  */
 export function oldestSource({ retained, metadata }: StateSourceParts, offset: number, pacer: Pacer): number {
   const rebuilds = rebuildsIn(metadata.sequences).flatMap(([, since]) => (since <= offset ? since : []));
@@ -140,7 +140,7 @@ function decode(parts: StateSourceParts, from: Checkpoint, to: Engine, pacer: Pa
 /** After this many snapshots that cannot be loaded, a state is rebuilt without one. */
 const FAILED_SNAPSHOTS_MAX = 4;
 
-/** True for a failure to read stored data, which another way to the same state may avoid. */
+/** True for a failure to read stored data, which starting from another source may avoid. */
 export function isUnreadable(error: unknown): boolean {
   const final = ['WaitAborted', 'LineageChanged', 'NestedTransaction', 'HistoryFull', 'Defect'];
   return error instanceof MemoirError && !final.includes(error.code);
@@ -171,7 +171,7 @@ export function* fromFirstUsable<S extends Pick<StateSource, 'offset' | 'isStore
     } catch (thrown) {
       const error = toMemoirError(thrown, `the checkpoint at offset ${start}`);
       if (!isUnreadable(error)) throw thrown;
-      // The error of a batch tells more than that of a snapshot.
+      // Put replay errors first: they are more informative than errors of loading a snapshot.
       failures.splice(loaded === undefined ? failures.length : blockedSides.size, 0, error);
       if (loaded !== undefined) blockedSides.add(side);
     }

@@ -52,7 +52,7 @@ export function stepsInSlices(
   checkOptions('stepsAsync', range, ['from', 'to', 'signal']);
   const read = new SlicedRead(parts, range.signal);
   const bounds = copyGraph({ from: range.from, to: range.to });
-  // Only the search for a Date, and the open end of a background projection, can have to wait.
+  // The bounds resolve synchronously, except for a Date, or a missing `to` on a lagging background projection.
   const hasDate = bounds.from instanceof Date || bounds.to instanceof Date;
   const { progress } = parts.streams;
   const lacksEnd = (): boolean => bounds.to === undefined && progress?.isBehind === true;
@@ -109,7 +109,7 @@ function stepper(
   return function* (offset) {
     const batch = yield* batches.at(offset);
     const changes = isForward ? batch.changes : (last?.changes.map(invertChange).reverse() ?? []);
-    // The body of the caller's loop cannot run again, so all tables must be at hand.
+    // Preload all tables, because the caller's loop body cannot be restarted to load one.
     const view = views.on(yield* state.open(offset, changes, [...engine.tables.keys()]));
     last = batch;
     return { batch: handOutBatch(batch, settings.development), view };

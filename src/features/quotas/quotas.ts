@@ -121,7 +121,7 @@ function warnOfGrowth({ tables, warn }: Engine, growth: Growth): void {
   });
 }
 
-/** Only for warnings: an error can reach a user who must not learn of other tables. */
+/** Lists the largest tables. Only for warnings: an error can reach a user who must not learn of other tables. */
 function largestTables(tables: TableStates, unit: QuotaStats['unit'], sizeOf: SizeOf): string {
   return Array.from(tables, ([name, table]) => ({ name, size: sizeOf(table, unit) }))
     .filter(({ size }) => size > 0)

@@ -44,7 +44,7 @@ export class CommandRecorder {
   }
 
   /**
-   * Never throws. Call it before the handler, which may change the input and the user.
+   * Creates a command record, and never throws. Call it before the handler, which may mutate the input and the user.
    *
    * @param input undefined if the server has refused it
    */
@@ -87,7 +87,7 @@ export class CommandRecorder {
   }
 }
 
-/** What to store if a batch is refused with this record. Undefined if there is nothing left to leave out. */
+/** A minimal record to retry with if the batch is refused. Undefined if the record is already minimal. */
 export function smallerRecording(record: StoredRecording): StoredRecording | undefined {
   return record.incomplete === 'unstorable' ? undefined : smallestRecording(record);
 }
@@ -96,7 +96,7 @@ function smallestRecording({ name, version, id, user, userRules }: StoredRecordi
   return { name, version, id, user: { id: user.id }, userRules, incomplete: 'unstorable' };
 }
 
-/** Outside a state machine, an input need not have a shape. */
+/** The shape of a command's input, or `plain` if it has none, which is allowed outside a state machine. */
 function shapeOfInput(codec: Codec): Shape {
   try {
     return shapeOf(codec);

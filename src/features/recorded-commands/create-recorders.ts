@@ -20,7 +20,7 @@ export function createRecorders(
 ): ReadonlyMap<string, CommandRecorder> {
   const settings = recordSettings(option, onError);
   const recorders = new Map(commands.map((command) => [command.name, new CommandRecorder(command, settings)]));
-  // Declarations are stored, so a wrong one cannot be corrected afterwards.
+  // Validate the personal-field declarations now: they are stored in the log, and cannot be corrected later.
   const ofInputs = [...recorders.values()].flatMap(({ rules = [] }) => rules);
   for (const rule of [...(settings.userRules ?? []), ...ofInputs]) checkRuleTable(rule, definitionOf(rule.table));
   return recorders;

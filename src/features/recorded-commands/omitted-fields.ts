@@ -3,7 +3,7 @@ import type { Shape } from '../../codecs/shapes/shape.js';
 import { isPlainObject } from '../../codecs/values/plain-data.js';
 import { invalidDefinition as invalid, show } from '../../platform/errors.js';
 
-/** The names on the way to a field. It passes through lists, and `*` stands for any name. */
+/** The property names that lead to a field. Lists are traversed implicitly, and `*` matches any name. */
 export type FieldPath = readonly string[];
 
 /** Checks a list in the option `omit`: a wrong name would put a secret into the log. @throws `DefinitionInvalid` */

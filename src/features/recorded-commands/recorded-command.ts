@@ -22,7 +22,7 @@ export interface RecordedCommand {
   readonly id: string;
   /** The id of the user, and a property for each chosen field. For `node.run`, the id is `memoir.node`. */
   readonly user: User & Readonly<Record<string, unknown>>;
-  /** The transaction in which the handler ran, with its time. That of a rejected command is not the batch. */
+  /** The transaction in which the handler ran, with its time. For a rejected command, it differs from the batch's. */
   readonly run: CommandRun;
   readonly outcome: RecordedOutcome;
   /** Why the command cannot run again from this record; undefined if it can. */
@@ -68,7 +68,7 @@ export function recordedCommand(batch: RecordedBatch): RecordedCommand | undefin
   };
 }
 
-/** The row of the outcome is missing if a queued command returned nothing, or if an erasure has changed its key. */
+/** Reads a command's outcome. Its row is missing if a queued command returned nothing, or its key was erased. */
 export function outcomeOf({ meta, changes }: RecordedBatch): RecordedOutcome {
   const stored = changes.find(
     ({ table, after }) => after !== undefined && (table === OUTCOMES || table === COMMAND_IDS),

@@ -17,7 +17,7 @@ export interface CommandRun {
   readonly id?: string | undefined;
 }
 
-/** A declaration of personal fields, with the key that it has found: erasure needs no definition of the command. */
+/** A declaration of personal fields with its key resolved, so that an erasure needs no definition of the command. */
 export interface StoredRule {
   readonly table: string;
   readonly key: unknown;
@@ -32,9 +32,9 @@ export interface StoredRecording {
   readonly version: number;
   readonly id: string;
   readonly user: User & Readonly<Record<string, unknown>>;
-  /** The chosen fields that the user did not have. */
+  /** The fields listed in `record.user` that the user object lacked. */
   readonly unset?: readonly string[];
-  /** Set if the user had fields that were not chosen. */
+  /** Set if the user object had fields that `record.user` does not list. */
   readonly partialUser?: true;
   /** Set for `node.run` without an id: the handler got no user, and its answer is not stored. */
   readonly direct?: true;
@@ -56,7 +56,7 @@ export function storedRecordOf(meta: Meta): StoredRecording | undefined {
   return isPlainObject(record) && isPlainObject(record['user']) ? (record as unknown as StoredRecording) : undefined;
 }
 
-/** memoir 0.3 erases texts from a record as from any `meta`, without marking it. This sum of 16 bits shows that. */
+/** A 16-bit checksum of a record's strings. It detects erasures by memoir 0.3, which does not mark the record. */
 export function checksumOf(name: string, id: string, user: User, input: unknown): number {
   return (sumOfTexts(name) + sumOfTexts(id) + sumOfTexts(user) + sumOfTexts(input)) & 0xffff;
 }

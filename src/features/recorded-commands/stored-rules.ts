@@ -3,7 +3,11 @@ import type { User } from '../sessions/caller.js';
 import type { PersonalRule } from '../../codecs/definitions/personal-fields.js';
 import type { StoredRule } from './stored-record.js';
 
-/** Finds out whom data are about. @throws what a function in `key` throws */
+/**
+ * Resolves the key of each personal-field rule for `data`, which identifies the person concerned.
+ *
+ * @throws what a function in `key` throws
+ */
 export function storedRules(rules: readonly PersonalRule[], data: unknown, user?: User): readonly StoredRule[] {
   const stored: StoredRule[] = [];
   if (!isPlainObject(data)) return stored;

@@ -67,7 +67,7 @@ export function deferredError(
   return undefined;
 }
 
-/** A row whose reference has not changed is not checked: it may have been broken before there was the reference. */
+/** The error if `row` references a missing row. Skips an unchanged reference, which may predate the constraint. */
 function brokenBy(
   tables: Tables,
   reference: TableReference,

@@ -48,7 +48,7 @@ export function* checkStoredReferences(
   for (const error of errors) onError(error);
 }
 
-/** Does the same in time slices. @throws (rejects) `RowInvalid` */
+/** Runs `checkStoredReferences` in time slices. @throws (rejects) `RowInvalid` */
 export async function checkReferencesInSlices(
   { tables }: Engine,
   { references, onError }: { readonly references: References; readonly onError: (error: unknown) => void },

@@ -9,8 +9,8 @@ import { removeRow, writeRow } from '../../txn/writes/write-row.js';
 import { referrerError } from './check-references.js';
 
 /**
- * Does what references demand when a statement has deleted rows: deletes or changes the rows that refer to them, and
- * those that refer to these, then checks that nothing refers to a deleted row any more.
+ * Applies `onDelete` after a statement has deleted rows: recursively deletes or updates the referencing rows, then
+ * checks that no reference to a deleted row remains.
  *
  * @param keys the primary keys of the deleted rows
  * @throws `RowInvalid` if a row still refers to a deleted one, and errors of writing
@@ -58,7 +58,7 @@ function setNull(tx: WriteContext, table: TableState, { fields }: TableReference
   const changed = { ...row, ...Object.fromEntries(fields.map((field) => [field, null])) };
   let normal: unknown;
   try {
-    // The codec may have a condition on the whole row.
+    // Validate the whole row again, since its codec may have a refinement across fields.
     normal = definition.validate(changed, new TraversalLimits('RowInvalid'), row);
   } catch (error) {
     throw toMemoirError(error, `a row of ${name}`, { table: name });

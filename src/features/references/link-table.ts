@@ -15,7 +15,7 @@ interface LinkableTables {
 }
 
 export interface LinkedTable {
-  /** With the indexes that the references need. */
+  /** The table's definition, with the indexes that its references need. */
   readonly definition: TableDefinition;
   readonly references: readonly TableReference[];
 }
@@ -94,7 +94,7 @@ function addIndex(
   return { index, order: fields.map((_, i) => i), isOrdered: true };
 }
 
-/** Compares the fields with the primary key that they hold, as far as the codecs tell their types. */
+/** Checks that the types of a reference's fields match the target's primary key, as far as the codecs reveal them. */
 function checkKeyTypes(
   path: string,
   { fields }: ReferenceDefinition,

@@ -16,7 +16,7 @@ export function addReferences(parts: ReferenceParts): void {
   parts.whenWritable.push(() => enforceReferences(parts));
 }
 
-/** Makes transactions adhere to the references, if there are any. Call it again after adding some. */
+/** Makes transactions enforce the references, if there are any. Call it again after adding references. */
 export function enforceReferences({ transactions: { hooks }, settings: { references } }: ReferenceParts): void {
   if (references.isEmpty) return;
   hooks.set('rows', 'references', {

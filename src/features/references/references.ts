@@ -16,7 +16,7 @@ export interface TableReference extends Omit<ReferenceDefinition, 'to'> {
   readonly index: string;
   /** The positions in `fields` of the first parts of the index's key. */
   readonly order: readonly number[];
-  /** True if the index has these rows in the order of their primary keys. */
+  /** True if the index sorts the rows that reference the same row by their primary keys. */
   readonly isOrdered: boolean;
 }
 
@@ -28,13 +28,13 @@ const NONE: readonly TableReference[] = [];
 export class References {
   readonly #from = new Map<string, readonly TableReference[]>();
   readonly #to = new Map<string, readonly TableReference[]>();
-  /** True if some are checked at the end of a transaction. */
+  /** True if any reference is deferred to the end of a transaction. */
   hasDeferrable = false;
 
   add(reference: TableReference): void {
     const { table, target, deferrable } = reference;
     this.#from.set(table, [...this.from(table), reference]);
-    // In an order that does not depend on that of the definitions: it determines the order of changes in batches.
+    // Sort, so that the order of changes in a batch does not depend on the order of the definitions.
     this.#to.set(target, [...this.to(target), reference].sort(byTableAndName));
     this.hasDeferrable ||= deferrable;
   }
@@ -112,7 +112,7 @@ export function firstReferrer(tables: TableStates, reference: TableReference, ke
   return rows.at(index.slotOf(tree.refAt(position)));
 }
 
-/** Entries read from an index at a time. */
+/** A reusable buffer for reading index entries. */
 const refs = new Int32Array(256);
 
 /** The slots of all rows that refer to a key, in the order of their primary keys. */

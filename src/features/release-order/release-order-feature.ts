@@ -10,13 +10,13 @@ import {
 } from '../../codecs/schema-history/listed-release.js';
 import { ReleaseOrder } from './release-order.js';
 
-/** The log of a store in a set. The list is plain data, so the command line can pass it to any copy of memoir. */
+/** The log of a tenant. The release list is plain data, so the command line can pass it to any copy of memoir. */
 export interface LogOfSet {
   readonly listedReleases?: readonly ListedRelease[];
 }
 
 export interface ReleaseOrderSettings extends ReleaseSettings {
-  /** Defined only if the store belongs to a set of stores. */
+  /** Defined only if the store is a tenant. */
   readonly releaseOrder?: ReleaseOrder;
 }
 

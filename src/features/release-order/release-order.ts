@@ -40,7 +40,7 @@ export interface CaughtUp extends CaughtUpHistory {
 /** Results are cached, because most stores of a set share a few histories. */
 const caches = new WeakMap<readonly ListedRelease[], TextCache<CaughtUp>>();
 
-/** The releases of a set of stores, and the place of the running one among them. */
+/** The ordered releases that all tenants share, and the running release's place among them. */
 export class ReleaseOrder {
   readonly listed: readonly ListedRelease[];
   readonly own: DescribedRelease;
@@ -102,7 +102,7 @@ export class ReleaseOrder {
     return this.listed.find(({ upgrades }) => upgrades.includes(upgrade))?.number ?? Infinity;
   }
 
-  /** @param end the number of the first release to leave out */
+  /** Adds the releases that a log has missed to its history. @param end the number of the first release to omit */
   catchUp(found: FoundHistory, end = Infinity): CaughtUp {
     const seen = newestIn(this.listed, found.history)?.number ?? 0;
     const unseen = this.listed.filter(({ number }) => number > seen && number < end);

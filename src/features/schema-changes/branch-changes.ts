@@ -25,7 +25,7 @@ export function lostInBranches(
     const lacking = olds
       .filter((fields) => fields.every(hasSameTag))
       .map((fields) => fields.filter((old) => !old.optional && successorOf(old)?.optional !== false));
-    // Without tags, any older branch can read it: the closest one counts.
+    // Without a discriminator, any older branch may match, so use the one that loses the fewest fields.
     return lacking.sort((a, b) => a.length - b.length)[0] ?? [];
   });
   const isUnion = olds.length > 1 || after.namesByObject.length > 1;

@@ -40,9 +40,9 @@ function namesIn(shape: Shape): readonly string[] {
 }
 
 /**
- * The fields that have another custom codec than in the older release, if that has recorded its own.
+ * The fields whose custom codec differs from the older release's, if that release recorded its codecs.
  *
- * @param codecs those of the newer release
+ * @param codecs the custom codecs of the newer release
  */
 export function codecChanges(mapping: SchemaMapping, codecs: readonly CustomCodec[]): ReleaseChange[] {
   const { written, current } = mapping;

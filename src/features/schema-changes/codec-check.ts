@@ -38,7 +38,7 @@ const CONVERT = 'Convert those that the codec refuses with a step:';
 /** Rows checked per step, which takes about 1 ms. */
 const ROWS_PER_STEP = 1024;
 
-/** Checking all events with UUIDs would make reading a log a tenth slower. */
+/** The most values sampled per table or event type. Checking all events with UUIDs would slow log reads by 10%. */
 const SAMPLES_MAX = 1024;
 
 /**
@@ -48,14 +48,14 @@ const SAMPLES_MAX = 1024;
  */
 export class CodecCheck implements StepObserver {
   readonly #current: CurrentSchema;
-  /** The tables, except those of projections, whose past a rebuild leaves as it is. */
+  /** The tables to check. Projection tables are excluded, since a rebuild does not correct their history. */
   readonly #tables: ReadonlyMap<string, TableDefinition>;
   readonly #events: ReadonlyMap<string, EventDefinition>;
   readonly #warn: Warn;
   /** The tests that have not failed, by table and by event type. */
   readonly #tableTests = new Map<string, Set<FieldTest>>();
   readonly #eventTests = new Map<string, Set<FieldTest>>();
-  /** By the tests of a table or an event type, the number of samples so far. */
+  /** The number of samples so far for each table or event type, keyed by its set of tests. */
   readonly #sampled = new Map<Set<FieldTest>, number>();
   /** The tables with rows that steps have converted, and that are still to be checked. */
   readonly #migrated = new Set<string>();
@@ -81,8 +81,8 @@ export class CodecCheck implements StepObserver {
   }
 
   /**
-   * Resolves when all rows are checked if the log lacks this release, and else after the first rows of each table. One
-   * custom codec in place of another makes no new release, so the other rows are checked too, when the process is idle.
+   * Checks all rows before resolving if this release is new to the log. Otherwise, it checks the first rows of each
+   * table, and the rest in idle time, because replacing a custom codec does not count as a new release.
    */
   async checkAtOpening(parts: Parts): Promise<void> {
     const { releases } = parts.settings;
@@ -117,7 +117,7 @@ export class CodecCheck implements StepObserver {
     }
   }
 
-  /** @param isSampled true to check only the first values of each type and table, as for the present schema */
+  /** Checks a batch's events and old rows. @param isSampled true to stop at `SAMPLES_MAX` values per table or type */
   checkBatch({ events, changes, offset }: AnyBatch, isSampled = false): void {
     const isDue = (tests: Set<FieldTest>): boolean => tests.size > 0 && (!isSampled || this.#takeSample(tests));
     for (const { type, data } of events) if (isDue(this.#testsOfEvent(type))) this.#checkEvent(type, data, offset);
@@ -222,13 +222,13 @@ function failures(tests: Set<FieldTest>, row: Row): readonly ValueError[] {
   return errors;
 }
 
-/** None for a Standard Schema, whose checks run only on writes. */
+/** The field tests of a definition. Empty for a Standard Schema, whose checks run only on writes. */
 function testsOf(definition: TableDefinition | EventDefinition | undefined): readonly FieldTest[] {
   const isCodec = definition !== undefined && definition.validate === definition.normalize;
   return isCodec ? customFieldTests(definition.codec) : [];
 }
 
-/** The outline of the migration step after a version. */
+/** Example code for the migration step from `version` to the next, for use in a warning. */
 function stepText(version: number, argument: string, { path: [field] }: ValueError): string {
   const converted =
     field === undefined ? `convert(${argument})` : `({ ...${argument}, ${field}: convert(${argument}.${field}) })`;

@@ -35,7 +35,7 @@ export function constraintsOf({ definitions, derivedTables, references }: Constr
     .sort((a, b) => compareKeys([a.table, a.name], [b.table, b.name]));
 }
 
-/** The name stands for the functions, whose text changes with each bundler. */
+/** Describes an index's uniqueness rule. Uses its name in place of its functions, whose source varies by bundler. */
 function ruleOf({ name, kind, lower, skipsNull, partial }: IndexDefinition): string {
   const parts = [
     kind,

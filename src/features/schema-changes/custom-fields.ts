@@ -44,7 +44,7 @@ function isCustom(outer: Codec, visited = new Set<Codec>()): boolean {
   return type.kind === 'plain' && tagged(codec)?._tag !== 'UnknownType';
 }
 
-/** `is` is fast, but refuses a nested field that is absent instead of undefined. The validator of writes decides. */
+/** Tests with the fast `is`, and confirms failures with the write validator: `is` refuses absent nested fields. */
 function valueTest(codec: Codec): (value: unknown) => ValueError | undefined {
   const accepts = acceptsNormalized(codec);
   return (value) => {
@@ -53,7 +53,7 @@ function valueTest(codec: Codec): (value: unknown) => ValueError | undefined {
   };
 }
 
-/** A predicate may throw for a value that it was not written for. */
+/** Calls a predicate, and treats an exception as false: it may throw for a value of an unexpected type. */
 function holds(accepts: (value: unknown) => boolean, value: unknown): boolean {
   try {
     return accepts(value);
@@ -62,7 +62,7 @@ function holds(accepts: (value: unknown) => boolean, value: unknown): boolean {
   }
 }
 
-/** A union refuses a value as a whole. The branch that fails at a custom field tells where. */
+/** Finds a more precise error than the union's own: that of the first branch which fails at a custom field. */
 function errorInBranch(union: Codec, value: unknown): ValueError | undefined {
   for (const branch of branchesOf(union)) {
     const error = errorOf(branch, value);

@@ -5,9 +5,9 @@ const WAITS = 'its deliveries wait for the newer release';
 const LOST = 'the events that this release emits are never delivered to it, not even by a release that has it';
 
 /**
- * The handlers that the log gets deliveries for, and that a release lacks.
+ * The effect handlers that have deliveries written for them, but that a release lacks.
  *
- * @param last the release that has written the log last. It has marked events for the handlers of later ones.
+ * @param last the release that last wrote to the log. It has marked events for the handlers of newer releases.
  */
 export function effectChanges({ history, release }: SchemaRecord, last: number): ReleaseChange[] {
   const handlersIn = (from: number, to?: number) =>

@@ -34,7 +34,7 @@ export async function checkChangedTables(log: ReadableLog, current: CurrentSchem
 function hasOpenedLast(current: CurrentSchema): boolean {
   const { newest } = current.releases!.found;
   if (newest === undefined) return true;
-  // Releases that differ only in a primary key are one release to the history.
+  // Also compare the tables: the history records releases that differ only in a primary key as one release.
   const isSameRelease = (newest.record?.release ?? 0) === current.releases!.of().release;
   return isSameRelease && unreadableTables(SchemaMapping.of(newest, current)).length === 0;
 }
@@ -52,7 +52,7 @@ async function schemasOfState(log: ReadableLog, current: CurrentSchema) {
   return snapshot === undefined ? ofBatches : [use(snapshot.schema, snapshot.offset, 'the snapshot'), ...ofBatches];
 }
 
-/** Leaves out the refusals of `drop: 'all'` that protect no row. */
+/** Removes the refusals of `drop: 'all'` that concern only tables without rows. */
 export async function withoutEmptyTables(
   found: readonly ReleaseWarning[],
   { written, current, history }: SchemaMapping,

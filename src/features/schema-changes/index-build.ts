@@ -19,7 +19,7 @@ export interface IndexedTable {
 /** Rows indexed between two checks of the clock. */
 const ROWS_PER_CHECK = 8;
 
-/** Pending entries are flushed from this number on: sorting so few is short compared with a time slice. */
+/** Pending entries are flushed at this count. Sorting so few takes much less than a time slice. */
 const PENDING_MAX = 64;
 
 /** A `UniqueViolation` lists at most this many rows. */

@@ -1,5 +1,5 @@
-// A step gets its row as the last recorded definition shows it. After a rollback, that is the newer one, so a step
-// that was written for the older one gets fields that it does not know, and does not return them.
+// A migration step gets rows in the form of the last recorded definition. After a rollback, that is the newer release's
+// definition, so a step written for the older one gets fields that it does not know, and loses them.
 
 import type { CurrentRowSchema } from '../../codecs/evolution/current-schema.js';
 import type { SchemaMapping } from '../../codecs/evolution/schema-mapping.js';
@@ -7,7 +7,7 @@ import { PlacedDefinition } from '../../codecs/schema-history/placed-definition.
 import { allPositions, type Position } from '../../codecs/schema-history/position.js';
 import { fieldsOf, type ReleaseWarning } from './name-warnings.js';
 
-/** Warns of each field whose values the previous release has kept for another one, and that a new step loses. */
+/** Warns of each field that a new migration step loses, and that the previous release preserved for another release. */
 export function lostFieldWarnings(mapping: SchemaMapping): ReleaseWarning[] {
   return (['tables', 'events'] as const).flatMap((kind) =>
     (mapping.current[kind] ?? []).flatMap((now) =>

@@ -40,7 +40,7 @@ function shapesAt({ definitions }: Position): readonly Shape[] {
   return definitions.map(({ shape }) => shape);
 }
 
-/** A named tuple stays a reference, since it can contain itself. */
+/** Flattens unions into their branches. A named tuple stays a reference, since it can contain itself. */
 function branchesOf(given: Shape, names: NamedShapes): readonly Shape[] {
   const shape = dereference(given, names);
   if (shape.kind === 'union') return shape.branches.flatMap((branch) => branchesOf(branch, names));

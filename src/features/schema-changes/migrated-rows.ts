@@ -7,7 +7,7 @@ import type { TableState } from '../../engine/tables/table-state.js';
 
 const ROWS_PER_STEP = 256;
 
-/** A failure takes far longer than a success, and a wrong step fails for most rows. */
+/** Validation stops after this many invalid rows: failures are slow, and a wrong migration step breaks most rows. */
 const FAILURES_MAX = 10_000;
 
 /**

@@ -81,7 +81,7 @@ class NameCheck {
     return this.#warnings;
   }
 
-  /** @param siblings the stored identities among which that of the owner is */
+  /** Checks the fields of `owner`. @param siblings the stored identities at the level of `owner`, including its own */
   #checkFields(owner: Position, siblings: readonly Identity[]): void {
     const { mapping, stored, added } = this.#context;
     const reader = mapping.asDefined(this.#now);

@@ -34,7 +34,7 @@ export function changeOf(description: string, safety: Safety = 'safe', note?: st
   return { description, goingBack: safety, overlapping: safety, ...(note !== undefined && { note }) };
 }
 
-/** The tables, the event types, or the fields of one object, that only one of two releases defines. */
+/** The tables, event types or fields of one object that were added or removed between two releases. */
 export interface Turnover {
   readonly kind: Kind;
   readonly noun: string;
@@ -56,7 +56,7 @@ export interface Member {
 }
 
 export interface Removed extends Member {
-  /** The same as `root` in the older release. */
+  /** The name that `root` had in the older release. */
   readonly oldRoot: string;
   /** The release that drops it. */
   readonly dropped: number | undefined;
@@ -143,7 +143,7 @@ class Comparison {
     if (old.version === now.version) return this.#fields(sides, writer.root, reader.root);
     const note = 'the older release is refused once this one has written a batch or a snapshot';
     this.#add(`migrates the ${noun} ${now.name} from version ${old.version} to ${now.version}`, 'unsafe', note);
-    // The migration stands for all changes of fields, so only their turnovers are kept.
+    // Report the migration instead of each field change, but still record the added and removed fields.
     const ofFields = new Comparison(this.#mapping, this.#since);
     ofFields.#fields(sides, writer.root, reader.root);
     for (const turnover of ofFields.turnovers) {
@@ -196,7 +196,7 @@ class Comparison {
     this.#fields(sides, old, now);
   }
 
-  /** Drops of what the release before has not defined either. */
+  /** Lists newly dropped names that the previous release did not define either. */
   #otherDrops(siblings: readonly Identity[], listed: ReadonlySet<Identity | undefined>, prefix: string): void {
     const dropped = siblings.filter((one) => (one.dropped ?? -1) >= this.#since && one.version > 0 && !listed.has(one));
     for (const { name } of dropped) this.#add(`drops ${prefix}${name}`, 'safe', 'its values are gone for good');
@@ -224,7 +224,7 @@ function memberAt(root: string, position: Position): Member {
   return { root, field: position.path, position };
 }
 
-/** A release in the list of a set of stores has no code, so its steps may have read anything. */
+/** True if a migration step may read the field. Assumed for a release from the tenants' list, which has no code. */
 function isReadByStep({ position }: Member, writer: PlacedDefinition, { upcasts }: Partial<CurrentRowSchema>): boolean {
   const names: string[] = [];
   for (let one = position; one.parent !== undefined; one = one.parent) names.push(...writer.idsAt(one).map(nameOfId));

@@ -13,14 +13,14 @@ export interface ReleaseContext {
   readonly stored: SchemaHistory;
   /** The tables and fields that upgrades are going to read, such as `users` and `users.address.zip`. */
   readonly upgraded: readonly string[];
-  /** What the data tell of the time before the older release. Only `drop: 'all'` needs it. */
+  /** What the stored data reveal about the releases before the older one. Only `drop: 'all'` needs it. */
   readonly past?: PastReleases | undefined;
 }
 
 export interface PastReleases {
   /** Oldest first. */
   readonly schemas: readonly StoreSchema[];
-  /** True if an upgrade may have read a field, or for `''` its table. */
+  /** True if an upgrade may have read the field. With `''` as the field, true if it may have read the table. */
   readonly wasUpgraded: (table: string, field: string) => boolean;
 }
 
@@ -28,7 +28,7 @@ export interface PastReleases {
 export function releaseWarnings(mapping: SchemaMapping, { stored, upgraded, past }: ReleaseContext): ReleaseWarning[] {
   const since = stored.releases.length;
   const { turnovers } = releaseChanges(mapping, since);
-  // A step can give a value to a field that comes back.
+  // Ignore fields added along with a migration step, since the step can set a reintroduced field's value.
   const addedPaths = turnovers.flatMap(({ added, isMigrated }) => (isMigrated === true ? [] : added.map(pathOf)));
   const ofNames = nameWarnings(mapping, stored, new Set(addedPaths));
   // An alias that matches nothing may be misspelled, so it does not rule out a rename.

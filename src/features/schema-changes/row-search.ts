@@ -20,7 +20,7 @@ import { schemasAfter } from '../encoding/log-history.js';
 import { snapshotSchema } from '../../log/format/stored-schemas.js';
 import { NO_ROWS } from '../snapshots/snapshot-loader.js';
 
-/** By the first id of each table, the offset up to which to search. It is not before the newest snapshot. */
+/** Maps each table's first id to the last offset to search, which is never before the newest snapshot. */
 export type TableSearch = Map<string, number>;
 
 interface Source {

@@ -63,7 +63,7 @@ export class SchemaChanges {
       while (!done) {
         await platform.pause();
         this.#parts.streams.checkOpen();
-        // A restore replaces the table, and an abort is reported in the same way.
+        // Stop if the signal has aborted, or a restore has replaced the table. Both give the same error.
         if (signal?.aborted === true || this.#parts.engine.tables.get(table) !== state) throw aborted(table, name);
         done = this.#slice(build, budgetMs);
       }
@@ -136,7 +136,7 @@ export class SchemaChanges {
     this.#parts.transactions.checkNotNested();
   }
 
-  /** Callbacks of the index definition must not write to the store. */
+  /** Builds for one time slice. Forbids transactions meanwhile, so that index callbacks cannot write to the store. */
   #slice(build: IndexBuild, budgetMs: number): boolean {
     const { transactions } = this.#parts;
     const { elapsed } = platform;

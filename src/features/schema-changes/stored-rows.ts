@@ -14,11 +14,11 @@ import type { StoreWriter } from '../../core/store-writer.js';
 import type { EncodingParts } from '../encoding/encoding-feature.js';
 import { emptyHistory } from '../../codecs/schema-history/schema-history.js';
 
-/** What a store has kept of a table that it did not know. */
+/** The rows that a store has preserved for a table while it was undefined. */
 export interface StoredRows {
-  /** The name under which it has kept them; undefined if it has not. */
+  /** The table name under which the rows were preserved; undefined if there are none. */
   readonly keptAs: string | undefined;
-  /** Converted to the definition. */
+  /** The rows, converted to the table's new definition. */
   readonly rows: readonly Row[];
 }
 
@@ -60,6 +60,6 @@ export function insertStoredRows(
       return tx.engine.changes(changeOf);
     }, {}),
   );
-  // If the log refuses the batch, it refuses all later ones, too, and says so to their callers.
+  // Ignore a rejection: a log that refuses this batch also refuses all later ones, whose callers get the error.
   if (isThenable(appended)) ignoreRejection(appended);
 }

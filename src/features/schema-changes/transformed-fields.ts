@@ -1,5 +1,5 @@
-// The output of a transform or a loose object is stored as plain data, so older rows are read with their old type. The
-// schema of a table accepts its own output unchanged: a value to which it gives another type has not been through it.
+// The output of a transform or a loose object is stored as plain data, so older rows are read with their old type. A
+// table's schema accepts its own output unchanged, so a value whose type it changes was written under an older schema.
 
 import { atPath, ValueError } from '../../codecs/bytes/value-error.js';
 import type { Row } from '../../codecs/definitions/index-definition.js';
@@ -30,7 +30,7 @@ export function transformTests({ validate, normalize, shape }: TableDefinition):
 /** The `code` of an issue about the type of a value in Zod and ArkType, and its `kind` in Valibot. */
 const TYPE_ISSUES: readonly unknown[] = ['invalid_type', 'invalid_union', 'domain', 'proto', 'required', 'schema'];
 
-/** A check that is stricter than when the row was written says nothing of its type. */
+/** Finds an issue about a value's type. Other issues may only mean that a check has become stricter. */
 function typeError(error: unknown, names: readonly string[]): ValueError | undefined {
   const issues = error instanceof ValueError && Array.isArray(error.cause) ? (error.cause as StandardIssue[]) : [];
   const isOfType = ({ code, kind }: { code?: unknown; kind?: unknown }): boolean => TYPE_ISSUES.includes(code ?? kind);

@@ -44,7 +44,7 @@ export type ProblemReason =
   | 'NodeHalted'
   | 'NotWriter';
 
-/** Replaces the stored digest of an erased input, from which a short value could be guessed. It matches any input. */
+/** Replaces the digest of an erased input, since a digest could reveal a short value. It matches any input. */
 export const ERASED_DIGEST = -1;
 
 /** True for a change that only records that a command has run. */

@@ -23,7 +23,7 @@ export function* fittingLayout(layout: SnapshotLayout, state: State): Generator<
     yield* tryEncoding(layout, state);
     return layout;
   } catch (error) {
-    // The encoder of batches adds the table or the event to its errors.
+    // Also catch `RowInvalid`: the batch encoder wraps its errors, to name the table or the event.
     if (error instanceof ValueError || (error instanceof MemoirError && error.code === 'RowInvalid'))
       return new SnapshotLayout(json, schema);
     throw error;

@@ -78,7 +78,7 @@ export function verifyOwnSnapshot(
 /** The state of a snapshot, loaded into an engine of its own. */
 export class LoadedState implements VerifyingSink {
   readonly engine: Engine;
-  /** The history along which its rows were converted. */
+  /** The schema history that was used to convert the rows. */
   readonly releases: CurrentSchema['releases'];
   /** The offset of the last batch in this state. */
   head = 0;
@@ -91,7 +91,7 @@ export class LoadedState implements VerifyingSink {
   streams: ReadonlyMap<string, number> = new Map();
   tables: ReadonlySet<string> = new Set();
   readonly unknown = new UnknownTables();
-  /** The remembered ids that callers gave, oldest first. */
+  /** The caller-supplied transaction ids that are remembered for deduplication, oldest first. */
   readonly ids: RememberedId[] = [];
   /** The newest batch, if it is known. */
   newest: AnyBatch | undefined;
@@ -154,7 +154,7 @@ export class LoadedState implements VerifyingSink {
     return { image, loaded };
   }
 
-  /** As `verified`, but takes over the tables of which the snapshot was taken, unless its rows would differ. */
+  /** Like `verified`, but reuses the tables from which the snapshot was taken, unless decoding would change rows. */
   static async around(
     tables: LoadedTables,
     ...[bytes, reading, engine, plan]: Parameters<typeof LoadedState.verified>

@@ -8,8 +8,8 @@ import { isPlainObject } from '../../codecs/values/plain-data.js';
 import type { Normalize } from '../../codecs/values/validate-and-copy.js';
 
 /**
- * Makes tables or event types store the names of maps in the order that they have when they are decoded. Otherwise, a
- * command would find them in the order of insertion on one node, and sorted on another that was restored.
+ * Makes tables or event types keep map keys in the order that decoding gives. Otherwise, a command would see them in
+ * insertion order on one node, and sorted on another that was restored from a snapshot.
  */
 export function withSortedMaps<D extends { readonly shape: Shape } & Record<'normalize' | 'validate', Normalize>>(
   definitions: ReadonlyMap<string, D>,
@@ -27,7 +27,7 @@ export function withSortedMaps<D extends { readonly shape: Shape } & Record<'nor
   );
 }
 
-/** Tests whether a row has the names of its maps in that order. Undefined for a shape without maps. */
+/** Returns a test of whether a row's map keys are in decoded order. Undefined for a shape without maps. */
 export function storedOrderCheck(shape: Shape): ((row: Row) => boolean) | undefined {
   if (!hasMaps(shape)) return undefined;
   const sort = mapSorter(shape);
@@ -52,7 +52,7 @@ function sortingMaps(normalize: Normalize, shape: Shape): Normalize {
 function mapSorter(shape: Shape): (row: Row) => unknown {
   const { write, read } = json.coder(shape, 'memoir.sorted');
   return (row) => {
-    // Encoding and decoding would double the time of a write.
+    // Skip rows that are already sorted: sorting by encoding and decoding would double the time of a write.
     if (shape.kind === 'record' && Object.values(row).every(hasSortedNames)) return row;
     const to = new ByteWriter();
     write(row, to);
@@ -60,7 +60,7 @@ function mapSorter(shape: Shape): (row: Row) => unknown {
   };
 }
 
-/** True if the names of all objects in a value are in ascending order. */
+/** True if the keys of all objects in a value are in ascending order. */
 function hasSortedNames(value: unknown): boolean {
   if (Array.isArray(value)) return value.every(hasSortedNames);
   if (!isPlainObject(value)) return true;

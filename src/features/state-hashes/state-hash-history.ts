@@ -9,8 +9,8 @@ const WORDS = 4;
 const CAPACITY_MIN = 64;
 
 /**
- * The state hash at the head and at each older offset that is still readable, updated with each batch. A changed row
- * costs two hashes of a row, an id one when it is added and one when it is forgotten, and each offset 16 bytes.
+ * The state hash at the head and at each older offset that is still readable, updated with each batch. A changed row is
+ * hashed twice. A transaction id is hashed when it is added and when it is forgotten. Each offset takes 16 bytes.
  */
 export class StateHashHistory {
   /** Hashes below the floor of this log are dropped. Until it is set, all hashes are kept. */

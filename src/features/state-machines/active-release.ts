@@ -24,7 +24,7 @@ export interface DigestedDefinitions {
 
 export type DigestedSettings = (EventParts & EffectParts)['settings'] & ProjectionSettings & ReferenceSettings;
 
-/** Covers what can be compared of the definitions that decide the outcome of an entry: not their functions. */
+/** Digests the definitions that determine the outcome of an entry, except for functions, which cannot be compared. */
 export function digestsOf({ tables, commands }: DigestedDefinitions, settings: DigestedSettings): Digests {
   const schema = currentSchema(settings);
   const described = new Map<string, unknown>([['option.idWindow', settings.idWindow]]);
@@ -36,7 +36,7 @@ export function digestsOf({ tables, commands }: DigestedDefinitions, settings: D
       .filter((reference) => reference.table === table.name)
       .map(({ fields, target, onDelete, deferrable }) => JSON.stringify([fields, target, onDelete, deferrable]));
     const own = [definitionDigest(table), keysOf(definitionOf(table.name, tables[table.name]!)), references.sort()];
-    // The tables of sessions are defined by memoir, whose version can change without a release.
+    // Do not digest system tables' definitions: memoir's version can change without a new release.
     described.set(`table.${table.name}`, systemTable(table) === undefined ? own : true);
   }
   for (const event of schema.events ?? []) described.set(`event.${event.name}`, definitionDigest(event));
@@ -62,7 +62,7 @@ function shapeDigest(codec: Codec, version = 1): string {
   return definitionDigest({ name: '', version, row: shapeOf(codec) });
 }
 
-/** 48 bits, and positive. */
+/** Hashes a description to a positive number of 48 bits. */
 function numberOf(description: unknown): number {
   return Number.parseInt(digestOf(JSON.stringify(description)).slice(0, 12), 16) + 1;
 }

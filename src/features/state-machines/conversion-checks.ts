@@ -14,7 +14,7 @@ import { newlyDroppedParts } from './dropped-data.js';
 
 type Settings = EncodingParts['settings'];
 
-/** The step from the active release of a cluster to the next one. */
+/** Checks the conversion from a cluster's active release to the next one. */
 export class ConversionChecks {
   /** The names in the next release's `drop`. `'all'` names nothing. */
   readonly named: readonly string[];
@@ -63,7 +63,7 @@ export class ConversionChecks {
   }
 }
 
-/** The settings of a release that follows the writer of a schema, with another `drop`. */
+/** Returns `settings` with another `drop`, as a release that succeeds the one which wrote `written`. */
 function following(written: StoreSchema, settings: Settings, drop: Drop): Settings {
   const releases = new Releases({ ...settings.releases!.own, drop });
   releases.start([written]);

@@ -30,7 +30,7 @@ export function warnOfDroppedData(
   }
 }
 
-/** The tables and fields that a single store has, or keeps without a definition, and a machine would drop. */
+/** The tables and fields of a standalone store, including undefined ones, that a state machine would drop. */
 export function partsLostFromStore(settings: EncodingParts['settings'], written: StoreSchema): readonly DroppedPart[] {
   const mapping = SchemaMapping.of(written, currentSchema(settings));
   const since = written.record?.history.releases.length ?? 0;
@@ -48,7 +48,7 @@ export function newlyDroppedParts(settings: EncodingParts['settings'], written: 
   return droppedParts(settings, written, ({ dropped = -1, version }, stored) => dropped >= since && version === stored);
 }
 
-/** @param counts selects among the dropped fields of a table with this version */
+/** The dropped tables and fields. @param counts filters the dropped fields, given their table's stored version */
 function droppedParts(
   settings: EncodingParts['settings'],
   written: StoreSchema,
@@ -57,7 +57,7 @@ function droppedParts(
   const mapping = SchemaMapping.of(written, currentSchema(settings));
   return written.tables.flatMap((stored): DroppedPart[] => {
     const { name: table, version } = stored;
-    // The restore is refused if the tables of streams are in use.
+    // Skip the `streamsAsState` tables: if they are in use, the restore is refused instead.
     if (systemTable(stored)?.role.owner === 'streamsAsState') return [];
     if (mapping.isDropped('tables', table)) return [{ table }];
     const now = mapping.tableOf(table);

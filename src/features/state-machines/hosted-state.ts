@@ -27,7 +27,7 @@ import type { Warn } from '../../platform/warnings.js';
 
 export type HostedParts = EventParts & ExpiryParts & { readonly settings: DigestedSettings };
 
-/** The content of a batch that a node makes for itself. */
+/** The content of an internal batch of a node, which no command wrote. */
 export interface InternalWrites {
   readonly sequences?: Readonly<Record<string, number>>;
   /** Rows to put, by system table. */
@@ -84,7 +84,7 @@ export class HostedState {
     return isNamed(this.#parts.metadata.sequences);
   }
 
-  /** The sequences that the next batch records to make this the environment of the log. */
+  /** The sequence values that the next batch must record to make `name` the log's environment. */
   environmentSequences(name: string | undefined): Readonly<Record<string, number>> {
     return sequencesToName(name, this.#parts.metadata.sequences, this.#parts.log.head + 1);
   }
@@ -139,8 +139,10 @@ export class HostedState {
   }
 
   /**
-   * A cluster may lack the history to rebuild a projection from the log, so a release must name its removed tables in
-   * `drop`. For folds this only warns, since version 0.6 allows it. @throws `SchemaIncompatible`
+   * Requires a release to name the removed tables of a log-based projection in `drop`, since a cluster may lack the
+   * history to rebuild them. For folds this only warns, since memoir 0.6 allows it.
+   *
+   * @throws `SchemaIncompatible`
    */
   checkRemovedProjections({ mapping, named: drop }: ConversionChecks): void {
     const { settings } = this.#parts;
@@ -155,14 +157,14 @@ export class HostedState {
     }
   }
 
-  /** The sequences which say that the projections that a conversion has just built are valid from the next batch on. */
+  /** The sequence values that mark the projections just built by a conversion as valid from the next batch on. */
   builtSequences(): Readonly<Record<string, number>> {
     const { metadata, log } = this.#parts;
     const built = rebuildsIn(metadata.sequences).filter(([, since]) => since === log.head);
     return Object.fromEntries(built.map(([name]) => validSinceEntry(name, log.head + 1)));
   }
 
-  /** A snapshot keeps the newest batch only for its entry index. The batch's old rows need not be convertible. */
+  /** Empties the newest batch, whose old rows may not be convertible. A snapshot needs only its entry index. */
   emptyNewestBatch(): void {
     this.#parts.metadata.emptyNewest();
   }
@@ -179,7 +181,7 @@ export class HostedState {
     const { transactions } = this.#parts;
     return transactions.append(
       (tx) => {
-        // The first batch of a log records the versions of its projections.
+        // Run the projections' hook, because the first batch of a log must record their versions.
         if (tx.offset === 1) transactions.hooks.derive?.(tx, []);
         for (const [name, value] of Object.entries(sequences)) tx.setSequence(name, value);
         tx.limits = NO_LIMITS;

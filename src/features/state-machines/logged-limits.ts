@@ -6,7 +6,7 @@ import type { QuotaParts } from '../quotas/quotas-feature.js';
 
 type LimitParts = EncodingParts & QuotaParts;
 
-/** Makes the transactions of a store adhere to the limits in its log, and to those of its options until it has some. */
+/** Enforces the limits recorded in a store's log, or those of the store's options while the log has none. */
 export class LoggedLimits {
   /** The limits in this node's options. */
   readonly own: NamedLimits;

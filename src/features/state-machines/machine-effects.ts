@@ -26,8 +26,8 @@ export interface EffectsNode {
 }
 
 /**
- * In ms. Short, because a node that closes its machine within an entry applies no others meanwhile: neither outcomes
- * nor the commands of handlers.
+ * How long `close` waits for handlers, in ms. Short, because a node that closes its machine while applying an entry
+ * cannot apply the handlers' outcomes or commands meanwhile.
  */
 const CLOSE_WAITS = { finishMs: 200, stopMs: 50 };
 
@@ -78,7 +78,7 @@ export class MachineEffects {
     return this.#parts.transactions.append(work, meta, id).offset;
   }
 
-  /** The entries that retry the parked deliveries which are left to this release. */
+  /** The entries that retry deliveries which were parked for lack of a definition that this release has. */
   leftRetries(): OutboxEntry[] {
     return this.#reader.outbox.effects.flatMap((definition) =>
       this.control

@@ -12,7 +12,7 @@ export interface MachineSettings {
   readonly halt: HaltCommand;
   /** The lineage in the page tokens of transactions, if that of the log is different on each node. */
   readonly lineage: string | undefined;
-  /** True if the program has not said that a restore may drop what its definitions lack. */
+  /** True to warn when a restore drops undefined tables or fields, because the application has not allowed that. */
   readonly warnsOfDrops?: boolean;
   /** True if a node runs the machine. A node may keep the history from before a rebuild of a projection. */
   readonly isHosted?: boolean;
@@ -20,7 +20,7 @@ export interface MachineSettings {
   readonly release?: number | undefined;
   /** The projections that the active release applies only from its activation on. */
   readonly skipBackfill?: readonly string[] | undefined;
-  /** `online` if the active release leaves the builds from the log to the leader. */
+  /** `online` if the active release has the leader build its projections from the log. */
   readonly rebuild?: 'online' | undefined;
   readonly attach: (setup: MachineSetup) => void;
 }

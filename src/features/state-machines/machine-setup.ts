@@ -77,7 +77,7 @@ export class MachineSetup {
     return batch;
   }
 
-  /** The limits and stream prefixes of this node; undefined if the log has the same. */
+  /** The limits and stream prefixes of this node; undefined if the log already records them. */
   unloggedSettings(): Settings | undefined {
     const { settings, metadata } = this.#parts;
     const streams = (settings.streamPrefixes ?? []).filter((prefix) => !metadata.streamPrefixes.includes(prefix));
@@ -97,8 +97,8 @@ export class MachineSetup {
   }
 
   /**
-   * The events that this node has in its history, and that are missing in streams of the state. Returns all portions at
-   * once: the entries that carry them push batches out of that history.
+   * The events that this node's log has, but the `streamsAsState` tables lack, in chunks. Returns all chunks at once,
+   * because the entries that replicate them evict old batches from that log.
    */
   olderEvents(): readonly (readonly OlderEvents[])[] {
     const portions: OlderEvents[][] = [];
@@ -117,7 +117,7 @@ export class MachineSetup {
     return portions;
   }
 
-  /** Newest first, so that each part borders on what the state has when it is applied. */
+  /** Yields a stream's older events in chunks, newest first, so that applying them in order leaves no gap. */
   *#olderEventsOf(stream: string, head: number): Generator<OlderEvents> {
     const { streamState, openStream, engine } = this.#parts;
     if (!streamState.includes(stream)) return;

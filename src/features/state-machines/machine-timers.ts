@@ -11,7 +11,7 @@ import type { TimerParts } from '../timers/timers-feature.js';
 /** What the leader has decided about a due timer. Only the leader calls the functions of `repeats`. */
 export interface Firing {
   readonly serial: number;
-  /** Undefined if the timer ends. */
+  /** The next due time; undefined if the timer does not repeat again. */
   readonly next: number | undefined;
   /** Why all nodes park the timer: the leader cannot make its event, or has no next time for it. */
   readonly error: string | undefined;
@@ -27,7 +27,7 @@ export interface DueTimer {
   park(cause: unknown, labels: { readonly id: string; readonly meta: Meta }): number;
 }
 
-/** The most entries that a leader gets at once. */
+/** The maximum number of timer firings that `firings` returns at once. */
 const FIRINGS_MAX = 256;
 
 /** What the entries that fire timers read and write in the store of a state machine. */
@@ -35,7 +35,7 @@ export class MachineTimers {
   readonly #parts: TimerParts;
   readonly #isHosted: boolean;
 
-  /** @param isHosted true if a node runs the machine, whose leader retries the timers that are left to its release */
+  /** @param isHosted true if a node runs the machine. Its leader retries timers parked for lack of a definition */
   constructor(parts: TimerParts, isHosted: boolean) {
     this.#parts = parts;
     this.#isHosted = isHosted;
@@ -65,7 +65,7 @@ export class MachineTimers {
     }
   }
 
-  /** The keys of the parked timers that are left to this release. */
+  /** The keys of timers that were parked for lack of a definition that this release has. */
   leftKeys(): readonly string[] {
     const { leftTimers } = this.#parts;
     leftTimers.reset();

@@ -12,7 +12,7 @@ export class WriteMetrics {
   readonly refused = new Map<string, number>();
 
   countError(error: unknown): void {
-    // The transaction runs again, unless it is over for another reason.
+    // Do not count `LogMoved`: the transaction is retried, unless it fails for another reason.
     if (error instanceof LogMoved) return;
     const code = error instanceof MemoirError ? error.code : 'other';
     this.refused.set(code, (this.refused.get(code) ?? 0) + 1);

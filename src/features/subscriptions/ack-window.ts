@@ -82,7 +82,7 @@ export class AckWindow {
     for (let entry: Entry | undefined = first; entry?.isAcked === true; entry = this.#first) {
       acked = entry;
       this.#first = entry.next;
-      // A message that the subscriber keeps must not keep all later ones in memory.
+      // Unlink the entry, so that a message which the subscriber keeps does not retain all later ones.
       entry.next = undefined;
       this.size--;
       this.bytes -= entry.bytes;

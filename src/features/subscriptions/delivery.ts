@@ -30,7 +30,7 @@ import { reachesSource } from '../../log/streams/source-progress.js';
 /** The maximum number of unacknowledged chunks of rows. */
 const CHUNKS_MAX = 64;
 
-/** A subscriber that loads more often than this without catching up causes a warning. */
+/** A subscriber that reloads more than this many times without catching up causes a warning. */
 const LOADS_MAX = 3;
 
 /** The interval of `progress` markers for an idle subscriber with `after` whose batches are filtered out, in ms. */
@@ -252,7 +252,7 @@ export class Delivery {
     if (!(yield* this.#whenAcknowledged())) return;
     this.#isSaved = true;
     copy.noteLateAcks(term.lateAcks);
-    // The position must name the added tables before their reset.
+    // Start over if parents were added: the saved position must list them before their `reset` is emitted.
     if (copy.addLaggingParents()) return;
     const definitions = copy.definitions();
     const tables = [...copy.outdated];
@@ -314,7 +314,7 @@ export class Delivery {
     const { parts, settings, emitter, reports } = this.#parts;
     reports.onCaughtUp();
     this.#loads = 0;
-    // Retention must not overtake the saved position of a subscriber that gets few batches.
+    // Emit `progress` regularly, so that retention does not overtake a subscriber whose batches are filtered out.
     const dueInMs =
       settings.hasAfter && this.#skipped > 0 ? this.#progressAt + PROGRESS_MS - platform.elapsed() : Infinity;
     if (dueInMs <= 0) return this.#emitProgress(parts.log.lastAt);

@@ -68,7 +68,7 @@ export class ChangeSubscriber {
 
   async run(): Promise<void> {
     const { parts, settings, durable, reports, readers } = this.#source;
-    // A closed store completes the stream, which ends `retry`. Only a first, non-durable subscriber gets the rest.
+    // On a closed store, complete the stream to end `retry`. Only a first, non-durable subscriber still gets batches.
     if (settings.isDurable ? this.#isStoreClosing : !parts.streams.isOpen && readers.epoch > 0) {
       if (!settings.isDurable)
         reports.stuck('completes without the rest, since its store has closed before this attempt');

@@ -105,7 +105,7 @@ export async function locateStart({ streams }: ProjectionParts, settings: Subscr
   try {
     from = await streams.locate(date);
   } catch (error) {
-    // If the date is compacted, so is batch 1. Starting there fails only a subscriber without a saved position.
+    // If the date is compacted, so is batch 1. Start there, so that only a subscriber without a saved position fails.
     if (!isCompacted(error)) throw error;
   }
   settings.stream = { ...settings.stream, from };

@@ -77,7 +77,10 @@ interface MessageFields {
   readonly lineage: string;
   /** Pass this as `after` to resume with the next message. */
   readonly position: string;
-  /** The previous message's `position`, or the result of `after`. Save `position` only if this is the saved one. */
+  /**
+   * The previous message's `position`, or the result of `after`. Save `position` only if the position that you last
+   * saved equals `previous`.
+   */
   readonly previous: string | undefined;
   /** Marks the message as handled. Call it for every message. Repeated calls do not move the position. */
   readonly ack: () => void;

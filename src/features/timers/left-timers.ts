@@ -1,5 +1,5 @@
-// A release parks a timer for which it lacks a definition, typically after going back. Nothing is wrong with the
-// timer, so it needs no `retryTimer`: it is left to any release that has the definition, which retries it.
+// A release parks a timer whose definition it lacks, typically after a rollback. Such a timer needs no `retryTimer`: it
+// is "left" to any release that has the definition, which retries it automatically.
 
 import { TIMERS_TABLE } from '../../codecs/schema/table-roles.js';
 import type { StoreParts } from '../../core/store-parts.js';
@@ -29,7 +29,7 @@ export function hasDefinitionsFor(row: TimerRow, { events, repeats }: TimerDefin
   }
 }
 
-/** Finds the timers that are left to this release. */
+/** Finds timers that were parked for lack of a definition that this release has. */
 export class LeftTimers implements Listener {
   readonly #parts: LeftTimerParts;
   readonly #parked = new ExpiringTable(TIMERS_TABLE, PARKED_INDEX);
@@ -41,12 +41,12 @@ export class LeftTimers implements Listener {
     parts.feed.add(this);
   }
 
-  /** Whether a timer is left to any release, this one or another. */
+  /** Whether any timer is parked for lack of a definition, even one that this release lacks too. */
   get exist(): boolean {
     return this.#search().length > 0;
   }
 
-  /** Call between transactions. */
+  /** Whether this release can retry any of the timers. Call between transactions. */
   get canRetry(): boolean {
     return this.#ownKeys().length > 0;
   }

@@ -1,5 +1,5 @@
-// A program schedules its repeating jobs again at each start, when a run may be overdue. The timer then keeps its due
-// time, and its `meta` has the time that was asked for, with which it continues after it has fired.
+// A program reschedules its repeating jobs at each start, when a run may be overdue. The timer then keeps its overdue
+// time, so that the run is not lost. The newly requested time is saved in its `meta`, and applies after that run.
 
 import { isPlainObject } from '../../codecs/values/plain-data.js';
 import type { Meta } from '../../log/batch.js';
@@ -21,7 +21,7 @@ export function dropOverdueRunsIn(engine: Engine): void {
   machines.add(engine);
 }
 
-/** The timer to store in place of an old one with its key. */
+/** The timer to store in place of `old`, which has the same key. Preserves an overdue run of a repeating job. */
 export function withOverdueRun<T extends Scheduled>(tx: OpenTransaction, timer: T, old: Stored | undefined): T {
   const isSameJob = old?.repeat !== undefined && timer.repeat !== undefined && timer.type === old.type;
   if (isSameJob && old.at > tx.at) warnIfPostponed(tx, timer, old);
@@ -34,7 +34,7 @@ export function withOverdueRun<T extends Scheduled>(tx: OpenTransaction, timer: 
   return timer;
 }
 
-/** With `at: tx.at + DAY, repeat: DAY` at each start, a program that is deployed daily never runs its job. */
+/** Warns if rescheduling postpones a job. With `at: tx.at + DAY` at each start, daily deploys would never run it. */
 function warnIfPostponed(tx: OpenTransaction, { at, repeat }: Scheduled, old: Stored): void {
   if (repeat !== old.repeat || at <= old.at) return;
   const message = (): string =>
@@ -43,7 +43,7 @@ function warnIfPostponed(tx: OpenTransaction, { at, repeat }: Scheduled, old: St
   tx.engine.warn('RunPostponed', { event: old.type, key: [old.timerKey] }, message);
 }
 
-/** The time with which a timer continues; undefined unless it has kept an overdue run. */
+/** The next due time that is saved in the `meta` of a timer with an overdue run; otherwise undefined. */
 export function scheduledNext({ timer }: Meta): number | undefined {
   return isPlainObject(timer) ? (timer[NEXT] as number | undefined) : undefined;
 }

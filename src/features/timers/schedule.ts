@@ -71,7 +71,7 @@ export function unschedule<E extends Events>(tx: Emitter<E>, key: string): void 
 }
 
 /**
- * Lets a parked timer wait again, with its old due time. Does nothing if no parked timer has the key.
+ * Unparks a timer, and keeps its old due time. Does nothing if no parked timer has the key.
  *
  * @throws `OptionInvalid`, `TransactionEnded`
  *

@@ -22,7 +22,7 @@ export function describeStrandedTimers({ metadata }: StrandedTimerParts): string
   );
 }
 
-/** Tells `onError` of them once: when the store opens, or when it gets them from another process or a snapshot. */
+/** Reports stranded timers to `onError` once: at opening, or when they arrive from another process or a snapshot. */
 export function reportStrandedTimers(parts: StrandedTimerParts): void {
   const { settings, metadata, feed } = parts;
   if (settings.events.size > 0) return;

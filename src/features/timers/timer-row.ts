@@ -18,10 +18,10 @@ export type TimerRow = Omit<Timer, 'key'> & {
 export const WAITING_INDEX = 'waiting';
 export const PARKED_INDEX = 'parked';
 
-/** A copy for users. */
+/** Copies a timer's row into its public form. */
 export function timerOf(row: TimerRow): Timer {
   const { timerKey: key, version: _version, offset: _offset, serial: _serial, ...fields } = row;
   const type = nameOfId(row.type);
-  // A type that is kept under an id is not the one that has its name in this release.
+  // Hide the data of a type stored under an id: it is not the type that has this name in this release.
   return cloneData({ key, ...fields, meta: scheduledMeta(row.meta), type, data: type === row.type ? row.data : {} });
 }

@@ -27,7 +27,7 @@ import type { TimerParts } from './timers-feature.js';
 /** The most timers that fire in one turn of the event loop. A durable log appends their batches as a group. */
 const GROUP_MAX = 128;
 
-/** Errors that say nothing about the timer. */
+/** Error codes that indicate a failure of the store, not of the timer, and so do not park it. */
 const STORE_FAILURES: ReadonlySet<string> = new Set(['HistoryFull', 'LogRefused', 'OutcomeUnknown', 'Defect']);
 
 type Outcome = { readonly kind: 'fired' | 'none' } | { readonly kind: 'parked'; readonly error: MemoirError };
@@ -70,7 +70,7 @@ export class TimerRunner implements DueWork {
     return this.#retryLeft().then(() => this.#fireGroup(time));
   }
 
-  /** Lets timers fire by the present time, after the clock has jumped to it. */
+  /** Accepts a clock jump, so that timers fire according to the new time. */
   confirmClock(): void {
     this.#clock?.confirm(this.#parts.transactions.now());
     this.#alarm?.resume();
@@ -113,14 +113,14 @@ export class TimerRunner implements DueWork {
     return Math.min(time, Math.trunc(this.#parts.settings.clock()));
   }
 
-  /** Returns a promise if the log is outside the process. */
+  /** Fires up to `GROUP_MAX` due timers. Returns a promise if the log is outside the process. */
   #fireGroup(time: number): Outcome[] | Promise<Outcome[]> {
     const report = (outcome: Outcome): Outcome => {
       if (outcome.kind === 'parked') this.#parts.settings.onError(outcome.error);
       return outcome;
     };
     const outcomes = this.#parts.timerQueue.due(time, GROUP_MAX).map(() => {
-      // The times of batches never decrease, so a wrong date would outlast the correction of the clock.
+      // Date the batch without any clock jump: timestamps never decrease, so a wrong one would outlast a correction.
       const outcome = this.#writer.commit(() =>
         this.#parts.transactions.clock.datedBy(this, () => this.#fireFirst(time)),
       );

@@ -14,7 +14,7 @@ import type { TimerRow } from './timer-row.js';
 import { timerTableIn } from './timer-table.js';
 import { platform } from '../../platform/platform.js';
 
-/** The batch that parks a timer has its row twice, and every log must accept that batch. */
+/** The maximum size of a timer. The batch that parks it contains its row twice, and must fit in every log. */
 const TIMER_BYTES_MAX = 2 ** 16;
 
 type TimerTable = Pick<UntypedTableWriter, 'get' | 'has' | 'put' | 'update' | 'delete'>;
@@ -43,7 +43,7 @@ export class TimerWriter implements TimerStatements {
 
   schedule(type: unknown, data: unknown, options: unknown): void {
     const event = eventsOf(this.#tx).emitted.check(type, data);
-    // Transactions that run side by side would make the same key of a serial number, and conflict.
+    // Use a random key in `transactAsync`: concurrent transactions would get the same serial number, and conflict.
     const newKey = this.#applied && `memoir.${platform.lineage()}`;
     const { key: timerKey = newKey, ...fields } = checkSchedule(options);
     if (fields.stream !== undefined) checkStream(fields.stream);
@@ -87,13 +87,13 @@ function putTimer(tx: OpenTransaction, table: TimerTable, timer: NewTimer): void
   withNextSerial(tx, (serial) => {
     const timerKey = timer.timerKey ?? freeKey(table, serial);
     const replaced = table.get(timerKey) as TimerRow | undefined;
-    // `put` would pass the values that only another release knows from the old event on to the new one.
+    // Delete first: `put` would copy the old event's fields that only another release defines to the new event.
     if (replaced !== undefined && unknownFieldsOf(replaced) !== undefined) table.delete(timerKey);
     table.put({ ...withOverdueRun(tx, timer, replaced), timerKey, offset: tx.offset, serial });
   });
 }
 
-/** No limit applies to parking, so what that has added to the row does not count against `batchBytesMax`. */
+/** Deletes a timer. Its `parked` field was written without limits, so it does not count against `batchBytesMax`. */
 function deleteTimer(tx: OpenTransaction, table: TimerTable, key: string): void {
   const parked = table.get(key)?.['parked'];
   if (parked !== undefined) tx.bytes -= sizeOf({ parked });

@@ -31,15 +31,15 @@ export interface Stacks {
 
 /** What a batch does to the stacks. */
 export interface Move {
-  /** If this is a number, the batch at that offset leaves its stack. */
+  /** If this is a number, the batch at that offset is removed from its stack. */
   readonly removes: unknown;
-  /** The user from whose stacks it leaves. Default: the actor of that batch. */
+  /** The user whose stacks hold the batch `removes`. Default: the actor of that batch. */
   readonly owner?: string;
   /** The user on whose stacks the batch itself goes, if any. */
   readonly actor?: string | undefined;
   /**
-   * The stack that it goes on. Default: the opposite stack if it removes a batch of the same user. Otherwise it is a
-   * new write, which goes on the undo stack and empties the redo stack.
+   * The stack that the batch is pushed onto. Default: the opposite stack if it removes a batch of the same user.
+   * Otherwise it is a new write, which is pushed onto the undo stack and empties the redo stack.
    */
   readonly onto?: keyof Stacks | undefined;
 }
@@ -58,7 +58,7 @@ const UNREAD_MAX = 1000;
 const ACTOR_BYTES = 300;
 const OFFSET_BYTES = 10;
 
-/** A program can have any number of stacks for a store, and drops them without a call. */
+/** The stacks of each log. Held weakly, because an application can create any number, and never closes them. */
 const stacksOfLog = new WeakMap<RetainedLog, WeakMembers<ActorStacks>>();
 
 function countMemory(log: RetainedLog, stacks: ActorStacks): void {
@@ -86,7 +86,7 @@ export class ActorStacks {
   #next: number;
   /** The state of the store when it was read last. */
   #read: { readonly head: number; readonly stamp: HistoryStamp; readonly reverts: number };
-  /** The edits of the batches that were pending then, oldest first. */
+  /** The stack edits made by batches that were still pending at the last read, oldest first. */
   #edits: Edit[] = [];
   /** The floor when `#sweep` ran last. */
   #sweptFloor = 0;
@@ -153,11 +153,11 @@ export class ActorStacks {
   #update(): void {
     for (this.#seek(); this.#next <= this.#committer.head; this.#next++) this.#add(this.#find(this.#next)!);
     const floor = this.#floor;
-    // Waits until as many batches have been removed as are left, so that it costs little per batch.
+    // Sweep only once retention has removed more batches than remain, which amortizes the cost.
     if (floor - this.#sweptFloor > this.#log.head - floor) this.#sweep(floor);
   }
 
-  /** Takes back the batches that the store no longer has as they were read, and returns the next one to read. */
+  /** Rolls back the stack edits of reverted, erased or replaced batches, and returns the next offset to read. */
   #seek(): number {
     const { head, memory } = this.#log;
     const { reverts } = this.#committer;
@@ -178,7 +178,7 @@ export class ActorStacks {
     this.#sweptFloor = this.#floor;
   }
 
-  /** Another process was first: other batches may have the offsets of those that were pending. */
+  /** Undoes the stack edits of pending batches, after another process appended first and took their offsets. */
   #revertPending(): void {
     for (const { stack, revert } of this.#edits.splice(0).reverse()) revert(stack);
     this.#next = Math.max(this.#from, Math.min(this.#next, this.#read.head + 1));

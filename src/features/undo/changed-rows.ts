@@ -21,7 +21,7 @@ export function refuseChangedRows(
   if (changed.length > 0) throw changedSinceError(offset, changed);
 }
 
-/** The correction of a batch may have changed rows that the batch itself has not. */
+/** The error for undoing a batch that a merged replay may have corrected, possibly by changing other rows. */
 function correctedError(offset: number): MemoirError {
   const summary = `batch ${offset} cannot be undone, because a replay that may have corrected it has been merged`;
   const message = `${summary}. To take back only its own changes, pass \`merge: true\``;

@@ -37,7 +37,7 @@ export interface StepHooks {
 
 /** A batch on a stack: that of a command, or of its undo or redo. */
 export interface UndoStep {
-  /** The command that began it, however often it has been undone and redone since. */
+  /** The name of the original command, however often the step has been undone and redone since. */
   readonly command: string;
   /** The `meta` for the batch that undoes this step. */
   readonly undoneMeta: Meta;
@@ -73,7 +73,7 @@ export class LoggedCommandStacks implements CommandStacks {
   readonly #parts: StoreParts & UndoParts;
   readonly #names: CommandNames;
   readonly #stacks: ActorStacks;
-  /** Concurrent readers would each read the same batches. */
+  /** Serializes reads of the log, since concurrent readers would each read the same batches. */
   readonly #reads = new SerialQueue();
 
   constructor(parts: StoreParts & UndoParts, names: CommandNames) {
@@ -142,7 +142,7 @@ export class LoggedCommandStacks implements CommandStacks {
   #moveOf(batch: AnyBatch): Move {
     const { meta } = batch;
     const user = userOf(batch);
-    // The program's own code can undo a step, too.
+    // A batch without a command can also remove a step, if the application calls `store.undo` itself.
     if (user === undefined) return { removes: meta['undoes'] };
     const command = commandOf(meta);
     const isUndoable = meta.actor === user && typeof command === 'string' && this.#names.undoable.has(command);

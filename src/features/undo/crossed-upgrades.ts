@@ -24,7 +24,7 @@ export function refuseCrossedUpgrade(
     const identities = record?.history.tables.filter((one) => hasName(one, table)) ?? [];
     const isRead = (name: string): boolean =>
       name === table || identities.some((one) => one === rootIdentityOf(name, 'tables', record!));
-    // A batch does not show its changes of a dropped table.
+    // Assume a conflict if the table was dropped, since a decoded batch omits its changes to dropped tables.
     const isHidden = identities.some(({ dropped }) => dropped !== undefined);
     if (!isHidden && !changes.some((change) => isRead(change.table))) continue;
     const message =
@@ -34,7 +34,10 @@ export function refuseCrossedUpgrade(
   }
 }
 
-/** The upgrade would still count as done. A program can also use the name `upgrade` in its own metadata. */
+/**
+ * Refuses to undo an upgrade's batch, since the upgrade would still count as done. Ignores a `meta.upgrade` that names
+ * no recorded upgrade, because applications can use that property too.
+ */
 function refuseUpgradeBatch(tx: OpenTransaction, offset: number, upgrade: unknown): void {
   if (typeof upgrade !== 'string' || upgradeStatus(tx.storedSequences, upgrade) === undefined) return;
   const message =

@@ -7,8 +7,8 @@ import type { TheirChange } from '../merge/merge-changes.js';
 import { mergeFields } from '../merge/merge-fields.js';
 
 /**
- * Joins the changes of each row into one, so that it has at most one conflict. Two stay apart if somebody else has
- * changed the same fields between them: a net change would take that work back unnoticed.
+ * Combines the changes of each row, so that it has at most one conflict. Two changes stay separate if someone else
+ * changed the same fields between them: undoing the net change would silently revert that work.
  */
 export function joinChanges(parts: RoleSource, changes: readonly TheirChange[]): readonly TheirChange[] {
   const byRow = new Map<string, TheirChange[]>();

@@ -46,7 +46,7 @@ export function* readRange(
   const { archive } = retained;
   const readOlder = archive?.undoReader?.(pacer) ?? ((offset: number) => archive!.batchToUndo(offset, pacer));
   const batches: BatchToUndo[] = [];
-  // A synchronous read is part of a transaction, whose outcome must not depend on the heap.
+  // Set no memory limit for a synchronous read: it runs in a transaction, whose outcome must not depend on the heap.
   const limit = pacer.isSync ? undefined : new ResultLimit('range of batches');
   for (let offset = from; offset <= to; offset++) {
     if (!isDoneBy(yield* reader.at(offset), actor)) continue;
@@ -63,7 +63,7 @@ function actorName(actor: unknown): string | undefined {
   return typeof actor === 'string' || typeof actor === 'number' ? String(actor) : undefined;
 }
 
-/** No user has fired a timer, whatever its `meta` says, and an erasure is final. */
+/** True if the batch is an action of `actor`. Excludes timer firings, whatever their `meta`, and erasures. */
 function isDoneBy(batch: AnyBatch, actor: string): boolean {
   if (actorName(batch.meta.actor) !== actor || erasesOf(batch) !== undefined) return false;
   return !batch.changes.some((change) => isFiring(batch, change));

@@ -74,7 +74,7 @@ interface UndoableStore extends HasWrittenBatches {
   undo(batch: ChosenBatch, options: object): unknown;
 }
 
-/** Every batch that has an actor and an effect goes on a stack, unless it fires a timer: no user has done that. */
+/** Pushes each batch that has an actor and changes rows or emits events, except for timer firings. */
 function moveOf(batch: AnyBatch): Move {
   const { meta, changes, events } = batch;
   if (changes.some((change) => isFiring(batch, change))) return { removes: undefined };
@@ -83,7 +83,7 @@ function moveOf(batch: AnyBatch): Move {
   return { removes: undoes, actor: hasEffect ? actor : undefined };
 }
 
-/** Ends a transaction that finds nothing to undo when its turn comes. */
+/** Aborts an undo or redo transaction that finds its stack empty when it runs. */
 class EmptyStack extends Error {}
 
 class LoggedStacks {

@@ -61,7 +61,7 @@ export function undoableBatch(
   if (truncated !== undefined) throw truncationError(offset, truncated);
   if (isPartial) throw partialError(offset);
   const { expirer } = parts;
-  // After a jump of the clock, rows have not expired by the time of their batch.
+  // During a clock jump, rows expire as of an earlier time than the batch's timestamp.
   const expiredBy = expirer.isActive ? Math.min(batch.at, expirer.timeFor(tx.at)) : batch.at;
   return { batch, changes: changesToRevert(parts, batch, expiredBy) };
 }
@@ -82,7 +82,7 @@ export function readBatch({ retained, committer, metadata }: UndoParts, offset: 
   return { batch: committer.find(offset)!, isPartial: metadata.partial.has(offset) };
 }
 
-/** `compensate` cannot make up for events that it does not get. */
+/** Refuses to undo a batch with events that this release does not define, since `compensate` would not see them. */
 function refuseUnknownEvents({ settings }: UndoParts, { offset, events }: AnyBatch): void {
   for (const id of omittedFrom(events)?.typeIds ?? []) {
     const type = findIdentity(settings.releases?.of().history.events, id);

@@ -30,7 +30,7 @@ interface AnyUndoOptions extends Pick<AnyTransactOptions, 'meta' | 'id' | 'expec
 interface Target {
   /** The `meta` by which the new batch names what it undoes. */
   readonly meta: () => Meta;
-  /** Newest first. */
+  /** The batches to undo, newest first. */
   readonly batches: () => readonly BatchToUndo[];
 }
 
@@ -120,10 +120,10 @@ function undoAsMerge(parts: UndoParts, target: Target, options: AnyUndoOptions):
       id,
       expect,
       evenEmpty: true,
-      // Each run reads it before the body.
+      // A getter, so that each attempt of the transaction evaluates it before its body.
       get meta(): unknown {
         const own = target.meta();
-        // `transact` refuses metadata of other types.
+        // Pass an invalid `meta` on unchanged, so that `transact` refuses it.
         return isPlainObject(meta) ? { ...meta, ...own } : meta;
       },
     },

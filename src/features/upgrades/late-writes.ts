@@ -47,7 +47,7 @@ export class LateWrites {
     try {
       if (first <= log.head) for await (const entry of log.read(first)) this.#checkEntry(entry, suspects);
     } catch (error) {
-      // The state does not need these batches.
+      // Only report the error: the store can open without these batches.
       this.#parts.settings.onError(error);
     }
     for (const one of watched) this.#report(one);
@@ -77,7 +77,7 @@ export class LateWrites {
     return offset > upgradedAt && isOlder && schema.writer?.upgrades.includes(upgrade) !== true;
   }
 
-  /** Returns the tables that an entry has changed too late. */
+  /** Returns the watched tables that an older release changed in this entry, after their upgrade. */
   #checkEntry({ offset, body, schema: { notes, fingerprint } }: LogEntry, watched: readonly UpgradedTable[]) {
     const schema = schemaInNotes(notes);
     const suspects = watched.filter((one) => this.#isLate({ schema, offset, isSnapshot: false }, one));
@@ -90,7 +90,7 @@ export class LateWrites {
     return late;
   }
 
-  /** Snapshots keep the range, so it is still reported when recovery no longer reads these batches. */
+  /** Records late writes in the metadata, so that they are still reported once a snapshot covers their batches. */
   #note(upgraded: UpgradedTable, from: number, to: number): void {
     for (const metadata of this.#parts.allMetadata) addLateWrites(metadata, upgraded, from, to);
   }

@@ -23,13 +23,13 @@ export interface OldView {
   readonly view: PinnedView;
   readonly facade: ViewFacade;
   readonly engine: Engine;
-  /** Only if the store has missed an earlier release with upgrades. It would have run them before this one read. */
+  /** Set only if the store has missed an earlier release with upgrades, whose results this upgrade must see. */
   readonly earlier?: {
     /** The same state under the present definitions. */
     readonly start: Engine;
-    /** The state after those upgrades, if a process has ended when this release's own had begun to change it. */
+    /** The state after the earlier upgrades. Set only when resuming this release's own interrupted upgrades. */
     readonly end: Engine | undefined;
-    /** What the names of the old definitions mean. */
+    /** Maps the names in the old definitions to their ids in the schema history. */
     readonly record: SchemaRecord;
   };
 }
@@ -45,7 +45,7 @@ export async function readOldState(
   const old = oldSettings(settings, upgrade);
   const source = upTo(log, base);
   try {
-    // The first batch of the upgrades has recorded the missed releases, with their drops.
+    // Reload the history up to `base`: the first upgrade batch has recorded the missed releases, with their drops.
     if (order !== undefined && isResumed) await loadHistory(old.releases, source);
     const missed = order?.catchUp(old.releases!.found, order.releaseOf(upgrade.name)).missed ?? [];
     const { engine } = await readState({ settings: old, engine: new Engine(old.definitions) }, source);

@@ -12,7 +12,7 @@ export function pendingUpgrades({
   return missingUpgrades(settings.upgrades, { head: log.head, sequences: allMetadata.at(-1)!.sequences });
 }
 
-/** A state without batches needs none. */
+/** The upgrades that have not completed on a state. An empty store needs none. */
 export function missingUpgrades(
   upgrades: readonly UpgradeDefinition[],
   { head, sequences }: { readonly head: number; readonly sequences: ReadonlyMap<string, number> },

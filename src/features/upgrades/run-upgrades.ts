@@ -43,7 +43,7 @@ export async function runUpgrades({
   const act = (step: UpgradeStep): Promise<unknown> => repeat(() => Promise.resolve(transact(step, parts, writer)));
   schedule.isPaused = true;
   try {
-    // A rehearsal takes time. If another process has written meanwhile, a second one would delay the upgrades further.
+    // Do the dry run only on the first attempt: it is slow, and would further delay a retry after a conflict.
     for (let attempt = 1; !(await runAll(parts, log, act, attempt === 1)); attempt++);
   } finally {
     schedule.isPaused = false;
@@ -71,7 +71,7 @@ function prepare(parts: UpgradeParts, writer: UpgradeWriter): void {
   prepareForWrites(parts);
 }
 
-/** Runs a transaction in which rows do not expire, since `old` has them. */
+/** Runs an upgrade's transaction with expiry suspended, since its `old` view still has the expired rows. */
 function transact({ body, options }: UpgradeStep, { expirer }: UpgradeParts, writer: UpgradeWriter): unknown {
   return expirer.pauseDuring(() => writer.transact(body, options));
 }
@@ -102,8 +102,8 @@ async function runAll(
 }
 
 /**
- * Finds out whether a process has ended during the upgrades. The next one continues, unless a program without them has
- * written since: then the old state is the present one.
+ * Finds where the upgrades start. Interrupted upgrades are resumed, unless a release without them has written since:
+ * then they restart from the current state.
  */
 async function startOf({ committer, allMetadata }: UpgradeParts, log: ReadableLog): Promise<UpgradeStart> {
   const { head } = committer;

@@ -27,7 +27,7 @@ export interface UpgradeStart {
   readonly isResumed: boolean;
 }
 
-/** Some rows for an upgrade, and how many it has covered after them. */
+/** The rows for one transaction of an upgrade. `state` is the total number of rows processed afterwards, or `done`. */
 interface Portion {
   readonly rows: readonly Row[];
   readonly state: number | 'done';
@@ -78,7 +78,7 @@ export class UpgradeRun {
         for (const { body } of this.steps()) {
           const result = body(tx);
           if (isThenable(result)) return result;
-          // The limits are those of one transaction.
+          // Reset the counters, since the batch limits apply to each step separately.
           open.bytes = 0;
           open.changes = 0;
         }
@@ -111,7 +111,7 @@ export class UpgradeRun {
     });
   }
 
-  /** The upgrades of one release share a state, which is taken when those of earlier releases have run. */
+  /** Pairs each upgrade with its `old` view, which includes the results of earlier releases' upgrades only. */
   *#withOldStates(): Generator<readonly [UpgradeDefinition, OldView]> {
     const { releaseOrder } = this.#parts.settings;
     const byRelease = new Map<number | undefined, (readonly [UpgradeDefinition, OldView])[]>();

@@ -1,5 +1,5 @@
-// A store that has missed several releases runs all their upgrades in the present one. Each must read what those of
-// earlier releases have written, but they have written it to the present tables.
+// A store that has missed several releases runs all their upgrades under the current release. Each upgrade must see the
+// writes of earlier releases' upgrades. Those went to the current tables, so they are mapped back to its old ones.
 
 import type { Row } from '../../codecs/definitions/index-definition.js';
 import { currentSchema } from '../../codecs/evolution/current-schema.js';
@@ -68,13 +68,13 @@ function* changesOf({ start, rows }: PresentTable): Iterable<readonly [Row | und
   }
 }
 
-/** Undefined if a change has no old form. */
+/** The old table's rows with the current table's changes applied. Undefined if one does not fit the old definition. */
 function withChanges(old: OldTable, present: PresentTable): Iterable<Row> | undefined {
   const rows = new Set(rowsOf(old.rows));
   const change = rowChanger(old.definition, present.definition);
   for (const [before, after] of changesOf(present)) {
     const row = before && old.rows.rowByKey(present.rows.keyOf(before));
-    // A step has changed the keys.
+    // No old row has this key, so a migration step must have changed the keys.
     if (before !== undefined && !rows.delete(row!)) return undefined;
     if (after === undefined) continue;
     const changed = change({ ...row }, before ?? {}, after);
@@ -91,7 +91,7 @@ function rowChanger(old: PlacedDefinition, present: PlacedDefinition) {
     return { field, same, fits: hasAllFields(same, field) };
   });
   return (row: Record<string, unknown>, before: Row, after: Row): Row | undefined => {
-    // Steps cannot be reversed.
+    // Give up if the versions differ, since migration steps cannot be reversed.
     if (old.version !== present.version) return undefined;
     for (const { field, same, fits } of pairs) {
       const value = same && getOwn(after, same.name);
@@ -104,7 +104,7 @@ function rowChanger(old: PlacedDefinition, present: PlacedDefinition) {
   };
 }
 
-/** An inserted row lacks the fields that the present table has lost. */
+/** True if a row has all required fields. An inserted row lacks those that the current table does not define. */
 function hasRequiredFields(row: Row, { namesByObject, fields }: Position): boolean {
   const isOptional = (name: string): boolean => fields.get(name)!.definitions.some(({ optional }) => optional);
   return namesByObject.some((names) => names.every((name) => Object.hasOwn(row, name) || isOptional(name)));

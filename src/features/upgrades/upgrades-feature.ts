@@ -32,7 +32,7 @@ export function addUpgrades({ transactions, settings: { upgrades, releases } }: 
   });
 }
 
-/** Adds to the last batch of an upgrade what it has read, and which releases may lack it. */
+/** Records in an upgrade's last batch which tables it has read, and which releases may lack the upgrade. */
 export function recordUpgrade(tx: OpenTransaction, { name, from }: UpgradeDefinition, releases: Releases): void {
   const release = releases.toStore()?.release ?? 0;
   // The releases that the log has missed come before this release, but are not stored yet.

@@ -3,7 +3,7 @@ import type { RestoreBackupOptions } from '../../log/file/backup/folder-backups.
 import type { MomentReached } from '../../log/file/backup/moment.js';
 import type { LogReport } from '../../log/file/repair/verify.js';
 
-/** Options of `forEach` of many stores. */
+/** Options of `Stores.forEach`. */
 export interface ForEachOptions {
   /**
    * Keeps the progress under this name. A later call with it visits only the stores that are left or have failed. After
@@ -11,7 +11,7 @@ export interface ForEachOptions {
    * store. The record has the names of failed stores until the job runs again, even if they are deleted.
    */
   readonly job?: string | undefined;
-  /** States that `job` may have finished earlier. The call then visits no store, and without this it warns. */
+  /** Suppresses the warning that `job` had already finished, in which case the call visits no store. */
   readonly skipFinished?: boolean | undefined;
   /** How many stores are visited at the same time, while the process has room. Default: 4. */
   readonly concurrency?: number | undefined;
@@ -34,11 +34,11 @@ export interface ForEachProgress {
 export interface ForEachResult {
   /** The number of stores that were visited without an error. */
   readonly done: number;
-  /** The stores that did not open, or for which the function has thrown. Unless you read it, `onError` is warned. */
+  /** The stores that failed to open, or whose callback threw. `onError` gets a warning if you do not read this. */
   readonly failures: readonly { readonly name: string; readonly error: unknown }[];
 }
 
-/** Options of `import` of many stores. */
+/** Options of `Stores.import`. */
 export interface ImportStoreOptions extends RestoreBackupOptions {
   /**
    * Replaces the store if it exists. It stays in use until the copy is complete and verified. Then it is deleted as by
@@ -47,7 +47,7 @@ export interface ImportStoreOptions extends RestoreBackupOptions {
   readonly replace?: boolean | undefined;
 }
 
-/** The result of `import` of many stores. */
+/** The result of `Stores.import`. */
 export interface ImportedStore extends MomentReached {
   /** With `at`: the projections that lack rows because of a later erasure. Call `store.rebuild` for each. */
   readonly staleProjections: readonly string[];
@@ -60,15 +60,15 @@ export interface StoreCopies {
   /** Undefined if there is no such store, or if it has no log yet. */
   export(name: string, dir: string): Promise<LogReport | undefined>;
   /**
-   * The store appears whole and due, or not at all. With `replace`, an existing store is marked as deleted, and `purge`
-   * puts the copy in its place.
+   * Imports a store atomically, and makes it due to wake up. With `replace`, an existing store is marked as deleted,
+   * and `purge` puts the copy in its place.
    *
    * @throws (rejects) `LogNotEmpty` if it exists, without `replace`
    */
   import(name: string, dir: string, options: ImportStoreOptions): Promise<ImportedStore>;
 }
 
-/** The part of a catalog that keeps a text for each job. Jobs have names like those of stores. */
+/** The part of a catalog that stores the progress of each `forEach` job. Job names follow the rules of store names. */
 export interface JobRecords {
   load(job: string): Promise<string | undefined>;
   /** Replaces the text atomically. */

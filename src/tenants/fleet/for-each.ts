@@ -34,7 +34,7 @@ export class ForEachRun {
   readonly #failures: ForEachResult['failures'][number][] = [];
   #done = 0;
   #total = 0;
-  /** An error that is not a store's: of `onProgress`, or of saving the progress. */
+  /** An error that ends the whole run: one from `onProgress`, or from saving the progress. */
   #fatal: { readonly error: unknown } | undefined;
   #onVisited: (() => void) | undefined;
 
@@ -108,7 +108,7 @@ export class ForEachRun {
     });
     if (hold === undefined) return false;
     try {
-      // Unlike a folder, a shared log opens after a failed build.
+      // Check explicitly: unlike a folder, a shared log opens even if a projection build has failed.
       if (hold.buildFailure !== undefined) throw hold.buildFailure.error;
       await this.#work(hold.store, name);
       return true;

@@ -40,10 +40,10 @@ export class FolderCatalog implements Catalog {
   readonly #disk: Disk;
   readonly #lock: WriterLock;
   readonly #wakeFiles: WakeFiles;
-  /** These wake files count releases instead of milliseconds. */
+  /** Wake files whose "time" is a release number instead of milliseconds. */
   readonly #leftFiles: WakeFiles;
   readonly #claimed = new Set<string>();
-  /** Stores that a process left open before it fell silent. The root's lock has waited for it, so theirs need not. */
+  /** Stores left open by an unresponsive process. Their locks are taken at once: the root lock has already waited. */
   readonly #abandoned = new Set<string>();
   readonly #deleted = new Set<string>();
   readonly #queues = new Map<string, SerialQueue>();
@@ -151,7 +151,7 @@ export class FolderCatalog implements Catalog {
   }
 
   async withdraw(): Promise<void> {
-    // There are no other processes.
+    // Nothing to do: only one process uses a root folder.
   }
 
   peer(): undefined {
@@ -182,7 +182,7 @@ export class FolderCatalog implements Catalog {
     await this.#disk.syncDir(this.#pathOf('deleted'));
   }
 
-  /** The rename decides. The file in `deleted` then hides the old store from readers. */
+  /** Marks a store as replaced. The rename is the commit point; the file in `deleted` then hides the old store. */
   async #markReplaced(name: string, imported: string): Promise<void> {
     await this.#disk.makeDir(this.#pathOf('replacements'));
     await this.#disk.rename(imported, this.#pathOf('replacements', name));
@@ -219,7 +219,7 @@ export class FolderCatalog implements Catalog {
   async #installReplacement(name: string): Promise<void> {
     await this.#wakeFiles.set(name, 0);
     await this.#disk.rename(this.#pathOf('replacements', name), this.#pathOf('stores', name));
-    // Before anything else can fail: another purge would remove the new store.
+    // Clear the mark before anything else can fail, or another purge would remove the new store.
     this.#deleted.delete(name);
     for (const part of ['stores', 'replacements']) await this.#disk.syncDir(this.#pathOf(part));
   }
@@ -228,7 +228,7 @@ export class FolderCatalog implements Catalog {
     return !this.#deleted.has(name) && isFolder(this.#pathOf('stores', name));
   }
 
-  /** Runs the work on one name in order, and only while this process has the root. */
+  /** Serializes the operations on one store name, and runs them only while this process holds the root's lock. */
   async #exclusive<A>(name: string, work: () => Promise<A>): Promise<A> {
     const queue = getOrInsert(this.#queues, name, () => new SerialQueue());
     try {

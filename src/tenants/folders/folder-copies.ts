@@ -13,7 +13,7 @@ export interface FolderCopiesParts {
   readonly root: string;
   readonly logIn: (dir: string) => FileLogPlan;
   readonly has: (name: string) => Promise<boolean>;
-  /** Makes a folder a store that is due. Returns false if the store exists and is not to be replaced. */
+  /** Moves a folder into place as a store, due to wake up. Returns false if the store exists, without `replace`. */
   readonly adopt: (name: string, dir: string, replace: boolean) => Promise<boolean>;
 }
 
@@ -32,7 +32,7 @@ export class FolderCopies implements StoreCopies {
     this.#importsDir = join(parts.root, 'imports');
   }
 
-  /** Removes what a crash has left. Call it with the lock of the root. */
+  /** Removes imports that a crash has interrupted. The caller must hold the root's lock. */
   removeUnfinished(): Promise<void> {
     return removeFolder(this.#importsDir);
   }
@@ -58,7 +58,7 @@ export class FolderCopies implements StoreCopies {
     if (!replace && (await has(name))) throw existsError(name);
     const copy = join(this.#importsDir, platform.lineage());
     const onWarning: ImportStoreOptions['onWarning'] = (warning) => {
-      // The caller has compared the missed releases with those of this set.
+      // Suppress `ReleasesMissed`: the caller has already compared the missed releases with the catalog's.
       if (warning.reason !== 'ReleasesMissed') (moment.onWarning ?? platform.onError)(warning);
     };
     try {

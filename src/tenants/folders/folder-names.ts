@@ -4,8 +4,8 @@ import { isStoreName } from '../store-names.js';
 const DEVICE = /^(?:con|prn|aux|nul|com\d|lpt\d)$/;
 
 /**
- * The file name for a store. All but small ASCII letters, digits, `-` and `_` is percent-encoded, so that names stay
- * apart where the file system ignores case or normalizes Unicode.
+ * The file name for a store. Everything but lowercase ASCII letters, digits, `-` and `_` is percent-encoded, so that
+ * names stay distinct where the file system ignores case or normalizes Unicode.
  */
 export function toFileName(name: string): string {
   const escaped = DEVICE.test(name) ? /^./ : /[^a-z\d_-]/gu;

@@ -22,7 +22,7 @@ export class WakeFiles {
       if (name === undefined) continue;
       const times = [Number.parseInt(digits, 36), this.get(name)];
       this.#times.set(name, Math.min(...times));
-      // A copy over an older copy has two files for one store.
+      // Copying a root folder over an older copy can leave two files for one store. Keep the earlier time.
       if (Math.max(...times) < Infinity) await removeIfExists(this.#disk, this.#pathOf(name, Math.max(...times)));
     }
   }
@@ -38,7 +38,7 @@ export class WakeFiles {
     return due.sort((a, b) => this.get(a) - this.get(b));
   }
 
-  /** Only an earlier time is synced: if a crash undoes a later one, the store just wakes up too soon. */
+  /** Sets a wake-up time. Syncs only if it moves earlier: losing a postponement just wakes the store too soon. */
   async set(name: string, at: number): Promise<void> {
     const time = at > Number.MAX_SAFE_INTEGER ? Infinity : Math.max(0, Math.floor(at));
     const before = this.get(name);

@@ -36,7 +36,7 @@ export function catalogStatements(tables: CatalogTables) {
       from ${stores} s left join ${processes} p on p.id = owner where ${NAMED}`,
     list: `select name from ${stores} where fleet = $1 and name > $2 and not is_deleted order by name limit 1000`,
     create: `insert into ${stores} (fleet, name, log) values ($1, $2, $3) on conflict do nothing returning 1`,
-    /** $4 is an owner whose guest this process is willing to be. */
+    /** $4 is an existing owner under which this process agrees to be a guest. */
     claim: claim('(owner is null or owner in ($3, $4))'),
     claimDue: claim(`${isClosed} and wake_at <= $4`),
     /** $3 is the lease, $4 the wake-up time, $5 the log. */
@@ -51,7 +51,9 @@ export function catalogStatements(tables: CatalogTables) {
     /** $3 is the result of `leftPrefix`. */
     leave: `insert into ${tables.values} (log, name, value) values ($1 || '/left', $3 || $2, '')
       on conflict do nothing`,
-    /** $2 is the result of `leftPrefix`. A store that is open becomes due when it closes, as after a guest. */
+    /**
+     * Makes the stores that older releases left due; an open store, once it closes. $2 is the result of `leftPrefix`.
+     */
     takeLeft: `with taken as (
         delete from ${tables.values} where log = $1 || '/left' and name = any (array(
           select name from ${tables.values} where log = $1 || '/left' and name < $2 limit 500 for update skip locked))
@@ -87,7 +89,7 @@ function deletionStatements({ stores, blocks, values }: CatalogTables, isClosed:
   };
 }
 
-/** The beginning of the names of the values for the stores that a release has left. */
+/** The key prefix, in the log `<fleet>/left`, of the stores that a release has left to newer releases. */
 export function leftPrefix(release: number): string {
   return `${String(release).padStart(9, '0')}/`;
 }

@@ -91,7 +91,7 @@ export class PostgresCatalog implements Catalog {
     }
     if (forwarding !== 'never' && this.#owners.has(name)) return this.#owners.get(name);
     const withRoom = forwarding === 'anywhere' ? this.#choose(this.#peers.filter(({ hasRoom }) => hasRoom)) : undefined;
-    // Most stores that are claimed have no owner.
+    // Try to claim without a lookup first, since most claimed stores have no owner.
     let claim = withRoom === undefined ? await this.#claim(this.#sql.claim, name, undefined) : undefined;
     while (claim === undefined) {
       const found = await this.#find(name);
@@ -155,7 +155,7 @@ export class PostgresCatalog implements Catalog {
   }
 
   async close(): Promise<void> {
-    // If that fails, the lease expires.
+    // Ignore a failure to end the lease: it expires by itself.
     await this.#lease.end().catch(() => undefined);
     await this.#parts.client.close();
   }
@@ -186,11 +186,11 @@ export class PostgresCatalog implements Catalog {
       return this.#lease.write(lease, this.#sql.release, [this.#parts.fleet, name, lease, storedTime(wakeAt), log]);
     };
     const rows = await release().catch((error: unknown) => {
-      // Otherwise, the store would keep an owner that never wakes it up.
+      // Abandon the lease, or the store would keep an owner that never wakes it up.
       this.#lease.abandon(lease);
       throw error;
     });
-    // The store was deleted while this process was taken for dead, and it may have written to the log since.
+    // The store was deleted while this process was presumed dead. Delete anything that it has written since.
     if (rows.length === 0 && !this.#lease.isValid(lease)) await this.#deleteLog(log);
   }
 
@@ -209,13 +209,13 @@ export class PostgresCatalog implements Catalog {
     return { isDeleted: isDeleted === 't', owner, address, hasExpired: hasExpired === 't', log: log! };
   }
 
-  /** Takes the processes that accept requests in turn. */
+  /** Picks another process that accepts requests, round-robin. */
   #choose(peers: readonly Peer[]): Elsewhere | undefined {
     const addresses = peers.map(({ address }) => address).filter((address) => this.#isOther(address));
     return addresses.length === 0 ? undefined : { address: addresses[this.#nextPeer++ % addresses.length]! };
   }
 
-  /** The lease of a process that has died is still there after a restart, so that proves nothing at first. */
+  /** This process's address, if a peer has also used it for longer than a dead predecessor's lease could last. */
   #sharedAddress(): string | undefined {
     const { address, takeoverMs } = this.#parts;
     const now = platform.elapsed();
@@ -223,7 +223,7 @@ export class PostgresCatalog implements Catalog {
     return now - (this.#sharedSince ?? now) > 2 * takeoverMs ? address : undefined;
   }
 
-  /** A process that has died may have had the address of this one. */
+  /** True for an address other than this process's own, which a dead predecessor's lease may still list. */
   #isOther(address: string | null): address is string {
     return address !== null && address !== this.#parts.address;
   }

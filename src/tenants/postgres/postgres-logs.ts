@@ -59,6 +59,6 @@ export function postgresLogs(options: PostgresLogsOptions): StoreLogs<true> {
     const logNamed = (name: string) => postgresLog({ ...ofLog, name });
     return new PostgresCatalog({ client, tables, fleet, address, takeoverMs, logNamed });
   };
-  // A catalog takes its lease with the first claim or poll.
+  // `read` can use the same class, because a catalog takes no lease until its first claim or poll.
   return { isShared: true, open: () => open(openCatalogTables), read: () => open(findCatalogTables) };
 }

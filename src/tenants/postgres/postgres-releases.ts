@@ -4,7 +4,7 @@ import type { LeaseParts } from './process-lease.js';
 /** Keeps each record as a value of a log that has no blocks. */
 export function postgresReleases({ client, tables, fleet }: LeaseParts): ReleaseRecords {
   const log = `${fleet}/releases`;
-  // The names of other logs' values are not numbers, and a cast could be applied to them.
+  // Compare by length and text: PostgreSQL could apply a numeric cast to other logs' names, which are not numbers.
   const select = `select name, convert_from(value, 'UTF8') from ${tables.values}
     where log = $1 and (length(name), name) >= (length($2::text), $2::text)`;
   const insert = `insert into ${tables.values} (log, name, value) values ($1, $2, $3) on conflict do nothing`;

@@ -18,7 +18,7 @@ export interface LeaseParts {
   readonly takeoverMs: number;
 }
 
-/** The first part of a statement. Its values are $1 to $4. */
+/** The `with` clause that renews the lease. Its parameters are $1 to $4. */
 function renewal({ processes }: CatalogTables): string {
   return `with renewed as (
     update ${processes} set expires = clock_timestamp() + $2 * interval '1 ms', address = $3, has_room = $4
@@ -32,7 +32,7 @@ export class ProcessLease {
   readonly #parts: LeaseParts;
   #id = '';
   #isAbandoned = true;
-  /** The time in which it has been valid without a break, by `platform.elapsed`. */
+  /** The interval in which the lease has been continuously valid, by `platform.elapsed`. */
   #validFrom = -Infinity;
   #validUntil = -Infinity;
   #restoring: Promise<void> | undefined;
@@ -66,7 +66,7 @@ export class ProcessLease {
     });
   }
 
-  /** Changes a claim of a lease. Gives the lease up if the outcome is in doubt: an attempt could still arrive. */
+  /** Runs a statement that changes a claim. Abandons the lease if the outcome is unknown: it could still commit. */
   async write(id: string, text: string, values: readonly unknown[]): Promise<readonly Row[]> {
     const call: PostgresCall = {};
     const commit = (query: Query): Promise<readonly Row[]> => {

@@ -79,7 +79,7 @@ export class ConsumerLease {
     return { ...stored, ...progress, ...(isStalled && { status: 'released' }) };
   }
 
-  /** Takes, renews or gives up the lease in records that are about to be written. */
+  /** Takes, renews or releases this reader's lease by modifying `records`, which the caller then writes. */
   propose(records: ConsumerRecords, isFree: (record: ConsumerRecord) => boolean): void {
     const { name } = this;
     if (!records.has(name) && records.size >= CONSUMERS_MAX) this.#creation = tooManyError();
@@ -124,7 +124,7 @@ export class ConsumerLease {
     this.#wake?.();
   }
 
-  /** The next proposal saves the position and gives up the lease. */
+  /** Ends the claim. The next `propose` saves the position and releases the lease. */
   end(failure?: MemoirError): void {
     if (this.isEnded) return;
     this.isEnded = true;
@@ -133,13 +133,13 @@ export class ConsumerLease {
     this.#wake?.();
   }
 
-  /** The next proposals give up the lease, and leave it to others for a while. */
+  /** Makes `propose` release the lease, and not take it again for `STEP_DOWN_MS`. */
   stepDown(): void {
     this.#pausedUntil = platform.elapsed() + STEP_DOWN_MS;
     this.term?.ending.abort();
   }
 
-  /** Resolves after the next `accept`, or when it has ended. For one caller at a time. */
+  /** Resolves after the next `accept` or `end`. Only one caller may wait at a time. */
   async nextChange(): Promise<void> {
     if (!this.isEnded) await new Promise<void>((resolve) => (this.#wake = resolve));
   }

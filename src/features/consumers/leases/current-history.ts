@@ -10,7 +10,7 @@ export type Progress = Pick<ConsumerRecord, 'lineage' | 'generation' | 'offset' 
 export class CurrentHistory {
   readonly #log: ReadOnlyLog;
   readonly #blocks: BlockLog;
-  /** Oldest first. A restore by this process that only skips ahead adds one, and keeps the earlier ones valid. */
+  /** The log generations in which positions are valid, oldest first. A restore that only skips ahead adds one. */
   #generations: string[] = [];
   #stamp: HistoryStamp | undefined;
 
@@ -52,7 +52,10 @@ export class CurrentHistory {
     return this.isInGeneration(progress) && this.#blocks.ancestry.knownEndOf(progress.lineage) !== undefined;
   }
 
-  /** The offset after which batches must be kept. For an inherited position, they include one of its own lineage. */
+  /**
+   * The offset after which the log must keep batches for a consumer. For a position in an earlier lineage, at least the
+   * last batch of that lineage is kept.
+   */
   heldAfter({ lineage, offset }: Position): number {
     const end = this.#blocks.ancestry.knownEndOf(lineage);
     return end === undefined ? offset : Math.max(0, Math.min(offset, end - 1));

@@ -12,7 +12,7 @@ export class LeaseWatch {
     this.#seenAt = new Map(renewals.map((renewal) => [renewal, this.#seenAt.get(renewal) ?? now]));
   }
 
-  /** Call when the database has not answered: the owners could not renew their leases either. */
+  /** Restarts all timeouts. Call when the database was unreachable, since no owner could renew its lease. */
   forget(): void {
     this.#seenAt.clear();
   }

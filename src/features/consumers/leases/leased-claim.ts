@@ -11,7 +11,7 @@ export interface LeasedClaimParts {
   readonly save: () => Promise<boolean>;
 }
 
-/** The claim to a name on a shared log. It has a term whenever it holds the lease. */
+/** A reader's claim to a consumer name on a shared log. Each period of holding the lease is one term. */
 export function leasedClaim(parts: LeasedClaimParts): ConsumerClaim {
   const { history, lease, sync, save } = parts;
   return {
@@ -61,7 +61,7 @@ function termOf(term: Term, { history, lease, save }: LeasedClaimParts): Consume
     },
     watchLateAcks: (act) => void (lease.onAccepted = act),
     async save() {
-      // The store reports a failure, and tries again by itself.
+      // If the save fails, wait: the store reports the failure and retries automatically.
       if (!(await save()) && !ending.aborted) await lease.nextChange();
     },
     stepDown() {

@@ -44,7 +44,7 @@ export interface LeasedConsumersParts {
   readonly log: BlockLog;
   readonly takeoverMs: number;
   readonly sync: () => Promise<void>;
-  /** Unlike a follower, a subscription continues after a failover. */
+  /** True if the position belongs to a subscription, which, unlike `follow`, continues after a failover. */
   readonly isOfSubscription: (position: ConsumerPosition) => boolean;
 }
 
@@ -118,7 +118,7 @@ export class LeasedConsumers implements ConsumerRegistry, StoredFollowers {
     };
     const before = await editRecord(access, name, edit);
     this.#lastSeen.delete(name);
-    // A reader of this process continues without waiting for the next update.
+    // Update now, so that a reader in this process continues without waiting for the periodic update.
     if (!this.#closing.aborted) await this.#save();
     return before;
   }
@@ -174,7 +174,7 @@ export class LeasedConsumers implements ConsumerRegistry, StoredFollowers {
     return leasedClaim({ history: this.#history, lease, sync: this.#parts.sync, save });
   }
 
-  /** If another process has the lease, waits until that is renewed or has expired. */
+  /** Removes a consumer. If another process has its lease, first waits for a renewal or for the lease to expire. */
   async remove(name: string): Promise<void> {
     let first: ConsumerRecord | undefined;
     for (;;) {
@@ -289,7 +289,7 @@ export class LeasedConsumers implements ConsumerRegistry, StoredFollowers {
     return record.offset + 1 < this.#parts.log.floor ? 'released' : (record.status ?? 'held');
   }
 
-  /** Returns an error in `from` instead of throwing it, because it matters only if the consumer is new. */
+  /** The start of a new consumer. An invalid `from` is returned as an error, since existing consumers ignore it. */
   #creationOf(stream: AnyStreamOptions): Creation {
     try {
       return this.#history.at(this.#parts.parts.streams.firstOffset(stream) - 1);

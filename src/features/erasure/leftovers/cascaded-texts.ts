@@ -12,25 +12,25 @@ import { ERASED_TEXT, isLongEnough, textsIn } from '../texts/old-texts.js';
 import { textFinder, type FindTexts } from '../texts/text-search.js';
 
 interface CascadedText {
-  /** The table of the first erased row that had it. */
+  /** The table of the first erased row that contained the text. */
   readonly table: string;
-  /** The batch that wrote it there; 0 if that is before the oldest batch. */
+  /** The offset of the batch that wrote the text to that row; 0 if that batch is not retained. */
   readonly since: number;
   /** Where the text remains. The rows are by `rowId`. */
   readonly rows: Map<string, { readonly table: string; readonly key: unknown }>;
   readonly places: Place[];
-  /** True if another row of that table has it, or if a row of any table had it first. */
+  /** True if another row of `table` contains the text, or if a row of any table contained it earlier. */
   isForeign: boolean;
 }
 
 /**
- * Lists where the texts of the rows that go by `cascade` stay. They are never replaced: an order has the street of its
- * customer, but also the name of a product.
+ * Reports where strings from rows erased by `cascade` still occur. These strings are never replaced, because not all
+ * are personal: an order has its customer's street, but also a product name.
  */
 export class CascadedTexts {
   readonly #parts: ErasureParts;
   readonly #cascaded: RowPatches;
-  /** By folded text. */
+  /** Keyed by the case-folded text. */
   readonly #texts = new Map<string, CascadedText>();
   #find: FindTexts | undefined;
 
@@ -60,13 +60,15 @@ export class CascadedTexts {
     }
   }
 
-  /** A declaration says which fields are personal, so the others may have such a text, like the time of an order. */
+  /**
+   * Records where the texts occur in `data`. Skips data that declare their personal fields: the rest is not personal.
+   */
   searchData(data: unknown, place: Place, isDeclared: boolean): void {
     if (isDeclared) return;
     for (const { places } of this.#textsIn(data)) if (places.length < LISTED_MAX) places.push(place);
   }
 
-  /** @param since the batch that wrote the row. A text that no batch was seen to write is older than all of them */
+  /** Records which texts occur in a row. @param since the offset of the batch that wrote the row; 0 if unknown */
   searchRow(table: string, key: unknown, row: Row, since: number): void {
     for (const text of this.#textsIn(row)) {
       const id = rowId(table, key);

@@ -3,7 +3,7 @@ import type { ErasureDoubt, ErasureReceipt } from '../erasure-types.js';
 
 type Lists = Pick<ErasureReceipt, 'remaining' | 'undeclared' | 'unsure' | 'searched' | 'undefinedTables'>;
 
-/** The lists of a receipt that say that values may remain in the store, each with the names in it. */
+/** Describes the non-empty lists that make a receipt incomplete, each with the names in it. */
 export function openLists({ remaining, undeclared, unsure, searched, undefinedTables }: Lists): readonly string[] {
   const names = {
     remaining: remaining.map(({ table }) => table),
@@ -17,12 +17,15 @@ export function openLists({ remaining, undeclared, unsure, searched, undefinedTa
     .map(([list, some]) => `\`${list}\` (${[...new Set(some)].join(', ')})`);
 }
 
-/** A spared text is part of another row's value. A shared one outside events names nobody, as a role does. */
+/**
+ * True if an unreplaced match may be personal data. That excludes `spared` matches, which are part of another row's
+ * value, and `shared` matches outside events, which identify nobody (a role name, for example).
+ */
 function mayBePersonal({ isReplaced, reason, place }: ErasureDoubt): boolean {
   return !isReplaced && reason !== 'spared' && (reason !== 'shared' || place === 'event');
 }
 
-/** The message has no key and no value, since it may be logged. */
+/** Warns of an incomplete erasure. The message contains no key and no value, since it may be logged. */
 export function warnOfIncomplete(warn: Warn, table: string, receipt: ErasureReceipt): void {
   if (receipt.isComplete) return;
   const { offset } = receipt;

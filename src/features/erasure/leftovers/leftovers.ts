@@ -11,12 +11,12 @@ import { fixedTextsOf, type FixedTexts } from '../texts/fixed-texts.js';
 
 /** Looks for texts that an erasure does not replace. */
 export interface TextSearch {
-  /** Searches data outside the program's tables, which only a declaration or `texts` reaches. */
+  /** Searches data outside the application's tables, such as events and `meta`. */
   searchData(data: unknown, place: Place, isDeclared: boolean, fixed?: FixedTexts): void;
   searchRow(table: string, key: unknown, row: Row, since: number): void;
 }
 
-/** Shows the searches what an erasure leaves, other than the rows of projections, which follow their sources. */
+/** Runs the searches on the data that remain after an erasure. Skips projection rows, since they are derived. */
 export class Leftovers {
   readonly #events: ReadonlyMap<string, EventDefinition>;
   readonly #tables: ErasureParts['engine']['tables'];

@@ -14,7 +14,7 @@ import { isCount, namesIn, valueId, valuesIn } from '../texts/plain-values.js';
 import { TextReplacer } from '../texts/text-replacer.js';
 import { givenMeta } from './undeclared-search.js';
 
-/** Lists the data that had the key of the erased row, and still have an erased value that is nobody else's. */
+/** Reports data that contained the erased row's key, and still contain an erased value that no other row owns. */
 export class ResultCheck {
   readonly #parts: ErasureParts;
   readonly #events: ReadonlyMap<string, EventDefinition>;
@@ -26,7 +26,7 @@ export class ResultCheck {
   /** The distinctive texts of the row. */
   readonly #ownTexts: ReadonlySet<string>;
 
-  /** @param values by `valueId` */
+  /** @param values the `valueId` of each erased value */
   constructor(
     parts: ErasureParts,
     scrubber: Scrubber,
@@ -57,7 +57,7 @@ export class ResultCheck {
     }
   }
 
-  /** Takes a row that is not scrubbed yet, from the state at the offset `state` and the batch at `offset`. */
+  /** Checks an unscrubbed row. `state` is the offset of a state that has the row, and `offset` that of its batch. */
   checkRow(table: string, key: unknown, row: Row, state: number, offset = state): void {
     const { findings } = this.#scrubber;
     if (findings.keptTables.length > 0) this.#addLinks(table, key, row);
@@ -89,7 +89,7 @@ export class ResultCheck {
     this.#check(this.#dataOf(row.meta), this.#dataOf(left.meta), { offset: row.offset, place: 'meta' });
   }
 
-  /** The name of a stream often has the key as a word, as `customer-7` does. */
+  /** Checks an event. Also looks for the key among the words of its stream name, as in `customer-7`. */
   #checkEvent({ type: event, data, stream }: Omit<AnyEvent, 'position'>, left: Row, offset: number): void {
     const words = [stream?.split(/[^\p{L}\p{N}]/u), stream?.replace(/^[\p{L}\p{N}]*./u, '')];
     const others = this.#fieldsOfOthers(event, data, stream);

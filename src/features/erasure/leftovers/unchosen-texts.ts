@@ -6,7 +6,7 @@ import { byteSearch, type ByteSearch } from '../texts/byte-search.js';
 import { fixedTextsOf, type FixedTexts } from '../texts/fixed-texts.js';
 import { doubtfulTexts, TextReplacer, type DoubtfulTexts } from '../texts/text-replacer.js';
 
-/** Lists where the row's old texts stay because the caller has chosen other `texts`. */
+/** Reports where the row's old strings remain because the caller's `texts` option omits them. */
 export class UnchosenTexts {
   readonly mayBeIn: ByteSearch;
   readonly #tables: ErasureParts['engine']['tables'];

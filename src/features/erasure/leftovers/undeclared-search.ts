@@ -21,7 +21,10 @@ const OWN_META = new Set([...OF_COMMANDS, 'erases', 'merges', 'timer', 'undoes',
 /** The properties of `meta` that a state machine adds. */
 const OF_ENTRIES = ['index', 'term'];
 
-/** Finds the undeclared events, `meta` and commands about an erased row that keep values which no search can judge. */
+/**
+ * Finds events, `meta` and commands about an erased row that declare no personal fields, and hold values that a string
+ * search cannot recognise as personal.
+ */
 export class UndeclaredSearch {
   readonly #events: ReadonlyMap<string, EventDefinition>;
   readonly #settings: ErasureParts['settings'];
@@ -29,7 +32,7 @@ export class UndeclaredSearch {
   readonly #erased: RowPatch;
   /** The erased row, and the rows that are erased with it. */
   readonly #rows: RowPatches;
-  /** The keys of these rows. Only the strings of a composite key count: its numbers are often shared positions. */
+  /** The keys of `#rows`. Only the strings of a composite key count, since many rows share its numeric parts. */
   readonly #keys = new Set<unknown>();
   readonly #keyTexts: ReadonlySet<string>;
   /** The keys that identify whose data a value is. A small number is too common, unless it is the erased row's key. */
@@ -72,7 +75,7 @@ export class UndeclaredSearch {
     return this.#erased.fields === undefined || this.#erasesNonText ? [...this.#found.values()] : [];
   }
 
-  /** Takes a batch as it is before the erasure. */
+  /** Searches a batch that has not been scrubbed yet. */
   searchBatch(batch: AnyBatch): void {
     const { offset, meta, events, changes } = batch;
     const inTables = changes.filter(({ table }) => this.#rows.hasTable(table));
@@ -80,7 +83,7 @@ export class UndeclaredSearch {
     for (const event of events) this.#searchEvent(event, offset, isOwn);
     for (const { table, key, before, after } of changes)
       for (const row of [before, after]) if (row !== undefined) this.searchRow(table, key, row);
-    // The version in the `meta` of a rebuild can equal the erased key.
+    // Skip the `meta` of a projection rebuild: its version number can equal the erased key by chance.
     if (rebuiltBy(batch) === undefined) this.searchMeta(meta, offset);
     const record = storedRecordOf(meta);
     if (record === undefined || record.inputRules !== undefined) return;
@@ -88,7 +91,7 @@ export class UndeclaredSearch {
       this.#add({ kind: 'command', name: record.name, offset });
   }
 
-  /** `meta` must name the row to be about it: that of a batch which changes the row may describe a clerk. */
+  /** Searches `meta` only if it names the erased row. Otherwise it may describe someone else, such as a clerk. */
   searchMeta(meta: Meta, offset: number): void {
     const given = givenMeta(meta, this.#settings);
     if (!this.#isAbout(given.map(([, value]) => value)) || this.#isDeclared(meta)) return;
@@ -96,7 +99,7 @@ export class UndeclaredSearch {
       if (this.#keepsValues(value, WITHOUT_CODEC)) this.#add({ kind: 'meta', name, offset });
   }
 
-  /** Timers, deliveries and streams as state have events in their rows. */
+  /** Searches a row, including the event copy in a row of a timer, a delivery or `streamsAsState`. */
   searchRow(table: string, key: unknown, row: Row): void {
     if (systemTableOf(this.#tables.get(table))?.copies === 'events') {
       const copy = row as EventRow;

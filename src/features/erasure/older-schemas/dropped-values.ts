@@ -1,4 +1,4 @@
-// Old files keep the values of dropped tables and fields. Their names may be defined again, as other identities.
+// Old files keep the values of dropped tables and fields. A new table or field may reuse a dropped name.
 
 import type { Row } from '../../../codecs/definitions/index-definition.js';
 import type { PlacedDefinition } from '../../../codecs/schema-history/placed-definition.js';
@@ -29,7 +29,7 @@ export function withoutValues(data: Row, fields: readonly string[], { root }: Pl
   return withFields(data, blanks, undefined);
 }
 
-/** A value of the same type that tells nothing. */
+/** Returns a placeholder of the same type as `value`, without its information. */
 function blank(given: Shape, value: unknown, names: NamedShapes): unknown {
   const shape = dereference(given, names);
   switch (shape.kind) {

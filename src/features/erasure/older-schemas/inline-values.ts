@@ -1,5 +1,5 @@
-// The values that a row has of fields which its writer did not define are erased like the others. For that, they are
-// put among its fields, under names that no definition uses.
+// A row can carry values of fields that the release which wrote it did not define (unknown values). To erase them like
+// other values, they are temporarily inlined as ordinary properties, under names that no definition uses.
 
 import type { Row } from '../../../codecs/definitions/index-definition.js';
 import {
@@ -20,13 +20,13 @@ export function isInlineName(name: string): boolean {
   return name.startsWith(PREFIX);
 }
 
-/** A row with all its unknown values: its own inline, and the others in their objects. */
+/** Returns a row with its unknown values: top-level ones under inline names, nested ones in their objects. */
 export function withInline(row: Row): Row {
   const own = unknownValuesOf(row).filter(({ path, value }) => path.length === 0 && !isOmitted(value));
   return { ...withUnknownFields(row), ...Object.fromEntries(own.map(({ id, value }) => [inlineName(id), value])) };
 }
 
-/** An object with inline values, as the object without them and these values. */
+/** Splits an object into its ordinary properties and its inlined unknown values. */
 export function splitInline(inlined: Row): { readonly object: Row; readonly values: readonly UnknownValue[] } {
   const entries = Object.entries(inlined);
   const inline = entries.filter(([name]) => isInlineName(name));
@@ -40,7 +40,7 @@ export function splitInline(inlined: Row): { readonly object: Row; readonly valu
 export interface InlineChange {
   /** Returns the same object if nothing changes. */
   readonly object: (inlined: Row) => Row;
-  /** Changes a value of an object within a field. Returns undefined if it goes. */
+  /** Changes an unknown value that is nested within `field`. Returns undefined to remove the value. */
   readonly nested: (value: unknown, field: string) => unknown;
 }
 

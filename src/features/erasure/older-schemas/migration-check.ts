@@ -17,8 +17,8 @@ import { ScrubbedSnapshot, storedRows } from '../storage/scrubbed-snapshot.js';
 import { storedFields } from './stored-names.js';
 
 /**
- * Runs the migration steps on what an erasure is about to write: they must accept it, and bring no value back. Nor may
- * an alias by which one field is a copy of another.
+ * Runs the migration steps on the data that an erasure is about to write. The steps must accept the data, and must not
+ * reintroduce an erased value. Neither may an alias that copies one field to another.
  */
 export class MigrationCheck {
   readonly #scrubber: Scrubber;
@@ -115,7 +115,7 @@ function hasCopies(mapping: SchemaMapping, table: string): boolean {
 
 interface Place {
   readonly what: string;
-  /** How to get rid of these data. */
+  /** Tells the user how to remove the batch or snapshot. */
   readonly advice: string;
   readonly offset: number;
 }

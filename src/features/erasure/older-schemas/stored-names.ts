@@ -20,24 +20,24 @@ export interface StoredNames {
   /** Looks up a table by its stored name; undefined if the table is not defined. */
   readonly table: (stored: string) => StoredTable | undefined;
   readonly isDropped: (stored: string) => boolean;
-  /** True if a stored table is dropped, and had a name of a defined one. */
+  /** True if the stored table was dropped, and shares a current or former name with `table`. */
   readonly isDroppedAs: (stored: string, table: string) => boolean;
-  /** @param version that of a row with an event; default: the one that the data define the type with */
+  /** Looks up a stored event type. @param version the version of an event copy; default: the stored schema's */
   readonly event: (stored: string, version?: number) => StoredEventType;
 }
 
 /** How the fields of a stored table or event type correspond to those of its definition. */
 export interface StoredFields {
   readonly namesOf: NamesOf;
-  /** The stored fields that are dropped, and had a name of a defined one. */
+  /** Returns the dropped stored fields that share a current or former name with a defined field. */
   readonly droppedAs: NamesOf;
-  /** Removes the values of such fields from data, which may have inline values. */
+  /** Removes the values of the `droppedAs` fields from `data`, which may have inlined unknown values. */
   readonly withoutDropped: (data: Row, fields: readonly string[]) => Row;
   /** True if the writer defined a field that is dropped now, to which the present codec does not apply. */
   readonly hasDropped?: boolean;
   /** The defined fields that get the value of another field in data that were written without them. */
   readonly copies?: readonly string[];
-  /** The fixed texts of the stored data; undefined if they are the present ones. */
+  /** The field names and literals of the stored schema; undefined if they equal the current ones. */
   readonly fixed?: FixedTexts;
 }
 
@@ -113,7 +113,7 @@ function storedEventType(mapping: SchemaMapping, type: string, version: number):
   const convert = rowConverter(mapping, writer, now);
   const reader = mapping.asDefined(now);
   const fields = storedFields(writer, reader);
-  // A delivery in a file without a record can have the names of an earlier release.
+  // In a file without a schema history, a delivery can use the field names of an earlier release.
   const formerNames = (field: string): readonly string[] => {
     const position = mapping.written.record === undefined ? reader.root.fields.get(field) : undefined;
     return position === undefined ? [] : reader.idsAt(position).filter((one) => !writer.root.fields.has(one));
@@ -162,7 +162,7 @@ export function storedFields(
 }
 
 function namesWithIds(writer: PlacedDefinition, ids: readonly string[]): readonly string[] {
-  // The data of a type that their writer did not define have ids as names.
+  // If the writing release did not define the type, its fields are stored under their ids.
   if (writer.row.kind === 'plain') return ids;
   const stored = ids.flatMap((id) => [...writer.root.fields.values()].filter((one) => writer.idAt(one) === id));
   return [...stored.map(({ name }) => name), ...ids.map(inlineName)];

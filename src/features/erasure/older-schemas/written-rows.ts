@@ -26,8 +26,8 @@ export interface WrittenRow {
 type ReadRows = (body: Uint8Array) => readonly WrittenRow[];
 
 /**
- * Returns a function that finds the rows of a table in an entry, unless it was written with the present schema. They
- * include those of dropped tables that had its name.
+ * Returns a function that extracts a table's rows from a log entry as they were written, including rows of dropped
+ * tables with the same name. It skips entries that have the current schema.
  */
 export function writtenRowFinder(table: string, codec: ByteCodec, current: CurrentSchema) {
   const readers = new Map<string, ReadRows>();

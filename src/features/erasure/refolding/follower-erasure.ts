@@ -21,21 +21,21 @@ import { correctingChanges } from '../targets/row-patches.js';
 import { Scrubber } from '../scrubbing/scrubber.js';
 import { sourceBatches, upstreamIn } from '../../../projections/chains/source-batches.js';
 
-/** What a projection does in addition when it folds its next batch. */
+/** Extra work that a projection does with its next batch, to apply an erasure. */
 export interface Correction extends Revision {
   /** The sequences of that batch. Known once `before` was called. */
   readonly sequences?: () => AnyBatch['sequences'];
 }
 
 /**
- * Passes the erasures of a store on to a projection that follows it. What the projection has folded so far may have
- * erased values, and the batches that are left have none: so it is corrected with its next batch, wherever that is.
+ * Propagates a store's erasures to a background projection. The rows folded so far may contain erased values, while the
+ * remaining batches do not. So the projection is corrected with its next batch, however far behind it is.
  */
 export class FollowerErasures {
   readonly #follower: FollowerParts;
   readonly #remove: () => void;
   #since: ErasuresSince<StoreErasure>;
-  /** By offset, the batches up to an erasure with newly folded upstream rows: the log lacks the affected rows. */
+  /** Replacements for the batches up to an erasure, by offset. They have refolded upstream rows that the log lacks. */
   #refoldedInput: Map<number, AnyBatch> | undefined;
 
   constructor(follower: FollowerParts) {
@@ -104,7 +104,7 @@ export class FollowerErasures {
       if (batch !== undefined) await fold(batch, correction && { ...correction, sequences });
       if (parts.log.head < offset) return undefined;
       this.#since = later;
-      // Followers that wait for the batch get it as it was committed.
+      // Yield first, so that waiting followers get the batch before it is scrubbed in memory.
       await platform.pause();
       for (const scrubber of scrubbers) await forEachInSlices(eraseFromMemory(parts, scrubber, offset));
       return undefined;
@@ -159,7 +159,7 @@ export class FollowerErasures {
     }
   }
 
-  /** The projection's own batches have no events, and begin where it was built. */
+  /** Refolds from the source's log: the projection's own batches have no events, and begin only where it was built. */
   async #refoldSource(refold: Refold, history: History, fold: (batch: AnyBatch) => void): Promise<void> {
     const { source, older, parts } = this.#follower;
     const { floor, head } = history;
@@ -178,7 +178,7 @@ export class FollowerErasures {
   }
 }
 
-/** A build folds upstream rows that the log never had, so the erasure of the store may not have found them. */
+/** Marks upstream tables as affected. A build folds upstream rows that were never logged, which `erase` can miss. */
 function touchUpstream({ findings }: Scrubber, upstream: readonly ProjectionDefinition[]): void {
   for (const one of upstream)
     for (const table of one.tables.keys()) findings.touchTable(table, findings.firstTouched(one));
@@ -191,7 +191,7 @@ function refoldError({ name: projection }: ProjectionDefinition, cause: MemoirEr
   return new MemoirError('ProjectionFailed', message, { reason: 'HistoryErased', projection, cause });
 }
 
-/** The store that is followed may have other tables with the names of the projection's. */
+/** Creates a projection's scrubber. Ignores patches for source tables that have the name of a projection table. */
 function scrubberFor({ plan, offset }: CommittedPlan, parts: ErasureParts, { tables }: ProjectionDefinition): Scrubber {
   const [target, ...others] = plan.patches;
   const patches: [RowPatch, ...RowPatch[]] = [
@@ -250,7 +250,7 @@ function changesOf(tx: OpenTransaction, scrubbers: readonly Scrubber[]): readonl
   );
 }
 
-/** A batch whose changes begin with the rows that the projection has. */
+/** Rewrites a batch's changes so that each `before` is the projection's current row. */
 function rebased(batch: AnyBatch, { tables }: Engine): AnyBatch {
   const changes = batch.changes.flatMap(({ table: name, key, after }) => {
     const table = tables.get(name);

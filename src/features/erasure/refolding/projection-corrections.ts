@@ -17,8 +17,8 @@ import { splitAdjustment, Upstream, withUpstream, type Adjustment } from '../../
 type Definitions = readonly ProjectionDefinition[];
 
 /**
- * Corrects the projections of a store for an erasure. Those whose input changes are folded again. Those for which that
- * is impossible fold the erasure, and are then searched for the old texts.
+ * Corrects a store's projections for an erasure. A projection whose input changes is refolded. If that is impossible,
+ * it folds the erasure as a normal change, and its rows are then searched for the erased strings.
  */
 export class ProjectionCorrections {
   readonly searched: Definitions;
@@ -35,7 +35,7 @@ export class ProjectionCorrections {
     this.#parts = parts;
     this.#all = parts.projector?.definitions ?? [];
     this.#hasWholeLog = history.floor === 1;
-    // After `skipBackfill`, a new fold would also change the rows of everybody else.
+    // Do not refold a projection that used `skipBackfill`: that would also change unrelated rows.
     this.searched = withReaders(
       this.#all,
       ({ name, from }) =>
@@ -62,7 +62,7 @@ export class ProjectionCorrections {
     return this.#refold?.removed.length ?? 0;
   }
 
-  /** Folds the history again. The scrubber must have seen it. @throws `ProjectionFailed`, `ImpureFold` */
+  /** Refolds the history, which the scrubber must already have scanned. @throws `ProjectionFailed`, `ImpureFold` */
   async refold(history: History, scrubber: Scrubber): Promise<void> {
     const definitions = this.#affected(scrubber);
     this.#refolded = definitions;
@@ -120,7 +120,7 @@ export class ProjectionCorrections {
     return this.#affected(scrubber).length > this.#refolded.length;
   }
 
-  /** Corrects the tables within the transaction of the erasure. @param own that batch, without the erased values */
+  /** Corrects the projections in the erasure's transaction. @param own that transaction's batch, scrubbed */
   write(tx: OpenTransaction, own: AnyBatch, scrubber: Scrubber): void {
     const { engine } = tx;
     const { projector, incomplete } = this.#parts;
@@ -129,7 +129,7 @@ export class ProjectionCorrections {
     for (const { name, tables } of this.searched) {
       projector!.foldInto(name, tx, engine.changes(changeOf));
       for (const table of tables.keys()) eraseCopies(tx, table, scrubber);
-      // Keeps later builds from folding the removed texts again. Without the first batches, there are no such builds.
+      // Mark the projection, so that later builds cannot reintroduce the texts. Such builds need the whole log.
       if (this.#hasWholeLog && !lacksBackfill(tx.storedSequences, name))
         tx.setSequence(...backfillEntry(name, 'searched'));
     }
@@ -138,7 +138,7 @@ export class ProjectionCorrections {
       tx.recordSequence(name, last);
   }
 
-  /** The projections that an error shows cannot be folded again. */
+  /** The names of the projections that `error` prevents from being refolded. */
   failedBy(error: unknown): readonly string[] {
     if (!(error instanceof MemoirError)) return [];
     const isCause = ({ name, from }: ProjectionDefinition): boolean =>

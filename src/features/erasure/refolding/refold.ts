@@ -75,7 +75,7 @@ export class Refold {
     return [...this.#engine.tables.keys()];
   }
 
-  /** Call when all that changes in a history is known, before anything is compared. */
+  /** Sets the offset from which each projection is compared. Call after the scrubber has scanned the history. */
   startComparing({ head }: History): void {
     const { definitions, scrubber } = this.#parts;
     for (const definition of definitions) {
@@ -86,7 +86,7 @@ export class Refold {
     }
   }
 
-  /** Compares the stored rows before the oldest batch of a history. Those that differ may be of any age. */
+  /** Compares the stored and refolded rows as of the start of the history. A differing row may be of any age. */
   async compareOldest(history: History, known?: RowsByTable): Promise<void> {
     const { floor } = history;
     const oldest = known ?? (await history.oldestRows([...this.#owners.keys()]));
@@ -175,7 +175,7 @@ export class Refold {
     this.incomplete.set(projection, Math.min(from, this.incomplete.get(projection) ?? this.#since.get(projection)!));
   }
 
-  /** @param offset a state that lacks a row, which says nothing new if an earlier erasure has made it incomplete */
+  /** Marks a projection's past as incomplete. @param offset a state that lacks a row; ignored if already incomplete */
   #addIncomplete(table: string, offset: number | undefined): void {
     const { parts, scrubber } = this.#parts;
     const projection = this.#owners.get(table)!;

@@ -20,7 +20,7 @@ import { TimerKeys } from './timer-keys.js';
 /** The batch that data come from. */
 export interface Origin extends EventOrigin {
   readonly offset: number;
-  /** True if it has changed the erased row, and no other row of its table. */
+  /** True if the batch has changed the erased row, and no other row of its table. */
   readonly isOwn: boolean;
 }
 
@@ -32,7 +32,7 @@ export interface DataScrubberParts {
 
 /** Erases values from events, `meta` and names: declared fields exactly, and the rest by searching for old texts. */
 export class DataScrubber {
-  /** The texts that are replaced in all data that declare nothing. */
+  /** The texts that are replaced in all data without declared personal fields. */
   readonly everywhere: TextReplacer;
   /** All texts, which are replaced in data that are about the erased row. */
   readonly all: TextReplacer;
@@ -73,7 +73,7 @@ export class DataScrubber {
     return this.#doubtful.some(([, texts]) => texts.occursIn(data));
   }
 
-  /** True if the id of a batch, or the name of a stream, has an old text and goes. */
+  /** True if a transaction id or a stream name contains an erased string, and must therefore be removed. */
   isGone(name: string | undefined, place: Place): boolean {
     if (name === undefined || !this.all.occursIn(name)) return false;
     if (this.everywhere.isIn(name)) return true;
@@ -89,7 +89,11 @@ export class DataScrubber {
       .flatMap((field) => [...namesOf(field), ...droppedAs(field)]);
   }
 
-  /** An event that was in a stream with an old text in its name is in no stream. @throws `SchemaIncompatible` */
+  /**
+   * Scrubs an event, and detaches it from its stream if the stream's name contains an erased string.
+   *
+   * @throws `SchemaIncompatible`
+   */
   event(event: AnyEvent, origin: Origin, stored: StoredEventType): AnyEvent {
     const { type, stream } = event;
     const { offset } = origin;
@@ -123,7 +127,7 @@ export class DataScrubber {
     return exact === declared && searched === others ? masked : { ...exact, ...searched };
   }
 
-  /** A declaration cannot name the fields that the definition lacks, so these are searched. */
+  /** Replaces an event's declared personal fields. Also searches undefined fields, which no declaration can name. */
   #withoutDeclared(event: AnyEvent, definition: EventDefinition, stored: StoredEventType, origin: Origin): Row {
     const masked = this.#declared.event(event, definition, stored, origin);
     this.#findings.hasDeclaredValues ||= masked !== event.data;
@@ -131,7 +135,11 @@ export class DataScrubber {
     return withoutHiddenTexts(masked, this.everywhere, stored.fixed ?? WITHOUT_CODEC, toPresent);
   }
 
-  /** @param context true if the data are about the erased row; otherwise, what may show that they are */
+  /**
+   * Replaces the erased strings in data without declared personal fields.
+   *
+   * @param context true if the data are about the erased row; otherwise, values to search for a mention of that row
+   */
   searched<A>(data: A, fixed: FixedTexts, context: true | readonly unknown[], place: Place): A {
     if (!this.all.occursIn(data, fixed)) return data;
     const isAbout = context === true || this.everywhere.isIn(context, fixed) || this.#keys.isIn(context, fixed);
@@ -150,13 +158,13 @@ export class DataScrubber {
     return replaced;
   }
 
-  /** Lists the short and shared texts in data that lose them. */
+  /** Adds the short and shared strings that are replaced in `data` to the receipt's `unsure` list. */
   listReplaced(data: unknown, fixed: FixedTexts, place: Place): void {
     for (const [reason, texts] of this.#doubtful)
       if (texts.isIn(data, fixed)) this.#findings.addDoubt({ ...place, reason, isReplaced: true });
   }
 
-  /** Lists old texts that stay. */
+  /** Adds the erased strings that remain in `data` to the receipt's `unsure` list. */
   #listKept(data: unknown, fixed: FixedTexts, place: Place): void {
     const reasons: ErasureDoubt['reason'][] = this.#doubtful.flatMap(([reason, texts]) =>
       texts.isIn(data, fixed) ? [reason] : [],

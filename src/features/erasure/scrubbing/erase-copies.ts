@@ -26,7 +26,7 @@ export function eraseCopies(tx: OpenTransaction, name: string, scrubber: Scrubbe
   }
 }
 
-/** Erases what a row whose fields were just replaced still has of fields that are not defined. */
+/** Scrubs the values of undefined fields from a row whose defined fields were just erased. */
 export function eraseUnknownValues(
   { engine, development }: OpenTransaction,
   erased: ErasedValues,
@@ -43,7 +43,7 @@ export function eraseUnknownValues(
   engine.put(table, key, table.slotOf(key), copy);
 }
 
-/** Stores a delivery or a timer again, which had an old text in its key: what is due must not get lost. */
+/** Reinserts a delivery or a timer under its scrubbed key, made unique, so that pending work is not lost. */
 function storeAgain(tx: OpenTransaction, { name, primaryKey, keySuffix }: SystemTable, row: Row): void {
   const writer = tx.writer(name);
   const keyField = primaryKey[0]!;

@@ -3,9 +3,9 @@ import { COMMAND_IDS, OUTCOMES } from '../../../codecs/schema/table-roles.js';
 import type { AnyBatch } from '../../../log/batch.js';
 
 /**
- * The outcomes of the recorded commands whose declared fields are erased. A handler can quote those in any form, which
- * no search would find. Only the batch of a command has its record, but its outcome is also in the state, in snapshots
- * and in the batch that deletes it.
+ * Tracks the outcomes of recorded commands whose declared fields are erased. An outcome can quote those fields in a
+ * form that no search finds. The command record is only in the command's batch, but the outcome is also in the state,
+ * in snapshots and in the batch that deletes it.
  */
 export class ErasedOutcomes {
   readonly #ids: Set<string>;
@@ -33,7 +33,7 @@ export class ErasedOutcomes {
   }
 }
 
-/** Another command can have the same `id` once the outcome has expired. */
+/** Identifies an outcome. Includes `expires`, because another command can reuse the `id` of an expired outcome. */
 function idOf(table: string, { user, client, sequence, id, expires }: Row): string {
   return JSON.stringify([table, user, client, sequence, id, expires]);
 }

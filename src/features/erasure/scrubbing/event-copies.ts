@@ -16,7 +16,7 @@ export function isEventCopy(table: string, row: Row): boolean {
   return systemTableOfRow(table, row)?.copies !== undefined;
 }
 
-/** Returns the same row if it has no erased value. Its key changes if it has an old text. */
+/** Scrubs a system table's row, including its key. Returns the same row if it contains no erased value. */
 export function scrubbedCopy(
   table: string,
   given: Row,
@@ -66,7 +66,7 @@ function fieldsOfEvent(given: Row, row: EventRow, scrubber: DataScrubber, origin
   const meta = scrubber.meta(row.meta, origin);
   timerKeys.removeLostTexts(timerKeyIn(meta), given, row);
   const parked = given['parked'] as Row | undefined;
-  // An error can quote the event in any form, which no search would find.
+  // Redact the whole error, since it can quote the event in a form that no search finds.
   const losesError = parked !== undefined && (row !== given || meta !== row.meta);
   return {
     meta: timerKeys.replaceIn(meta),
@@ -77,7 +77,7 @@ function fieldsOfEvent(given: Row, row: EventRow, scrubber: DataScrubber, origin
 
 function fieldsOfDelivery({ key }: DeliveryRow, { everywhere }: DataScrubber): Row {
   return {
-    // After the effect, the time and the place comes the id of the batch.
+    // Scrub only the batch id, the last part of `effect:time:place:id`.
     key: key.replace(/(?<=^(?:[^:]*:){3}).*/s, (id) => everywhere.replace(id)),
   };
 }
@@ -88,12 +88,12 @@ function fieldsOfTimer(given: Row, row: TimerRow, { everywhere, timerKeys }: Dat
   timerKeys.removeLostTexts(key, given, row);
   return {
     timerKey: timerKeys.replace(key),
-    // Like the earlier events of that stream, its event will be in none.
+    // Detach the timer's event from an erased stream, like that stream's earlier events.
     stream: everywhere.isIn(stream) ? undefined : stream,
   };
 }
 
-/** A result is often a copy of a row, so all of it goes if it has an old text. The outcome itself stays known. */
+/** Scrubs a command's outcome. A result with an erased string is replaced entirely, since it often copies the row. */
 function fieldsOfOutcome(table: string, row: Row, scrubber: DataScrubber): Row {
   const { user, id, digest, value, refusal } = row;
   const isDeclared = scrubber.outcomes.has(table, row);

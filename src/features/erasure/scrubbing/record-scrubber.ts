@@ -24,7 +24,7 @@ export class RecordScrubber {
     this.#rules = rules;
   }
 
-  /** Returns the same record if it stays as it is. Any other is incomplete. */
+  /** Scrubs a command record. Returns the same record if nothing changes, and otherwise a copy marked incomplete. */
   record(record: StoredRecording, origin: Origin): StoredRecording {
     const { offset } = origin;
     const place = { offset, place: 'meta' } as const;
@@ -55,7 +55,7 @@ export class RecordScrubber {
     );
   }
 
-  /** The id is erased as `meta.actor` is, and takes all other fields with it. */
+  /** Scrubs the recorded user. The id is treated like `meta.actor`; if it is erased, so are all other fields. */
   #user({ user, userRules }: StoredRecording, origin: Origin, search: (data: unknown) => unknown): Declared {
     const { actor = ERASED_TEXT } = this.#data.meta({ actor: String(user.id) }, origin);
     const scrubbed = this.#scrubbed({ data: user, rules: userRules }, origin.offset, search);
@@ -68,7 +68,8 @@ export class RecordScrubber {
     if (rules === undefined || rules.length === 0) return { data: replaceTexts(given), rules };
     const fields = rules.flatMap((rule) => this.#rules.replacements(rule, given as Row, offset));
     let data = replaceTexts(withFields(given as Row, fields, undefined)) as Row;
-    // A rule has a copy of its key, and goes with that. No later erasure could find its fields, so they go, too.
+    // A rule holds a copy of its row's key, so remove the rule if that key is erased. Also erase the rule's fields,
+    // since no later erasure could find them.
     const losesKey = (rule: StoredRule): boolean =>
       this.#rules.isGone(rule, offset) ||
       rule.keyFields.some((name) => !equalPlain(getOwn(data, name), getOwn(given as Row, name))) ||

@@ -36,7 +36,7 @@ import { markedAsErased, RecordScrubber } from './record-scrubber.js';
 
 /** Changes batches and rows as if the erased values had never been there. */
 export class Scrubber {
-  /** The batch that erases. Later ones are left as they are. */
+  /** The offset of the erasure's own batch. Later batches are not scrubbed. */
   last = Infinity;
   readonly findings = new Findings();
   readonly patches = new RowPatches();
@@ -50,7 +50,7 @@ export class Scrubber {
   readonly #folded: ReadonlySet<string>;
   readonly #data: DataScrubber;
   readonly #records: RecordScrubber;
-  /** The batches that are about the erased row, where copies of their events or `meta` must know that. */
+  /** The offsets of batches about the erased row, as needed to scrub copies of their events or `meta`. */
   readonly #ownBatches: Set<number>;
   readonly #hasRules: boolean;
   #search: { readonly patches: number; readonly mayChange: ByteSearch } | undefined;
@@ -76,7 +76,7 @@ export class Scrubber {
     return scrubber;
   }
 
-  /** The plan, with all that was found out since: another store needs nothing else to erase the same. */
+  /** The plan, extended by the findings of scrubbing. It is all that another store needs to repeat the erasure. */
   get committed(): CommittedPlan {
     const plan: ErasurePlan = {
       ...this.#plan,
@@ -92,7 +92,7 @@ export class Scrubber {
 
   /** False for encoded batches that certainly stay as they are. */
   readonly mayChange: ByteSearch = (bytes) => {
-    // The batch that deletes an outcome need not have the key or an old text.
+    // Decode every batch: one that deletes an erased outcome may contain neither the key nor an erased string.
     if (!this.#data.outcomes.isEmpty) return true;
     const patches = this.patches.all.length;
     if (this.#search?.patches !== patches) this.#search = { patches, mayChange: this.#createSearch() };
@@ -105,7 +105,7 @@ export class Scrubber {
     return isPatched || this.findings.firstTouched(projection) < Infinity;
   }
 
-  /** Checks replaced data from now on, or no longer. */
+  /** Sets the validation of replaced data. Undefined turns it off. */
   checkWith(check: ReplacementCheck | undefined): void {
     this.#data.check = check;
   }
@@ -138,9 +138,9 @@ export class Scrubber {
       this.#data.outcomes.addFrom(batch);
     }
     const scrubbed = this.#batchWithoutRecord(rest, origin, names);
-    // What has changed only in a projection says nothing about the command.
+    // Changes only to projection rows do not make the command record incomplete.
     const isBatchChanged = this.findings.changed.has(batch.offset) && differsBeyondOldOutcomes(rest, scrubbed);
-    // A replay would bring back what the batch has lost.
+    // Mark the record as erased, since replaying the command would reintroduce the erased values.
     if (isBatchChanged && erased.incomplete === undefined) erased = markedAsErased(erased);
     if (erased !== record) this.findings.changed.add(batch.offset);
     else if (scrubbed === rest) return batch;
@@ -148,8 +148,8 @@ export class Scrubber {
   }
 
   /**
-   * As `batch`, for the copy in a snapshot. If the log no longer has that batch, nothing has compared the rows that it
-   * replaced in the projections which are folded again, and their old texts may be unknown. So these changes go.
+   * Like `batch`, for the copy of a batch in a snapshot. If the log does not retain that batch, this removes its
+   * changes to refolded projections: those rows were never compared, and may contain unknown erased values.
    */
   batchOfSnapshot(batch: AnyBatch, names = SAME_NAMES): AnyBatch {
     const scrubbed = this.batch(batch, names);
@@ -175,9 +175,9 @@ export class Scrubber {
   }
 
   /**
-   * Returns the same row if it has no erased value, and undefined if it goes.
+   * Scrubs a row. Returns the same row if it has no erased value, and undefined if the row is removed.
    *
-   * @param offset that of a state with this version of the row
+   * @param offset the offset of a state with this version of the row
    */
   row(stored: string, key: unknown, row: Row, offset: number, names = SAME_NAMES): Row | undefined {
     const table = names.table(stored);
@@ -194,13 +194,13 @@ export class Scrubber {
     return scrubbed;
   }
 
-  /** A row for which `isEventCopy` holds. Its key may change. */
+  /** Scrubs a row for which `isEventCopy` is true. Its key may change. */
   copy(table: string, row: Row, names = SAME_NAMES): Row {
     const { offset, at, meta } = row as Pick<AnyBatch, 'offset' | 'at' | 'meta'>;
     return scrubbedCopy(table, row, this.#data, { offset, at, meta, isOwn: this.#ownBatches.has(offset) }, names);
   }
 
-  /** In the erased row, old texts also go from the fields that are not defined: no caller could name those. */
+  /** Applies a patch. In the erased row, also scrubs undefined fields, which the caller cannot list in `fields`. */
   #patched(row: Row, patch: RowPatch, table: StoredTable): Row {
     const { name, namesOf, droppedAs, withoutDropped, removed, fixed } = table;
     const { all } = this.#data;
@@ -265,7 +265,7 @@ export class Scrubber {
     const { offset, at, changes, meta } = batch;
     const [{ table }] = this.#plan.patches;
     const inTable = changes.filter((change) => names.table(change.table)?.name === table);
-    // A batch that changed others, too, may have their texts.
+    // The batch is about the erased row only if it changed no other row of the table, whose strings it may contain.
     const isOwn = inTable.length === 1 && this.#isErasedKey(inTable[0]!.key);
     if (isOwn && (this.#data.hasDoubtfulText(meta) || changes.some((change) => this.#isDoubtfulCopy(change))))
       this.#ownBatches.add(offset);
@@ -290,7 +290,7 @@ export class Scrubber {
         offset,
         place: 'meta',
       });
-    // A dropped table counts as the erased one, whose name it had.
+    // Attribute a dropped table to the erased row's table, whose name it once had.
     const present = names.table(table)?.name ?? this.#plan.patches[0].table;
     this.findings.touchTable(present, offset);
     if (!this.#folded.has(present) || this.searched.get(present) === Infinity) this.findings.changed.add(offset);
@@ -300,7 +300,7 @@ export class Scrubber {
 
   #event(event: AnyEvent, origin: Origin, names: StoredNames): AnyEvent {
     const scrubbed = this.#data.event(event, origin, names.event(event.type));
-    // Folds get converted events, so they do not depend on what only the stored ones have.
+    // Only changes to converted events affect projections: folds never see the stored form.
     if (scrubbed !== event && names === SAME_NAMES) this.findings.touchEvent(event.type, origin.offset);
     return scrubbed;
   }
@@ -311,7 +311,7 @@ export class Scrubber {
     const { erases: _, ...given } = batch.meta;
     const meta = this.#data.meta(given, origin);
     const { old, key, ...rest } = erases;
-    // An erasure of fields names its row, until that goes, too.
+    // The `meta` of a field erasure keeps the row's key, until the whole row is erased.
     const isNamed = key !== undefined && !this.patches.isGone(erases.table, key, batch.offset - 1);
     const named = isNamed && batch.offset < this.last ? this.#data.everywhere.replace(key) : key;
     if (meta === given && old === undefined && (isNamed ? named === key : key === undefined)) return batch.meta;
@@ -319,7 +319,7 @@ export class Scrubber {
   }
 
   #createSearch(): ByteSearch {
-    // A declaration may find the key in a number, or compute it.
+    // A byte search cannot find a key that is stored as a number, or that a declaration computes.
     const isNumeric = tupleOf(this.#plan.patches[0].key).every((part) => String(Number(part)) === part);
     if (this.#hasRules || isNumeric) return EVERYTHING;
     const patches = this.patches.all.filter(({ table }) => this.#tables.has(table));
@@ -329,7 +329,7 @@ export class Scrubber {
   }
 }
 
-/** A command's batch also deletes the outcomes of earlier commands, which say nothing about this one. */
+/** True if scrubbing changed a command's batch, ignoring the outcomes of earlier commands that the batch deletes. */
 function differsBeyondOldOutcomes(batch: AnyBatch, scrubbed: AnyBatch): boolean {
   const partsOf = ({ id, meta, events, changes }: AnyBatch): readonly unknown[] => [
     id,

@@ -8,7 +8,7 @@ import type { ErasurePlan } from '../targets/erasure-plan.js';
 import { ERASED_TEXT, lostTexts } from '../texts/old-texts.js';
 import { TextReplacer } from '../texts/text-replacer.js';
 
-/** The keys that an erasure changes. One version of a timer shows that, and it then holds for all of them. */
+/** Maps timer keys to their scrubbed form. A replacement found in one version of a timer applies to all versions. */
 export class TimerKeys {
   readonly #replacements: Map<unknown, unknown>;
 
@@ -20,7 +20,7 @@ export class TimerKeys {
     return [...this.#replacements];
   }
 
-  /** Takes out of a key the texts that were erased from the `data` of a row. */
+  /** Records a replacement for `key` without the strings that were erased from the timer's `data`. */
   removeLostTexts(key: unknown, before: Row, after: Row): void {
     if (key === undefined) return;
     const replacement = withoutLostTexts(this.replace(key), before, after);
@@ -31,7 +31,7 @@ export class TimerKeys {
     return this.#replacements.get(key) ?? key;
   }
 
-  /** Returns the same `meta` if its key stays. */
+  /** Replaces the timer key in `meta`. Returns the same `meta` if the key is unchanged. */
   replaceIn(meta: Meta): Meta {
     const key = this.#replacements.get(timerKeyIn(meta));
     if (key === undefined) return meta;

@@ -18,8 +18,8 @@ interface RowScrubber {
 }
 
 /**
- * Erases values from stored tables that this release does not define. It can change their past, but not their present
- * rows. The log does not say which of them belong to a projection, so any may, if the release lacks a projection.
+ * Erases values from stored tables that this release does not define. It can change their history, but not their
+ * current rows. If the release lacks a projection, any of these tables may belong to it: the log does not say which.
  */
 export class UndefinedTables {
   /** A projection that the log has had, and that this release lacks. */
@@ -35,7 +35,11 @@ export class UndefinedTables {
     this.projection = projectionsIn(metadata.sequences).find((name) => projector?.has(name) !== true);
   }
 
-  /** A store has the present rows even if it has no stored log. @throws `SchemaIncompatible` */
+  /**
+   * Checks the current rows of undefined tables, which exist even without a durable log.
+   *
+   * @throws `SchemaIncompatible`
+   */
   checkPresent(): void {
     const { unknown } = this.#metadata.capture();
     for (const table of unknown.names) {
@@ -66,7 +70,7 @@ export class UndefinedTables {
     return row;
   }
 
-  /** Rows that several releases have written are kept as their key, and have all other fields as unknown values. */
+  /** Scrubs an event copy. If several releases wrote its table, all non-key fields are stored as unknown values. */
   #copy(table: string, row: Row, names?: StoredNames): Row {
     if (!unknownValuesOf(row).some(({ path }) => path.length === 0)) return this.#scrubber.copy(table, row, names);
     const whole = withUnknownFields(row);

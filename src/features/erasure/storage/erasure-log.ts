@@ -14,7 +14,7 @@ import { writtenRowFinder } from '../older-schemas/written-rows.js';
 
 /** How an erasure reaches the batches of a store, wherever they are. */
 export interface ErasureLog extends BatchSource {
-  /** Runs an erasure while there is no other one, no restore, and no snapshot of the log. */
+  /** Runs an erasure exclusively of other erasures, restores and snapshots. */
   alone<A>(work: () => Promise<A>): Promise<A>;
   /** Prepares the files of the log, if it has any. */
   rewrite(change: StoredErasure): Promise<LogRewrite | undefined>;
@@ -22,7 +22,7 @@ export interface ErasureLog extends BatchSource {
   rehearse(change: StoredErasure): Promise<void>;
   /** Commits the batch that `append` makes together with the prepared files. */
   commit(append: () => AnyBatch, rewrite: LogRewrite | undefined): RewrittenFiles | Promise<RewrittenFiles>;
-  /** Runs the step that calls `commit`, again if another process that shares the log was first. */
+  /** Runs the step that calls `commit`, and retries it if another process appended to the shared log first. */
   repeat?<A>(step: () => Promise<A>): Promise<A>;
 }
 
@@ -42,7 +42,7 @@ export function memoryErasureLog(parts: ErasureParts, alone: ErasureLog['alone']
   };
 }
 
-/** The durable log as transactions append to it. The batch of an erasure gets there with the rewritten files. */
+/** Wraps the durable log for appends, so that an erasure's batch is committed together with the rewritten files. */
 export class AppendedLog implements Pick<ByteLog, 'caps' | 'append'> {
   readonly #log: ByteLog;
   readonly #isSync: boolean;
@@ -50,7 +50,7 @@ export class AppendedLog implements Pick<ByteLog, 'caps' | 'append'> {
   /** The files of the last erasure. */
   #files = NO_FILES;
 
-  /** @param isSync whether the log appends synchronously; it must be able to */
+  /** @param isSync whether to append synchronously, which `log` must then support */
   constructor(log: ByteLog, isSync: boolean) {
     this.#log = log;
     this.#isSync = isSync;
@@ -81,7 +81,7 @@ export class AppendedLog implements Pick<ByteLog, 'caps' | 'append'> {
     if (this.#next !== undefined && this.#next.offset >= offset) this.#next = undefined;
   }
 
-  /** Appends a body before it returns. Returns false for that of an erasure, which takes longer. */
+  /** Appends an encoded batch synchronously. Returns false for an erasure's batch, which needs `append`. */
   appendSync(body: Uint8Array, schema: WrittenSchema): boolean {
     if (this.#next !== undefined && this.#next.offset === offsetOfBody(body)) return false;
     this.#log.appendSync!([body], schema);
@@ -112,7 +112,7 @@ export class AppendedLog implements Pick<ByteLog, 'caps' | 'append'> {
       this.#files = await rewrite.commit(bodies[at]!, schema);
       if (at + 1 < bodies.length) await this.#append(bodies.slice(at + 1), schema);
     } catch (error) {
-      // A refusal would mean that the whole group is not in the log.
+      // Report `OutcomeUnknown`: the original error would imply that none of the batches was written.
       if (bodies.length === 1) throw error;
       const message = `only a part of the last transactions is in the log: ${messageOf(error)}`;
       throw new MemoirError('OutcomeUnknown', message, { cause: error });

@@ -52,7 +52,7 @@ export async function forEachInSlices<A>(
 /** Rows by table and `keyId`. */
 export type RowsByTable = ReadonlyMap<string, ReadonlyMap<string, Row | undefined>>;
 
-/** The state of a store at one moment, and all batches before it. They are kept, with later ones, until `close`. */
+/** A store's state at one offset, and its history. These and all later batches stay pinned until `close`. */
 export class History {
   readonly floor: number;
   readonly head: number;

@@ -9,7 +9,7 @@ import { rowSearch } from '../texts/byte-search.js';
 
 const ROWS_ADDED = { insert: 1, update: 0, delete: -1 } as const;
 
-/** Throws if a replica has values that a batch erases without saying what to replace, since it lacks `old`. */
+/** Throws if a replica holds values that `batch` erases, but the batch lacks the plan (`erases.old`) to scrub them. */
 export function refuseMissedErasure(parts: ErasureParts, batch: AnyBatch): void {
   const erases = erasesOf(batch);
   if (erases === undefined) return;
@@ -22,7 +22,10 @@ export function refuseMissedErasure(parts: ErasureParts, batch: AnyBatch): void 
   throw new MemoirError('LineageChanged', message, { table, offset: batch.offset, lineage: parts.log.lineage });
 }
 
-/** In a history that was read after the erasure, no row is deleted by it, and all versions have the replacements. */
+/**
+ * True if the replica read its history before the erasure. Otherwise, the erasure's batch would delete no row, and all
+ * versions of the row would already have the replacement values.
+ */
 function hasOldValues({ engine, log }: ErasureParts, batch: AnyBatch, { table: name, key, fields }: Erases): boolean {
   const table = engine.tables.get(name);
   if (table === undefined) return false;

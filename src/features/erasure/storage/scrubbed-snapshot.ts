@@ -56,7 +56,7 @@ export class ScrubbedSnapshot implements VerifyingSink {
   }
 
   verified(): void {
-    // The rows are hashed again when they are encoded.
+    // Ignore the stored hash: the rows are hashed again when they are encoded.
   }
 
   row(row: Row, of: TableReader): void {

@@ -104,7 +104,7 @@ export class StoredLogChange implements LogChange {
     }
   };
 
-  /** True if recovery has newer snapshots. This one can then go: its state is rebuilt from them and the batches. */
+  /** True if recovery has enough newer snapshots, so that the one at `offset` may be deleted. */
   #isCheckpoint(offset: number): boolean {
     return [...this.#snapshots].filter((newer) => newer > offset).length >= SNAPSHOTS_KEPT;
   }
@@ -116,7 +116,7 @@ export class StoredLogChange implements LogChange {
     const view = { lineage, offset, reader: (name: string) => ({ scan: () => content.rowsOf(name, readers) }) };
     const { ids, newest } = content;
     const state = { ...content.metadata!, ids, newest, unknown: new UnknownTables(), view };
-    // Erased values are mostly replaced by shorter ones, so it rarely has to grow.
+    // Replacements are mostly shorter than the erased values, so this buffer rarely has to grow.
     const to = new ByteWriter(file.bytes.length + SPARE_BYTES);
     let written: AnyBatch | undefined;
     const sink = { ...NO_ROWS, newestBatch: (batch: AnyBatch) => (written = batch) };
@@ -150,9 +150,11 @@ export class StoredLogChange implements LogChange {
 }
 
 /**
- * Encodes a changed batch with the schema that it was written with. An older definition may not allow a new value, for
- * example if a field was made optional since. Codecs do not check that: they would write another value, or what nobody
- * can read. @throws `SchemaIncompatible`
+ * Encodes a changed batch with its original schema, and verifies it by decoding. That schema may not allow a
+ * replacement, for example if the field was made optional later. Codecs do not validate: they would write a wrong
+ * value, or unreadable bytes.
+ *
+ * @throws `SchemaIncompatible`
  */
 function encodeAsWritten({ encoder, decoder }: BatchFormat, batch: AnyBatch): Uint8Array {
   try {

@@ -22,7 +22,11 @@ export function allRules({ events, personalMeta = [] }: Declarations): readonly 
   return [...personalMeta, ...ofEvents];
 }
 
-/** A wrong name in a declaration would leave personal data where they are. @throws `DefinitionInvalid` */
+/**
+ * Validates the declarations of personal fields: a wrong name would leave data unerased.
+ *
+ * @throws `DefinitionInvalid`
+ */
 export function checkRules({ settings, engine }: ErasureParts): void {
   for (const rule of allRules(settings)) checkRuleTable(rule, engine.tables.get(rule.table)?.definition);
 }
@@ -45,7 +49,7 @@ export class DeclaredFields {
   }
 
   /**
-   * The data of an event, in the form in which they are stored.
+   * Replaces the declared personal fields of an event, and returns its data in their stored form.
    *
    * @throws `SchemaIncompatible` if a migration step or an alias would bring a value back
    */
@@ -63,7 +67,7 @@ export class DeclaredFields {
     const namesOf = (field: string): readonly string[] => {
       const names = stored.namesOf(field).filter((name) => Object.hasOwn(data, name));
       if (names.length > 0 || !stored.isMigrated) return names;
-      // A step that renames a field keeps its value.
+      // Find the stored field by its value, since a migration step may have renamed it.
       return Object.keys(data)
         .filter((name) => equalPlain(data[name], getOwn(present, field)))
         .slice(0, 1);
@@ -97,7 +101,7 @@ export function erasingPatches(patches: RowPatches, table: string, key: unknown,
   try {
     return patches.namedBy(table, key).filter((patch) => covers(patch, offset) && patch.where === undefined);
   } catch (error) {
-    // `meta` can have any value where the key belongs.
+    // `meta` is untyped, so the value may be an invalid key, which matches no row.
     if (error instanceof MemoirError && error.code === 'KeyInvalid') return [];
     throw error;
   }

@@ -5,7 +5,7 @@ import { encodeKey } from '../../../codecs/keys/key-encoding.js';
 import { tupleOf } from '../../../log/batch.js';
 import type { Erasure } from '../../../log/erasures.js';
 
-/** A text that values had before they were erased. */
+/** A string to erase (`old`), and its replacement (`by`). */
 export interface OldText {
   readonly old: string;
   readonly by: string;
@@ -26,13 +26,13 @@ export type FieldValue = readonly [name: string, value?: unknown];
 export interface RowPatch {
   readonly table: string;
   readonly key: unknown;
-  /** Undefined if the whole row goes. */
+  /** Undefined if the whole row is removed. */
   readonly fields?: readonly FieldValue[];
   /** Only versions of the row with these values change. */
   readonly where?: readonly FieldValue[];
-  /** The first state in which the row changes. Default: 0. */
+  /** The first offset to which the patch applies. Default: 0. */
   readonly from?: number;
-  /** The first later state in which it stays as it is. Default: that after the erasure. */
+  /** The offset at which the patch stops applying (exclusive). Default: the state after the erasure. */
   readonly to?: number;
 }
 
@@ -44,7 +44,7 @@ export interface ErasurePlan {
   /** The row that is erased, followed by others that change with it. */
   readonly patches: readonly [RowPatch, ...RowPatch[]];
   readonly texts: readonly OldText[];
-  /** Values of other rows that contain one of the texts. Where they occur, they stay whole. */
+  /** Values of other rows that contain one of the texts. Occurrences of these values are left intact. */
   readonly spared?: readonly string[];
   /** The parts of the key by which data about the row are recognised. */
   readonly keys?: readonly string[];
@@ -66,15 +66,15 @@ export interface CommittedPlan {
   readonly offset: number;
 }
 
-/** An erasure as a store tells it to the projections that follow it. */
+/** An erasure as a store passes it to its background projections. */
 export interface StoreErasure extends Erasure {
-  /** There are several if a projection passes on those of its source. */
+  /** The erasure's plans. There can be several if a projection forwards the erasures of its source. */
   plans(): readonly CommittedPlan[];
 }
 
-/** Equal keys of a table have equal ids. */
+/** Converts a primary key to a string. Equal keys of a table give equal strings. */
 export function keyId(table: string, key: unknown): string {
-  // Most keys are strings. No other id begins like this.
+  // A fast path for string keys. The quote prevents collisions with the Base64 ids below.
   if (typeof key === 'string') return `"${key}`;
   if (Array.isArray(key) && key.length === 1 && typeof key[0] === 'string') return `"${key[0]}`;
   return toBase64Url(encodeKey(toKey(tupleOf(key), { table, index: PRIMARY })));
@@ -85,7 +85,7 @@ export function rowId(table: string, key: unknown): string {
   return `${table.length} ${table}${keyId(table, key)}`;
 }
 
-/** Tells work that is under way of an erasure whose values this process does not know. */
+/** Notifies running operations of an erasure whose values this process does not know. */
 export const FOREIGN_ERASURE: StoreErasure = {
   batch: (batch) => batch,
   meta: (meta) => meta,

@@ -9,7 +9,7 @@ import type { ErasureParts } from '../erasure-parts.js';
 import type { ErasurePlan, FieldValue, RowPatch } from './erasure-plan.js';
 import type { ErasedValues, OldTexts } from '../texts/old-texts.js';
 
-/** What the caller of `erase` wants, checked. */
+/** The validated arguments of `erase`. */
 export interface ErasureRequest extends ErasedValues {
   readonly meta: Meta;
   readonly keptTables: readonly string[];
@@ -58,16 +58,16 @@ export function checkErasure(parts: ErasureParts, target: unknown, options: unkn
   };
 }
 
-/** The statement of an erasure. A row that no longer exists can still have a history. */
+/** Deletes or updates the erased row. Deleting a missing row is allowed, since it can still have a history. */
 export function writeErasure(tx: OpenTransaction, { table, key, fields }: ErasureRequest): void {
   if (fields === undefined) tx.writer(table.name).delete(key);
   else tx.writer(table.name).update(key, fields);
 }
 
-/** What that statement would change now. @throws the errors of `transact` */
+/** The changes that `writeErasure` would make now. @throws the errors of `transact` */
 export function statementChanges(parts: ErasureParts, request: ErasureRequest): readonly AnyChange[] {
   const body = (tx: PublicTransaction): void => writeErasure(PublicTransaction.openOf(tx), request);
-  // Rows that have expired by now have nothing to do with the erased one.
+  // Pause expiry, so that deletions of expired rows are not attributed to the erasure.
   const { changes, violations } = parts.expirer.pauseDuring(() => parts.transactions.dryRun(body, {})) as {
     readonly changes: readonly AnyChange[];
     readonly violations: readonly MemoirError[];

@@ -7,7 +7,7 @@ import { erasingPatches, replacementsFor } from './declared-fields.js';
 import type { FieldValue, RowPatch } from './erasure-plan.js';
 import type { RowPatches } from './row-patches.js';
 
-/** Applies the declarations in recorded commands. They name tables and fields as the release did that wrote them. */
+/** Applies the personal-field rules in command records, which use the table and field names of their own release. */
 export class RecordedRules {
   readonly #patches: RowPatches;
   readonly #tables: ErasureParts['engine']['tables'];
@@ -37,7 +37,7 @@ export class RecordedRules {
       .flatMap((name) => erasingPatches(this.#patches, name, key, offset));
   }
 
-  /** The erased field that had a name. If a migration step may have renamed it, that can be any. */
+  /** Finds the erased field that was once named `former`. If a migration step may have renamed it, any matches. */
   #erasedName(former: string, { table, fields = [] }: RowPatch): string | undefined {
     const { shape, isMigrated } = this.#tables.get(table)?.definition ?? {};
     const isLost = isMigrated === true && shape?.kind === 'record' && !shape.fields.some(({ name }) => name === former);

@@ -8,11 +8,11 @@ import { rowId, type RowPatch } from './erasure-plan.js';
 import type { History } from '../storage/history.js';
 import { covers } from './row-patches.js';
 
-/** A row that goes. Other rows may have had its key before and after it. */
+/** A row that the erasure removes. Other rows may have used the same key earlier or later. */
 interface GoneRow {
   readonly table: string;
   readonly key: unknown;
-  /** The batch that deleted it; undefined for the erased row, with which all rows of that key go. */
+  /** The offset at which the row was deleted; undefined for the erased row, whose key is erased at all offsets. */
   readonly deletedAt: number | undefined;
   /** The last earlier deletion and the first later insertion of the key. */
   readonly range: { from?: number; to?: number };
@@ -25,7 +25,7 @@ interface Referrer {
   readonly row: Row;
   /** The `rowId` that it refers to. */
   readonly target: string;
-  /** A state in which it does. */
+  /** An offset at which the row has this reference. */
   readonly offset: number;
   readonly isDeleted: boolean;
 }
@@ -33,8 +33,8 @@ interface Referrer {
 type Changes = Pick<AnyBatch, 'offset' | 'changes'>;
 
 /**
- * Finds the rows that refer or have referred to an erased row. With `cascade`, those that were deleted while they did
- * go with their history. With `setNull`, the versions that do are changed. The others stay.
+ * Finds the rows that reference, or once referenced, an erased row. With `cascade`, rows deleted while referencing it
+ * are erased with their history. With `setNull`, the referencing versions are patched. Other rows are kept.
  */
 export class Referrers {
   readonly #engine: Engine;
@@ -42,7 +42,7 @@ export class Referrers {
   /** The deleted rows, by `rowId`. */
   readonly #gone = new Map<string, GoneRow[]>();
   readonly #nulled = new Map<string, RowPatch>();
-  /** Rows that have referred to a row that goes, and may stay, by `rowId`. */
+  /** Rows that once referenced an erased row, and may be kept, by `rowId`. */
   readonly #kept = new Map<string, Referrer>();
 
   constructor(engine: Engine, references: References) {
@@ -54,19 +54,23 @@ export class Referrers {
     return [...this.cascaded, ...this.#nulled.values()];
   }
 
-  /** The rows that go with the erased one. */
+  /** The rows that are erased by cascade. */
   get cascaded(): readonly RowPatch[] {
     const gone = [...this.#gone.values()].flat().filter(({ deletedAt }) => deletedAt !== undefined);
     return gone.map(({ table, key, range }) => ({ table, key, ...range }));
   }
 
-  /** The rows that have referred to one that goes, and stay. */
+  /** The rows that once referenced an erased row, and are kept. */
   get kept(): readonly { readonly table: string; readonly key: unknown }[] {
     const kept = [...this.#kept].filter(([id, { offset }]) => this.#goneAt(id, offset) === undefined);
     return kept.map(([, { reference, key }]) => ({ table: reference.table, key }));
   }
 
-  /** Reads the history once for each level of rows that were deleted apart. @param deletion what deleting it changes */
+  /**
+   * Finds the referencing rows. Reads the history once per cascade level whose rows were deleted in separate batches.
+   *
+   * @param deletion the changes that deleting the erased row makes
+   */
   async find(history: History, erased: Pick<RowPatch, 'table' | 'key'>, deletion: readonly AnyChange[]): Promise<void> {
     const { tables } = this.#engine;
     const references = this.#references;
@@ -89,7 +93,7 @@ export class Referrers {
     }
   }
 
-  /** True if a later batch changes which rows refer to those that go. */
+  /** True if a newly appended batch changes which rows reference the erased rows. */
   isOutdatedBy({ changes }: AnyBatch): boolean {
     if (this.#gone.size === 0) return false;
     return changes.some(({ table, key, before, after }) => {
@@ -105,7 +109,7 @@ export class Referrers {
     return this.#gone.get(id)?.find(({ range }) => covers(range, offset));
   }
 
-  /** Returns the row, unless it is known. */
+  /** Records an erased row. Returns `[row]` if it is new, and otherwise an empty list. */
   #add(row: GoneRow): readonly GoneRow[] {
     const id = rowId(row.table, row.key);
     const known = this.#gone.get(id) ?? [];
@@ -125,7 +129,7 @@ export class Referrers {
     }
   }
 
-  /** The references that a batch makes and ends. */
+  /** The references that a batch adds or removes. */
   #referrersIn({ offset, changes }: Changes): readonly Referrer[] {
     const all: Referrer[] = [];
     for (const { table, key, before, after } of changes) {
@@ -141,7 +145,7 @@ export class Referrers {
     return all;
   }
 
-  /** Returns the rows that are now known to go. */
+  /** Applies a reference's `onDelete` rule to a referencing row. Returns the newly found rows to erase. */
   #accept(referrer: Referrer, gone: readonly GoneRow[]): readonly GoneRow[] {
     const { reference, key, row, target, offset } = referrer;
     const { table, name, fields, onDelete } = reference;
@@ -167,8 +171,8 @@ function isCascade({ isDeleted, reference }: Referrer): boolean {
 }
 
 /**
- * A deleted row, and those that the same batch has deleted with it. Takes them out of `deleted`, which has the deleted
- * rows of the batch by their targets.
+ * Returns a deleted row and the rows that its batch deleted by cascade. Removes the latter from `deleted`, which groups
+ * the batch's deleted rows by the row that they reference.
  */
 function withDescendants(first: Referrer, deleted: Map<string, readonly Referrer[]>): readonly GoneRow[] {
   const all = [first];

@@ -41,7 +41,7 @@ export class RowPatches {
     return this.#byRow.get(table)?.get(keyId(table, key)) ?? NONE;
   }
 
-  /** Like `of`, for a key from outside the table, where 7 may be '7', as in the id of a user, or the reverse. */
+  /** Like `of`, but treats 7 and '7' as the same key. For keys from outside the table, such as a user id. */
   namedBy(table: string, key: unknown): readonly RowPatch[] {
     return this.#bySpelling.get(spellingId(table, key)) ?? NONE;
   }
@@ -52,7 +52,7 @@ export class RowPatches {
     return all === NONE ? all : all.filter((patch) => covers(patch, offset));
   }
 
-  /** True if the row goes from the state at an offset. */
+  /** True if the erasure removes the row from the state at an offset. */
   isGone(table: string, key: unknown, offset: number): boolean {
     return this.at(table, key, offset).some(({ fields }) => fields === undefined);
   }
@@ -68,8 +68,8 @@ export function covers({ from = 0, to = Infinity }: Pick<RowPatch, 'from' | 'to'
 }
 
 /**
- * The changes of the transaction that corrects a state. They include each row that goes from the state before and
- * still exists, even if it is the same: the log must insert it again.
+ * The changes of the transaction that applies an erasure. If a row is removed from the history but still exists, it is
+ * included even if unchanged, because the log must insert it again.
  */
 export function correctingChanges({ engine, offset }: OpenTransaction, patches: readonly RowPatch[]): AnyChange[] {
   const changes = engine.changes(changeOf);
@@ -100,8 +100,8 @@ export function patchedRow(
 }
 
 /**
- * Sets the fields that the data have. Defaults stay: data that were stored without the field have no place for another
- * value, and get the default whenever they are read.
+ * Replaces those of `fields` that exist in `data`. Default values are kept: data stored without the field cannot hold a
+ * replacement, and get the default on every read.
  */
 export function withFields(
   data: Row,

@@ -11,7 +11,7 @@ import { escapeForPattern } from './text-search.js';
 /** True if encoded batches may have something to erase. */
 export type ByteSearch = (bytes: Uint8Array) => boolean;
 
-/** A regular expression with more texts gets slower than decoding. */
+/** Above this many texts, searching with a regular expression is slower than decoding the batches. */
 const TEXTS_MAX = 1000;
 
 /** The start of a text is enough to find it. A long one would exceed the size limit of regular expressions. */
@@ -25,7 +25,7 @@ export const EVERYTHING: ByteSearch = () => true;
 
 /**
  * Searches encoded batches for texts in any letter case, which is much faster than decoding them. Both codecs write
- * strings in UTF-8, JSON with escapes. Finds too much rather than too little.
+ * strings in UTF-8, JSON with escapes. It can have false positives, but no false negatives.
  */
 export function byteSearch(texts: readonly string[]): ByteSearch {
   if (texts.length > TEXTS_MAX) return EVERYTHING;
@@ -62,9 +62,9 @@ export function textOfKey({ definition }: TableState, key: unknown): string | un
 }
 
 /**
- * Returns a function that applies a search for the texts of keys to an entry of a log. It finds all entries from before
- * a text of a key was one: literals are encoded as numbers. It also finds those with events from before a migration
- * step, which can compose a text.
+ * Returns a function that applies a byte search to a log entry. An entry always matches if a string key had another
+ * type when it was written (literals are encoded as numbers), or if its events need a migration step, which could
+ * construct the searched string.
  */
 export function entrySearch(current: CurrentSchema): (entry: LogEntry, search: ByteSearch) => boolean {
   const searchable = new Map<string, boolean>();
@@ -79,14 +79,14 @@ export function entrySearch(current: CurrentSchema): (entry: LogEntry, search: B
   };
 }
 
-/** True if the keys of stored rows have texts wherever they have them today. */
+/** True if every key field that is a string now is also a string in the stored schema. */
 function hasTextKeys(mapping: SchemaMapping): boolean {
   return mapping.written.tables.every((table) => {
     const now = mapping.tableOf(table.name);
     if (now === undefined && !mapping.isDropped('tables', table.name)) return true;
     const writer = mapping.asWritten(table);
     const isText = ({ definitions }: Position): boolean => definitions.every(({ shape }) => shape.kind === 'string');
-    // The rows of a dropped table are erased with those of a later one of that name.
+    // Check dropped tables too: their rows are erased with those of a later table of the same name.
     if (now === undefined) return table.primaryKey.every((name) => isText(writer.root.fields.get(name)!));
     const reader = mapping.asDefined(now);
     const keys = now.primaryKey.map((name) => reader.root.fields.get(name)!).filter(isText);

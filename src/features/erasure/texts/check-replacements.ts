@@ -12,8 +12,10 @@ export interface ReplacementCheck {
 }
 
 /**
- * Throws if data no longer fit their codec: replicas and folds rely on it. Data that did not fit it before are from an
- * older definition. @throws `EventInvalid`, `RowInvalid`
+ * Returns a check that throws if a replacement makes valid data invalid, since replicas and folds rely on valid data.
+ * Data that were already invalid come from an older definition, and pass.
+ *
+ * @throws `EventInvalid`, `RowInvalid`
  */
 export function checkReplacements({ engine, settings }: Pick<ErasureParts, 'engine' | 'settings'>): ReplacementCheck {
   const events: EventDefinitions = settings.events;

@@ -1,9 +1,9 @@
 import type { Shape } from '../../../codecs/shapes/shape.js';
 import { partsOf } from '../../../codecs/shapes/shape-parts.js';
 
-/** The texts in data that come from their codec, and therefore stay. */
+/** The strings that a schema dictates (field names and literals), which an erasure never replaces. */
 export interface FixedTexts {
-  /** Whether a property is a field. The entries of a map can be named after a row, for example. */
+  /** Whether a property name is a schema field, as opposed to a map key, which may contain personal data. */
   readonly isField: (name: string) => boolean;
   readonly literals: ReadonlySet<string>;
 }

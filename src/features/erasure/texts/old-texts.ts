@@ -11,18 +11,18 @@ import { withUnknownFields } from '../../../codecs/values/unknown-fields.js';
 import type { WrittenRow } from '../older-schemas/written-rows.js';
 import { ResultLimit } from '../../../log/result-limit.js';
 
-/** Takes the place of a text where the caller has given no replacement. */
+/** The default replacement for an erased string. */
 export const ERASED_TEXT = 'erased';
 
-/** Shorter texts say little, and are part of many others. */
+/** The minimum length of a distinctive text. Shorter ones identify nobody, and occur within many others. */
 const LENGTH_MIN = 4;
 /** The minimum length of texts without letters: short numbers, such as years and prices, are common. */
 const NUMBER_LENGTH_MIN = 7;
 
-/** A text that is part of more values of other rows is too common to be replaced everywhere. */
+/** A text that occurs in more than this many values of other rows is too common to be replaced everywhere. */
 const SPARED_MAX = 1000;
 
-/** How texts are written within others: in web addresses, in forms, in JSON, and with other characters. */
+/** The encodings in which a text is also searched for: URL, form, JSON, Unicode normal forms, and ß as ss. */
 const ENCODINGS: readonly ((text: string) => string)[] = [
   encodeURIComponent,
   (text) => encodeURIComponent(text).replaceAll('%20', '+'),
@@ -32,7 +32,7 @@ const ENCODINGS: readonly ((text: string) => string)[] = [
   (text) => text.replaceAll('ß', 'ss'),
 ];
 
-/** The search keeps a typical text at least this often again: in lower case, and in the encodings that change it. */
+/** The minimum number of extra copies of a typical text that the search keeps: in lower case, and encoded. */
 const COPIES = 3;
 
 type TextPlan = Required<Pick<ErasurePlan, 'texts' | 'spared' | 'keys'>>;
@@ -49,8 +49,8 @@ export interface ErasedValues {
 }
 
 /**
- * The texts that the erased fields of a row have had, and what other rows have in common with them. Outside the row,
- * only texts can be recognised as its values.
+ * Collects all strings that a row's erased fields ever held, and finds which of them other rows share. Outside the row,
+ * only strings can be recognised as its values.
  */
 export class OldTexts {
   /** True if a version of the row was seen. */
@@ -67,12 +67,12 @@ export class OldTexts {
   /** The texts of the row's fields that are not erased. */
   readonly #kept = new Set<string>();
   readonly #literals: ReadonlySet<string>;
-  /** By field, finds the texts that it has had. Undefined until it is needed. */
+  /** For each field, a search for the texts that it has held. Created on first use. */
   #finders: ReadonlyMap<string, FindTexts> | undefined;
-  /** By folded text, the values of other rows that have it in the same field. */
+  /** For each case-folded text, the values of other rows that contain it in the same field. */
   readonly #others = new Map<string, Set<string>>();
 
-  /** @param replacements those of the declarations. Like literals, they come from the program, and are nobody's */
+  /** @param replacements the declared replacement values. Like literals, they are never personal data */
   constructor(erased: ErasedValues, replacements: readonly unknown[] = []) {
     const { table, key, fields } = erased;
     this.#neutral = new Set(valuesIn([key, fields, replacements, ERASED_TEXT, 0]).map(valueId));
@@ -104,7 +104,7 @@ export class OldTexts {
     return fields === undefined ? row : Object.fromEntries(Object.keys(fields).map((name) => [name, valuesOf(name)]));
   }
 
-  /** @param literals those of the type that the row was written with */
+  /** Collects the texts of one version of the row. @param literals the literals of that version's schema */
   addRow(row: Row | undefined, literals = this.#literals): void {
     const { fields: erased } = this.#erased;
     this.hasRow ||= row !== undefined;
@@ -128,7 +128,10 @@ export class OldTexts {
     }
   }
 
-  /** Any value of a field that the caller has named. A whole row also has counts, and texts such as a currency. */
+  /**
+   * True if `value` belongs in `values`. When a whole row is erased, that excludes small counts and all strings, since
+   * many, such as a currency, identify nobody.
+   */
   #isTelling(value: unknown): boolean {
     if (this.#neutral.has(valueId(value)) || this.#literals.has(value as string)) return false;
     return this.#erased.fields !== undefined || (typeof value !== 'string' && !isCount(value));
@@ -161,7 +164,7 @@ export class OldTexts {
     }
   }
 
-  /** True if a text has one of these, in any letter case. */
+  /** True if `value` is a string that contains one of the collected texts, in any letter case. */
   isPartOf(value: unknown): boolean {
     if (typeof value !== 'string') return false;
     const text = foldCase(value);
@@ -199,7 +202,7 @@ export class OldTexts {
     };
   }
 
-  /** The values that the row keeps, and that have an old text only in other letter case, as an address has a name. */
+  /** The row's unerased values that contain an erased text only in another case, like a name in an email address. */
   #keptWithOtherCase(texts: readonly OldText[]): readonly string[] {
     const exact = textFinder(texts.map(({ old }) => old));
     const folded = textFinder(texts.map(({ old }) => foldCase(old)));
@@ -275,7 +278,7 @@ function isKeyText(key: unknown): key is string {
   return typeof key === 'string' && key.length > 1 && /\p{L}/u.test(key);
 }
 
-/** True if a text would be there again after it was replaced. */
+/** True if a replacement contains the text that it replaces. */
 function comesBack({ old, by }: OldText): boolean {
   const part = foldCase(old);
   const whole = foldCase(by);

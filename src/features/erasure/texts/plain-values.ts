@@ -21,7 +21,7 @@ export function valuesIn(data: unknown): readonly unknown[] {
   return data === undefined || data === null || data === '' || typeof data === 'boolean' ? [] : [data];
 }
 
-/** Such a value as JSON would have it in a string, so that 7 and '7' are the same. */
+/** Converts a result of `valuesIn` to a string, so that 7 and '7' compare equal. */
 export function valueId(value: unknown): string {
   if (value instanceof Date) return value.toJSON();
   return value instanceof Uint8Array ? toBase64Url(value) : String(value);

@@ -19,10 +19,10 @@ interface SparedValues {
  * longer word nor a spared value.
  */
 export class TextReplacer {
-  /** By folded text, its spellings. */
+  /** The spellings of each case-folded text. */
   readonly #texts = new Map<string, Replacement[]>();
   readonly #find: FindTexts;
-  /** The spared values, by folded text, and then by position and length. */
+  /** The spared values, by case-folded text, and then by position and length. */
   readonly #spared = new Map<string, Map<string, SparedValues>>();
 
   constructor(texts: readonly Replacement[], spared: readonly string[] = []) {

@@ -11,7 +11,7 @@ export type FindTexts = (text: string) => readonly Match[];
 
 const NO_MATCHES: readonly Match[] = [];
 
-/** With more texts, a regular expression gets slow: 30 µs for a short string with 10,000 of them (Node 20). */
+/** Above this many texts, a regular expression is slow: 30 µs for a short string with 10,000 texts (Node 20). */
 const PATTERN_TEXTS_MAX = 1000;
 
 /** V8 refuses a regular expression with a much longer text as too large. */
@@ -22,7 +22,7 @@ const UNSPACED = `[${['Han', 'Hiragana', 'Katakana', 'Hangul', 'Thai', 'Lao', 'K
   .map((script) => String.raw`\p{scx=${script}}`)
   .join('')}]`;
 const LETTER = String.raw`(?!${UNSPACED})[\p{L}\p{N}]`;
-/** Characters in web addresses and in JSON. Their last letters are no part of the word that follows. */
+/** URL and JSON escape sequences. They count as word boundaries, even if they end with a letter. */
 const ESCAPE = String.raw`%[\dA-Fa-f]{2}|\\[bfnrt]|\\u[\dA-Fa-f]{4}`;
 const START = `(?:(?<!${LETTER})|(?<=${ESCAPE}))`;
 const END = `(?!${LETTER})`;
@@ -36,7 +36,7 @@ export function finderByPattern(texts: readonly string[]): FindTexts {
   if (texts.length === 0) return () => NO_MATCHES;
   const alternatives = longestFirst(texts).map(escapeForPattern).join('|');
   const compiled = new RegExp(`${START}(?:${alternatives})${END}`, 'gu');
-  // Most strings have none of the texts, which is found out much faster without looking at their ends.
+  // Test without word boundaries first: that is much faster, and most strings contain none of the texts.
   const anywhere = new RegExp(alternatives, 'u');
   return (text) =>
     anywhere.test(text) ? Array.from(text.matchAll(compiled), (one) => ({ at: one.index, found: one[0] })) : NO_MATCHES;
@@ -70,7 +70,7 @@ export function finderByWord(texts: readonly string[]): FindTexts {
   };
 }
 
-/** The longest of the sorted texts that is whole at a position; the empty text if there is none. */
+/** The longest of the sorted texts that matches at `at` on word boundaries; '' if there is none. */
 function longestAt(text: string, at: number, sorted: readonly string[]): string {
   const lastUpTo = (bound: string): string | undefined =>
     sorted[binarySearch(0, sorted.length, (i) => sorted[i]! > bound) - 1];
@@ -79,7 +79,7 @@ function longestAt(text: string, at: number, sorted: readonly string[]): string 
     let common = 0;
     while (common < found.length && found[common] === rest[common]) common++;
     if (common === found.length && isWhole(text, at, common)) return found;
-    // Each other text that `rest` begins with is also a beginning of this one.
+    // Any other text that is a prefix of `rest` is also a prefix of `found`.
     rest = rest.slice(0, Math.min(common, found.length - 1));
   }
   return '';
@@ -95,7 +95,7 @@ export function escapeForPattern(text: string): string {
   return text.replaceAll(/[\\^$.*+?()[\]{}|/]/g, String.raw`\$&`);
 }
 
-/** Of two texts that begin at the same place, the longer one counts. */
+/** Sorts by descending length, so that the longest of several matches at one position wins. */
 function longestFirst(texts: readonly string[]): string[] {
   return texts.toSorted((a, b) => b.length - a.length);
 }
@@ -108,7 +108,7 @@ function* wordsIn(text: string): Generator<RegExpExecArray> {
   for (const word of text.matchAll(WORDS)) if (!/^[%\\]/.test(word[0])) yield word;
 }
 
-/** @param pattern a sticky one */
+/** True if `pattern` matches at the position `at`. @param pattern must have the sticky flag */
 function isAt(pattern: RegExp, text: string, at: number): boolean {
   pattern.lastIndex = at;
   return pattern.test(text);

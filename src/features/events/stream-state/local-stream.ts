@@ -4,8 +4,8 @@ import { MemoirError, show } from '../../../platform/errors.js';
 import type { AnyStream } from './state-stream.js';
 
 /**
- * Halts a state machine, because the outcome of the running command may be another one on other nodes. Returns an
- * error to throw; the machine halts even if the command catches it.
+ * Halts a state machine, because the running command may have a different outcome on other nodes. Returns an error to
+ * throw; the machine halts even if the command catches it.
  *
  * @param problem continues "the command …"
  */
@@ -63,7 +63,7 @@ export class LocalStream implements AnyStream {
   }
 }
 
-/** A stream that is not state, in a command of a node. Its history is deleted in the course of things, as by a join. */
+/** A stream outside `streamsAsState`, which a node's commands must not read: a new node, for one, lacks its events. */
 export function unreadableStream({ name, head }: AnyStream): AnyStream {
   const refuse = (): never => {
     const advice = 'Add its prefix to `streamsAsState`';

@@ -23,7 +23,7 @@ export interface StateStreamSource {
   readonly events: EventDefinitions;
   readonly rows: ReadRow;
   readonly skippedEvents: SkippedEvents;
-  /** Has the events from before the stream became state; undefined if they must not be read. */
+  /** Reads the events from before `streamsAsState` covered the stream; undefined if they must not be read. */
   readonly older: AnyStream | undefined;
   /** The events of the running transaction, which are not in the state yet. */
   readonly own: readonly AnyStreamEvent[];

@@ -28,7 +28,7 @@ export interface StreamStateSettings {
 export class StreamState implements StreamReader {
   readonly #settings: StreamStateSettings;
   readonly #metadata: StoredMetadata;
-  /** The prefixes that the next batch records. In a state machine, only an entry can do that. */
+  /** The prefixes that the next batch records. Empty in a state machine, where only a Raft entry can record them. */
   readonly #own: readonly string[];
 
   /** @param metadata includes pending batches */
@@ -62,7 +62,7 @@ export class StreamState implements StreamReader {
     const { name, head } = logged;
     if (!this.includes(name)) return logged;
     const { events, skippedEvents } = this.#settings;
-    // The offset of its last event, or where a deleted stream starts, tells it from a later one of the same name.
+    // Distinguish the stream from a later one of the same name by its last event's offset or, if deleted, its start.
     const identity = (): unknown => rows(EVENTS_TABLE, [name, head])?.['offset'] ?? -streamRow(rows, name, head).start;
     const opened = identity();
     const isGone = (): boolean => hasForgottenStream(this.#metadata.sequences) && identity() !== opened;
@@ -81,7 +81,7 @@ export class StreamState implements StreamReader {
     return new StateStream({ name, head, events, skippedEvents, rows, older, own, truncated });
   }
 
-  /** Records in a batch which streams are state from its offset on, if the log does not say so yet. */
+  /** Records in the transaction's batch any `streamsAsState` prefixes that the log does not have yet. */
   recordPrefixes(tx: OpenTransaction, prefixes = this.#own): void {
     this.checkOption();
     const recorded = this.#metadata.streamPrefixes;

@@ -18,7 +18,7 @@ const StreamRow = t.strict({
   stream: t.string,
   /** The first position that was not truncated. */
   start: t.number,
-  /** The state has all events from this position on. It is above `start` if the stream is older than the option. */
+  /** The state has all events from this position on. Above `start` if the stream predates `streamsAsState`. */
   floor: t.number,
 });
 
@@ -92,7 +92,7 @@ export function withStreamTables(
   return new Map([...definitions, ...own]);
 }
 
-/** The error for a store without the tables whose data have streams as state. */
+/** The error for opening data that were written with `streamsAsState` without that option. */
 export function optionMissingError(prefixes: readonly string[]): MemoirError {
   const option = `streamsAsState: ${prefixes.includes('') ? 'true' : JSON.stringify(prefixes)}`;
   const reason = 'the events of streams are part of the state, and this store would not keep them';

@@ -10,10 +10,10 @@ import type { OpenTransaction } from '../../../txn/transaction.js';
 import { eventsOf } from '../transaction-events.js';
 import { rowsOf, streamRow, type EventRow, type StreamRow } from './stream-tables.js';
 
-// These writes are not statements: an event has been counted against the limits when it was emitted, and only the
-// size of a log's entries limits a truncation.
+// These writes bypass the transaction's limits: an event was already counted when it was emitted, and a truncation is
+// limited only by the maximum size of a log entry.
 
-/** Events from before a stream became state: all that it has from one position to another. */
+/** All events in the positions [from, to] of a stream, written before `streamsAsState` covered it. */
 export interface OlderEvents {
   readonly stream: string;
   readonly from: number;

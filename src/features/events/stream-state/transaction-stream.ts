@@ -25,7 +25,7 @@ export class TransactionStream implements AnyStream {
     this.#tx = tx;
   }
 
-  /** Call after a stream was read for a decision. It is static, since users get these objects. */
+  /** Checks that a decider's read skipped no events. Static, so that users do not see it on their stream objects. */
   static checkSkipped(stream: unknown, from: number): void {
     if (stream instanceof TransactionStream) stream.#tx.checkSkipped(stream.name, Math.max(from, stream.start));
   }

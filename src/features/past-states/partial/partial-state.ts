@@ -36,8 +36,8 @@ interface LookedUp {
 }
 
 /**
- * The parts of a past state that one reader has needed so far: single rows, and tables with some of their indexes.
- * The reader can move it to other offsets, while it has no view of it open.
+ * The parts of a past state that one reader has needed so far: single rows, and tables with some of their indexes. The
+ * reader can move the state to another offset while no view of it is open.
  */
 export class PartialState implements PastRows {
   readonly #reconstruction: StateReconstruction;
@@ -56,7 +56,7 @@ export class PartialState implements PastRows {
   #endTurn: (() => void) | undefined;
 
   /**
-   * @param label names the reader among the holders of history
+   * @param label the reader's name in `store.holders()`
    * @param isMetered see `PastWorkOptions`
    */
   constructor(reconstruction: StateReconstruction, label: string, pacer: Pacer, isMetered = false) {
@@ -67,7 +67,7 @@ export class PartialState implements PastRows {
     this.#stamp = reconstruction.parts.retained.stamp();
   }
 
-  /** The tables of which it has something. */
+  /** The names of the tables that are loaded, fully or in part. */
   get names(): readonly string[] {
     return [...this.#tables.keys(), ...this.#lookedUp.keys()];
   }
@@ -79,16 +79,16 @@ export class PartialState implements PastRows {
     return ROW_BYTES * rows + (base === undefined ? 0 : this.#reconstruction.parts.retention.pinnedBytesFrom(base));
   }
 
-  /** True if a move needs this change. */
+  /** True if the change affects loaded data, and so is needed to move this state to another offset. */
   needs({ table, key }: AnyChange): boolean {
     return this.#tables.has(table) || this.#lookedUp.get(table)?.rows.has(rowId('', tupleOf(key))) === true;
   }
 
   /**
-   * Runs work on the state at an offset, and again whenever it has had to wait for a part of it.
+   * Runs `work` on the state at an offset. Restarts it whenever it needs data that must be loaded asynchronously.
    *
-   * @param changes those from the last offset to this one that it `needs`; they are iterated more than once
-   * @param preloaded tables that the work can read without a wait
+   * @param changes the changes from the previous offset to this one that pass `needs`; iterated more than once
+   * @param preloaded tables to load before `work` starts
    */
   *run<A>(
     offset: number,
@@ -112,7 +112,7 @@ export class PartialState implements PastRows {
     const isInMemory = offset >= retention.oldestInMemory;
     if (isInMemory || !this.#stamp.isValid) this.close();
     if (isInMemory) return retention.pinState(offset, this.#label, this.#isMetered);
-    // Readers that overlap would hold an older one for ever.
+    // Use `oldestKept` as the base: overlapping readers would keep an older state pinned for ever.
     const base = retention.pinState(retention.oldestKept, this.#label, this.#isMetered);
     const loader = new TableLoader(this.#reconstruction, offset, base, this.#pacer);
     this.#loader = loader;
@@ -136,7 +136,7 @@ export class PartialState implements PastRows {
     return { ...base, offset, readerOf: (table, context) => new PastTableReader(table, context, this), release };
   }
 
-  /** Passes its tables on to later readers. It can be used again. */
+  /** Moves the loaded tables to the cache, for later readers. This object can still be used afterwards. */
   close(): void {
     const { tables: cache, parts } = this.#reconstruction;
     for (const table of this.#tables.values()) cache.add(table, this.#stamp);
@@ -163,7 +163,7 @@ export class PartialState implements PastRows {
     this.#countedUntil = platform.elapsed();
     const steps = work(state);
     const first = steps.next();
-    // Work that waits for something else must not make other readers wait.
+    // Release the loading turn if the work suspends, so that it does not block other readers.
     if (first.done !== true) this.#leaveTurn();
     return yield* continued(steps, first);
   }
@@ -175,7 +175,7 @@ export class PartialState implements PastRows {
       const rows = this.#lookedUp.get(change.table)?.rows;
       if (rows === undefined || !this.needs(change)) continue;
       const id = rowId('', tupleOf(change.key));
-      // A second row gets the key, so it has to be looked up again: see shared-keys.ts.
+      // If a second row gets the same key, discard the cached lookup: see shared-keys.ts.
       if (change.before === undefined && rows.get(id) !== undefined) rows.delete(id);
       else rows.set(id, change.after);
     }
@@ -211,7 +211,7 @@ export class PartialState implements PastRows {
     return found.row;
   }
 
-  /** Leaves the table in the cache, so that a reader of a few rows does not hold all of them. */
+  /** Reads a row from a cached table without taking the table, so that a reader of a few rows does not hold it. */
   #cachedRow(name: string, key: Key): { readonly row: Row | undefined } | undefined {
     const { offset, base } = this.#loader!;
     const fits = (table: PastTable) => table.offset === offset && (table.base ?? base.offset) === base.offset;

@@ -9,15 +9,15 @@ import type { PinnedState } from '../../../engine/views/view.js';
 import { mayShareKeys, reverted, rowsAfter } from './shared-keys.js';
 import type { AnyChange } from '../../../log/batch.js';
 
-/** The candidates that one search asks for. The first is wrong only if hashes collide, or a migration has failed. */
+/** How many batches one index search returns. The first is wrong only after a hash collision or a failed migration. */
 const CANDIDATES = 2;
 
 /** The most changes that are read to find out whether a key had several rows. */
 const CHAIN_MAX = 2 ** 10;
 
 /**
- * A row as it was at an offset: as its next change has found it, or as it still is in a later state. Before a
- * migration, other rows may have had its key, so the changes up to the migration are undone.
+ * Finds a row as of an offset: the `before` of its next change, or else the row in the state `later`. Before a
+ * migration, other rows may have had the same key, so all changes up to the migration are undone.
  *
  * @returns undefined if the log has no index that helps, or if only the whole table can tell
  */
@@ -38,7 +38,7 @@ export function* rowAt(
     const limit = chain.length === 0 ? CANDIDATES : CHAIN_MAX;
     const found = yield* archive.batchesOfRow(table.name, key, { from, to: later.offset, limit }, pacer);
     if (found === undefined) return undefined;
-    // An index lacks the batches that were removed meanwhile.
+    // Check that the range is still retained: the index silently omits batches that were removed meanwhile.
     retained.checkBatch(from, pacer);
     const batches = retained.reader(pacer, found.reader);
     for (const candidate of found.offsets) {

@@ -12,7 +12,7 @@ import { Scan, scanSummary, UntypedTableReader } from '../../../engine/views/tab
 import type { PastTable } from './past-table.js';
 import { sharedKeyError } from './shared-keys.js';
 
-/** Loads the parts of a past state that a reader asks for. Both methods throw if that has to wait. */
+/** Loads the parts of a past state that a reader asks for. Both methods throw if loading is asynchronous. */
 export interface PastRows {
   row(table: TableState, key: Key): Row | undefined;
   /** Loads a table's past state. @param index the index of `table` that the caller is about to read */

@@ -13,7 +13,7 @@ import type { PinnedState } from '../../../engine/views/view.js';
 import { rowsAfter, sharedKeyError } from './shared-keys.js';
 import type { AnyChange } from '../../../log/batch.js';
 
-/** A long move is committed after this many writes, so that no commit blocks for long. */
+/** A move to another offset commits after this many writes, so that no commit blocks for long. */
 const WRITES_PER_COMMIT = 2 ** 12;
 
 /**
@@ -40,10 +40,10 @@ export class PastTable {
   readonly #shared = new Map<string, readonly Row[]>();
   #duplicates: PastTable[] | undefined;
   #writes = 0;
-  /** Until the first commit, rows are loaded: their index entries cost little unless the index is read. */
+  /** True until the first commit. Rows are then bulk-loaded, which is cheap unless an index is read. */
   #isLoading = true;
 
-  /** @param base undefined for a table that is whole, and empty so far */
+  /** @param base the base of an overlay; undefined for a whole table, which starts empty */
   constructor(table: TableState, indexes: readonly IndexDefinition[], offset: number, base?: PinnedState) {
     this.name = table.name;
     this.offset = offset;
@@ -68,7 +68,7 @@ export class PastTable {
     return this.own.rowByKey(key) !== undefined || (this.#absent.size > 0 && this.#absent.has(rowId('', key)));
   }
 
-  /** The rows that share a key with another, spread over tables in which they do not. */
+  /** The rows with duplicate primary keys, distributed over several tables so that each has unique keys. */
   get duplicates(): readonly PastTable[] {
     if (this.#duplicates !== undefined) return this.#duplicates;
     const tables: PastTable[] = [];
@@ -107,7 +107,7 @@ export class PastTable {
     return rows[0];
   }
 
-  /** Keeps a row as it is, although it differs in a new base. Call `commit` after the last one. */
+  /** Copies a row of the old base into the overlay, because the new base differs. Call `commit` after the last one. */
   keep(key: Key, row: Row | undefined, base: PinnedState): void {
     if (!this.replaces(key)) this.#write(key, row, base);
   }
@@ -165,7 +165,7 @@ export class PastTable {
     return hasIt && !this.own.registry.named(plan.name).tree.isBehind;
   }
 
-  /** Completes an index in time slices. Its first scan would do that at once. */
+  /** Sorts an index in time slices. Otherwise, its first scan would sort it in one blocking step. */
   *sort(index: string, pacer: Pacer): Steps<void> {
     const { tree } = this.own.registry.named(index);
     while (tree.isBehind && !pacer.isSync) {
@@ -174,7 +174,7 @@ export class PastTable {
     }
   }
 
-  /** The rows in any order. Without the base, only its own. */
+  /** Yields the rows in any order. Without `base`, yields only the rows stored in `own`. */
   *rows(base?: PinnedState): Generator<Row> {
     yield* rowsOf(this.own, Infinity);
     if (base === undefined || this.base === undefined) return;
@@ -200,7 +200,7 @@ export class PastTable {
 
 function engineFor({ name, definition }: TableState, indexes: readonly IndexDefinition[]): Engine {
   const engine = new Engine(new Map([[name, { ...definition, indexes }]]));
-  // Rows can share a key between two writes, and before an index became unique.
+  // Allow duplicate keys: they occur between two writes, and in states from before an index became unique.
   trackDuplicates(engine);
   return engine;
 }

@@ -1,6 +1,6 @@
-// A migration can give several old rows the same primary key. A store opens only if they were deleted before its
-// snapshot, but its past still has them. There, a change does not tell what its key holds: deleting one such row leaves
-// the other. So the changes of a migrated table are applied one by one, from a state whose rows are known.
+// A migration can give several old rows the same primary key. A store opens only if such duplicates were deleted before
+// its snapshot, but its history still has them. A single change then does not determine a key's row: deleting one
+// duplicate leaves the other. So the changes of a migrated table are applied one by one, from a known state.
 
 import type { Row } from '../../../codecs/definitions/index-definition.js';
 import { kindOf, tupleOf, type AnyChange } from '../../../log/batch.js';

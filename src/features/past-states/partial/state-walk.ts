@@ -49,13 +49,13 @@ export class StateWalk {
   readonly #query: AnyQuery;
   readonly #pacer: Pacer;
   readonly #state: PartialState;
-  /** Since the last evaluation. */
+  /** The changes since the last evaluation. */
   #changes: PastChanges;
   #batches: TableBatches;
   #reads = new ConflictCheck([]);
   /**
-   * The tables of the last evaluation that views refuse in some states, and whether they were readable. That changes
-   * without a change of their rows, when a release without their projection begins or ends.
+   * The last evaluation's tables that are unreadable at some offsets, and whether each was readable. That can change
+   * without a row change, when a release that lacks the table's projection starts or stops writing.
    */
   #refusable: readonly (readonly [table: string, isReadable: boolean])[] = [];
   readonly #allBatches: BatchReader;
@@ -96,7 +96,7 @@ export class StateWalk {
     while (this.offset < last) {
       const batch = yield* isWatching ? this.#allBatches.at(this.offset + 1) : this.#next(last);
       if (batch === undefined) break;
-      // A shared log learns only in this way that a release has lacked a projection.
+      // On a shared log, only `inspectState` detects that a release lacked a projection.
       if (isWatching && archive !== undefined && projectionsIn(batch.sequences).length > 0)
         yield* archive.inspectState(batch.offset, this.#pacer);
       this.#pass(batch);
@@ -113,7 +113,7 @@ export class StateWalk {
     const isLater = ({ offset, at }: AnyBatch): boolean => (retention.times.correctionOf(offset) ?? at) > time;
     let later = yield* this.#next(last);
     for (; later !== undefined && !isLater(later); later = yield* this.#next(last)) this.#pass(later);
-    // The batches in between are of other tables. The search begins with small steps, since time may have stood still.
+    // Search the other tables' batches in between by time. Start with small steps, since the target may be very near.
     for (let end = later?.offset ?? last + 1, step = 1; this.offset + 1 < end; step *= 2) {
       const probe = this.offset + Math.min(step, Math.floor((end - this.offset) / 2));
       if (isLater(yield* this.#allBatches.at(probe))) end = probe;

@@ -1,7 +1,7 @@
 import { ignoreRejection, isThenable } from '../../../platform/async/promises.js';
 import { continued, type Steps } from '../../../platform/async/steps.js';
 
-/** Ends a run of a query that needs something which takes a wait. */
+/** Aborts a run of a query that needs data which must be loaded asynchronously. */
 class NotLoaded extends Error {
   constructor() {
     super('this part of the past is being loaded; the query will run again, and the result of this run is ignored');
@@ -9,13 +9,13 @@ class NotLoaded extends Error {
 }
 
 /**
- * Lets a synchronous query ask for things that may take a wait, as React's Suspense does: if one does, the run is ended
- * by an exception, the work is completed, and the query runs again. It may catch the exception: its result is ignored.
+ * Lets a synchronous query use data that may load asynchronously, like React's Suspense: an exception aborts the query,
+ * the data are loaded, and the query runs again. If the query catches the exception, its result is ignored.
  */
 export class Suspension {
   #pending: Steps<unknown> | undefined;
 
-  /** Does work within a run, if it needs no wait. A failure of the work fails the whole read. */
+  /** Returns the result of `work` if it is synchronous, or else suspends the query. Its failure fails the read. */
   now<A>(work: Steps<A>): A {
     if (this.#pending !== undefined) throw new NotLoaded();
     let step: IteratorResult<unknown, A>;
@@ -26,13 +26,13 @@ export class Suspension {
       throw error;
     }
     if (step.done === true) return step.value;
-    // The run may go on for a while before somebody waits for it.
+    // Avoid an unhandled rejection: the query may continue for a while before the promise is awaited.
     if (isThenable(step.value)) ignoreRejection(step.value);
     this.#pending = continued(work, step);
     throw new NotLoaded();
   }
 
-  /** Repeats a run until it has had all that it needs. */
+  /** Repeats `run` until it finishes without suspending. */
   *repeat<A>(run: () => Steps<A>): Steps<A> {
     for (;;) {
       try {

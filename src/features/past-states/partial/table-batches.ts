@@ -32,7 +32,7 @@ export class TableBatches {
     this.#reader = retained.reader(pacer);
   }
 
-  /** The first one between two offsets, inclusive. */
+  /** The first batch in [from, to] that may change the tables. */
   *first(from: number, to: number): Steps<AnyBatch | undefined> {
     for (let next = from; next <= to && this.tables.length > 0; next = this.#searched.to + 1) {
       if (this.#searched === undefined || next < this.#searched.from || next > this.#searched.to)
@@ -59,7 +59,7 @@ export class TableBatches {
     const retained = this.#retained;
     const archive = to - from < THRESHOLDS.scannedMax ? undefined : retained.archive;
     const found = archive && (yield* archive.batchesOfTables(this.tables, { from, to }, this.#pacer));
-    // An index lacks the batches that were removed meanwhile.
+    // Check that the range is still retained: the index silently omits batches that were removed meanwhile.
     retained.checkBatch(from, this.#pacer);
     const reader = found?.reader === undefined ? this.#reader : retained.reader(this.#pacer, found.reader);
     return { from, to, offsets: found?.offsets, reader };

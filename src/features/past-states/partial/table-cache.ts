@@ -6,11 +6,11 @@ import { platform } from '../../../platform/platform.js';
 import type { Engine } from '../../../engine/tables/engine.js';
 import type { PastTable } from './past-table.js';
 
-/** The cache has as many rows as the store, or this many if that is more. The newest table stays in any case. */
+/** The cache holds up to max(`ROWS_MIN`, the store's row count) rows, but always keeps its newest table. */
 const ROWS_MIN = 10_000;
 const TABLES_MAX = 32;
 
-/** How often a reader that waits for its turn looks at its signal, in ms. */
+/** How often a reader that waits for its turn checks its abort signal, in ms. */
 const WAKE_MS = 20;
 
 export interface TableCacheParts {
@@ -18,13 +18,13 @@ export interface TableCacheParts {
   readonly retained: RetainedLog;
 }
 
-/** The past tables that no reader uses at the moment. The next one often asks for the same offset, or a near one. */
+/** Caches the past tables that no reader is using. The next reader often asks for the same or a nearby offset. */
 export class TableCache {
   readonly #parts: TableCacheParts;
   /** The most recently used one comes first. */
   #tables: readonly PastTable[] = [];
   #stamp: HistoryStamp | undefined;
-  /** The readers that want to load much. The first one does. */
+  /** The queue of readers with a large load. Only the first may load. */
   readonly #turns = new Set<Cancellation>();
 
   constructor(parts: TableCacheParts) {
@@ -48,7 +48,7 @@ export class TableCache {
     return this.#tables.length < length;
   }
 
-  /** @param stamp from before the table was read */
+  /** Caches a table, unless an erasure or a restore has outdated it. @param stamp taken before the table was read */
   add(table: PastTable, stamp: HistoryStamp): void {
     const { engine, retained } = this.#parts;
     if (!stamp.isValid || retained.isErasing) return;

@@ -56,7 +56,7 @@ export class TableLoader {
     this.#pacer = pacer;
   }
 
-  /** Undefined unless a source in memory is so near that its cost does not matter. */
+  /** Loads the tables if a state in memory is near enough to make that cheap; otherwise returns undefined. */
   *loadIfCheap(wanted: WantedTables): Steps<readonly PastTable[] | undefined> {
     const [source] = this.#usable(this.#inMemory(wanted, 1, 0));
     if (source === undefined || source.cost > THRESHOLDS.cheap) return undefined;
@@ -82,12 +82,12 @@ export class TableLoader {
       load: () => this.#decode(source, wanted),
     }));
     parts.retained.checkState(this.offset, this.#pacer);
-    // A batch can have many rows. Those that a snapshot has take longer to insert from batches.
+    // If an earlier snapshot exists, add a cost per row to starting empty: inserting rows from batches is slower.
     const inserting = encoded.some(({ offset }) => offset <= this.offset) ? rows : 0;
     return this.#usable([...this.#inMemory(wanted, share, inserting), ...decoded]);
   }
 
-  /** The tables may lack indexes that their source could not have. */
+  /** Loads the tables from the first usable source. They may lack indexes that did not exist at its offset. */
   load(sources: readonly TableSource[]): Steps<readonly PastTable[]> {
     return fromFirstUsable(
       sources,
@@ -113,7 +113,7 @@ export class TableLoader {
     if (tables.length === 0) return;
     if (tables[0]!.offset === offset) return yield* this.#write(tables, [], 'set');
     for (const table of tables) {
-      // Rows from before an index was added may not fit it.
+      // Keep only the indexes that existed at the offset: older rows may not fit a later index.
       const indexes = this.#readable(table.name, table.indexes, offset);
       const isHidingMuch =
         table.base !== undefined && table.skipped > Math.max(THRESHOLDS.sample, table.size + table.weight);
@@ -148,13 +148,15 @@ export class TableLoader {
   }
 
   /**
-   * @param share that of the batches which have to be read
-   * @param inserting the further cost of beginning with the empty state
+   * The sources that need no snapshot.
+   *
+   * @param share the fraction of the batches that have to be read
+   * @param inserting the extra cost of starting from the empty state
    */
   #inMemory(wanted: WantedTables, share: number, inserting: number): TableSource[] {
     const { base, offset } = this;
     const { tables: cache, parts } = this.#reconstruction;
-    // Tables that are loaded together are moved together, in one pass over the log.
+    // Use the cache only for a single table: several tables are moved together, in one pass over the log.
     const cached = wanted.size === 1 ? [...wanted.keys()].flatMap((name) => cache.of(name)) : [];
     const overlays = (): readonly PastTable[] => this.#empty(wanted, base.offset, base);
     return [
@@ -209,7 +211,7 @@ export class TableLoader {
     return tables;
   }
 
-  /** Estimates the share of the batches that change the tables, by those after the offset. */
+  /** Estimates the fraction of batches that change the tables, by sampling those after the offset. */
   *#shareOfBatches(tables: readonly string[]): Steps<number> {
     const { archive } = this.#reconstruction.parts.retained;
     const range = { from: this.offset + 1, to: this.offset + THRESHOLDS.sample };

@@ -62,7 +62,7 @@ export function nextBoundary(time: number, interval: Interval): number {
   return Date.UTC(1970, Math.ceil(months / interval.months) * interval.months);
 }
 
-/** A local time, some intervals later. A day that a month lacks becomes its last one. */
+/** Adds `count` intervals to a local time. The day is clamped to the last day of the month. */
 export function addIntervals(time: number, interval: Interval, count: number): number {
   if ('ms' in interval) return time + count * interval.ms;
   const date = new Date(time);

@@ -32,8 +32,8 @@ function offsetFormat(timeZone: string): Intl.DateTimeFormat | undefined {
 }
 
 /**
- * When the clocks of a zone show a local time. As in RFC 5545, section 3.3.5, a time that is repeated or skipped has
- * the offset from before the clocks changed.
+ * Converts a local time to UTC. As in RFC 5545, section 3.3.5, a time that is repeated or skipped uses the UTC offset
+ * from before the clocks changed.
  */
 export function fromLocalTime(local: number, zone: TimeZone): number {
   const candidates = [local - zone(local - DAY_MS), local - zone(local + DAY_MS)];

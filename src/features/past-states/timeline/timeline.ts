@@ -46,7 +46,7 @@ export function timelineOf(parts: PastStateParts, query: AnyQuery, options: Time
   });
 }
 
-/** One subscription. It reads the log at its own pace, also once it has reached the head, so there is no switch. */
+/** One subscription to a timeline. It always reads the log at its own pace, so it needs no separate live mode. */
 class Timeline {
   readonly #parts: PastStateParts;
   readonly #sink: SafeSink<Point>;
@@ -57,7 +57,7 @@ class Timeline {
   readonly #erasure: number;
   /** Undefined if the timeline goes on live. */
   #end: Moment | undefined;
-  /** The store has the batches that a shared log had at this time. */
+  /** The time of the last catch-up with a shared log. */
   #caughtUpAt = -Infinity;
   /** Ends the present wait. */
   #wake: (() => void) | undefined;
@@ -74,7 +74,7 @@ class Timeline {
   async run(query: AnyQuery, bounds: Bounds, timesFrom?: (start: number) => Iterable<number>): Promise<void> {
     const { log, feed, retention } = this.#parts;
     const wake = (): void => this.#wake?.();
-    // Until the start is known, all batches in memory stay. Later ones stay until they are read.
+    // Pin all batches in memory until the start is known, and then only the unread ones.
     let next = (): number => log.floor;
     const release = retention.pinBatches(LABEL, () => (next() < log.floor ? log.head + 1 : next()));
     const stopListening = feed.add({ deliver: wake, reset: wake, end: wake });
@@ -107,7 +107,7 @@ class Timeline {
   *#findBounds({ from, to }: Bounds): Steps<Moment | undefined> {
     const { retained } = this.#parts;
     const oldest = Math.min(retained.retainedFrom, retained.head);
-    // The clock of a fork or a state machine stands still.
+    // Also use the real time, because the clock of a fork or a state machine stands still.
     const now = Math.max(this.#now(), platform.clock());
     if (from === undefined) warnOfMissingHistory(this.#parts, 'timeline', this.#read.pacer);
     const start = yield* this.#momentAt(from ?? oldest);
@@ -126,7 +126,7 @@ class Timeline {
     const offset = yield* offsetUntil(this.#parts, point, pacer);
     retained.checkState(offset, pacer);
     if (point instanceof Date) return { offset, at: point.getTime() };
-    // The state before the oldest batch is known to have lasted until that batch.
+    // Date the state before the oldest retained batch by that batch, since its own time is unknown.
     const dated = Math.max(offset, retained.retainedFrom);
     if (dated > retained.head) return { offset, at: this.#now() };
     return { offset, at: retention.times.correctionOf(dated) ?? (yield* retained.reader(pacer).at(dated)).at };
@@ -175,7 +175,7 @@ class Timeline {
     }
   }
 
-  /** Returns false if the log cannot be reached. A live timeline outlasts that, as its store does. */
+  /** Catches up with a shared log. Returns false if it is unreachable, which does not end a live timeline. */
   async #catchUp(): Promise<boolean> {
     const now = this.#now();
     try {
