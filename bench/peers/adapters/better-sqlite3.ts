@@ -20,8 +20,8 @@ export interface Database {
 
 /** The package is installed only in bench/peers, so the compiler does not find its types. */
 export function openSqlite(path: string): Database {
-  const require = createRequire(resolve('bench/peers/package.json'));
-  return new (require('better-sqlite3') as new (path: string) => Database)(path);
+  const loadPeer = createRequire(resolve('bench/peers/package.json'));
+  return new (loadPeer('better-sqlite3') as new (path: string) => Database)(path);
 }
 
 /** SQLite in memory, without syncs. Rows are converted to objects, but tags remain JSON strings. */

@@ -144,7 +144,11 @@ describe('a running backup', () => {
 
     const stop = new AbortController();
     let requests = 0;
-    s3.before = () => (++requests <= 5 ? [403, 'SignatureDoesNotMatch'] : void stop.abort());
+    s3.before = () => {
+      if (++requests <= 5) return [403, 'SignatureDoesNotMatch'];
+      stop.abort();
+      return undefined;
+    };
     const ended = await memoirIn({ signal: stop.signal }, 'backup', dir, url, '--every', '0.05');
     expect(ended).toMatchObject({ code: 0, err: expect.stringMatching(/SignatureDoesNotMatch.*Trying again/) });
     expect(await restoredIds()).toEqual([1]);
