@@ -73,7 +73,10 @@ export function isSameRelease(a: DescribedRelease, b: DescribedRelease): boolean
 export const primaryKeysOf = ({ tables }: DescribedRelease): string =>
   JSON.stringify(tables.filter((table) => systemTable(table) === undefined).map(({ primaryKey }) => primaryKey));
 
-/** True if `part` has the definitions of `release` without its `drop` or some effects, as scripts often do. */
+/**
+ * True if `part` has the same tables and event types as `release`, no `drop` option, and a subset of its effect
+ * handlers. Scripts often open a store with such definitions.
+ */
 export function isPartOf(release: DescribedRelease, part: DescribedRelease): boolean {
   const handlers = new Set(release.handlers?.map(String));
   const lacksOnly = (part.drop ?? []).length === 0 && (part.handlers ?? []).every((one) => handlers.has(String(one)));

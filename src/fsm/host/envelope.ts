@@ -30,7 +30,7 @@ export interface Activate {
   readonly offset: number;
   /** The cluster's lineage from this entry on. Only the first activation changes it. */
   readonly lineage: string;
-  /** The offsets of the local subscriptions whose names the release gives to the cluster. */
+  /** The start offsets, by name, of node-local subscriptions that this release turns into replicated ones. */
   readonly positions?: Readonly<Record<string, number>>;
   /** The `RULES` that a node needs to apply this entry. Absent if those of version 0.7 are enough. */
   readonly rules?: number;

@@ -20,7 +20,7 @@ type OpenLog = () => Promise<FollowedLog>;
 /** Attempts to read a log. The writer may delete files while they are read, which looks like damage. */
 const ATTEMPTS = 4;
 
-/** How often a reread log is polled before use. The first poll may mistake a damaged tail for an append in progress. */
+/** How many times a reread log is polled before use. One poll may mistake a damaged tail for an append in progress. */
 const POLLS = 3;
 
 /** The delay between attempts, which gives the writer time to finish replacing a folder. */

@@ -274,7 +274,7 @@ describe('the check for changed folds', () => {
     expect(await run(revenue())).toEqual([]);
   });
 
-  it('leaves out batches whose rows are read with other fields', async () => {
+  it('skips batches written before a field of the source table was renamed', async () => {
     const keyLength = (order: Order): number => Object.keys(order).join().length;
     await run(revenue(keyLength), insert(3));
     const Renamed = z.object({ id: z.int(), net: z.number(), salesTax: z.number() });

@@ -91,7 +91,7 @@ describe('a generated id', () => {
     expect(await repeat(again, id!)).toMatchObject({ offset: 1, changes, hasGeneratedId: true });
   });
 
-  it('that a caller sets is remembered after the log has dropped its batch', async () => {
+  it('counts as explicit if the caller passes it, so it deduplicates retries after its batch is dropped', async () => {
     await using store = await open({ keep: { batches: 1 } });
     const id = '0'.repeat(31) + '2';
     expect(await put(store, 'a', 'one', id)).toMatchObject({ offset: 1, id });

@@ -226,7 +226,7 @@ class Sort {
     else this.#insertionSort(from, to);
   }
 
-  /** Scales the numbers to two digits between their minimum and maximum, radix-sorts those, then sorts the ties. */
+  /** Quantizes the numbers to integers of `2 * bits` bits, radix-sorts those in two passes, then sorts the ties. */
   #radixSort(from: number, to: number): void {
     const bits = Math.min(DIGIT_BITS_MAX, 32 - Math.clz32(to - from));
     this.#findBounds(from, to);

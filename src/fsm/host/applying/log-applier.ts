@@ -202,7 +202,8 @@ export class LogApplier {
     const { state, machines, proposals } = this.#parts;
     const { head } = machines.current.fsm.store;
     if (message.offset !== head) return proposals.onApplied(id, undefined);
-    // A node that started before the first activation need not copy the leader's state: no command predates it.
+    // An empty node that started after the cluster activated its first release tries to copy the leader's state.
+    // A node that started earlier has missed no commands.
     const isLate = head === 0 && message.at < this.#startedAt && !proposals.has(id!);
     if (isLate && (await this.#join(message))) return;
     const activate = () => state.activation.apply(message.release, () => applyActivation(this.#parts, entry, message));

@@ -65,7 +65,7 @@ function bySource(targets: readonly Target[]): ReadonlyMap<string, Target> {
   return new Map(targets.map((target) => [target.source, target]));
 }
 
-/** The value of `_key`. */
+/** The value of a mirrored row's `_key` column: its primary key as JSON, or a digest if that is too long. */
 export function keyOf({ primaryKey }: Target, row: Row): string {
   const text = plainToJson(primaryKey.map((field) => row[field]));
   return text.length > KEY_LENGTH_MAX ? digestOfText(text) : text;

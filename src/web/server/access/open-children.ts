@@ -1,7 +1,7 @@
 import type { AnyServeOptions } from '../options.js';
 import type { ReadParts } from '../reads/read-parts.js';
 
-/** Warns about each table that all users can read, but that refers to a table with a restrictive access rule. */
+/** Warns about each table with `read: true` that refers to a table with a restrictive access rule. */
 export function warnOfOpenChildren({ definitions, warn }: ReadParts, { access = {} }: AnyServeOptions): void {
   const isGuarded = (table: string | undefined): boolean => table !== undefined && !isOpen(access[table]!.read);
   for (const { name: table, references } of definitions.values()) {

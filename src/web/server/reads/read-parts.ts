@@ -13,7 +13,7 @@ export interface ReadParts extends ServerParts {
   readonly canLag: boolean;
   /** What a node will serve once its newest release is active. Undefined after the activation, and for non-nodes. */
   readonly next?: { readonly policy: Policy; readonly commands: AnyServeOptions['commands'] };
-  /** Removes from the result of a command what the previous release of a node hides, if results are filtered. */
+  /** With `hideInResults`: strips from a stored command result the fields that the previous release hides. */
   readonly previousFilter?: (command: string, user: User) => (value: unknown) => unknown;
 }
 

@@ -53,7 +53,7 @@ describe('a migration step', () => {
     expect(await migrated(renamed, double, ({ id, cost }) => ({ id, cost: cents(cost) }))).toMatchObject({ cost: 600 });
   });
 
-  it('gets the new names in lists and maps', async () => {
+  it('sees renamed fields under their new names, also inside lists and maps', async () => {
     const { run } = releaseFolder();
     const shape = (name: string) => ({ lines: z.array(z.record(z.string(), z.object({ [name]: amount }))) });
     await run(plans(shape('price')), put('plans', { id: 'p', lines: [{ tea: { price: 3 } }] }));

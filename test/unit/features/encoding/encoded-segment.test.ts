@@ -82,7 +82,7 @@ describe('a segment whose bytes the log has received', () => {
     expectBatches(log, erased);
   });
 
-  it('can be removed, in part or as a whole', () => {
+  it('loses its older batches when the log is truncated, and all its bytes when the log is cleared', () => {
     const log = filledLog();
     log.truncateBefore(1500);
     encodeAll(log);

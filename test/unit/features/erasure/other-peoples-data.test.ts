@@ -74,7 +74,7 @@ describe("an erasure among other people's data", () => {
     ['ada:march', 'gross', false],
     ['march', 'ada', false],
     ['adam:march', 'adam', true],
-  ])('finds the erased value in the payslip %s under %s, and has isComplete: %s', async (id, name, isComplete) => {
+  ])('with the erased salary left in row %s under map key %s, reports isComplete: %s', async (id, name, isComplete) => {
     const store = open();
     store.transact((tx) => tx.slips.insert({ id, pay: { [name]: SALARY } }));
     expect((await store.erase(ADA, PAY)).isComplete).toBe(isComplete);

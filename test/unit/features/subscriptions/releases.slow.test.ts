@@ -46,7 +46,7 @@ it.each(Object.entries({ migrated, defaulted, renamed, widened }))('loads a tabl
   await folder.run(release, gets(COPY));
 });
 
-it('loads only a new table, and empties one that is gone', async () => {
+it('a resumed subscription loads only the rows of an added table, and resets a removed table', async () => {
   const folder = await loadedFolder();
   await folder.run({ tables: { a, b, c: b } }, put('c', { id: 'z' }), gets(COPY, 'reset c', 'rows z', 'loaded c'));
   await folder.run(v1, gets(COPY, 'reset c', 'loaded c'));

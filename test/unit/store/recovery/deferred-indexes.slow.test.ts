@@ -61,7 +61,7 @@ describe('the indexes of a store that was opened from a snapshot', () => {
     again.check();
   });
 
-  it('are left as they are when the store is closed', async () => {
+  it('stop being built in the background when the store is closed', async () => {
     const dir = await savedFolder();
     const catchUp = vi.spyOn(OrderedTree.prototype, 'catchUp').mockReturnValue(undefined);
     const store = await openStore({ tables, log: fileLog({ dir }) });

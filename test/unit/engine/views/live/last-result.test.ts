@@ -69,7 +69,7 @@ describe.each(['development', 'production'] as const)('the last result of a live
   it.each([
     ['a tree with links to its root', (nodes: Node[]) => nodes[0]!],
     ['a chain that is deeper than the stack', (nodes: Node[]) => nodes.at(-1)!],
-  ])('can be %s', (_, parentOf) => {
+  ])('is compared with the next result, even if it is %s', (_, parentOf) => {
     const { store, put } = open();
     let emitted = 0;
     const tree = store.live((db) => {

@@ -100,7 +100,7 @@ describe('a node that gets a snapshot in place of entries', () => {
     expect(errors).toEqual([]);
   });
 
-  it('is not running during the copy, keeps its folder if it is closed, and copies at its next start', async () => {
+  it('stays `starting` while it copies the history, and copies again after a restart interrupts it', async () => {
     const { open, cluster, root, n1, first, errors } = await withMissedEntries();
     const stuck = await open('n3', v1, withoutChunks(cluster.member('n3')));
     await expect.poll(() => existsSync(join(root, 'n3/history.tmp'))).toBe(true);

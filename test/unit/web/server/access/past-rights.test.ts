@@ -105,7 +105,7 @@ describe('a row that hides other rows through a $hasNo rule', () => {
     };
   }
 
-  it('goes on hiding their past after its unique key has changed, or was erased', async () => {
+  it('still hides the history of those rows after its own unique key is changed or erased', async () => {
     const { store, pastOfNote } = lockedDesk('topics');
     store.transact((tx) => tx.topics.update(1, { slug: 'other' }));
     expect(await pastOfNote()).toEqual(NOTHING);
