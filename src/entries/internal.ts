@@ -3,7 +3,6 @@
 export { concatBytes } from '../codecs/bytes/byte-arrays.js';
 export { toHex } from '../codecs/bytes/hex.js';
 export type { CurrentSchema } from '../codecs/evolution/current-schema.js';
-export type { StoreSchema } from '../codecs/schema/store-schema.js';
 export { systemChangesLast, systemTable } from '../codecs/schema/table-roles.js';
 export { dereference, namedShapes } from '../codecs/shapes/named-shapes.js';
 export type { FieldShape } from '../codecs/shapes/shape.js';

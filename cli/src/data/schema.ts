@@ -1,5 +1,5 @@
 import type { ByteCodec } from 'memoir';
-import { dereference, namedShapes, type StoreSchema as HeaderSchema } from 'memoir/internal';
+import { dereference, namedShapes } from 'memoir/internal';
 
 /** The structure of stored values; docs/internals/format.md describes each kind. */
 export type Shape = Parameters<ByteCodec['coder']>[0];
@@ -8,8 +8,17 @@ export type FieldShape = RecordShape['fields'][number];
 
 export type Row = Readonly<Record<string, unknown>>;
 
-export type TableSchema = HeaderSchema['tables'][number];
-export type RowSchema = NonNullable<HeaderSchema['events']>[number];
+export interface RowSchema {
+  readonly name: string;
+  readonly version: number;
+  readonly row: Shape;
+}
+
+export interface TableSchema extends RowSchema {
+  readonly primaryKey: readonly string[];
+  /** Whether the key is a single value, not a list. */
+  readonly bare: boolean;
+}
 
 export interface StoreSchema {
   readonly tables: readonly TableSchema[];
