@@ -54,6 +54,7 @@ const S3_FLAGS = {
   retain: '--retain',
   environment: '--environment',
   newGeneration: '--new-generation',
+  failFast: '--fail-fast',
   generation: '--generation',
   ifEmpty: '--if-empty',
 };
