@@ -98,6 +98,7 @@ const SINCE_0_5: readonly Difference[] = [
 
 /** By version. The first is the default. */
 export const RELEASES: ReadonlyMap<string, PreviousRelease> = new Map([
+  ['0.8', { commit: 'b1932b68', projects: [...PROJECTS, 'webdriver'], differences: [] }],
   ['0.7', { commit: 'aea08c07', projects: [...PROJECTS, 'webdriver'], differences: SINCE_0_7 }],
   ['0.6', { commit: '6a2800aa', projects: [...PROJECTS, 'webdriver'], differences: SINCE_0_6 }],
   ['0.5', { commit: '7e9f0c6d', projects: PROJECTS, differences: SINCE_0_5 }],
