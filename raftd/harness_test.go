@@ -159,6 +159,9 @@ func (p *process) answer(f frame) (reply []byte, err error) {
 		}
 		reply, p.offered = long(1), p.state
 	case kindRead:
+		if p.refusesSnapshots.Load() {
+			return nil, errors.New("halted")
+		}
 		reply, p.offered = []byte(p.offered), ""
 	case kindLeader:
 		p.leader = string(f.data)

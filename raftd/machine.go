@@ -129,9 +129,10 @@ func (m *machine) nextChunk() ([]byte, error) {
 
 // snapshot reads the bytes that Node holds under a handle.
 type snapshot struct {
-	link   *link
-	handle []byte
-	rest   []byte
+	link     *link
+	handle   []byte
+	rest     []byte
+	hasEnded bool
 }
 
 func (s *snapshot) Read(into []byte) (n int, err error) {
@@ -140,6 +141,7 @@ func (s *snapshot) Read(into []byte) (n int, err error) {
 			return 0, err
 		}
 		if len(s.rest) == 0 {
+			s.hasEnded = true
 			return 0, io.EOF
 		}
 	}

@@ -1,7 +1,7 @@
 package main
 
 import (
-	"io"
+	"errors"
 	"strings"
 	"time"
 
@@ -85,7 +85,10 @@ func (n *node) compact(upTo uint64) error {
 
 // replaceState makes all members restore a snapshot. Raft gives it an index above its log and above the given one, and
 // leaves a gap in the log there, so that followers need the snapshot (restoreUserSnapshot in raft.go).
-func (n *node) replaceState(source io.Reader, index uint64, size int64) error {
+//
+// Restore in api.go installs the snapshot, and then appends an empty entry. Both steps can fail with the same errors,
+// such as ErrNotLeader. So the source decides: Raft has installed nothing unless it has read that to its end.
+func (n *node) replaceState(source *snapshot, index uint64, size int64) error {
 	term := n.raft.CurrentTerm()
 	n.snapshotting.Lock()
 	defer n.snapshotting.Unlock()
@@ -93,13 +96,19 @@ func (n *node) replaceState(source io.Reader, index uint64, size int64) error {
 		return failure{refused, err}
 	}
 	meta := &raft.SnapshotMeta{Version: raft.SnapshotVersionMax, Index: index, Size: size}
-	// The error is not classified: ErrNotLeader can also be about the entry that follows the snapshot (Restore in
-	// api.go).
-	return n.whenStable(func() error {
+	err := n.whenStable(func() error {
 		// An erasure must not discard what another leader has committed while this call waited.
 		if n.raft.CurrentTerm() != term {
-			return fail(refused, "the leader has changed")
+			return errors.New("the leader has changed")
 		}
-		return n.raft.Restore(meta, source, 0)
+		err := n.raft.Restore(meta, source, 0)
+		if err != nil && source.hasEnded {
+			return failure{unknown, err} // whenStable does not repeat this
+		}
+		return err
 	})
+	if err != nil && !source.hasEnded {
+		return failure{refused, err}
+	}
+	return err
 }

@@ -1,6 +1,8 @@
 package main
 
 import (
+	"errors"
+	"path/filepath"
 	"testing"
 	"time"
 )
@@ -34,4 +36,45 @@ func TestSpacesSnapshotsByTheSizeOfTheLastOne(t *testing.T) {
 			until(t, "it takes a snapshot", func() bool { return p.snapshots.Load() > before })
 		})
 	}
+}
+
+func isRefusal(err error) bool {
+	known, _ := errors.AsType[failure](err)
+	return known.code == refused
+}
+
+func TestDoesNotRefuseARestoreThatAHandoverFollows(t *testing.T) {
+	t.Parallel()
+	nodes := startCluster(t)
+	a := nodes[0]
+	a.mutex.Lock() // Raft waits for the snapshot's bytes
+	a.offered = "backup"
+	outcome := make(chan error)
+	go func() {
+		_, err := a.ask(kindReplace, long(1), long(100), long(uint64(len("backup"))))
+		outcome <- err
+	}()
+	until(t, "Raft stores the snapshot", func() bool {
+		return len(must(filepath.Glob(filepath.Join(a.node.storage.snapshotsDir, "*.tmp")))) > 0
+	})
+	a.node.raft.LeadershipTransfer() // is queued before the entry that follows the snapshot
+	a.mutex.Unlock()
+	if err := <-outcome; isRefusal(err) {
+		t.Errorf("got the refusal %v", err)
+	}
+	for _, p := range nodes {
+		p.expect(&p.state, "backup")
+	}
+}
+
+func TestRefusesARestoreWhoseSnapshotCannotBeRead(t *testing.T) {
+	t.Parallel()
+	p := startLeader(t, optionsOf(t, 20))
+	must(p.ask(kindPropose, []byte("kept")))
+	p.refusesSnapshots.Store(true)
+	if _, err := p.ask(kindReplace, long(1), long(100), long(1)); !isRefusal(err) {
+		t.Errorf("got %v", err)
+	}
+	must(p.ask(kindPropose, []byte("!")))
+	p.expect(&p.state, "kept!")
 }

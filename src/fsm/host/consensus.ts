@@ -87,6 +87,7 @@ export interface Consensus {
   /**
    * Makes all members `restore` a snapshot, whatever their state is. Only on the leader.
    * @param index later entries must have higher indexes than this
+   * @throws (rejects) an error with the `code` `LogRefused` if no member has installed the snapshot, or ever will
    */
   restore(snapshot: Uint8Array, index: number): Promise<void>;
   /** The node calls this twice a second, for its status and for `onError`. It must not need a leader. */

@@ -31,7 +31,7 @@ export interface NodeEraseMethod<S extends Tables> {
    *
    * @returns the receipt, once every member has replaced its files, and those of its consensus library
    * @throws (rejects) the errors of `store.erase`, `LogRefused` or `WaitAborted` if nothing was erased;
-   *   `OutcomeUnknown` if the leader has changed during the switch, or a member has yet to delete its old files
+   *   `OutcomeUnknown` if no leader confirms the switch, or a member has yet to delete its old files
    */
   erase<N extends keyof S & string>(row: ErasedRow<S, N>, options?: NodeEraseOptions<S, N>): Promise<ErasureReceipt>;
 }

@@ -313,7 +313,8 @@ export interface ClusterNode<
    * streams continue, unless they name what the release lacks. Nothing is converted if the release shares all its
    * definitions but the commands with `previous`, as the same objects.
    * @throws (rejects) `LogRefused` if after 5 s a member lacks the release, or is down; `SchemaIncompatible` if the
-   *   state cannot be converted. The previous release then stays active. `OutcomeUnknown` if the time is up.
+   *   state cannot be converted. The previous release then stays active. `OutcomeUnknown` if the time is up, or
+   *   this node halts meanwhile.
    */
   activate(options?: RequestOptions): Promise<void>;
   /**
@@ -321,6 +322,7 @@ export interface ClusterNode<
    * of the consensus library. Resolves when all have done so. raftd rewrites its log file for this, so that no free
    * page keeps the bytes, and takes no entries meanwhile.
    * @throws (rejects) `WaitAborted`, on timeout, naming the members that are not done. They finish later.
+   *   `OutcomeUnknown` if this node halts meanwhile.
    */
   deleteHistory(before: number, options?: DeleteHistoryOptions): Promise<void>;
   /**
@@ -329,7 +331,7 @@ export interface ClusterNode<
    * @param backup the bytes of a snapshot, or `fileLog({ dir })` for the folder or backup of a node, or of a single
    *   store with the same definitions. The offsets of that store's batches serve as their indexes
    * @throws (rejects) `LogRefused` on another node; `Damaged`; `SchemaIncompatible` if this node lacks its release;
-   *   `OutcomeUnknown` if the leader changes meanwhile
+   *   `OutcomeUnknown` if no leader confirms the restore
    */
   restore(backup: Uint8Array | AsyncIterable<Uint8Array> | LogPlan, options?: NodeRestoreOptions): Promise<void>;
   /** Says that the cluster belongs to the `environment` of this node. Effects then wait for `effects.resume`. */

@@ -35,9 +35,9 @@ export class Bridge {
     if (this.#failure !== undefined) throw this.#failure.error;
   }
 
-  /** Lets raftd read the bytes under a handle, while `use` runs. */
-  async offering(bytes: Uint8Array, use: (handle: Uint8Array) => Promise<unknown>): Promise<void> {
-    const handle = this.#offer([bytes], () => undefined);
+  /** Lets raftd read the pieces under a handle, while `use` runs. */
+  async offering(pieces: Iterable<Uint8Array>, use: (handle: Uint8Array) => Promise<unknown>): Promise<void> {
+    const handle = this.#offer(pieces, () => undefined);
     await use(long(handle)).finally(() => this.#release(handle));
   }
 

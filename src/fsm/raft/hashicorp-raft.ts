@@ -7,6 +7,7 @@ import {
   type Member,
   type PlanWithNote,
 } from '../host/consensus.js';
+import { failureAfter } from '../host/requests/proposals.js';
 import { Bridge } from './bridge.js';
 import { crashFile } from './crash-file.js';
 import { Kind, long, longAt } from './frames.js';
@@ -122,10 +123,20 @@ class RaftNode implements RaftConsensus {
 
   async restore(snapshot: Uint8Array, index: number): Promise<void> {
     const bridge = this.#bridge;
-    await bridge.offering(snapshot, (handle) =>
-      bridge.link.ask(Kind.replace, handle, long(index), long(snapshot.length)),
-    );
-    bridge.checkState();
+    const source = { isRead: false };
+    function* pieces(): Generator<Uint8Array> {
+      yield snapshot;
+      source.isRead = true;
+    }
+    try {
+      await bridge.offering(pieces(), (handle) =>
+        bridge.link.ask(Kind.replace, handle, long(index), long(snapshot.length)),
+      );
+      bridge.checkState();
+    } catch (error) {
+      // The listener's error can be a refusal, and the raftd of memoir 0.8 can refuse a snapshot that it has installed.
+      throw source.isRead ? failureAfter('the snapshot may be installed', error) : error;
+    }
   }
 
   async remove(id: string, options?: RaftRemoveOptions): Promise<void> {

@@ -8,6 +8,7 @@ import {
 } from '../../../store/facade.js';
 import { snapshotOfFolder } from '../../folder/machine-folder.js';
 import { readAll } from '../../replicated-fsm.js';
+import { confirmRestore } from '../history/confirm-restore.js';
 import { recordRestore, UNKNOWN_LINEAGE } from '../history/restore-batch.js';
 import { restoredLineage } from '../history/restored-lineage.js';
 import type { Host } from '../host.js';
@@ -38,7 +39,10 @@ export async function restoreBackup(host: Host, backup: Backup, keepHistory: boo
   const replaced = machines.current.fsm.setup.hosted.release;
   // Do not overwrite the history of a running restore. The leader refuses the second restore below.
   if (!state.isRestoring) state.backup = history && { lineage, offset, history };
-  await host.leading('restore').restore(bytes, index);
+  await host
+    .leading('restore')
+    .restore(bytes, index)
+    .catch((error: unknown) => confirmRestore(host, lineage, error, deadline));
   // A new cluster gets no warning: `since` is 0 there, and the restore is not an attempt to roll back.
   if (replaced.since > 0 && release < replaced.number && host.settings.leader.activation === 'automatic')
     state.report(activatesAgain(release, replaced.number));

@@ -18,6 +18,7 @@ import {
   type ErasureReceipt,
 } from '../../../store/facade.js';
 import { planMachine } from '../../plan-machine.js';
+import { confirmRestore } from '../history/confirm-restore.js';
 import { ERASURE_BATCHES } from '../history/install-snapshot.js';
 import type { Host } from '../host.js';
 import type { Leader } from '../leader/leader.js';
@@ -79,7 +80,10 @@ async function erase(erasure: Erasure): Promise<ErasureReceipt> {
     const { lineage, head: offset } = machines.current.fsm.store;
     try {
       const prepared = await withCopy(erasure, (copy) => prepare(erasure, copy));
-      await leader.restore(prepared.snapshot, prepared.index, { lineage, offset }).catch(explainFailedSwitch);
+      await leader
+        .restore(prepared.snapshot, prepared.index, { lineage, offset })
+        .catch((error: unknown) => confirmRestore(host, erasure.lineage, error, deadline))
+        .catch(explainFailedSwitch);
       return prepared;
     } finally {
       state.erasedCopy = undefined;

@@ -19,6 +19,7 @@ import type {
 } from '../node-types.js';
 import type { NodeRelease } from '../releases/releases.js';
 import { commandEncodings } from '../releases/translate-command.js';
+import { failureAfter } from '../requests/proposals.js';
 import { Deadline, Deadlines, LONG_TIMEOUT_MS } from '../runtime.js';
 import { restoreBackup } from './backup.js';
 import { checkSessionTables, encodeWithId } from './call-with-id.js';
@@ -192,7 +193,10 @@ export class Node {
     const { number } = releases.newest;
     return this.#request({ timeoutMs: LONG_TIMEOUT_MS, ...options }, async (deadline) => {
       await client.activate(number, deadline, options.timeoutMs ?? MEMBERS_MS);
-      if (await state.until(() => state.isSettled && this.#fsm.setup.hosted.release.number >= number, deadline)) return;
+      const isConverted = await state
+        .until(() => state.isSettled && this.#fsm.setup.hosted.release.number >= number, deadline)
+        .catch((error: unknown) => Promise.reject(failureAfter(`release ${number} is active`, error)));
+      if (isConverted) return;
       throw new MemoirError('WaitAborted', `release ${number} is active, but this node has yet to convert its state`);
     });
   }

@@ -1,11 +1,12 @@
 import { MemoirError, show, type Abort } from '../../../core/facade.js';
 import { toJson } from '../envelope.js';
 import type { Host } from '../host.js';
+import { failureAfter } from '../requests/proposals.js';
 import { lastOffsetUpTo, type NodeMachine } from '../state/node-machines.js';
 
 /** Implements `node.deleteHistory`. */
 export async function deleteHistory(host: Host, before: number, waitForSubscribers: boolean, deadline: Abort) {
-  const { state, machines, consensus } = host;
+  const { machines } = host;
   await host.reads.catchUp(deadline);
   const { fsm } = machines.current;
   if (!Number.isSafeInteger(before) || before < 0 || before > fsm.appliedIndex)
@@ -16,6 +17,12 @@ export async function deleteHistory(host: Host, before: number, waitForSubscribe
     refuseDuringRebuild(machines.current);
     return machines.current.release;
   });
+  await whenDeleted(host, before, deadline).catch((error: unknown) =>
+    Promise.reject(failureAfter('the members are deleting the history', error)),
+  );
+}
+
+async function whenDeleted({ state, consensus }: Host, before: number, deadline: Abort): Promise<void> {
   // Ask the consensus library, since the leader's list may lack a member that has just joined.
   const ids = (await consensus.members()).map(({ id }) => id);
   const hasDeleted = (id: string) => (state.members.find((one) => one.id === id)?.deletedBefore ?? 0) >= before;

@@ -123,6 +123,15 @@ export function isRefusal(error: unknown): boolean {
   return codeOf(error) === 'LogRefused';
 }
 
+/**
+ * The error for a failure after a change that is, or may be, committed. It is never `LogRefused`, which would deny that.
+ *
+ * @param what says what has changed
+ */
+export function failureAfter(what: string, cause: unknown): unknown {
+  return isRefusal(cause) ? new MemoirError('OutcomeUnknown', `${what}, but ${messageOf(cause)}`, { cause }) : cause;
+}
+
 function codeOf(error: unknown): unknown {
   return (error as { readonly code?: unknown } | undefined)?.code;
 }

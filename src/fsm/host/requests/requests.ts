@@ -17,7 +17,7 @@ import type { Leader } from '../leader/leader.js';
 import type { Acknowledgement, Report } from '../leader/members.js';
 import { sleep, type Runtime } from '../runtime.js';
 import type { NodeState } from '../state/node-state.js';
-import { isRefusal, noLeader, refused } from './proposals.js';
+import { failureAfter, isRefusal, noLeader, refused } from './proposals.js';
 
 /** Identifies a state of the cluster. An index is only meaningful within its lineage. */
 export interface LogPosition {
@@ -127,19 +127,26 @@ export class LeaderClient {
     const { runtime, state } = this.#parts;
     const end = runtime.elapsed() + retryMs;
     let failure: unknown = refused(NO_ANSWER);
-    let mayHaveArrived = false;
-    while (!deadline.aborted) {
-      const outcome = await this.attempt({ kind: 'activate', release }, deadline);
-      if (outcome?.status === 'fulfilled') return;
-      mayHaveArrived ||= !isRefusal(outcome?.reason);
-      if (outcome === undefined) continue;
-      failure = outcome.reason;
-      if (failure instanceof MemoirError && failure.code === 'SchemaIncompatible') throw failure;
-      if (runtime.elapsed() > end) break;
-      await sleep(runtime, RETRY_MS, deadline);
+    // Counts the requests that were sent and not refused. Each of them can activate the release.
+    let undecided = 0;
+    try {
       state.checkRunning();
+      while (!deadline.aborted) {
+        undecided++;
+        const outcome = await this.attempt({ kind: 'activate', release }, deadline);
+        if (outcome?.status === 'fulfilled') return;
+        if (outcome === undefined) continue;
+        failure = outcome.reason;
+        if (isRefusal(failure)) undecided--;
+        if (failure instanceof MemoirError && failure.code === 'SchemaIncompatible') throw failure;
+        if (runtime.elapsed() > end) break;
+        await sleep(runtime, RETRY_MS, deadline);
+        state.checkRunning();
+      }
+    } catch (error) {
+      throw undecided > 0 ? failureAfter(`release ${release} may have been activated`, error) : error;
     }
-    if (!mayHaveArrived) throw noLeader(`release ${release} was not activated`, failure);
+    if (undecided === 0) throw noLeader(`release ${release} was not activated`, failure);
     const message = `release ${release} may have been activated, or may still be: ${messageOf(failure)}`;
     throw new MemoirError('OutcomeUnknown', `${message}. Check node.status().release before you go back`);
   }

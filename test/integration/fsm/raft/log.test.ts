@@ -257,6 +257,13 @@ describe('restore', () => {
     await until(() => expect(listener.texts).toEqual(['kept', 'later']));
   });
 
+  it('is not refused once raftd has read the snapshot', async () => {
+    const node = await (await raftNodes()).alone();
+    const cause = new MemoirError('LogRefused', 'this node has halted');
+    vi.spyOn(node.listener, 'restore').mockRejectedValue(cause);
+    await expect(node.raft.restore(Buffer.from('[]'), 0)).rejects.toMatchObject({ code: 'OutcomeUnknown', cause });
+  });
+
   it('that the listener rejects stops applying entries, leaves raftd up, and fails the next start', async () => {
     const nodes = await raftNodes();
     const error = new Error('a later release');

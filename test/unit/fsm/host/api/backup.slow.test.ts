@@ -130,7 +130,7 @@ describe.each([false, true])('restore (folders: %s)', (hasFolders) => {
     }
   });
 
-  it('reports an unknown outcome if the leader changes after the restore', async () => {
+  it('succeeds if the leader changes after the restore', async () => {
     const { cluster, openThree } = testCluster({ hasFolders });
     const [n1, n2] = await openThree();
     await n1.run('add', job('a'));
@@ -138,8 +138,24 @@ describe.each([false, true])('restore (folders: %s)', (hasFolders) => {
     await n1.run('add', job('lost'));
     const restore = n1.consensus.restore.bind(n1.consensus);
     n1.consensus.restore = (bytes, index) => restore(bytes, index).then(() => cluster.elect('n2'));
-    await expect(n1.restore(backup)).rejects.toMatchObject({ code: 'OutcomeUnknown' });
+    await n1.restore(backup);
     expect(await idsOf(n2)).toEqual(['a']);
+  });
+
+  it('reports an unknown outcome if this node has installed the backup, but no leader confirms it', async () => {
+    const { cluster, openThree } = testCluster({ hasFolders });
+    const [n1] = await openThree();
+    await n1.run('add', job('a'));
+    const backup = await n1.store.snapshot().toBytes();
+    await n1.run('add', job('lost'));
+    const aborting = new AbortController();
+    const restore = n1.consensus.restore.bind(n1.consensus);
+    n1.consensus.restore = (bytes, index) => restore(bytes, index).then(() => cluster.elect(undefined));
+    const outcome = n1.restore(backup, { signal: aborting.signal }).catch((error: unknown) => error);
+    await expect.poll(() => n1.store.now().jobs.has('lost'), { timeout: 20_000 }).toBe(false);
+    aborting.abort();
+    expect(await outcome).toMatchObject({ code: 'OutcomeUnknown' });
+    cluster.elect('n1');
   });
 
   it('starts a new cluster from the backup of a folder, and activates the next release', async () => {

@@ -238,6 +238,23 @@ it.each([
   await expect.poll(copies, PATIENT).toEqual([]);
 });
 
+it('returns the receipt if the leader changes during a switch that is committed', async () => {
+  const { cluster, nodes, n1, expectErased } = await started();
+  atSwitch(n1, async (restore) => {
+    await restore();
+    cluster.elect('n2');
+    throw new Error('the leadership was lost');
+  });
+  expect(await n1.erase(ADA, NAME)).toMatchObject({ isFound: true });
+  await expectErased(...nodes);
+});
+
+it('reports OutcomeUnknown if the switch fails, and the leader still has the old lineage', async () => {
+  const { n1 } = await started();
+  atSwitch(n1, () => Promise.reject(new Error('no answer')));
+  await expect(n1.erase(ADA)).rejects.toMatchObject(failure('OutcomeUnknown', 'may have been erased: no answer'));
+});
+
 it('reports OutcomeUnknown if a member stops midway; that member finishes the erasure on restart', async () => {
   const { n1, n2, n3, open, root, errors, expectErased } = await started();
   const aborting = new AbortController();
