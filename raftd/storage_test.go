@@ -53,6 +53,24 @@ func TestReadsNoDeletedEntryFromTheCache(t *testing.T) {
 	}
 }
 
+func TestCachesALargeEntryWhileItIsTheLastOne(t *testing.T) {
+	s := must(openStorage(optionsOf(t, 100), hclog.NewNullLogger()))
+	defer s.store.Close()
+	large := make([]byte, cachedBytesMax+1)
+	isCached := func(index uint64) bool {
+		var entry raft.Log
+		check(s.GetLog(index, &entry))
+		return &entry.Data[0] == &large[0] // the file would return a copy
+	}
+	check(s.StoreLogs([]*raft.Log{{Index: 1}, {Index: 2, Data: large}}))
+	if check(s.DeleteRange(1, 1)); !isCached(2) {
+		t.Error("the last entry is read from the file")
+	}
+	if check(s.StoreLog(&raft.Log{Index: 3})); isCached(2) {
+		t.Error("an earlier large entry stays in memory")
+	}
+}
+
 func TestDeletesUnfinishedSnapshots(t *testing.T) {
 	o := optionsOf(t, 100)
 	unfinished := filepath.Join(o.Dir, "snapshots", "2-7-1.tmp")
