@@ -1,12 +1,13 @@
 import type { AnyBody, AnyTransactOptions } from '../txn/transaction-runner.js';
+import type { HeadConfirmation } from '../txn/commit/log-sharing.js';
 import type { BatchSequence } from '../log/batch-sequence.js';
 
 /** How a store commits: in memory at once, or to a log outside the process. */
 export interface StoreWriter {
   /** True if `transact` returns a promise. */
   readonly isAsync?: boolean;
-  /** True while there are calls of `transact` whose bodies may have yet to run. */
-  readonly hasQueuedCalls?: boolean;
+  /** True if the next transaction may see batches that are not pending yet: of queued calls, or of other processes. */
+  readonly mayBeBehind?: boolean;
   /** @throws `StoreClosed`; `LogRefused` if the log has failed; `PendingFull` */
   checkWritable(): void;
   /** Runs a transaction. Returns a promise if the log is outside the process. */
@@ -16,6 +17,8 @@ export interface StoreWriter {
    * appended first.
    */
   transactOnce(body: AnyBody, options: AnyTransactOptions): unknown;
+  /** Call it when a transaction that uses `transactOnce` begins. Undefined unless the log has many writers. */
+  beginCall?(): HeadConfirmation | undefined;
   /** @throws `OptionInvalid` if a sequence number is final only once its batch is in the log */
   checkSequences?(): void;
   /**

@@ -107,6 +107,7 @@ export interface ErrorFields {
     | 'RebuildFailed'
     | 'ProjectionDiffers'
     | 'LogRewound'
+    | 'HeadUnconfirmed'
     | 'MirrorFailed'
     | 'EventsLost'
     | 'StoreFailed'

@@ -62,6 +62,7 @@ export {
   IS_ASYNC,
   OLD_EVENTS,
   PAST,
+  REQUIRE_CONFIRMATION,
   SETUP,
   STORED_LAST_BATCH,
   type Histograms,

@@ -33,6 +33,7 @@ export const HISTOGRAMS = Symbol.for('memoir.histograms');
 export const IS_ASYNC = Symbol.for('memoir.isAsync');
 export const OLD_EVENTS = Symbol.for('memoir.oldEvents');
 export const PAST = Symbol.for('memoir.past');
+export const REQUIRE_CONFIRMATION = Symbol.for('memoir.requireConfirmation');
 export const SETUP = Symbol.for('memoir.setup');
 export const STORED_LAST_BATCH = Symbol.for('memoir.storedLastBatch');
 
@@ -74,7 +75,17 @@ export interface LoggedInternals {
   [CONSUMER_ADMIN](): ConsumerAdmin;
 }
 
+/** The internals of the stores on a shared log. Absent up to version 0.8. */
+export interface SharedInternals {
+  /**
+   * If the head of the log cannot be confirmed, transactions with this body reject with `LogRefused` instead of their own
+   * error. Returns false if the log has one writer, which confirms nothing.
+   */
+  [REQUIRE_CONFIRMATION](body: (tx: never) => unknown): boolean;
+}
+
 export type StoreInternals = LoggedInternals &
+  SharedInternals &
   ReaderInternals &
   WriterInternals &
   MachineInternals &

@@ -132,7 +132,7 @@ export class WritableStore<S extends Tables, E extends Events, IsAsync extends b
 
   [WRITTEN_BATCHES](): WrittenBatches {
     const { retained: log, committer } = this.#parts;
-    return { log, committer, hasQueuedCalls: () => this.#writer.hasQueuedCalls === true };
+    return { log, committer, hasQueuedCalls: () => this.#writer.mayBeBehind === true };
   }
 
   [COMMAND_STACKS](names: CommandNames): CommandStacks {

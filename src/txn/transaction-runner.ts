@@ -77,9 +77,9 @@ export type AnyBody = (tx: PublicTransaction) => unknown;
 export class TransactionRunner {
   readonly hooks = new TransactionHooks<OpenTransaction>();
   readonly clock: TransactionClock;
+  readonly unrecordedIds: UnrecordedIds;
   readonly #parts: TransactionRunnerParts;
   readonly #expectations: ExpectationParts;
-  readonly #unrecorded: UnrecordedIds;
   #running = false;
   /** Keeps the last `tx` alive, so that V8 does not discard its hidden class. See `retainHiddenClass`. */
   lastFacade: PublicTransaction | undefined;
@@ -87,7 +87,7 @@ export class TransactionRunner {
   constructor(parts: TransactionRunnerParts) {
     this.#parts = parts;
     this.clock = new TransactionClock(parts);
-    this.#unrecorded = new UnrecordedIds(parts, parts.engine.warn);
+    this.unrecordedIds = new UnrecordedIds(parts, parts.engine.warn);
     const { committer, trackReads, changedKeys } = parts;
     this.#expectations = {
       log: parts.retained,
@@ -137,12 +137,12 @@ export class TransactionRunner {
     );
     const watchedId = options.evenEmpty === undefined ? given.id : undefined;
     if (batch === undefined) {
-      if (watchedId !== undefined) this.#unrecorded.add(watchedId);
+      if (watchedId !== undefined) this.unrecordedIds.add(watchedId);
       return { appended: false, offset: committer.head, changes: [], events: [], result };
     }
 
     this.#commit(batch, bytes);
-    if (watchedId !== undefined) this.#unrecorded.warnIfKnown(watchedId, batch.offset);
+    if (watchedId !== undefined) this.unrecordedIds.warnIfKnown(watchedId, batch.offset);
     if (left !== undefined) warnOfCommittedLeft(engine.warn, batch.offset, left.command);
     const appended = resultOf(batch, result, this.#parts.development);
     this.#parts.deliverWarnings();

@@ -57,6 +57,8 @@ export class OpenTransaction implements WriteContext {
   housekeeping: { readonly writes: number; readonly bytes: number } | undefined;
   /** Set if the body, or the command that it runs, has written and returned a Left. */
   leftReturnedBy: { readonly command?: string } | undefined;
+  /** Set if memoir's own code has taken this object from the `tx` of a body, and so may have read any state. */
+  isUnwrapped = false;
   #abortReason: MemoirError | undefined;
   readonly #sequences: ReadonlyMap<string, number>;
   readonly #hooks: TransactionStart['hooks'];
@@ -150,6 +152,12 @@ export class OpenTransaction implements WriteContext {
     return this.reader(name);
   }
 
+  /** False if the body has used no table, stream or sequence, so that its outcome is the same in every state. */
+  get hasUsedState(): boolean {
+    const used = this.#writer ?? this.#readers ?? this.batchEvents ?? this.changedSequences;
+    return used !== undefined || this.isUnwrapped;
+  }
+
   /** True if the body has written to a table. */
   hasWritten(table: string): boolean {
     return this.engine.hasWritten(table, this.housekeeping?.writes ?? 0);
@@ -225,7 +233,12 @@ export class PublicTransaction {
 
   /** The `OpenTransaction` behind the `tx` of a body. */
   static openOf(tx: PublicTransaction): OpenTransaction {
+    tx.#tx.isUnwrapped = true;
     return tx.#tx;
+  }
+
+  static hasUsedState(tx: PublicTransaction): boolean {
+    return tx.#tx.hasUsedState;
   }
 
   [INSPECT](): object {

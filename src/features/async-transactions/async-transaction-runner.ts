@@ -1,12 +1,15 @@
 import type { ScannedStream } from '../../log/archive.js';
 import { MemoirError, show } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
+import { ignoreRejection } from '../../platform/async/promises.js';
 import { TimeSlice } from '../../platform/scheduling/time-slices.js';
 import { backoffMs, type Backoff } from '../../platform/scheduling/backoff.js';
 import { LogMoved } from '../../log/blocks/block.js';
 import type { Position } from '../../log/position.js';
 import type { ErasuresSince } from '../../log/erasures.js';
 import type { StoreWriter } from '../../core/store-writer.js';
+import type { HeadConfirmation } from '../../txn/commit/log-sharing.js';
+import type { BatchLabels } from '../../txn/transaction-runner.js';
 import type { OpenTransaction, PublicTransaction } from '../../txn/transaction.js';
 import type { PastStateParts } from '../past-states/past-states-feature.js';
 import { SlicedRead } from '../past-states/sliced-read.js';
@@ -15,6 +18,7 @@ import { resolveOptions, type AsyncOptions } from './async-options.js';
 import { erasedReads } from './erased-reads.js';
 import { OpenAsyncTransaction, type OpenAsyncParts } from './open-async-transaction.js';
 import { abortedError, OpenTransactions } from './open-transactions.js';
+import type { ReadCheck } from './read-check.js';
 import type { ReadConflict } from './read-conflict.js';
 
 export type AsyncTransactionParts = OpenAsyncParts & PastStateParts;
@@ -30,6 +34,8 @@ interface Call {
   /** The erasures since the call began. The call's `meta` must not reintroduce the erased values. */
   readonly erased: ErasuresSince;
   readonly scanned: Map<string, ScannedStream>;
+  /** Undefined unless the log has many writers. */
+  readonly confirmation: HeadConfirmation | undefined;
 }
 
 type Outcome = { readonly conflict: ReadConflict } | { readonly conflict?: undefined; readonly committed: unknown };
@@ -44,6 +50,9 @@ const CHECK_SLICE_MS = 5;
  * Runs async transaction bodies with optimistic concurrency control. A body reads the state as of its start, and its
  * writes are buffered. Afterwards, its reads are checked against the batches committed meanwhile. If none conflicts, a
  * synchronous transaction applies the writes; otherwise, the body runs again.
+ *
+ * With many writers, an outcome without a batch first waits until the head of the log is confirmed. The reads are then
+ * checked again, so the body runs again only if the missing batches have changed what it read.
  */
 export class AsyncTransactionRunner {
   readonly #parts: AsyncTransactionParts;
@@ -61,7 +70,15 @@ export class AsyncTransactionRunner {
     if (typeof body !== 'function')
       throw new MemoirError('OptionInvalid', `the body of a transaction must be a function, got ${show(body)}`);
     const options = resolveOptions(given, this.#parts.settings.pinnedBytesMax);
-    const call: Call = { body, options, taken: 0, erased: this.#parts.erasures.fromNow(), scanned: new Map() };
+    const erased = this.#parts.erasures.fromNow();
+    const call: Call = {
+      body,
+      options,
+      taken: 0,
+      erased,
+      scanned: new Map(),
+      confirmation: this.#writer.beginCall?.(),
+    };
     const { times, firstMs } = options.retry;
     for (let runs = 1; ; runs++) {
       const outcome = await this.#attemptWithOldEvents(call);
@@ -90,60 +107,123 @@ export class AsyncTransactionRunner {
 
   /** Runs the body once, and commits what it has written unless something that it has read has changed. */
   async #attempt(call: Call): Promise<Outcome> {
-    const { transactions, committer, classes, expirer } = this.#parts;
-    const { signal, commit } = call.options;
+    const { transactions } = this.#parts;
+    const { confirmation, options } = call;
+    const { signal, commit } = options;
     this.#writer.checkWritable();
     if (signal?.aborted === true) throw abortedError(signal);
     // Validate `at` first, so that an invalid time does not expire any rows.
     if (commit.at !== undefined) transactions.prepare({ ...commit, expect: undefined });
     this.#deleteExpired(call);
-    const options = { ...commit, expect: afterOwnBatches(commit.expect, call.taken) };
-    const { id, meta, isRepeated } = transactions.prepare(options);
-    if (isRepeated) return { committed: this.#writer.transactOnce(() => undefined, { id }) };
+    let labels: BatchLabels & { readonly isRepeated: boolean };
+    try {
+      labels = transactions.prepare({ ...commit, expect: afterOwnBatches(commit.expect, call.taken) });
+    } catch (error) {
+      if (commit.expect === undefined || confirmation === undefined || confirmation.isDone) throw error;
+      await confirmation.request();
+      if (confirmation.failure !== undefined) throw error;
+      return this.#attempt(call);
+    }
+    return labels.isRepeated ? this.#repeated(labels) : this.#runBody(call, labels);
+  }
 
+  #repeated({ id }: BatchLabels): Outcome {
+    return { committed: this.#writer.transactOnce(() => undefined, { id }) };
+  }
+
+  async #runBody(call: Call, labels: BatchLabels): Promise<Outcome> {
+    const { committer, classes } = this.#parts;
     const tx = new OpenAsyncTransaction({
       parts: this.#parts,
-      id,
-      meta,
+      id: labels.id,
+      meta: labels.meta,
       at: call.options.at,
       scanned: call.scanned,
       takeId: (...given) => this.#takeId(call, ...given),
     });
+    const received = call.confirmation?.isDone === false ? this.#receivedBatches() : undefined;
     const stopWatching = this.#open.add(tx, call.options);
     try {
       const result = await tx.run(() => call.body(new (classes.subclassOf(AsyncFacade))(tx)));
-      const check = tx.check();
-      const slice = new TimeSlice(platform, { ms: CHECK_SLICE_MS });
-      let conflict: ReadConflict | undefined;
-      while (tx.failure === undefined && conflict === undefined && !check.isDone) {
-        conflict = check.step();
-        if (slice.isDue()) await slice.pause();
-      }
-      // From here to the commit there is no `await`, so that no other transaction can run.
-      this.#deleteExpired(call);
-      if (tx.failure !== undefined) throw tx.failure;
-      while (conflict === undefined && !check.isDone) conflict = check.step();
-      conflict ??= check.last() ?? erasedReads(this.#parts, tx);
-      if (conflict !== undefined) return { conflict };
-      // Check the reads for expired rows that could not be deleted: no batch reveals that they have expired.
-      const guard = expirer.guard(Infinity);
-      if (guard !== undefined) for (const { index, interval } of tx.readSet.reads()) guard.add(index, interval);
-      const expect = afterOwnBatches(commit.expect, call.taken);
-      const repeat = (target: PublicTransaction): unknown => {
-        tx.repeat(target);
-        return result;
-      };
-      const last = { ...commit, id, meta: call.erased().reduce((left, one) => one.meta(left), meta), expect };
-      return { committed: expirer.pauseDuring(() => this.#writer.transactOnce(repeat, last)) };
+      return await this.#commit(call, tx, labels, result);
     } catch (error) {
       if (tx.conflict !== undefined) return { conflict: tx.conflict };
+      if (error === tx.failure) throw error;
+      const newer = received === undefined ? undefined : await this.#replaceStaleError(call, tx, received);
+      if (newer !== undefined) return newer;
       // As with `transact`, the caller gets an error once the batches that the body may have read are in the log.
-      if (error !== tx.failure) await committer.waitForPending(false);
+      await committer.waitForPending(false);
       throw error;
     } finally {
       stopWatching();
       tx.end();
     }
+  }
+
+  async #commit(call: Call, tx: OpenAsyncTransaction, labels: BatchLabels, result: unknown): Promise<Outcome> {
+    const { transactions, committer, expirer } = this.#parts;
+    const { commit } = call.options;
+    const check = tx.check();
+    const slice = new TimeSlice(platform, { ms: CHECK_SLICE_MS });
+    let conflict: ReadConflict | undefined;
+    while (tx.failure === undefined && conflict === undefined && !check.isDone) {
+      conflict = check.step();
+      if (slice.isDue()) await slice.pause();
+    }
+    // From here to the commit there is no `await`, so that no other transaction can run.
+    this.#deleteExpired(call);
+    if (tx.failure !== undefined) throw tx.failure;
+    conflict ??= this.#finishCheck(tx, check);
+    if (conflict !== undefined) return { conflict };
+    // Check the reads for expired rows that could not be deleted: no batch reveals that they have expired.
+    const guard = expirer.guard(Infinity);
+    if (guard !== undefined) for (const { index, interval } of tx.readSet.reads()) guard.add(index, interval);
+    const repeat = (target: PublicTransaction): unknown => {
+      tx.repeat(target);
+      return result;
+    };
+    const meta = call.erased().reduce((left, one) => one.meta(left), labels.meta);
+    const last = { ...commit, id: labels.id, meta, expect: afterOwnBatches(commit.expect, call.taken) };
+    const { head } = committer;
+    const committed = expirer.pauseDuring(() => this.#writer.transactOnce(repeat, last));
+    const { confirmation } = call;
+    if (confirmation?.isDone !== false || committer.head > head || !dependsOnState(call, tx)) return { committed };
+
+    const unconfirmed = committed as Promise<unknown>;
+    ignoreRejection(unconfirmed);
+    await tx.run(() => confirmation.request());
+    const { failure } = confirmation;
+    if (failure !== undefined) return { committed: unconfirmed.then(() => Promise.reject(failure)) };
+    transactions.unrecordedIds.forget(labels.id);
+    return this.#commit(call, tx, labels, result);
+  }
+
+  #finishCheck(tx: OpenAsyncTransaction, check: ReadCheck): ReadConflict | undefined {
+    let conflict: ReadConflict | undefined;
+    while (conflict === undefined && !check.isDone) conflict = check.step();
+    return conflict ?? check.last() ?? erasedReads(this.#parts, tx);
+  }
+
+  /**
+   * Confirms the head after a body has thrown. Returns undefined if its error stands.
+   *
+   * @param received the result of `#receivedBatches` when the body began
+   */
+  async #replaceStaleError(call: Call, tx: OpenAsyncTransaction, received: number): Promise<Outcome | undefined> {
+    if (!dependsOnState(call, tx)) return undefined;
+    await call.confirmation!.request();
+    if (tx.conflict !== undefined) return { conflict: tx.conflict };
+    if (tx.failure !== undefined || this.#receivedBatches() === received) return undefined;
+    const labels = this.#parts.transactions.prepare(call.options.commit);
+    if (labels.isRepeated) return this.#repeated(labels);
+    const conflict = this.#finishCheck(tx, tx.check());
+    return conflict && { conflict };
+  }
+
+  /** A count that changes whenever a batch of another process is applied. */
+  #receivedBatches(): number {
+    const { log, committer } = this.#parts;
+    return log.head - committer.counts.batches;
   }
 
   #deleteExpired({ options }: Call): void {
@@ -165,6 +245,10 @@ export class AsyncTransactionRunner {
     call.taken++;
     return id;
   }
+}
+
+function dependsOnState({ options: { commit } }: Call, tx: OpenAsyncTransaction): boolean {
+  return tx.hasUsedState || commit.id !== undefined || commit.expect !== undefined;
 }
 
 /**

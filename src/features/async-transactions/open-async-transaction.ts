@@ -100,6 +100,11 @@ export class OpenAsyncTransaction implements AsyncTableContext, AsyncTransaction
     ignoreRejection(this.#failed);
   }
 
+  /** As in `OpenTransaction`. */
+  get hasUsedState(): boolean {
+    return this.#tables.size > 0 || this.#own !== undefined;
+  }
+
   snapshotVersion(): number {
     return this.version;
   }

@@ -13,7 +13,7 @@ import { WeakMembers } from '../../platform/collections/weak-members.js';
 export interface WrittenBatches {
   readonly log: RetainedLog;
   readonly committer: Committer;
-  /** As in `StoreWriter`. */
+  /** `mayBeBehind` of `StoreWriter`. The name stays, since other copies of memoir use it. */
   readonly hasQueuedCalls: () => boolean;
 }
 

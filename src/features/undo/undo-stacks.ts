@@ -89,7 +89,7 @@ class EmptyStack extends Error {}
 class LoggedStacks {
   readonly #store: UndoableStore;
   readonly #stacks: ActorStacks;
-  readonly #hasQueuedCalls: () => boolean;
+  readonly #mayBeBehind: () => boolean;
 
   constructor(store: UndoableStore, from: number) {
     this.#store = store;
@@ -98,7 +98,7 @@ class LoggedStacks {
     // Without a start, the stacks reach as far back as `keep`: reading a whole folder could take minutes.
     const floor = (start: number): number => (start > 0 ? log.floor : log.windowFloor);
     this.#stacks = new ActorStacks(written, from, { floor, moveOf });
-    this.#hasQueuedCalls = written.hasQueuedCalls;
+    this.#mayBeBehind = written.hasQueuedCalls;
   }
 
   undoable(actor: string): readonly number[] {
@@ -118,7 +118,7 @@ class LoggedStacks {
   }
 
   #undoNewest(stack: keyof Stacks, actor: string, options: UndoOptions<Tables> = {}): unknown {
-    if (this.#stacksOf(actor)[stack].length === 0 && !this.#hasQueuedCalls()) return undefined;
+    if (this.#stacksOf(actor)[stack].length === 0 && !this.#mayBeBehind()) return undefined;
     const newest = new ChosenBatch(() => {
       const offset = this.#stacksOf(actor)[stack].at(-1);
       if (offset === undefined) throw new EmptyStack();

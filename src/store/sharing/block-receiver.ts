@@ -350,7 +350,6 @@ export class BlockReceiver {
     const { log, parts } = this.#parts;
     const isBehind = (): boolean => log.isOutdated || log.newest!.index < index || parts.log.head < log.head;
     while (this.reloads === reloads && isBehind()) {
-      parts.streams.checkOpen();
       this.checkReceiving();
       await this.nextProgress();
     }

@@ -7,8 +7,9 @@ import type { FiredTimers } from '../../features/timers/timer-types.js';
 import { isRange } from '../../features/undo/undo-range.js';
 import type { UndoRange } from '../../features/undo/undo-types.js';
 import type { Position } from '../../log/position.js';
-import type { AnyTransactOptions } from '../../txn/transaction-runner.js';
+import type { AnyBody, AnyTransactOptions } from '../../txn/transaction-runner.js';
 import type { Appended, Body } from '../../txn/transaction-types.js';
+import { REQUIRE_CONFIRMATION, type SharedInternals } from '../internals.js';
 import { LoggedStore, type LoggedStoreParts } from '../logged-store.js';
 import { STORE_PARTS } from '../store-reader.js';
 import type { SharedStore, WriterInfo } from '../types/shared-store.js';
@@ -23,7 +24,7 @@ export interface SharedStoreParts extends LoggedStoreParts {
 /** A durable store whose log several processes share. */
 export class SharedLogStore<S extends Tables, E extends Events>
   extends LoggedStore<S, E, true>
-  implements SharedStore<S, E>
+  implements SharedStore<S, E>, SharedInternals
 {
   readonly #parts: SharedStoreParts;
 
@@ -34,6 +35,10 @@ export class SharedLogStore<S extends Tables, E extends Events>
 
   override [STORE_PARTS](): Pick<SharedStoreParts, 'parts' | 'effects' | 'election'> {
     return { ...super[STORE_PARTS](), election: this.#parts.election };
+  }
+
+  [REQUIRE_CONFIRMATION](body: (tx: never) => unknown): boolean {
+    return this.#parts.writer.requireConfirmation(body as AnyBody);
   }
 
   get role(): WriterInfo['role'] {

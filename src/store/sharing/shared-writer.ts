@@ -5,15 +5,19 @@ import { SerialQueue } from '../../platform/async/serial-queue.js';
 import { settlesWithin } from '../../platform/async/settles-within.js';
 import type { VerifiedSnapshot } from '../../features/snapshots/verified-snapshot.js';
 import type { AnyBody, AnyTransactOptions } from '../../txn/transaction-runner.js';
+import type { HeadConfirmation } from '../../txn/commit/log-sharing.js';
+import { PublicTransaction } from '../../txn/transaction.js';
 import type { ErasureLog } from '../../features/erasure/storage/erasure-log.js';
 import { rebuildOrDefer } from '../rebuilds/rebuild-or-defer.js';
 import type { RestoreOptions } from '../types/options.js';
 import { missingUpgrades } from '../../features/upgrades/pending-upgrades.js';
 import { runUpgrades } from '../../features/upgrades/run-upgrades.js';
-import type { DurableWriter } from '../writers/durable-writer.js';
+import type { DurableWriter, StaleReadCheck } from '../writers/durable-writer.js';
 import type { FullWriter } from '../writers/full-writer.js';
 import { LOSSES_MIN, type AppendTurns } from './append-turns.js';
 import { BlockReceiver, type BlockReceiverParts } from './block-receiver.js';
+import { CallOrder } from './call-order.js';
+import { HeadConfirmer } from './head-confirmer.js';
 import { sharedErasureLog } from './shared-erasure.js';
 import { recordRelease } from '../../features/encoding/log-history.js';
 import type { BatchSequence } from '../../log/batch-sequence.js';
@@ -25,12 +29,16 @@ export interface SharedWriterParts extends BlockReceiverParts {
 
 /**
  * Commits to a log that other processes write to, too. Transactions that were not in the log yet when another process
- * appended are reverted, and run again on the new state.
+ * appended are reverted, and run again on the new state. So do transactions without a batch that have read an old state.
  */
 export class SharedWriter implements FullWriter {
   readonly isAsync = true;
   readonly #parts: SharedWriterParts;
   readonly #receiver: BlockReceiver;
+  readonly #confirmer: HeadConfirmer;
+  readonly #order: CallOrder;
+  /** The bodies whose errors must be confirmed: see `requireConfirmation`. */
+  readonly #strictBodies = new WeakSet<AnyBody>();
   /** Calls that have not ended. */
   readonly #calls = new Set<Promise<unknown>>();
   #following: Promise<void> = Promise.resolve();
@@ -45,13 +53,21 @@ export class SharedWriter implements FullWriter {
   constructor(shared: SharedWriterParts) {
     this.#parts = shared;
     this.#receiver = new BlockReceiver(shared, () => this.#calls.size > 0);
-    const { queue, log } = shared;
+    const { queue, log, plan, turns } = shared;
+    this.#confirmer = new HeadConfirmer({ queue, sync: () => this.#catchUp(), timeoutMs: plan.timeoutMs });
+    this.#order = new CallOrder({
+      queue,
+      whenResumed: () => this.#receiver.whenResumed(),
+      whenReady: () => turns.ready().then(() => this.#exclusiveCall),
+    });
     const { onAppended } = queue;
     log.onAccepted = (block) => {
-      shared.turns.record(block);
+      turns.record(block);
       this.#receiver.notifyProgress();
     };
+    queue.onAppending = () => this.#confirmer.onAppendBegun();
     queue.onAppended = (batches, bytes) => {
+      this.#confirmer.onAppendSucceeded();
       onAppended(batches, bytes);
       this.#receiver.notifyProgress();
     };
@@ -111,8 +127,12 @@ export class SharedWriter implements FullWriter {
     await this.#untilAppended(() => queue.runExclusive(() => recordRelease(log, parts.written().schema)));
   }
 
-  get hasQueuedCalls(): boolean {
-    return this.#calls.size > 0;
+  get mayBeBehind(): boolean {
+    return this.#calls.size > 0 || this.#hasManyWriters;
+  }
+
+  get #hasManyWriters(): boolean {
+    return this.#parts.log.writer === ANY_PROCESS;
   }
 
   get erasureLog(): ErasureLog | undefined {
@@ -130,18 +150,33 @@ export class SharedWriter implements FullWriter {
   }
 
   checkSequences(): void {
-    if (this.#parts.log.writer !== ANY_PROCESS) return;
+    if (!this.#hasManyWriters) return;
     const message =
       'nextId cannot be used in transactAsync while other processes write, too: take the number in a `transact`';
     throw new MemoirError('OptionInvalid', message, { path: 'writers' });
   }
 
+  beginCall(): HeadConfirmation | undefined {
+    return this.#hasManyWriters ? this.#confirmer.beginCall() : undefined;
+  }
+
+  /** See `SharedInternals`. */
+  requireConfirmation(body: AnyBody): boolean {
+    this.#strictBodies.add(body);
+    return this.#hasManyWriters;
+  }
+
   async transact(body: AnyBody, options: AnyTransactOptions): Promise<unknown> {
-    const { parts, writer } = this.#parts;
+    const { parts } = this.#parts;
     const start = platform.elapsed();
     try {
       parts.streams.checkOpen();
-      const value = await this.#repeat(() => writer.transactPending(body, options));
+      const confirmation = this.beginCall();
+      let attempts = 0;
+      const value = await this.#repeat(() => {
+        if (attempts++ > 0) parts.transactions.unrecordedIds.forget(options.id);
+        return this.#attempt(body, options, confirmation);
+      });
       parts.writes.durations.record(platform.elapsed() - start);
       return value;
     } catch (error) {
@@ -150,6 +185,22 @@ export class SharedWriter implements FullWriter {
       if (error instanceof MemoirError && error.code === 'LogRefused') await platform.pause();
       throw error;
     }
+  }
+
+  #attempt(body: AnyBody, options: AnyTransactOptions, confirmation: HeadConfirmation | undefined): Promise<unknown> {
+    const { parts, writer } = this.#parts;
+    if (confirmation === undefined || confirmation.isDone) return writer.transactPending(body, options);
+    const earlierTx = parts.transactions.lastFacade;
+    const request: StaleReadCheck['request'] = () => {
+      const tx = parts.transactions.lastFacade;
+      // If the body has not run, a check of the options has failed, and that may depend on the state.
+      const hasRun = tx !== undefined && tx !== earlierTx;
+      if (hasRun && !PublicTransaction.hasUsedState(tx) && (options.id ?? options.expect) === undefined)
+        return undefined;
+      void confirmation.request();
+      return confirmation;
+    };
+    return writer.transactPending(body, options, { request, keepsError: !this.#strictBodies.has(body) });
   }
 
   async transactOnce(body: AnyBody, options: AnyTransactOptions): Promise<unknown> {
@@ -181,11 +232,16 @@ export class SharedWriter implements FullWriter {
   /** Resolves when every batch has been applied that any process had appended before the call. */
   async sync(): Promise<void> {
     this.#parts.parts.streams.checkOpen();
+    await this.#catchUp();
+  }
+
+  /** Also runs while the store closes, which waits for the calls that need it. */
+  async #catchUp(): Promise<void> {
     const { reloads } = this.#receiver;
     const last = await this.#parts.log.lastIndex();
     if (last !== undefined) {
       await this.#receiver.waitFor(last, reloads);
-      return this.#receiver.reloads === reloads ? undefined : this.sync();
+      return this.#receiver.reloads === reloads ? undefined : this.#catchUp();
     }
     // All calls that were made before a marker is appended can wait for the same one.
     this.#nextMarker ??= this.#markers.run(() => {
@@ -206,8 +262,10 @@ export class SharedWriter implements FullWriter {
         return;
       } catch (error) {
         // Whether the empty block was stored does not matter to callers.
-        this.#parts.parts.streams.checkOpen();
-        if (!(error instanceof LogMoved)) throw error;
+        if (!(error instanceof LogMoved)) {
+          this.#parts.parts.streams.checkOpen();
+          throw error;
+        }
         await this.#receiver.waitFor(next, reloads);
       }
     }
@@ -258,10 +316,10 @@ export class SharedWriter implements FullWriter {
   async #repeatAlone<A>(attempt: () => Promise<A>): Promise<A> {
     // Refuse new calls once `close` has begun, because it would not wait for them.
     if (this.#closed !== undefined) throw new MemoirError('StoreClosed', 'the store is closed');
-    const { queue, turns, log } = this.#parts;
+    const { queue, turns } = this.#parts;
     let lastAttemptMs: number | undefined;
     const call = this.#repeat(async () => {
-      if (lastAttemptMs !== undefined && log.writer === ANY_PROCESS) await turns.reserve(lastAttemptMs);
+      if (lastAttemptMs !== undefined && this.#hasManyWriters) await turns.reserve(lastAttemptMs);
       await queue.waitForPending(false);
       const start = platform.elapsed();
       return attempt().finally(() => (lastAttemptMs = platform.elapsed() - start));
@@ -275,19 +333,26 @@ export class SharedWriter implements FullWriter {
 
   async #retryConflicts<A>(attempt: () => Promise<A>, isAlone = false): Promise<A> {
     const { turns, log } = this.#parts;
-    for (let attempts = 1; ; attempts++) {
-      if (log.writer === ANY_PROCESS) await turns.ready();
-      const { epoch } = log;
-      if (this.#exclusiveCall !== undefined && !isAlone) await this.#exclusiveCall;
+    const place = this.#order.nextPlace();
+    let { epoch } = log;
+    for (let conflicts = 0; ; conflicts++) {
+      if (this.#hasManyWriters && !isAlone) {
+        if (conflicts >= LOSSES_MIN) turns.ask();
+        do await this.#order.wait(place);
+        while (this.#order.isBlocked);
+      } else {
+        if (conflicts > 0) await this.#receiver.whenResumed();
+        if (this.#hasManyWriters) await turns.ready();
+        else if (this.#exclusiveCall !== undefined && !isAlone) await this.#exclusiveCall;
+      }
+      if (conflicts > 0 && (log.epoch !== epoch || log.isOutdated)) throw rewoundRefusal();
+      ({ epoch } = log);
       this.#receiver.checkReceiving();
       try {
         return await attempt();
       } catch (error) {
         if (!(error instanceof LogMoved)) throw error;
       }
-      if (log.writer === ANY_PROCESS && !isAlone && attempts >= LOSSES_MIN) turns.ask();
-      await this.#receiver.whenResumed();
-      if (log.epoch !== epoch || log.isOutdated) throw rewoundRefusal();
     }
   }
 }

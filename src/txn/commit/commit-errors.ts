@@ -44,3 +44,11 @@ export function timedOutError(ms: number, cause: Error | undefined): MemoirError
 export function unansweredError(cause: MemoirError): MemoirError {
   return new MemoirError('LogRefused', 'the log does not answer at present: try again later', { cause });
 }
+
+/** For a transaction that has changed nothing, if it is unknown whether it has read the newest state. */
+export function unconfirmedError(cause: unknown): MemoirError {
+  const message =
+    'the transaction changed nothing, but may have read old rows, and the head of the log could not be confirmed: ' +
+    `${messageOf(cause)}. Try again later`;
+  return new MemoirError('LogRefused', message, { reason: 'HeadUnconfirmed', cause });
+}

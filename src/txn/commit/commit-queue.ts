@@ -34,10 +34,11 @@ import {
   toLogFailure,
   unansweredError,
 } from './commit-errors.js';
+import { CommitWaiters } from './commit-waiters.js';
 import { CommitCounts, type Committer } from './committer.js';
 import { encodeBatch, encodingError, sizeLimitOf } from './encode-batch.js';
-import type { LogSharing } from './log-sharing.js';
-import { nextGroup, rejectWaiters, type PendingBatch as Pending, type Waiter } from './pending-batch.js';
+import type { HeadConfirmation, LogSharing } from './log-sharing.js';
+import { nextGroup, type PendingBatch as Pending } from './pending-batch.js';
 import { PendingSize } from './pending-size.js';
 
 export interface CommitQueueParts {
@@ -71,17 +72,22 @@ export class CommitQueue implements Committer {
   readonly #parts: CommitQueueParts;
   readonly #pending: Pending[] = [];
   readonly pending: Committer['pending'] = this.#pending;
-  readonly #waiters: Waiter[] = [];
+  readonly #waiters: CommitWaiters;
   readonly #size: PendingSize;
   /** The encoded batch between `prepare` and `commit`. */
   #prepared: { readonly body: Uint8Array; readonly format: BatchFormat; readonly isAppended: boolean } | undefined;
   reverts = 0;
+  /** How often `takeBack` has rejected callers. */
+  takeBacks = 0;
   readonly counts = new CommitCounts();
+  /** Called before each asynchronous append. */
+  onAppending: () => void = () => {};
   /** Called after each durable group. */
   onAppended: (batches: number, bytes: number) => void = () => {};
   /** Called when a conflict has suspended the queue. Nothing is appended until `resume` is called. */
   onConflict: () => void = () => {};
-  #writing = false;
+  /** Set while groups are being appended, one after the other. Resolves when that ends. */
+  writing: Promise<void> | undefined;
   /** False if batches were waiting when the last append ended. */
   #isAlone = true;
   /** Exclusive work that waits for the batches up to `after`, or runs. */
@@ -98,6 +104,7 @@ export class CommitQueue implements Committer {
 
   constructor(parts: CommitQueueParts) {
     this.#parts = parts;
+    this.#waiters = new CommitWaiters(parts.log);
     this.#size = new PendingSize(parts.pendingBytesMax);
   }
 
@@ -214,7 +221,7 @@ export class CommitQueue implements Committer {
     const message =
       'the store was restored before this transaction was in the log, so it was not committed: repeat it if it still ' +
       'applies';
-    for (const { reject } of this.#waiters.splice(0)) reject(new MemoirError('Aborted', message));
+    this.#waiters.rejectAll(() => new MemoirError('Aborted', message));
   }
 
   get isSuspended(): boolean {
@@ -234,12 +241,13 @@ export class CommitQueue implements Committer {
     this.#startWriting();
   }
 
-  /** Reverts the pending batches and rejects all waiting callers with an error. */
+  /** Reverts the pending batches and rejects the callers that wait for them or for a confirmation. */
   takeBack(createError: () => MemoirError): void {
     this.#revertFrom(0);
-    if (this.#waiters.length === 0) return;
-    const error = createError();
-    for (const { reject } of this.#waiters.splice(0)) reject(error);
+    this.#waiters.rejectAll(() => {
+      this.takeBacks++;
+      return createError();
+    });
   }
 
   #revertFrom(index: number): void {
@@ -258,13 +266,11 @@ export class CommitQueue implements Committer {
    */
   handleLogFailure(failure: MemoirError): void {
     this.#failure ??= failure;
-    if (!this.#writing) this.#fail([], failure);
+    if (this.writing === undefined) this.#fail([], failure);
   }
 
   #startWriting(): void {
-    if (this.#writing || !this.#canWrite()) return;
-    this.#writing = true;
-    void detached(() => this.#write());
+    if (this.writing === undefined && this.#canWrite()) this.writing = detached(() => this.#write());
   }
 
   #canWrite(): boolean {
@@ -280,17 +286,24 @@ export class CommitQueue implements Committer {
    * Resolves when all batches that are pending now are durable. Promises settle in the order of the calls.
    *
    * @param own true if the last of these batches is the caller's
+   * @param confirmation a requested confirmation, to wait for that, too
    * @throws (rejects) `LogRefused` or `OutcomeUnknown` for the caller's own batch; `Aborted` if an earlier one failed
    */
-  waitForPending(own: boolean): Promise<void> {
+  waitForPending(own: boolean, confirmation?: HeadConfirmation): Promise<void> {
+    const ownBytes = own ? (this.#pending.at(-1)?.body.length ?? 0) : 0;
     // Always return a new promise: a shortcut with fewer microtasks would let this caller overtake earlier ones.
     return new Promise((resolve, reject) => {
       // While a group is being appended, a later caller must not hear of the failure before that group's callers.
-      if (this.#failure !== undefined && !this.#writing) reject(logFailedError(this.#failure));
+      if (this.#failure !== undefined && this.writing === undefined) reject(logFailedError(this.#failure));
       else if (this.#unanswered !== undefined) reject(unansweredError(this.#unanswered));
-      else if (this.#pending.length === 0 && this.#waiters.length === 0) resolve();
-      else this.#waiters.push({ offset: this.head, own, resolve, reject });
+      else if (this.#pending.length === 0 && this.#waiters.isEmpty && confirmation === undefined) resolve();
+      else this.#waiters.add({ offset: this.head, ownBytes, confirmation, resolve, reject });
     });
+  }
+
+  /** Call it when a confirmation is done, or has failed. */
+  settleWaiters(): void {
+    this.#waiters.settleReady();
   }
 
   /** Resolves when the append in progress has ended, even if no caller waits for it any more. */
@@ -310,7 +323,7 @@ export class CommitQueue implements Committer {
       this.#appending = this.#append(nextGroup(this.#pending, durableLog.caps.bodyBytesMax, sharing));
       if (!(await this.#appending)) return;
     }
-    this.#writing = false;
+    this.writing = undefined;
     if (this.#failure !== undefined) this.#fail([], this.#failure);
     else if (this.#isPaused() && !this.#isSuspended) this.#exclusive!.begin();
   }
@@ -320,11 +333,12 @@ export class CommitQueue implements Committer {
     const { durableLog, sharing } = this.#parts;
     const answered = sharing && new Cancellation();
     if (answered !== undefined) void this.#giveUpAtTimeout(group, answered);
+    this.onAppending();
     try {
       const bodies = group.map(({ body }) => body);
       await durableLog.append(bodies, group[0]!.format.schema, this.#isAlone);
     } catch (error) {
-      this.#writing = false;
+      this.writing = undefined;
       this.#fail(group, error);
       return false;
     } finally {
@@ -346,7 +360,7 @@ export class CommitQueue implements Committer {
     if (answered.aborted) return;
     this.#unanswered = timedOutError(ms, sharing!.lastFailure());
     this.#revertFrom(group.length);
-    rejectWaiters(this.#waiters.splice(0), group, this.#unanswered);
+    this.#waiters.failAppend(group, this.#unanswered);
   }
 
   /** Makes a durable group visible, delivers it to subscribers, and resolves the callers that waited for it. */
@@ -367,13 +381,11 @@ export class CommitQueue implements Committer {
     feed.drain();
     // Do not trim during delivery: a subscriber that has written may still read the state at its current batch.
     if (!feed.draining) retention.trim();
-    const waiting = this.#waiters.findIndex(({ offset }) => offset > log.head);
-    // One splice for all waiters: each `shift` would move thousands of elements.
-    for (const { resolve } of this.#waiters.splice(0, waiting === -1 ? Infinity : waiting)) resolve();
+    this.#waiters.settleReady();
     this.onAppended(group.length, size);
   }
 
-  /** Rejects all waiting callers. Unless the log is shared, the queue accepts no more batches. */
+  /** Rejects the callers of pending batches. Unless the log is shared, the queue accepts no more batches. */
   #fail(group: readonly Pending[], error: unknown): void {
     const hasMoved = error instanceof LogMoved;
     const failure = hasMoved ? error : toLogFailure(error);
@@ -387,6 +399,6 @@ export class CommitQueue implements Committer {
     }
     this.#exclusive?.cancel(hasMoved ? failure : abortedError(failure));
     if (hasMoved) this.takeBack(() => failure);
-    else rejectWaiters(this.#waiters.splice(0), group, failure);
+    else this.#waiters.failAppend(group, failure);
   }
 }

@@ -1,4 +1,5 @@
 import type { AnyBatch } from '../../log/batch.js';
+import type { MemoirError } from '../../platform/errors.js';
 
 /** What the commit queue needs for a shared log. On such a log, the queue continues after a failed append. */
 export interface LogSharing {
@@ -14,4 +15,17 @@ export interface LogSharing {
   readonly lastFailure: () => Error | undefined;
   /** The time after which callers no longer wait for an append, in ms. */
   readonly timeoutMs: number;
+}
+
+/**
+ * Belongs to one call of a transaction on a log with many writers. An outcome without a batch may be based on old rows,
+ * so the caller gets it only when the confirmation is done.
+ */
+export interface HeadConfirmation {
+  /** True once this process is known to have every batch that was acknowledged before the call began. */
+  readonly isDone: boolean;
+  /** Set if the last request has failed, and the confirmation is not done. */
+  readonly failure: MemoirError | undefined;
+  /** Asks the database, unless a request is under way. Resolves when the confirmation is done, or has failed. */
+  request(): Promise<void>;
 }

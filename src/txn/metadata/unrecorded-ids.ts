@@ -27,7 +27,7 @@ export class UnrecordedIds {
   readonly #source: Source;
   readonly #warn: Warn;
   #newer = new Map<number, EmptyRun>();
-  #older: ReadonlyMap<number, EmptyRun> | undefined;
+  #older: Map<number, EmptyRun> | undefined;
 
   constructor(source: Source, warn: Warn) {
     this.#source = source;
@@ -43,6 +43,11 @@ export class UnrecordedIds {
     const { log, committer } = this.#source;
     const reverts = committer.head > log.head ? committer.reverts : undefined;
     this.#newer.set(hashStringKey(id), { check: checkOf(id), reverts });
+  }
+
+  /** Call if the outcome of a run is discarded, so that the next run causes no warning. */
+  forget(id: unknown): void {
+    if (typeof id === 'string') for (const runs of [this.#newer, this.#older]) runs?.delete(hashStringKey(id));
   }
 
   /** Call for a transaction that has written. */

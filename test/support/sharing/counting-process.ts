@@ -8,7 +8,7 @@ import { writeSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 
-import { openStore, type SharedStore } from '../../../src/entries/index.js';
+import { openStore, type SharedStore, type View } from '../../../src/entries/index.js';
 import { openLog, tables, type Engine } from './counters.js';
 
 export interface ProcessOptions {
@@ -71,16 +71,20 @@ async function run(client: string): Promise<void> {
       continue;
     }
     say({ call: id, at: now(), counter, adds });
-    const value = adds ? await add(store, id, counter) : await read(counter);
+    const value = adds ? await add(store, id, counter) : await read(counter, n);
     if (value !== undefined) say({ answer: id, at: now(), value });
     if (pauseMs > 0) await sleep(pauseMs);
   }
 }
 
-async function read(counter: string): Promise<number | undefined> {
+/** With many writers, two reads in three are transactions that append nothing. They must respect real time, too. */
+async function read(counter: string, n: number): Promise<number | undefined> {
+  const valueIn = ({ counters }: Pick<View<typeof tables>, 'counters'>): number => counters.get(counter)?.value ?? 0;
   try {
+    if (writers === 'many' && n % 3 === 0) return (await store.transact(valueIn)).result;
+    if (writers === 'many' && n % 3 === 1) return (await store.transactAsync(valueIn)).result;
     await store.sync();
-    return store.now().counters.get(counter)?.value ?? 0;
+    return valueIn(store.now());
   } catch {
     return undefined;
   }

@@ -11,7 +11,7 @@ import {
   type Transaction,
   type Warn,
 } from '../../../core/facade.js';
-import { DEVELOPMENT_WARN, internalsOf, runOf, smallerRecording } from '../../../store/facade.js';
+import { DEVELOPMENT_WARN, internalsOf, REQUIRE_CONFIRMATION, runOf, smallerRecording } from '../../../store/facade.js';
 import { ProblemError } from '../http/problems.js';
 import { EventLoader } from './event-loader.js';
 import type { Executed, Job, Work } from './executor.js';
@@ -78,9 +78,10 @@ export class StoreExecutor {
   async #commit(job: Job, work: Work, { record }: Pick<Job, 'record'> = job): Promise<Executed> {
     const { call, filter, request } = job;
     const { hasSynced } = request;
-    const progress: { tx?: Transaction<Tables>; thrown?: { readonly error: unknown } } = {};
+    const progress: { tx?: Transaction<Tables>; thrown?: { readonly error: unknown } | undefined } = {};
     const body = (tx: Transaction<Tables>): CallResult => {
       progress.tx = tx;
+      progress.thrown = undefined;
       try {
         return runOnce(tx, call, () => (filter === undefined ? work.run(tx) : filter(work.run(tx), tx)));
       } catch (error) {
@@ -88,6 +89,7 @@ export class StoreExecutor {
         throw error;
       }
     };
+    const isConfirmed = internalsOf(this.#store)[REQUIRE_CONFIRMATION]?.(body) === true;
     try {
       const pending = this.#store.transact(body, { meta: metaOfJob(job, work, record) });
       if (progress.thrown === undefined) {
@@ -105,8 +107,8 @@ export class StoreExecutor {
         this.#reportOutage(thrown);
         throw thrown;
       }
-      if (this.#store.sync !== undefined && !hasSynced && call.refusal === undefined) {
-        // Sync and retry: a transaction that throws is not checked against the log, so it may have read stale rows.
+      if (this.#store.sync !== undefined && !isConfirmed && !hasSynced && call.refusal === undefined) {
+        // Sync and retry: the error was not checked against the log, so the command may have read stale rows.
         await this.#store.sync();
         request.hasSynced = true;
         request.context.check();

@@ -27,6 +27,7 @@ import {
   servedBank,
   servedTables,
 } from '../../../support/servers/served-bank.js';
+import { LaggingConnection } from '../../../support/sharing/lagging-connection.js';
 import { allowWarnings } from '../../../support/assertions/warnings.js';
 
 allowWarnings('QuotaNearlyReached', 'QuotaReached');
@@ -150,6 +151,25 @@ describe('a shared store', () => {
       expect(results(answer)).toEqual([undefined, 1, 'Overdrawn', 2, 'Overdrawn', 3]);
     await stores[0]!.sync();
     expect(stores[0]!.now().accounts.get('a')?.balance).toBe(3);
+  });
+
+  it('rejects a command only on a confirmed state, and otherwise answers 503 and stores no outcome', async () => {
+    const medium = new BlockMedium();
+    const first = await openShared(medium, { writers: 'many' });
+    const connection = new LaggingConnection(medium.open());
+    const log = sharedLog(() => Promise.resolve(connection.blocks), { name: 'test', writers: 'many' });
+    await using late = await openStore({ tables: servedTables, log });
+    await connection.startLagging();
+    await postTo(first)(queue(1, [open('a'), add(5)]));
+    // Only the confirmation fails, so the append of a rejection would succeed.
+    connection.beforeRequest = () => {
+      connection.reconnect();
+      throw new Error('the connection is lost');
+    };
+    const withdraw = (id: string) => postTo(late)({ id, ...add(-3) });
+    expect([(await withdraw('1')).status, connection.counts.appends]).toEqual([503, 0]);
+    expect([(await withdraw('1')).status, (await withdraw('2')).status]).toEqual([200, 422]);
+    expect(connection.counts).toEqual({ ranges: 3, appends: 2 });
   });
 });
 
