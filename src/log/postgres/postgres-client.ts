@@ -21,6 +21,8 @@ export interface PostgresCall {
   isCommitting?: boolean;
   /** Set once the answer to such a statement was lost. */
   isUncertain?: boolean;
+  /** The size of the largest block or value that an attempt has sent. */
+  sentBytes?: number;
 }
 
 const TIMEOUT_MS = 30_000;
@@ -127,7 +129,7 @@ export class PostgresClient {
 
   /** Makes attempts, each with a time limit, until one succeeds or the failure is final. Fails as `run` does. */
   async repeat<A>(attempt: (limitMs: number) => Promise<A>, call?: PostgresCall): Promise<A> {
-    const deadline = platform.elapsed() + this.timeoutMs;
+    const startedAt = platform.elapsed();
     let limitMs = this.firstLimitMs;
     for (let failures = 0; ; failures++) {
       const waitMs = backoffMs(BACKOFF, failures);
@@ -138,6 +140,7 @@ export class PostgresClient {
         if (this.closing.aborted && isUncertain) throw postgresError(error, true);
         if (!isDatabaseFailure(error)) throw error;
         const mayPass = isTransient(error) || (this.waitsForPrimary && isStandby(error));
+        const deadline = startedAt + this.#totalMsFor(call?.sentBytes ?? 0);
         // Give up shortly before the caller's own timeout, so that the caller sees the real cause.
         if (!mayPass || platform.elapsed() + 2 * waitMs > deadline) throw postgresError(error, isUncertain);
         if (error instanceof NoAnswer) limitMs = Math.min(TIMER_MS_MAX, 2 * limitMs);
@@ -163,9 +166,12 @@ export class PostgresClient {
     const client = await this.#connect(limitMs);
     const query: Query = async (text, values = []) => {
       const answer = queryAsText(client, text, values);
-      const bytes = Math.max(0, ...values.map((value) => (value instanceof Uint8Array ? value.length : 0)));
+      const sizes = values.map((value) => (value instanceof Uint8Array ? value.length : 0));
+      call.sentBytes = Math.max(call.sentBytes ?? 0, ...sizes);
+      // An attempt of a large write gets the call's whole time, since a retry would send all bytes again.
+      const ms = call.sentBytes > BYTES_MAX ? Math.max(limitMs, this.#totalMsFor(call.sentBytes)) : limitMs;
       // Several statements have a result each.
-      return [await this.#within(timeLimitFor(bytes, BYTES_MAX, limitMs), 'answer', answer)].flat().at(-1)!.rows;
+      return [await this.#within(ms, 'answer', answer)].flat().at(-1)!.rows;
     };
     let isUsable = true;
     try {
@@ -183,6 +189,11 @@ export class PostgresClient {
       call.isCommitting = false;
       giveBack(client, isUsable);
     }
+  }
+
+  /** The time for all attempts of a call that writes this many bytes. */
+  #totalMsFor(bytes: number): number {
+    return timeLimitFor(bytes, BYTES_MAX, this.timeoutMs);
   }
 
   async #connect(limitMs: number): Promise<pg.PoolClient> {
