@@ -15,6 +15,7 @@ import { messageOf } from 'memoir';
 import memoirManifest from '../../../package.json' with { type: 'json' };
 import { EXIT, Failure } from '../failure.js';
 import type { Terminal } from '../output/terminal.js';
+import { awsPinsFor } from '../starter-aws-pins.js';
 import { adoptTarball } from '../starter-tarball.js';
 import { clusterStarter, serverStarter, type Starter } from '../starter.js';
 
@@ -109,6 +110,10 @@ function addScripts(manifest: Manifest, starter: Starter, folder: string): Reado
 
 /** Adds the missing packages, in the versions that memoir is tested with. */
 function addPackages(manifest: Manifest, { packages }: Starter): void {
+  // A client that the project has already may need other versions of its dependencies.
+  if (!dependsOn(manifest, '@aws-sdk/client-s3'))
+    for (const [name, version] of Object.entries(awsPinsFor(process.versions.node)))
+      if (!dependsOn(manifest, name)) (manifest.dependencies ??= {})[name] = version;
   for (const section of ['dependencies', 'devDependencies'] as const)
     for (const name of packages[section])
       if (!dependsOn(manifest, name)) (manifest[section] ??= {})[name] = memoirManifest.devDependencies[name];
