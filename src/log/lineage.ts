@@ -46,7 +46,8 @@ export function isSameLog(one: string, other: string): boolean {
   return one === other || rootOf(one) === rootOf(other);
 }
 
-function rootOf(lineage: string): string {
+/** The part of a lineage that crashes do not change. */
+export function rootOf(lineage: string): string {
   const digits = GENERATED.test(lineage) ? lineage : digestOf(lineage);
   return digits.slice(0, KEPT_DIGITS);
 }

@@ -57,7 +57,7 @@ export type WarningReason =
   | 'BackfillSkipped'
   // background work
   | 'EffectFailing' | 'EffectHanging' | 'EffectMissing' | 'WriteNotAwaited' | 'ConsumerHanging'
-  | 'ResultIgnored' | 'LeftCommitted'
+  | 'ResultIgnored' | 'LeftCommitted' | 'DeliveriesDropped'
   | 'OverdueRunDropped' | 'RunPostponed' | 'FailuresIgnored' | 'JobFinished'
   // stored values and events
   | 'CodecChanged' | 'EventsSkipped' | 'MigratedRowInvalid' | 'StepLosesField' | 'StepAmbiguous'
@@ -73,7 +73,7 @@ export type WarningReason =
   // many stores
   | 'UpgradeMissed' | 'AddressShared' | 'ReleasesMissed'
   // backups in S3
-  | 'BackupClaimed' | 'BackupIncomplete' | 'BucketVersioned'
+  | 'BackupClaimed' | 'BackupIncomplete' | 'BucketVersioned' | 'BackupExceedsRetain' | 'WritesMayBeLost'
   // memory
   | 'HeapNearlyFull' | 'WindowReduced' | 'QuotaNearlyReached' | 'QuotaReached'
   // merges

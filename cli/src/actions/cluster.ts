@@ -91,10 +91,10 @@ async function requestOf(
   return { action, backup: resolve(target), dryRun, ...(keepHistory && { keepHistory }) };
 }
 
-function startOf(from: string | undefined): 'earliest' | 'latest' | Date {
-  if (from === 'earliest' || from === 'latest') return from;
+function startOf(from: string | undefined): 'earliest' | 'restore' | 'latest' | Date {
+  if (from === 'earliest' || from === 'restore' || from === 'latest') return from;
   if (from !== undefined && /^\d{4}-/.test(from)) return new Date(parseTime(from));
-  throw new Failure(EXIT.usage, 'resume needs --from earliest, latest, or a time such as 2026-03-01T10:30');
+  throw new Failure(EXIT.usage, 'resume needs --from earliest, restore, latest, or a time such as 2026-03-01T10:30');
 }
 
 async function askNode(dir: string, request: ClusterAction, seconds: number | undefined): Promise<ClusterStatus> {

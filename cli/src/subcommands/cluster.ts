@@ -26,7 +26,8 @@ export function clusterCommand(terminal: Terminal): Command {
     )
     .option(
       '--from <moment>',
-      'with resume: deliver all pending events (earliest), none (latest), or those since a time',
+      'with resume: deliver all pending events (earliest), none (latest), those since the restore (restore), or ' +
+        'those since a time',
     )
     .option('--keep-history', "with restore: give all members the backup's history, so that subscriptions continue")
     .option('--timeout <seconds>', 'how long to wait (default: 10, or 60 to activate, restore or delete)', parseSeconds)

@@ -51,11 +51,12 @@ export interface StoreEffects {
    * that you add later, unless the store has other effects and you have resumed them all.
    *
    * @param effect the name of the effect
-   * @param options `from`: which pending events to deliver: `earliest` for all, `latest` for none, or a Date for those
-   *   from that time on. A repeated delivery has the same key as the first time.
+   * @param options `from`: which pending events to deliver: `earliest` for all, `restore` for those that were emitted
+   *   after the restore, `latest` for none, or a Date for those from that time on. A repeated delivery has the same key
+   *   as the first time. `latest` warns if it drops deliveries from after the restore.
    * @throws (rejects) `OptionInvalid` if the effect is not paused, or the log belongs to another `environment`
    */
-  resume(effect: string, options: { readonly from: 'earliest' | 'latest' | Date }): Promise<void>;
+  resume(effect: string, options: { readonly from: 'earliest' | 'restore' | 'latest' | Date }): Promise<void>;
   /**
    * Resolves when no deliveries are pending, apart from those blocked behind a parked delivery and those that only a
    * newer release of your application can handle. For tests and scripts.

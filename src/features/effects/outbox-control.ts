@@ -1,15 +1,23 @@
 import { cloneData } from '../../codecs/values/plain-data.js';
-import { DELIVERIES_TABLE } from '../../codecs/schema/table-roles.js';
+import { DELIVERIES_TABLE, EFFECTS_TABLE } from '../../codecs/schema/table-roles.js';
+import type { AnyBatch } from '../../log/batch.js';
+import type { Feed } from '../../log/memory/feed.js';
 import { checkOptions, MemoirError, show } from '../../platform/errors.js';
+import type { Warn } from '../../platform/warnings.js';
 import type { UntypedTableReader } from '../../engine/views/table-reader.js';
-import type { DeliveryRow } from './outbox-tables.js';
+import type { DeliveryRow, EffectRow } from './outbox-tables.js';
 import type { Delivery, StoreEffects } from './control-types.js';
 import type { OutboxReader } from './outbox-reader.js';
 import type { OutboxLog } from './outbox-writer.js';
 
+/** The deliveries that one batch discards. */
+const DISCARDED_MAX = 1000;
+
 export interface OutboxControlParts {
   readonly reader: OutboxReader;
   readonly writer: OutboxLog;
+  readonly feed: Feed;
+  readonly warn: Warn;
   /** Resolves when nothing is due. */
   readonly idle: () => Promise<void>;
 }
@@ -48,12 +56,42 @@ export class OutboxControl implements StoreEffects {
     if (mismatch !== undefined) throw invalid(mismatch);
     const former = this.#parts.reader.formerLog(effect);
     if (former === undefined) throw invalid(`the effect ${show(effect)} is not waiting: it goes on by itself`);
-    const { lineage } = this.#parts.reader;
-    await this.#parts.writer.commit(effect, () => ({ kind: 'resume', lineage, from }));
+    const { reader, writer, feed } = this.#parts;
+    const { lineage } = reader;
+    if (options.from === 'restore') await this.#discardRestored(effect);
+    const deliver = (batch: AnyBatch): void => this.#warnOfDropped(effect, batch);
+    const stopListening = options.from === 'latest' ? feed.add({ deliver, reset() {}, end() {} }) : undefined;
+    await writer.commit(effect, () => ({ kind: 'resume', lineage, from })).finally(stopListening);
   }
 
   async idle(): Promise<void> {
     return this.#parts.idle();
+  }
+
+  /** Records the deliveries from before the restore as done. Nodes of every version can apply that change. */
+  async #discardRestored(effect: string): Promise<void> {
+    const { reader, writer } = this.#parts;
+    const outcomes = reader
+      .read(DELIVERIES_TABLE, (rows) => rowsOf(rows, 'inOrder', effect))
+      .filter((row) => row.parked === undefined && !reader.isAfterRestore(row))
+      .map(({ key }) => ({ key, parked: null }));
+    for (let i = 0; i < outcomes.length; i += DISCARDED_MAX)
+      await writer.commit(effect, () => ({ kind: 'outcomes', outcomes: outcomes.slice(i, i + DISCARDED_MAX) }));
+  }
+
+  /** Counts in the batch that resumes the effect, since deliveries can be added until that is committed. */
+  #warnOfDropped(effect: string, { changes }: AnyBatch): void {
+    const { reader, warn } = this.#parts;
+    if (!changes.some(({ table, after }) => table === EFFECTS_TABLE && (after as EffectRow).name === effect)) return;
+    const actual = changes
+      .filter(({ table, after }) => table === DELIVERIES_TABLE && after === undefined)
+      .map(({ before }) => before as DeliveryRow)
+      .filter((row) => row.effect === effect && reader.isAfterRestore(row)).length;
+    if (actual === 0) return;
+    const message = (): string =>
+      `resuming the effect ${effect} from 'latest' has dropped ${actual} of the deliveries that were added after the ` +
+      "restore, which it had never attempted. Use from: 'restore' to drop only the earlier ones";
+    warn('DeliveriesDropped', { effect, actual, lineage: reader.lineage }, message);
   }
 
   #list(index: string, effect: string | undefined): readonly Delivery[] {
@@ -78,10 +116,10 @@ function deliveryOf({ key, effect, type, data, stream, position, at, meta, parke
 
 /** The time of the oldest event to deliver. */
 function startTime(from: unknown): number {
-  if (from === 'earliest') return Number.MIN_SAFE_INTEGER;
+  if (from === 'earliest' || from === 'restore') return Number.MIN_SAFE_INTEGER;
   if (from === 'latest') return Number.MAX_SAFE_INTEGER;
   if (from instanceof Date && !Number.isNaN(from.getTime())) return from.getTime();
-  throw invalid(`from must be 'earliest', 'latest' or a Date, got ${show(from)}`);
+  throw invalid(`from must be 'earliest', 'restore', 'latest' or a Date, got ${show(from)}`);
 }
 
 function invalid(message: string): MemoirError {

@@ -71,7 +71,7 @@ export class OutboxProcessor implements Listener {
     const { onError, warn } = parts.settings;
     this.transactions = new HandlerTransactions(warn);
     const direct = writer instanceof OutboxWriter ? writer : undefined;
-    this.control = new OutboxControl({ reader, writer, idle: async () => this.#idle() });
+    this.control = new OutboxControl({ reader, writer, feed: parts.feed, warn, idle: async () => this.#idle() });
     this.#effects = reader.outbox.effects.map((definition): Effect => {
       const { name } = definition;
       const isActive = (): boolean => this.#isActive;

@@ -3,6 +3,7 @@ import type { Feed, Listener } from '../../log/memory/feed.js';
 import { isSameLog } from '../../log/lineage.js';
 import type { Log } from '../../log/log.js';
 import { isForeign } from '../../log/system-catalog/environment.js';
+import { firstAfterRestore } from '../../log/system-catalog/restores.js';
 import { getOrInsert } from '../../platform/collections/maps.js';
 import type { UntypedTableReader } from '../../engine/views/table-reader.js';
 import type { ViewFactory } from '../../engine/views/view-factory.js';
@@ -132,6 +133,11 @@ export class OutboxReader implements Listener {
     if (row === undefined && !outbox.defines(effect)) return undefined;
     const lineage = row?.lineage ?? outbox.firstLineage(present, this.#current.effects.values());
     return isSameLog(lineage, present) && !this.isForeign ? undefined : lineage;
+  }
+
+  /** True if a delivery of a paused effect is newer than the restore, copy or change of environment that paused it. */
+  isAfterRestore({ offset }: DeliveryRow): boolean {
+    return offset >= (firstAfterRestore(this.#parts.metadata.sequences, this.lineage) ?? Infinity);
   }
 
   stats(): readonly EffectStats[] {

@@ -2,6 +2,7 @@ import { getOrInsert } from '../../platform/collections/maps.js';
 import type { EventDefinition } from '../../codecs/definitions/event.js';
 import type { AnyBatch, AnyChange, AnyEvent } from '../../log/batch.js';
 import { isCopiedLog, isSameLog } from '../../log/lineage.js';
+import { firstAfterRestore, recordFirstAfterRestore } from '../../log/system-catalog/restores.js';
 import { platform } from '../../platform/platform.js';
 import { changeOf } from '../../txn/writes/row-change.js';
 import type { OpenTransaction } from '../../txn/transaction.js';
@@ -48,6 +49,7 @@ export class Outbox {
       for (const effect of this.#byType.get(event.type) ?? []) {
         origin ??= originOf(tx);
         this.#add(tx, origin, effect, event, i + 1);
+        noteRestore(tx, effect);
       }
     }
     return engine.savepoint === savepoint ? changes : changes.concat(engine.changes(changeOf, savepoint));
@@ -102,6 +104,14 @@ export class Outbox {
     const row = { key, effect, offset, place, at, meta, version, parked: undefined, ...event };
     tx.writer(DELIVERIES_TABLE).insert(row satisfies Record<keyof DeliveryRow, unknown>);
   }
+}
+
+/** Records where the deliveries after a restore begin, if the effect is paused. `resume` needs that offset. */
+function noteRestore(tx: OpenTransaction, effect: string): void {
+  const { lineage } = tx.writer(EFFECTS_TABLE).get(effect) as EffectRow;
+  const present = effectLineage(tx.lineage, tx.storedSequences);
+  if (!isSameLog(lineage, present) && firstAfterRestore(tx.storedSequences, present) === undefined)
+    recordFirstAfterRestore(tx, present);
 }
 
 function originOf({ id, offset, at, meta }: Pick<AnyBatch, keyof Origin>): Origin {

@@ -14,6 +14,7 @@
 //   projection-versions.ts      which version made them, and whether they have missed batches
 //   recoveries.ts               where recoveries of a cluster have ended lineages
 //   replays.ts                  how far merged forks have replayed
+//   restores.ts                 where the deliveries after a restore begin
 //   store-head.ts               where the batches of a single store end, in the history of a cluster
 //   streams.ts                  which event streams are state, and whether one was forgotten
 //   subscription-starts.ts      where the subscriptions of a cluster begin
@@ -24,9 +25,13 @@
 import { ENVIRONMENT_PREFIX } from './environment.js';
 import { dependencySequences, rebuildsIn } from './projection-dependencies.js';
 import { projectionsIn, projectionStatus, VERSION_PREFIX } from './projection-versions.js';
+import { RESTORE_PREFIX } from './restores.js';
 import { isHashedSequence, isSetting, type BatchSequences, type SequenceEntry, type Sequences } from './sequences.js';
 import { UPGRADE_FACT_PREFIX } from './upgrade-facts.js';
 import { isUpgradeProgress } from './upgrade-progress.js';
+
+/** The kinds outside the state hash that do not describe a projection. */
+const OTHER_UNHASHED = [UPGRADE_FACT_PREFIX, ENVIRONMENT_PREFIX, RESTORE_PREFIX];
 
 /** True if a batch records the version or a dependency of a projection. */
 export function recordsProjection(sequences: BatchSequences, projection: string): boolean {
@@ -38,7 +43,7 @@ export function withoutUnknownProjections(sequences: Sequences, projections: rea
   const known = new Set(projections.flatMap(({ name }) => projectionSequences(name)));
   const isOfProjection = (name: string): boolean =>
     name.startsWith(VERSION_PREFIX) ||
-    !(isHashedSequence(name) || name.startsWith(UPGRADE_FACT_PREFIX) || name.startsWith(ENVIRONMENT_PREFIX));
+    !(isHashedSequence(name) || OTHER_UNHASHED.some((prefix) => name.startsWith(prefix)));
   return new Map([...sequences].filter(([name]) => known.has(name) || !isOfProjection(name)));
 }
 
@@ -54,7 +59,8 @@ export function withoutUnknownProjections(sequences: Sequences, projections: rea
 export function catalogChanges(entries: readonly SequenceEntry[]) {
   const sequences = new Map(entries);
   const projections = new Map(projectionsIn(sequences).map((name) => [name, projectionStatus(sequences, name)!]));
-  const hasOthers = entries.some(([name]) => isUpgradeProgress(name) || isSetting(name) || !isHashedSequence(name));
+  const isDependency = (name: string): boolean => !isHashedSequence(name) && !name.startsWith(RESTORE_PREFIX);
+  const hasOthers = entries.some(([name]) => isUpgradeProgress(name) || isSetting(name) || isDependency(name));
   const converted = rebuildsIn(sequences).flatMap(([name]) => (projections.has(name) ? [] : name));
   return { projections, converted, isOfOpening: projections.size > 0 || hasOthers };
 }

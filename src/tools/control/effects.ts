@@ -1,7 +1,7 @@
 import { MemoirError } from '../../core/facade.js';
 import type { StoreStats } from '../../store/facade.js';
 
-type From = 'earliest' | 'latest' | Date;
+type From = 'earliest' | 'restore' | 'latest' | Date;
 
 interface StoreWithEffects {
   stats(): StoreStats;

@@ -21,7 +21,7 @@ export type ClusterAction =
   | { readonly action: 'status' | 'activate' }
   | { readonly action: 'transfer'; readonly id?: string | undefined }
   | { readonly action: 'remove'; readonly id: string; readonly dryRun?: boolean; readonly force?: boolean }
-  | { readonly action: 'resume'; readonly effect: string; readonly from: 'earliest' | 'latest' | Date }
+  | { readonly action: 'resume'; readonly effect: string; readonly from: 'earliest' | 'restore' | 'latest' | Date }
   /** Deletes the batches up to `offset`. Without `force`, it first waits for the named subscribers. */
   | { readonly action: 'delete-history'; readonly offset: number; readonly dryRun?: boolean; readonly force?: boolean }
   /** `backup` is the absolute path of a backup folder or a snapshot file. A dry run does not read it. */
@@ -51,7 +51,7 @@ export type ControlRequest =
   | { readonly kind: 'getCodec' }
   | { readonly kind: 'listConsumers' }
   /** Resumes all effects of a store that wait after a restore. */
-  | { readonly kind: 'resumeEffects'; readonly from: 'earliest' | 'latest' | Date }
+  | { readonly kind: 'resumeEffects'; readonly from: 'earliest' | 'restore' | 'latest' | Date }
   | { readonly kind: 'changeConsumer'; readonly change: ConsumerChange }
   | {
       readonly kind: 'write';

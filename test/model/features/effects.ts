@@ -1,5 +1,6 @@
 // Each event of a committed batch is delivered, in the order of its stream, whatever the receiver has done before.
 import { effects as defineEffects, MemoirError } from '../../../src/entries/index.js';
+import { isSameLog } from '../../../src/log/lineage.js';
 import { feature } from '../harness/feature.js';
 import { WRITABLE } from '../harness/kinds.js';
 import { expectMatch, expectTrue, Pattern } from '../harness/match.js';
@@ -22,6 +23,8 @@ export const effects = feature({
     const { model } = world;
     let [receiver, answer, erasures] = ['up' as Receiver, signal(), 0];
     let hasFailed = false;
+    /** While the effect is paused: the log's lineage, and the keys that were due when it was restored. */
+    let pause: { readonly lineage: string; readonly restored: ReadonlySet<string> } | undefined;
     const delivered = new Set<unknown>();
     const unchecked: { readonly data: Row; readonly erasures: number }[] = [];
 
@@ -34,6 +37,7 @@ export const effects = feature({
     }
 
     async function setReceiver(next: Receiver): Promise<void> {
+      await endPause();
       receiver = next;
       answer.resolve();
       answer = signal();
@@ -77,9 +81,23 @@ export const effects = feature({
       }
     }
 
-    /** After a restore, and in a store that starts from a snapshot, effects wait. */
-    const resume = async (): Promise<void> =>
-      void (await attemptAsync(() => world.writer.effects.resume('mails', { from: 'earliest' })));
+    /** After a restore, and in a store that starts from a snapshot, effects wait. Named programs resume later. */
+    async function resume(): Promise<void> {
+      const { effects: outbox, lineage } = world.writer;
+      if (!isNamed) return void (await attemptAsync(() => outbox.resume('mails', { from: 'earliest' })));
+      if (world.writer.stats().effects[0]!.state !== 'waiting') pause = undefined;
+      else if (pause === undefined || !isSameLog(pause.lineage, lineage))
+        pause = { lineage, restored: new Set(outbox.due().map(({ key }) => key)) };
+    }
+
+    /** Only the deliveries from before the restore may be skipped. */
+    async function endPause(): Promise<void> {
+      if (pause === undefined) return;
+      const { effects: outbox } = world.writer;
+      for (const { key, event } of outbox.due()) if (pause.restored.has(key)) delivered.add(event.data['no']);
+      pause = undefined;
+      await outbox.resume('mails', { from: 'restore' });
+    }
 
     return {
       options: () => ({
@@ -95,7 +113,7 @@ export const effects = feature({
         }),
       },
       async settle() {
-        if (receiver !== 'slow') await world.writer.effects.idle();
+        if (receiver !== 'slow' && pause === undefined) await world.writer.effects.idle();
       },
       check() {
         checkDeliveries();
@@ -109,7 +127,7 @@ export const effects = feature({
       },
       onSlept() {
         checkDeliveries();
-        if (!hasFailed) checkAllDelivered();
+        if (!hasFailed && pause === undefined) checkAllDelivered();
       },
       onErased: () => void erasures++,
       onOpened: resume,

@@ -7,7 +7,7 @@ import { environmentIn, sequencesToName } from '../../../src/log/system-catalog/
 import { correctionSequences, recordErasureOffset } from '../../../src/log/system-catalog/erasures.js';
 import { fingerprintEntry, fingerprintIn } from '../../../src/log/system-catalog/fingerprints.js';
 import { incompleteRanges, rangeSequences } from '../../../src/log/system-catalog/incomplete-ranges.js';
-import { withoutUnknownProjections } from '../../../src/log/system-catalog/kinds.js';
+import { catalogChanges, withoutUnknownProjections } from '../../../src/log/system-catalog/kinds.js';
 import { limitsIn, replaceLimits } from '../../../src/log/system-catalog/limits.js';
 import {
   effectsWithMissedEvents,
@@ -36,6 +36,7 @@ import {
 } from '../../../src/log/system-catalog/projection-versions.js';
 import { recoverySequences } from '../../../src/log/system-catalog/recoveries.js';
 import { recordReplay } from '../../../src/log/system-catalog/replays.js';
+import { firstAfterRestore, recordFirstAfterRestore } from '../../../src/log/system-catalog/restores.js';
 import { storeHeadSequences } from '../../../src/log/system-catalog/store-head.js';
 import type {
   BatchSequences,
@@ -260,6 +261,14 @@ describe('a log', () => {
     });
     expectStored(stored, { 'memoir.erasure': 7, 'memoir.setting.streams.order-': 7, 'memoir.forgotten-streams': 7 });
     expectStored(state(correctionSequences(4)), { 'memoir.dependency.corrected': 4 });
+  });
+
+  it('stores the first delivery after a restore under the part of the lineage that crashes keep', () => {
+    const root = 'c0b1ed0012345678';
+    const stored = written((tx) => recordFirstAfterRestore(tx, root + 'a'.repeat(16)));
+    expectStored(stored, { [`memoir.dependency.restored.${root}`]: 7 });
+    expect(firstAfterRestore(withoutUnknownProjections(stored, []), root + 'b'.repeat(16))).toBe(7);
+    expect(catalogChanges([...stored]).isOfOpening).toBe(false);
   });
 
   it('stores only the highest replayed offset', () => {

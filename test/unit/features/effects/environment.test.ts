@@ -85,6 +85,15 @@ it.each([
   expect([await again.delivered(), again.errors]).toEqual([['again'], []]);
 });
 
+it("resumes from 'restore' with the deliveries that follow the confirmation of an environment", async () => {
+  const staging = await open(await logOf('production'), 'staging');
+  await staging.emit('unconfirmed');
+  await staging.store.confirmEnvironment();
+  await staging.emit('confirmed');
+  await staging.store.effects.resume('mails', { from: 'restore' });
+  expect(await staging.delivered()).toEqual(['confirmed']);
+});
+
 it('stores the environment in snapshots but not in the state hash, and adds no batch to a new store', async () => {
   const options = { tables, events, stateHash: true, clock: () => 1, onError: () => undefined };
   const [named, plain] = [createStore({ ...options, environment: 'production' }), createStore(options)];

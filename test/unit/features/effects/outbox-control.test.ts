@@ -181,6 +181,37 @@ describe('an effect after a restore', () => {
     expect(calls).toEqual(expected);
   });
 
+  it('can skip only the deliveries from before the restore', async () => {
+    const calls: string[] = [];
+    const { copy } = await restored((id) => void calls.push(id));
+    for (const id of ['a2', 'd1']) copy.transact((tx) => tx.emit('Opened', { id }, { stream: id[0]! }));
+    await copy.effects.resume('mails', { from: 'restore' });
+    await copy.effects.idle();
+    expect(calls).toEqual(['a2', 'd1']);
+  });
+
+  it('counts from the last of two restores, and skips any number of deliveries', async () => {
+    const calls: string[] = [];
+    const { copy } = await restored((id) => void calls.push(id));
+    copy.transact((tx) => {
+      for (let i = 0; i < 2500; i++) tx.emit('Opened', { id: `between ${i}` });
+    });
+    await copy.restore(await copy.snapshot().toBytes(), { lineage: 'second restore' });
+    copy.transact((tx) => tx.emit('Opened', { id: 'after' }));
+    await copy.effects.resume('mails', { from: 'restore' });
+    await copy.effects.idle();
+    expect([calls, errors.splice(0)]).toMatchObject([['after'], [{ code: 'LineageChanged' }]]);
+  });
+
+  it("warns with the number of later deliveries that 'latest' drops", async () => {
+    const { copy } = await restored(never);
+    for (const id of ['d1', 'e1']) copy.transact((tx) => tx.emit('Opened', { id }));
+    await copy.effects.resume('mails', { from: 'latest' });
+    await settle();
+    expect(copy.effects.due()).toEqual([]);
+    expect(errors.splice(0)).toMatchObject([{ reason: 'DeliveriesDropped', effect: 'mails', actual: 2 }]);
+  });
+
   it('can be resumed by `onError`', async () => {
     const { snapshot } = await restored(never);
     const calls: string[] = [];

@@ -154,6 +154,25 @@ describe('deliveries', () => {
     expect(fsm.store.stats().effects[0]!.state).toBe('waiting');
   });
 
+  it.each([
+    ['restore', ['new'], []],
+    ['latest', [], [{ reason: 'DeliveriesDropped', actual: 1 }]],
+  ] as const)('tell those after a restore from the earlier ones, to resume from %s', async (from, wanted, warnings) => {
+    const cluster = new Cluster();
+    const sent: string[] = [];
+    const { fsm, effects: own } = cluster.join((text) => sent.push(text));
+    cluster.run('say', 'old');
+    const mails = effects({ name: 'mails', events, on: { Said: ignore } });
+    using copy = createStore({ tables, events, effects: [mails], idWindow: 1, onError: ignore });
+    await copy.restore(await fsm.store.snapshot().toBytes(), { lineage: lineageOfCopy(platform.lineage()) });
+    await fsm.restore(await copy.snapshot().toBytes());
+    cluster.run('say', 'new');
+    own.setActive(true);
+    await own.control.resume('mails', { from });
+    await own.control.idle();
+    expect([sent, cluster.errors.filter(({ isWarning }) => isWarning)]).toMatchObject([wanted, warnings]);
+  });
+
   it('do not hold up `close` if their outcome cannot be applied', async () => {
     const cluster = new Cluster();
     const { effects: own } = cluster.join(ignore);

@@ -1,0 +1,14 @@
+import { rootOf } from '../lineage.js';
+import type { CatalogWriter, Sequences } from './sequences.js';
+
+/** Outside the state hash, so that the nodes of a cluster agree with those of version 0.8, which record nothing. */
+export const RESTORE_PREFIX = 'memoir.dependency.restored.';
+
+/** The first batch that has stored a delivery for a paused effect since a restore. See `effectLineage`. */
+export function firstAfterRestore(sequences: Sequences, lineage: string): number | undefined {
+  return sequences.get(RESTORE_PREFIX + rootOf(lineage));
+}
+
+export function recordFirstAfterRestore(tx: CatalogWriter, lineage: string): void {
+  tx.recordSequence(RESTORE_PREFIX + rootOf(lineage), tx.offset);
+}
