@@ -10,6 +10,8 @@ export interface ClaimedPlan {
 /** The store that opens a `ClaimedPlan`. */
 export interface Claimant {
   readonly environment: string | undefined;
+  /** `retain.bytes`, if the store has that limit. */
+  readonly retainedBytes: number | undefined;
   readonly onError: (error: unknown) => void;
   /** Stops the store's effects and closes the store, or makes `openStore` fail. The log already refuses appends. */
   readonly stop: (cause: Error) => void;

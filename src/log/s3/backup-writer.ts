@@ -15,6 +15,7 @@ import { readBackup, uploadAfter, type Commit } from './head.js';
 import { requestEach, type ObjectStore } from './object-store.js';
 import { readRestoreRecord } from './restore-record.js';
 import { dropBefore, heldOffset, renewSnapshot } from './retention.js';
+import { isFailedRequest } from './retries.js';
 import { SourceFolder } from './source-folder.js';
 import { SourceSnapshots } from './source-snapshots.js';
 import { generationOf, uploadLog, withSetReleases, type Transfer } from './upload-log.js';
@@ -93,8 +94,8 @@ export class BackupWriter {
   /**
    * Runs a round. Returns undefined if the folder has no data yet.
    *
-   * @throws (rejects) `LogRefused` and `LogLocked`, which may be transient; `LineageChanged`, `OffsetCompacted`,
-   *   `Damaged`
+   * @throws (rejects) `LogRefused`, `OutcomeUnknown` and `LogLocked`, which may be transient; `LineageChanged`,
+   *   `OffsetCompacted`, `Damaged`
    */
   async update(): Promise<BackupRound | undefined> {
     for (let attempt = 1; ; attempt++) {
@@ -103,8 +104,7 @@ export class BackupWriter {
       } catch (error) {
         this.#base = undefined;
         this.#collectedAt = -Infinity;
-        if (error instanceof MemoirError && (error.code === 'LogRefused' || error.reason === 'BackupClaimed'))
-          throw error;
+        if (isFailedRequest(error) || (error instanceof MemoirError && error.reason === 'BackupClaimed')) throw error;
         await this.#folder.close();
         if (attempt === ATTEMPTS) throw toMemoirError(error, `cannot back up ${this.#settings.dir}`);
       }

@@ -17,6 +17,7 @@ import {
   type Upload,
 } from './blobs.js';
 import type { ObjectStore, StoredObject } from './object-store.js';
+import { unknownOutcomeError } from './retries.js';
 
 const HEAD = 'head.json.gz';
 const FORMAT = 1;
@@ -101,7 +102,7 @@ export function uploadAfter(store: ObjectStore, base: Commit | undefined): Uploa
 
 /**
  * @param state names only objects of `base`, and those written with `uploadAfter(base)`
- * @throws (rejects) `LogLocked` if the head is no longer that of `base`; `LogRefused` if the outcome is unknown
+ * @throws (rejects) `LogLocked` if the head is no longer that of `base`; `OutcomeUnknown`, `LogRefused`
  */
 export async function writeCommit(
   store: ObjectStore,
@@ -132,7 +133,7 @@ async function replaceHead(store: ObjectStore, etag: string | undefined, next: O
 
 /** After a failed condition, checks whether our write succeeded anyway: a retry conflicts with its own first try. */
 async function etagIfWritten(store: ObjectStore, bytes: Uint8Array): Promise<string> {
-  const found = await store.get(HEAD);
+  const found = await store.get(HEAD).catch((error: unknown) => Promise.reject(unknownOutcomeError(error)));
   if (found !== undefined && equalBytes(found.bytes, bytes)) return found.etag;
   throw conflictError(store);
 }

@@ -9,7 +9,8 @@ export interface StoredObject {
 /**
  * The objects under one prefix of a bucket. Reads see all completed writes.
  *
- * Every method can reject with `LogRefused`. A write that has rejected may have taken effect, or take effect later.
+ * Every method can reject with `LogRefused`. A `put` or `delete` that has rejected may still take effect, which is
+ * harmless: only `putIf` commits.
  */
 export interface ObjectStore {
   /** For messages. */
@@ -20,6 +21,8 @@ export interface ObjectStore {
   /**
    * Writes an object if its ETag is `etag`, or, when `etag` is undefined, if it does not exist. Returns the new ETag,
    * or undefined if the condition failed. It also fails for a retry whose first attempt succeeded.
+   *
+   * @throws (rejects) `OutcomeUnknown` if it may have taken effect, or take effect later; `LogRefused` if it has not
    */
   putIf(key: string, bytes: Uint8Array, etag: string | undefined): Promise<string | undefined>;
   /** Succeeds if the object does not exist. */

@@ -4,6 +4,7 @@ import { messageOf } from '../../platform/error-message.js';
 
 interface ClientError {
   readonly name?: string;
+  readonly syscall?: string;
   readonly $metadata?: { readonly httpStatusCode?: number };
 }
 
@@ -12,6 +13,9 @@ const WRONG_ADDRESS = ['NoSuchBucket', 'InvalidBucketName', 'PermanentRedirect',
 
 /** Errors that only new credentials can fix. Other denials can also be fixed by changing the access policy. */
 const WRONG_CREDENTIALS = ['ExpiredToken', 'InvalidToken', 'SignatureDoesNotMatch'];
+
+/** The system calls that precede the sending of a request. */
+const CONNECTING = ['getaddrinfo', 'connect'];
 
 export const statusOf = (error: unknown): number | undefined =>
   (error as ClientError | undefined)?.$metadata?.httpStatusCode;
@@ -23,7 +27,22 @@ export const isMissingKey = (error: unknown): boolean => nameOf(error) === 'NoSu
 
 /** See https://docs.aws.amazon.com/AmazonS3/latest/userguide/conditional-writes.html */
 export function isFailedCondition(error: unknown): boolean {
-  return statusOf(error) === 412 || statusOf(error) === 409 || isMissingKey(error);
+  return statusOf(error) === 412 || isMissingKey(error);
+}
+
+/**
+ * A 409 says that another write to the key was under way, and asks for a retry: see `IfMatch` of `PutObjectRequest` in
+ * @aws-sdk/client-s3. That write may be an earlier attempt of the same call, and may still succeed or fail.
+ */
+export const isConcurrentWrite = (error: unknown): boolean => statusOf(error) === 409;
+
+/** True if an attempt has certainly written nothing: the server has rejected it, or there was no connection. */
+export function isRejected(error: unknown): boolean {
+  const status = statusOf(error);
+  if (status !== undefined) return (status >= 300 && status < 500 && !isConcurrentWrite(error)) || status === 501;
+  // Node reports an AggregateError if it has tried several addresses of a host.
+  const causes = error instanceof AggregateError ? (error.errors as unknown[]) : [error];
+  return causes.every((cause) => CONNECTING.includes((cause as ClientError | undefined)?.syscall ?? ''));
 }
 
 export function isDenied(error: unknown): boolean {

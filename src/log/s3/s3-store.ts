@@ -12,7 +12,17 @@ import { MemoirError } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
 import { unsupportedServerError } from './check-server.js';
 import type { ObjectStore, StoredObject } from './object-store.js';
-import { describeFailure, isDenied, isFailedCondition, isMissingKey, isPermanent, statusOf } from './s3-errors.js';
+import { unknownOutcomeError } from './retries.js';
+import {
+  describeFailure,
+  isConcurrentWrite,
+  isDenied,
+  isFailedCondition,
+  isMissingKey,
+  isPermanent,
+  isRejected,
+  statusOf,
+} from './s3-errors.js';
 
 /** An `S3Client` of the AWS SDK. */
 export interface BucketClient {
@@ -34,13 +44,21 @@ const STALL_MS = 10_000;
 /** An upload reports no progress, so it gets the time that it needs at this speed. */
 const SLOWEST_BYTES_PER_MS = 32;
 
-/** For stalled, broken and throttled requests. The client itself retries other failures, such as a 503. */
+/** For stalled, broken, throttled and conflicting requests. The client itself retries other failures, such as a 503. */
 const ATTEMPTS = 3;
 
-/** R2 allows one write a second to a key: https://developers.cloudflare.com/r2/platform/limits/ */
-const THROTTLED_MS = 1000;
+/**
+ * The pause after a throttled or conflicting request. R2 allows one write a second to a key:
+ * https://developers.cloudflare.com/r2/platform/limits/
+ */
+const BUSY_MS = 1000;
 
 type Send<A> = (options: { readonly abortSignal: AbortSignal }, onProgress: () => void) => Promise<A>;
+
+interface Attempts {
+  /** The attempts of a write that may have taken effect, including those that are still running. */
+  unrejected: number;
+}
 
 /** A prefix in S3. */
 export class S3Store implements ObjectStore {
@@ -91,22 +109,27 @@ export class S3Store implements ObjectStore {
 
   /** Also tries the ETag without quotes, which Ceph reportedly needs: https://github.com/block/buzz/issues/3002 */
   async putIf(key: string, bytes: Uint8Array, etag: string | undefined): Promise<string | undefined> {
-    if (etag === undefined) return this.#putIf(key, bytes, undefined);
-    for (const stripsQuotes of this.#stripsQuotes === undefined ? [false, true] : [this.#stripsQuotes]) {
-      const written = await this.#putIf(key, bytes, stripsQuotes ? etag.replaceAll('"', '') : etag);
-      if (written === undefined) continue;
-      this.#stripsQuotes = stripsQuotes;
-      return written;
+    const attempts: Attempts = { unrejected: 0 };
+    try {
+      if (etag === undefined) return await this.#putIf(key, bytes, undefined, attempts);
+      for (const stripsQuotes of this.#stripsQuotes === undefined ? [false, true] : [this.#stripsQuotes]) {
+        const written = await this.#putIf(key, bytes, stripsQuotes ? etag.replaceAll('"', '') : etag, attempts);
+        if (written === undefined) continue;
+        this.#stripsQuotes = stripsQuotes;
+        return written;
+      }
+      return undefined;
+    } catch (error) {
+      throw attempts.unrejected > 0 ? unknownOutcomeError(error) : error;
     }
-    return undefined;
   }
 
-  #putIf(key: string, bytes: Uint8Array, etag: string | undefined): Promise<string | undefined> {
+  #putIf(key: string, bytes: Uint8Array, etag: string | undefined, attempts: Attempts): Promise<string | undefined> {
     const condition = etag === undefined ? { IfNoneMatch: '*' } : { IfMatch: etag };
     const input = { ...this.#address(key), ...condition, Body: bytes };
     return this.#request(`write ${key}`, bytes.length, async (options) => {
       try {
-        return (await this.#client.send(new PutObjectCommand(input), options)).ETag;
+        return (await this.#client.send(counted(new PutObjectCommand(input), attempts), options)).ETag;
       } catch (error) {
         if (isFailedCondition(error)) return undefined;
         throw statusOf(error) === 501 ? unsupportedServerError(this, 'has no conditional writes') : error;
@@ -163,10 +186,10 @@ export class S3Store implements ObjectStore {
         return await unlessAborted(send({ abortSignal }, onProgress), abortSignal, () => abortSignal.reason as Error);
       } catch (error) {
         if (error instanceof MemoirError) throw error;
-        const isThrottled = statusOf(error) === 429;
-        if (!(abortSignal.aborted || download.hasBegun || isThrottled) || attempt === ATTEMPTS)
+        const isBusy = statusOf(error) === 429 || isConcurrentWrite(error);
+        if (!(abortSignal.aborted || download.hasBegun || isBusy) || attempt === ATTEMPTS)
           throw await this.#onFailure(client, what, abortSignal.aborted ? abortSignal.reason : error);
-        if (isThrottled) await platform.wait(THROTTLED_MS, closing);
+        if (isBusy) await platform.wait(BUSY_MS, closing);
       } finally {
         clearTimeout(timer);
         stopListening();
@@ -190,6 +213,22 @@ export class S3Store implements ObjectStore {
       ...(isUnusable && { reason: 'BucketUnusable' }),
     });
   }
+}
+
+/** Counts each attempt of a command. The client retries by itself, and reports only the error of its last attempt. */
+function counted(command: PutObjectCommand, attempts: Attempts): PutObjectCommand {
+  // This runs inside the retries, and outside the parser that turns an answer into an error (@smithy/core).
+  command.middlewareStack.add(
+    (next) => (request) => {
+      attempts.unrejected++;
+      return next(request).catch((error: unknown) => {
+        if (isRejected(error)) attempts.unrejected--;
+        throw error;
+      });
+    },
+    { step: 'deserialize', priority: 'high' },
+  );
+  return command;
 }
 
 /** Splits and normalizes `s3://bucket/prefix`. @throws `OptionInvalid` */

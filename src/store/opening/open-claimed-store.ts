@@ -11,7 +11,7 @@ interface StoppableStore {
 
 /** Opens a store that closes when its log loses the claim. Its state is then outdated, so it must not serve reads. */
 export async function openClaimedStore<S extends object>(
-  { environment, onError }: FullSettings,
+  { environment, onError, retain }: FullSettings,
   plan: ClaimedPlan,
   openOn: (source: { open(): Promise<ByteLog> }) => Promise<S>,
 ): Promise<S> {
@@ -20,7 +20,8 @@ export async function openClaimedStore<S extends object>(
     state.failure = cause;
     if (state.store !== undefined) void stopStore(state.store as StoppableStore);
   };
-  state.store = await openOn({ open: () => plan[OPEN_CLAIMED]({ environment, onError, stop }) });
+  const retainedBytes = typeof retain === 'object' ? retain.bytes : undefined;
+  state.store = await openOn({ open: () => plan[OPEN_CLAIMED]({ environment, retainedBytes, onError, stop }) });
   if (state.failure === undefined) return state.store;
   await stopStore(state.store as StoppableStore);
   throw state.failure;

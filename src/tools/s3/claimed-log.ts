@@ -3,8 +3,7 @@ import { resolve } from 'node:path';
 import type { LogPlan } from '../../log/byte-log.js';
 import { OPEN_CLAIMED, type ClaimedPlan } from '../../log/claimed-plan.js';
 import { FILE_LOG_OPTIONS, fileLog, fileLogSettings, type FileLogOptions } from '../../log/file/file-log.js';
-import type { BackupLoop } from '../../log/s3/backup-loop.js';
-import { ClaimedFolder } from '../../log/s3/claims/claimed-folder.js';
+import { ClaimedFolder, type LogOrigin, type OpenedFolder } from '../../log/s3/claims/claimed-folder.js';
 import type { ObjectStore } from '../../log/s3/object-store.js';
 import { parseS3Url, S3Store } from '../../log/s3/s3-store.js';
 import type { Abort } from '../../platform/async/abort.js';
@@ -38,7 +37,10 @@ export interface ClaimedLogOptions
 }
 
 /** The result of `claimedLog`, for the option `log` of `openStore`. */
-export interface ClaimedLog extends LogPlan, ContinuousBackup {}
+export interface ClaimedLog extends LogPlan, ContinuousBackup {
+  /** Where the store got its data; undefined until `openStore` has opened the log. */
+  origin(): LogOrigin | undefined;
+}
 
 const OPTIONS = [...BUCKET_OPTIONS, ...RETENTION_OPTIONS, ...SCHEDULE_OPTIONS, 'takeoverMs', 'signal'];
 
@@ -54,7 +56,7 @@ const OPTIONS = [...BUCKET_OPTIONS, ...RETENTION_OPTIONS, ...SCHEDULE_OPTIONS, '
  *   first and the last batch whose upload was not confirmed, if there are any.
  *
  * A transaction resolves before it is uploaded, so a takeover after a crash or during an outage loses the newest ones.
- * A store with `readOnly` just reads the folder.
+ * The successor's `onError` then gets the warning `WritesMayBeLost`. A store with `readOnly` just reads the folder.
  *
  * @throws `OptionInvalid`
  * @example
@@ -81,7 +83,7 @@ export function claimedLogIn(connect: () => ObjectStore & { close(): void }, opt
   const log = fileLogSettings(ofFolder);
   const settings = { log, host: log.host, dir, retainMs, keepHistory, signal, takeoverMs, ...scheduleOf(options) };
   const refuse = () => Promise.reject(new MemoirError('OptionInvalid', 'a claimed log must be opened by openStore'));
-  let loop: BackupLoop | undefined;
+  let opened: OpenedFolder | undefined;
   const plan: ClaimedLog & ClaimedPlan = {
     url: parseS3Url(options.url).url,
     codec,
@@ -89,9 +91,10 @@ export function claimedLogIn(connect: () => ObjectStore & { close(): void }, opt
     ...(snapshotEvery !== undefined && { snapshotEvery }),
     open: refuse,
     follow: () => folder.follow(),
-    status: () => loop?.status() ?? { state: 'starting', head: 0, ageMs: 0, failures: 0, error: undefined },
-    flush: () => loop?.flush() ?? refuse(),
-    async [OPEN_CLAIMED]({ environment, onError, stop }) {
+    status: () => opened?.loop.status() ?? { state: 'starting', head: 0, ageMs: 0, failures: 0, error: undefined },
+    flush: () => opened?.loop.flush() ?? refuse(),
+    origin: () => opened?.origin,
+    async [OPEN_CLAIMED]({ environment, retainedBytes, onError, stop }) {
       const store = connect();
       const disconnect = (): void => store.close();
       const onEnd = (error: MemoirError): void => {
@@ -100,8 +103,7 @@ export function claimedLogIn(connect: () => ObjectStore & { close(): void }, opt
       };
       const callbacks = { onError, onWarning: onError, onEnd, disconnect, now: platform.clock };
       try {
-        const opened = await ClaimedFolder.open({ ...settings, ...callbacks, store, environment });
-        ({ loop } = opened);
+        opened = await ClaimedFolder.open({ ...settings, ...callbacks, store, environment, retainedBytes });
         return opened.log;
       } catch (error) {
         disconnect();

@@ -4,7 +4,7 @@ import { resolve } from 'node:path';
 import { nodeHost } from '../../log/file/host/node-host.js';
 import { BackupLoop, type BackupStatus } from '../../log/s3/backup-loop.js';
 import { BackupWriter, type BackupRound } from '../../log/s3/backup-writer.js';
-import { isRefusal, isTransient } from '../../log/s3/retries.js';
+import { isFailedRequest, isTransient } from '../../log/s3/retries.js';
 import { S3Store } from '../../log/s3/s3-store.js';
 import { ignoreRejection } from '../../platform/async/promises.js';
 import { MemoirError } from '../../platform/errors.js';
@@ -70,7 +70,7 @@ export function startBackup(options: BackupOptions): RunningBackup {
       if (hasExisted || stopped === undefined) return round;
       throw new MemoirError('OptionInvalid', `nothing was backed up to ${url}: ${dir} does not exist`, { path: 'dir' });
     },
-    isRetried: (error) => isTransient(error) || (!failFast && isRefusal(error)),
+    isRetried: (error) => isTransient(error) || (!failFast && isFailedRequest(error)),
     onError,
     onEnd(error) {
       ignoreRejection(stop());
@@ -87,7 +87,7 @@ export function startBackup(options: BackupOptions): RunningBackup {
  *
  * @returns undefined if the folder has no batches
  * @throws (rejects) `LineageChanged` if the folder does not continue the backup; `LogLocked` if a program has claimed
- *   it; `LogRefused`, `OptionInvalid`, `OffsetCompacted`, `Damaged`
+ *   it; `LogRefused`, `OutcomeUnknown`, `OptionInvalid`, `OffsetCompacted`, `Damaged`
  * @example
  * ```ts
  * import { updateBackup } from 'memoir/s3';

@@ -16,6 +16,9 @@ export class FakeS3 {
   /** Can refuse a request, or change its headers. */
   before: (request: IncomingMessage, key: string) => Refusal | undefined = () => undefined;
 
+  /** Can replace the answer to a write that has succeeded. */
+  afterWrite: (key: string) => Refusal | undefined = () => undefined;
+
   static async start(): Promise<FakeS3> {
     const fake = new FakeS3();
     const server = createServer((request, response) => void fake.#answer(request, response));
@@ -65,6 +68,7 @@ export class FakeS3 {
     const differs = match !== undefined && match.replaceAll('"', '') !== (stored && hash('md5', stored));
     if (differs || (noneMatch !== undefined && stored)) return refuse(412, 'PreconditionFailed');
     this.objects.set(key, body);
-    return succeed(body).end();
+    const failure = this.afterWrite(key);
+    return failure === undefined ? succeed(body).end() : refuse(...failure);
   }
 }

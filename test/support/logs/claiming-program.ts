@@ -17,6 +17,8 @@ export class ClaimingProgram {
   readonly sent: number[] = [];
   readonly log;
   store!: Awaited<ReturnType<ClaimingProgram['openStore']>>;
+  /** The store's `retain`, for the next `open`. */
+  retain: { readonly bytes: number } | undefined;
   ending: MemoirError | undefined;
   /** Takes the place of each pause. */
   onPause: () => unknown = () => undefined;
@@ -63,7 +65,8 @@ export class ClaimingProgram {
       },
     });
     const onError = (error: unknown) => void this.errors.push(error as MemoirError);
-    return openStore({ tables, events, effects: [emails], log: this.log, environment, onError });
+    const { log, retain } = this;
+    return openStore({ tables, events, effects: [emails], log, environment, onError, ...(retain && { retain }) });
   }
 
   /** Also waits for the first round. */
@@ -83,6 +86,10 @@ export class ClaimingProgram {
 
   get hasWaited(): boolean {
     return this.errors.some(({ reason }) => reason === 'BackupClaimed');
+  }
+
+  warnings(reason: MemoirError['reason']): MemoirError[] {
+    return this.errors.filter((error) => error.reason === reason);
   }
 
   async add(id: number): Promise<void> {

@@ -79,7 +79,7 @@ export class MemoryBucket implements ObjectStore {
     if (fault === 'late') this.#late.push(act);
     if (fault === 'unanswered' || fault === 'repeated') act();
     if (fault === undefined || fault === 'repeated') return act();
-    throw new MemoirError('LogRefused', 'injected');
+    throw new MemoirError(name === 'putIf' && fault !== 'refused' ? 'OutcomeUnknown' : 'LogRefused', 'injected');
   }
 }
 

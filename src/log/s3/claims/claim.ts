@@ -8,6 +8,7 @@ import { MemoirError, show } from '../../../platform/errors.js';
 import type { BackupState } from '../backup-state.js';
 import { isClaimed, unclaimedHead, type HeadAccess, type HeadSettings } from '../head-access.js';
 import { conflictError, readHead, writeClaim, writeCommit, type Commit, type StoredClaim } from '../head.js';
+import { isFailedRequest, unknownOutcomeError } from '../retries.js';
 
 export interface ClaimSettings extends HeadSettings {
   /** The id of the data folder. */
@@ -15,6 +16,8 @@ export interface ClaimSettings extends HeadSettings {
   readonly takeoverMs: number;
   /** Returns the backup state to write when taking the claim. Rejects if the folder does not continue the backup. */
   readonly stateAfter: (head: Commit | undefined) => Promise<BackupState>;
+  /** Called once, with the head as it was before this process took the claim. */
+  readonly onTaken: (previous: Commit | undefined) => void;
   readonly onLost: (error: MemoirError) => void;
 }
 
@@ -31,6 +34,8 @@ export class Claim implements HeadAccess {
   readonly #queue = new SerialQueue();
   /** The head, unless it has to be read again. */
   #head: Commit | undefined;
+  /** The head that this process last tried to take from another. */
+  #previous: Commit | undefined;
   #isTaken = false;
   #loss: MemoirError | undefined;
   #beat = 0;
@@ -85,12 +90,16 @@ export class Claim implements HeadAccess {
   async #take(head: Commit | undefined, state: BackupState): Promise<Commit> {
     const { store } = this.#settings;
     await this.prepare();
+    if (head?.claim?.process !== this.#process) this.#previous = head;
     const claim = this.#describe();
     try {
       const writing = state === head?.state ? writeClaim(store, head, claim) : writeCommit(store, head, state, claim);
       return this.#hold(await writing);
     } catch (error) {
-      const found = await readHead(store);
+      // Even after a conflict, the head may name this process: the write of an earlier call can arrive late.
+      const found = await readHead(store).catch((cause: unknown) =>
+        Promise.reject(isFailedRequest(error) ? error : unknownOutcomeError(cause)),
+      );
       if (found?.claim?.process !== this.#process) throw error;
       return this.#hold(found);
     }
@@ -124,7 +133,8 @@ export class Claim implements HeadAccess {
   }
 
   #hold(head: Commit): Commit {
-    const { host, takeoverMs } = this.#settings;
+    const { host, takeoverMs, onTaken } = this.#settings;
+    if (!this.#isTaken) onTaken(this.#previous);
     this.#stopTimer ??= host.every?.(takeoverMs / TICKS_PER_TAKEOVER, () => void this.#tick());
     this.#isTaken = true;
     this.#head = head;

@@ -9,7 +9,6 @@
 // - A clean end is marked only if the backup has exactly the closed log.
 import { onAbort, type Abort } from '../../../platform/async/abort.js';
 import { MemoirError } from '../../../platform/errors.js';
-import { createWarning } from '../../../platform/warnings.js';
 import type { ByteLog } from '../../byte-log.js';
 import { checkMissedReleases, refuseMissedReleases } from '../../file/backup/missed-releases.js';
 import type { FileLogSettings } from '../../file/file-log-settings.js';
@@ -21,20 +20,35 @@ import { openFileLog } from '../../file/open-file-log.js';
 import type { RecoveredLog } from '../../file/recovery/crash-recovery.js';
 import { readShutdownMarker } from '../../file/recovery/shutdown-marker.js';
 import { BackupLoop, type LoopSettings } from '../backup-loop.js';
-import { hasBatches } from '../backup-state.js';
+import { hasBatches, type BackupState } from '../backup-state.js';
 import { BackupWriter, type BackupRound, type BackupSettings } from '../backup-writer.js';
 import { hasData, writeGeneration } from '../download.js';
 import { hasLapsed, isClaimed } from '../head-access.js';
 import { readHead, type Commit } from '../head.js';
-import { isRefusal, isTransient, RETRY_MS, retryFor, sleep } from '../retries.js';
+import { isFailedRequest, isTransient, RETRY_MS, retryFor, sleep } from '../retries.js';
 import { StoredGeneration } from '../stored-generation.js';
 import { readClaimFile, writeClaimFile, type ClaimFile } from './claim-file.js';
+import { historyWarning, takeoverWarning, waitingWarning } from './claim-warnings.js';
 import { Claim } from './claim.js';
 import { checkEnvironment, endOfGeneration, forkLineage, isHandover, stateAfter } from './succession.js';
+
+/**
+ * Where a store got its data. `empty`: neither the folder nor the bucket had any. `folder`: from its own folder.
+ * `handover`: from the bucket, after a program that closed cleanly. `restore`: from the bucket, with a new lineage.
+ */
+export type LogOrigin = 'empty' | 'folder' | 'handover' | 'restore';
+
+export interface OpenedFolder {
+  readonly log: ByteLog;
+  readonly loop: BackupLoop;
+  readonly origin: LogOrigin;
+}
 
 export interface ClaimedFolderSettings extends BackupSettings, Omit<LoopSettings, 'round' | 'isRetried'> {
   readonly log: FileLogSettings;
   readonly takeoverMs: number;
+  /** The store's `retain.bytes`, if it has that limit. */
+  readonly retainedBytes: number | undefined;
   /** Aborts opening the folder. It has no effect once the process has begun to take the claim. */
   readonly signal: Abort | undefined;
   /** Fails the running requests to the bucket, and all later ones. */
@@ -52,6 +66,8 @@ export class ClaimedFolder {
   /** True once another folder was seen to hold the claim. An outage then no longer lets this one start. */
   #hasWaited = false;
   #isTaking = false;
+  #origin: LogOrigin = 'folder';
+  #hasWarnedOfHistory = false;
 
   private constructor(settings: ClaimedFolderSettings, folder: string) {
     this.#settings = settings;
@@ -60,6 +76,7 @@ export class ClaimedFolder {
       ...settings,
       folder,
       stateAfter: (head) => stateAfter(settings, head),
+      onTaken: (previous) => this.#warnOfTakeover(previous),
       onLost: (error) => this.loop.fail(error),
     });
     this.#writer = new BackupWriter(settings, this.#claim);
@@ -67,13 +84,13 @@ export class ClaimedFolder {
       ...settings,
       round: () => this.#round(),
       // Retry all refusals: the store has its data locally, so even a deleted bucket counts as an outage.
-      isRetried: (error) => isRefusal(error) || isTransient(error),
+      isRetried: (error) => isFailedRequest(error) || isTransient(error),
       onEnd: (error) => this.#fence(error),
     });
   }
 
   /** @throws (rejects) `LineageChanged`, `WaitAborted`, and the errors of a restore and of `openFileLog` */
-  static async open(settings: ClaimedFolderSettings): Promise<{ readonly log: ByteLog; readonly loop: BackupLoop }> {
+  static async open(settings: ClaimedFolderSettings): Promise<OpenedFolder> {
     const { host, dir } = settings;
     const file = await readClaimFile(host.disk, dir);
     const hasFiles = file !== undefined && !isUnfinishedCopy(await listIfExists(host.disk, dir));
@@ -86,7 +103,7 @@ export class ClaimedFolder {
     try {
       folder.#checkSignal();
       if (isEmpty) await folder.#whenFree((head) => folder.#restore(head));
-      return { log: await folder.#openLog(), loop: folder.loop };
+      return { log: await folder.#openLog(), loop: folder.loop, origin: folder.#origin };
     } catch (error) {
       folder.#claim.stopRenewing();
       throw toMemoirError(error, `cannot restore ${settings.store.url} to ${dir}`);
@@ -117,8 +134,8 @@ export class ClaimedFolder {
         return await take(head);
       } catch (error) {
         this.#checkSignal();
-        if (!isTransient(error) || (isRefusal(error) && !this.#hasWaited)) throw error;
-        if (isRefusal(error) && error.message !== reported) settings.onError(error);
+        if (!isTransient(error) || (isFailedRequest(error) && !this.#hasWaited)) throw error;
+        if (isFailedRequest(error) && error.message !== reported) settings.onError(error);
         reported = (error as Error).message;
         await sleep(settings.host, RETRY_MS);
       }
@@ -129,10 +146,15 @@ export class ClaimedFolder {
     const settings = this.#settings;
     const { host, store, dir, lastRoundMs } = settings;
     // Retry just this write. An unanswered attempt may have cleared the clean-end mark, which a new download needs.
-    const take = (state: Commit['state']) => retryFor(host, lastRoundMs, () => this.#take(head, state), isRefusal);
+    const take = (state: Commit['state']) =>
+      retryFor(host, lastRoundMs, () => this.#take(head, state), isFailedRequest);
     await this.#claim.prepare();
+    this.#origin = 'empty';
     if (head === undefined || !hasBatches(head.state)) return take(await stateAfter(settings, head));
     const kind = isHandover(settings, head) ? 'handover' : 'restore';
+    this.#origin = kind;
+    // Warn before the download, which may fill the disk.
+    this.#warnOfHistory(head.state);
     const beforePublishing = async (staged: string): Promise<void> => {
       await writeClaimFile(host.disk, staged, this.#file);
       await take(kind === 'handover' ? head.state : await stateAfter({ ...settings, dir: staged }, head));
@@ -184,7 +206,7 @@ export class ClaimedFolder {
       if (!this.#claim.isTaken) await this.#whenFree(take, (head) => stateAfter(settings, head));
       await this.#noteTaken();
     } catch (error) {
-      if (!isRefusal(error) || this.#hasWaited || this.#file.isRefused === true) throw error;
+      if (!isFailedRequest(error) || this.#hasWaited || this.#file.isRefused === true) throw error;
       await forkIfHandedOver();
       this.#checkSignal();
     }
@@ -192,9 +214,25 @@ export class ClaimedFolder {
   }
 
   async #round(): Promise<BackupRound | undefined> {
-    await this.#claim.read();
+    this.#warnOfHistory((await this.#claim.read()).state);
     await this.#noteTaken();
     return this.#writer.update();
+  }
+
+  /** A program releases its claim only after its last upload, and its own folder has what it had not uploaded. */
+  #warnOfTakeover(previous: Commit | undefined): void {
+    if (previous === undefined || previous.claim?.end !== undefined) return;
+    const { store, onWarning } = this.#settings;
+    const isOfOtherFolder = previous.claim !== undefined && previous.claim.folder !== this.#file.folder;
+    if (this.#origin !== 'folder' || isOfOtherFolder) onWarning(takeoverWarning(store.url, previous));
+  }
+
+  #warnOfHistory(state: BackupState): void {
+    const { store, retainedBytes, retainMs, onWarning } = this.#settings;
+    if (this.#hasWarnedOfHistory || retainedBytes === undefined || retainMs === Infinity) return;
+    const warning = historyWarning(store.url, state, retainedBytes);
+    this.#hasWarnedOfHistory = warning !== undefined;
+    if (warning !== undefined) onWarning(warning);
   }
 
   #fence(cause: MemoirError): void {
@@ -259,11 +297,4 @@ export class ClaimedFolder {
     const { signal, store } = this.#settings;
     if (signal?.aborted === true) throw new MemoirError('WaitAborted', `the wait for ${store.url} was aborted`);
   }
-}
-
-function waitingWarning(url: string, { holder, takeoverMs }: NonNullable<Commit['claim']>): MemoirError {
-  const message =
-    `${url} is claimed by ${holder}. This store opens when that one has closed, or has not renewed its claim for ` +
-    `${takeoverMs / 1000} s`;
-  return createWarning('BackupClaimed', { holder }, message);
 }

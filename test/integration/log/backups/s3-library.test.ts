@@ -13,6 +13,8 @@ import { backUpNode } from '../../../../cli/starter/cluster/backup.js';
 import { developmentConfig } from '../../../../cli/starter/config.js';
 import { memoir, memoirIn } from '../../../../cli/test/support/memoir.js';
 import { NODE_MARK } from '../../../../src/log/file/files/file-names.js';
+import { S3Store } from '../../../../src/log/s3/s3-store.js';
+import { freePorts } from '../../../support/databases/database-cluster.js';
 import { FakeS3 } from '../../../support/databases/fake-s3.js';
 import { testFolder } from '../../../support/folders/temporary-folders.js';
 import { idsIn, openPeople, people } from '../../../support/logs/backups.js';
@@ -39,6 +41,11 @@ async function restoredIds(options = {}) {
   return idsIn(fileLog({ dir: copy }));
 }
 
+function clientOf(endpoint: string): S3Client {
+  const credentials = { accessKeyId: 'own', secretAccessKey: 'secret' };
+  return new S3Client({ endpoint, region: 'us-east-1', credentials });
+}
+
 function start(options: Partial<BackupOptions> = {}) {
   const errors: MemoirError[] = [];
   const backup = startBackup({ dir, url, everyMs: 20, onError: (error) => void errors.push(error), ...options });
@@ -47,8 +54,7 @@ function start(options: Partial<BackupOptions> = {}) {
 }
 
 it("backs up and restores with the user's client, and has a status and metrics", async () => {
-  const credentials = { accessKeyId: 'own', secretAccessKey: 'secret' };
-  const client = new S3Client({ endpoint: s3.endpoint, region: 'us-east-1', credentials });
+  const client = clientOf(s3.endpoint);
   const destroy = vi.spyOn(client, 'destroy');
   s3.before = ({ headers }) => (headers.authorization!.includes('=own/') ? undefined : [403, 'AccessDenied']);
   await expect(restoredIds({ client })).rejects.toThrow('has no backup');
@@ -203,6 +209,70 @@ describe('a running backup', () => {
     await expect.poll(() => lines.at(-1)).toContain('0 new');
     stop.abort();
     expect((await running).code).toBe(0);
+  });
+});
+
+describe('a write of the head', () => {
+  const HEAD = 'shop/head.json.gz';
+
+  /** Refuses the next writes of the head, one with each answer. */
+  function refuseWrites(...answers: ReturnType<FakeS3['before']>[]): void {
+    s3.before = ({ method }, key) => (method === 'PUT' && key === HEAD ? answers.shift() : undefined);
+  }
+
+  it('that gets 409 while its first attempt is under way still makes a handover', async () => {
+    const old = await openPeople(claimedLog({ dir, url }));
+    await old.store.close();
+    const released = s3.objects.get(HEAD)!;
+    let taken: Buffer | undefined;
+    // The write appears when the head is written again, or after two reads have shown the old one.
+    s3.afterWrite = (key) => {
+      if (key !== HEAD) return undefined;
+      taken = s3.objects.get(HEAD)!;
+      s3.objects.set(HEAD, released);
+      s3.afterWrite = () => undefined;
+      let reads = 0;
+      s3.before = ({ method }, requested) => {
+        if (requested !== HEAD || (method === 'GET' && ++reads <= 2)) return undefined;
+        s3.objects.set(HEAD, taken!);
+        s3.before = () => undefined;
+        return undefined;
+      };
+      return [409, 'ConditionalRequestConflict'];
+    };
+    const log = claimedLog({ dir: testFolder(), url });
+    await using next = await openPeople(log);
+    expect([taken, log.origin(), next.store.lineage]).toEqual([expect.any(Buffer), 'handover', old.store.lineage]);
+  });
+
+  it('that keeps getting 409 has an unknown outcome', async () => {
+    refuseWrites(...Array.from({ length: 3 }, () => [409, 'ConditionalRequestConflict'] as const));
+    await expect(updateBackup({ dir, url })).rejects.toMatchObject({ code: 'OutcomeUnknown' });
+  });
+
+  it("is refused only if all of the client's own attempts were rejected", async () => {
+    vi.stubEnv('AWS_MAX_ATTEMPTS', '2');
+    refuseWrites([403, 'AccessDenied']);
+    await expect(updateBackup({ dir, url })).rejects.toMatchObject({ code: 'LogRefused' });
+    refuseWrites([500, 'InternalError'], [403, 'AccessDenied']);
+    await expect(updateBackup({ dir, url })).rejects.toMatchObject({ code: 'OutcomeUnknown' });
+  });
+
+  it('is refused if no connection can be made', async () => {
+    const [port] = await freePorts(1);
+    const store = new S3Store(url, { client: clientOf(`http://127.0.0.1:${port}`) });
+    await expect(store.putIf('key', new Uint8Array(), undefined)).rejects.toMatchObject({ code: 'LogRefused' });
+  });
+
+  it('has an unknown outcome if its retry fails the condition, and the head cannot be read', async () => {
+    vi.stubEnv('AWS_MAX_ATTEMPTS', '2');
+    s3.afterWrite = (key) => {
+      if (key !== HEAD) return undefined;
+      s3.before = ({ method }) => (method === 'GET' ? [403, 'AccessDenied'] : undefined);
+      return [500, 'InternalError'];
+    };
+    await expect(updateBackup({ dir, url })).rejects.toMatchObject({ code: 'OutcomeUnknown' });
+    expect(s3.objects.has(HEAD)).toBe(true);
   });
 });
 

@@ -205,6 +205,119 @@ describe('a successor', () => {
   });
 });
 
+describe('a takeover', () => {
+  const outcomeOf = (program: Program) => [program.log.origin(), program.warnings('WritesMayBeLost').length];
+
+  it('warns with the last offset and time of the backup after a killed holder', async () => {
+    const old = await running();
+    await old.add(2);
+    await old.log.flush();
+    const { head: offset, last } = (await readBackup(old.bucket))!.state.current;
+    expect(offset).toBe(old.store.head);
+    await old.add(3);
+    await old.kill();
+    await using next = await new Program(old.bucket).open();
+    const message = expect.stringContaining(`batch ${offset}, committed at ${new Date(last!.at).toISOString()}`);
+    expect([next.log.origin(), next.ids]).toEqual(['restore', [1, 2]]);
+    expect(next.warnings('WritesMayBeLost')).toMatchObject([{ offset, message, isWarning: true }]);
+  });
+
+  it('warns if the holder was killed before its first upload', async () => {
+    const old = await new Program(new MemoryBucket()).open();
+    await old.add(1);
+    await old.kill();
+    await using next = await new Program(old.bucket).open();
+    expect([old, next].map(outcomeOf)).toEqual([
+      ['empty', 0],
+      ['empty', 1],
+    ]);
+  });
+
+  it('warns in a folder with data only if another folder had the claim', async () => {
+    const blue = await closed();
+    const green = await new Program(blue.bucket).open();
+    const restarted = await new Program(blue.bucket, await green.kill()).open();
+    await restarted.kill();
+    await using back = await new Program(blue.bucket, blue.machine).open();
+    expect([green, restarted, back].map(outcomeOf)).toEqual([
+      ['handover', 0],
+      ['folder', 0],
+      ['folder', 1],
+    ]);
+  });
+
+  it('does not warn after a program that has closed an empty store', async () => {
+    const old = await new Program(new MemoryBucket()).open();
+    await old.store.close();
+    await using next = await new Program(old.bucket).open();
+    expect(outcomeOf(next)).toEqual(['empty', 0]);
+  });
+
+  it("keeps the deliveries since the restore for from: 'restore', also across a later handover", async () => {
+    const old = await running();
+    const handler = deferred();
+    old.onDelivery = () => handler.promise;
+    await old.store.transact((tx) => void tx.emit('Added', { id: 2 }));
+    await old.log.flush();
+    old.setOutage(true);
+    handler.resolve();
+    await old.kill();
+    const restored = await new Program(old.bucket).open();
+    await restored.add(3);
+    await restored.store.saveSnapshot();
+    await restored.store.close();
+    await using next = await new Program(old.bucket).open();
+    await next.add(4);
+    expect(next.store.effects.due()).toHaveLength(3);
+    await next.store.effects.resume('emails', { from: 'restore' });
+    await next.store.effects.idle();
+    expect(next.sent).toEqual([3, 4]);
+  });
+});
+
+describe('a write of the head that got no answer', () => {
+  /** Leaves the first write after the server's check unanswered, and refuses all later requests. */
+  function loseContact({ bucket }: Program): void {
+    const { objects } = bucket;
+    const before = objects.get('head.json.gz');
+    bucket.before = (number) => {
+      if (objects.get('head.json.gz') !== before) return 'refused';
+      const writes = bucket.requests.filter((name) => name === 'putIf').length;
+      return bucket.requests[number] === 'putIf' && writes > 3 ? 'unanswered' : undefined;
+    };
+  }
+
+  it('makes openStore reject with OutcomeUnknown', async () => {
+    const next = new Program((await closed()).bucket);
+    loseContact(next);
+    await expect(next.open()).rejects.toMatchObject({ code: 'OutcomeUnknown' });
+  });
+
+  it('makes close reject with OutcomeUnknown, although the retries were refused', async () => {
+    const old = await running(undefined, { lastRoundMs: 700 });
+    loseContact(old);
+    await expect(old.store.close()).rejects.toMatchObject({ code: 'OutcomeUnknown' });
+    await using next = await new Program(old.bucket).open();
+    expect(next.log.origin()).toBe('handover');
+  });
+});
+
+it.each([
+  [{ bytes: 10 }, undefined, 1],
+  [{ bytes: 10 }, Infinity, 0],
+  [{ bytes: 2 ** 20 }, undefined, 0],
+])('with retain %j and retainMs %d, each program warns %i times of the history', async (retain, retainMs, count) => {
+  const bucket = new MemoryBucket();
+  for (const id of [1, 2]) {
+    const program = await Object.assign(new Program(bucket, undefined, { retainMs }), { retain }).open();
+    await program.add(id);
+    await program.log.flush();
+    await program.store.close();
+    const warning = { limit: retain.bytes, message: expect.stringContaining('retainMs') };
+    expect(program.warnings('BackupExceedsRetain')).toMatchObject(Array.from({ length: count }, () => warning));
+  }
+});
+
 describe('the holder of the claim', () => {
   it('refuses store.restore, and continues', async () => {
     await using program = await running();
