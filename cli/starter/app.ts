@@ -1,4 +1,4 @@
-import { MemoirError, openStore, type LogPlan } from 'memoir';
+import { MemoirError, openStore, type LogPlan, type StoreStats } from 'memoir';
 import { fileLog } from 'memoir/log/file';
 import { serve } from 'memoir/server';
 
@@ -13,6 +13,13 @@ export const outcomeOptions = {
   // One user gets at most half of the store's bytes, so raise both.
   limits: { outcomeBytesPerUser: 60 * 2 ** 20, outcomeBytesPerStore: 120 * 2 ** 20 },
 };
+
+const SUBSCRIPTION_LATE_MS = 60_000;
+
+/** False if a restore has invalidated the position of a named subscription, or if one has stopped acknowledging. */
+export function areSubscriptionsRunning({ consumers = [] }: StoreStats): boolean {
+  return consumers.every(({ status, ageMs }) => status !== 'invalid' && ageMs < SUBSCRIPTION_LATE_MS);
+}
 
 let quietUntil = 0;
 

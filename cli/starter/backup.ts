@@ -16,6 +16,19 @@ export function logWithBackup({ mode, dir }: Config, stopping: AbortController):
   return claimedLog({ dir, url, takeoverMs, signal: stopping.signal, onEnd: () => stopping.abort() });
 }
 
+const ORIGINS = {
+  empty: 'Began empty: the backup has no data',
+  folder: 'Continued from the data folder',
+  handover: 'Was handed over by the previous server',
+  restore: 'Restored the backup, which may lack the last writes of the previous server',
+};
+
+/** Says where the data came from, so that a wrong BACKUP_URL or a lost volume shows in the log. */
+export function describeStart(log: ClaimedLog | undefined, head: number): string {
+  if (log === undefined && head === 0) return 'Began empty: the data folder has no data';
+  return `${ORIGINS[log?.origin() ?? 'folder']} (offset ${head})`;
+}
+
 export function isBackedUp(log: ClaimedLog): boolean {
   const { state, ageMs } = log.status();
   return state === 'empty' || (state !== 'failed' && ageMs < LATE_MS);

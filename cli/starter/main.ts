@@ -6,8 +6,8 @@ import { MemoirError } from 'memoir';
 import { openControlSocket } from 'memoir/control';
 import { nodeHandler } from 'memoir/server/node';
 
-import { openApp } from './app.js';
-import { isBackedUp, logWithBackup } from './backup.js';
+import { areSubscriptionsRunning, openApp } from './app.js';
+import { describeStart, isBackedUp, logWithBackup } from './backup.js';
 import { deployedConfig, developmentConfig } from './config.js';
 import './stop-early.mjs';
 
@@ -41,9 +41,11 @@ const server = createServer((request, response) => {
   if (request.url === '/health') void isAlive().then(answer);
   else if (request.url === '/health/backup') answer(log !== undefined && isBackedUp(log));
   else if (request.url === '/health/effects') answer(store.stats().effects.every(({ state }) => state !== 'waiting'));
+  else if (request.url === '/health/subscriptions') answer(areSubscriptionsRunning(store.stats()));
   else api(request, response);
 });
 try {
+  console.log(describeStart(log, store.head));
   const control = log && (await openControlSocket(store, { dir: config.dir })); // for `npm run resume`
   await once(server.listen(config.port, config.host), 'listening');
   console.log(`Listening on http://${config.host}:${(server.address() as AddressInfo).port} (${config.environment})`);

@@ -1,12 +1,13 @@
 // The starter of the installed package, with a bucket and an effect. Most tests continue with what the previous one has
 // left.
-import { execFileSync, spawn } from 'node:child_process';
+import { execFile, execFileSync, spawn } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import { appendFileSync, cpSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { createServer, type AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { promisify } from 'node:util';
 import { gunzipSync } from 'node:zlib';
 
 import { GetObjectCommand } from '@aws-sdk/client-s3';
@@ -34,6 +35,10 @@ const TaskCompleted = ({ data }) => sleep(20).then(() => appendFileSync(process.
 export const effects = [effect({ name: 'emails', events, on: { TaskCompleted } })];
 `;
 
+const SUBSCRIPTION = `
+  store.changes({ name: 'billing', events: ['TaskCompleted'] }).subscribe({ next: (one) => one.ack(), error: onError });
+`;
+
 /** It has no node_modules. */
 const image = suiteFolder();
 const emails = join(image, 'emails');
@@ -49,6 +54,8 @@ beforeAll(async () => {
   writeFileSync(join(project, 'package.json'), '{"dependencies":{"memoir":"*"}}');
   execFileSync(process.execPath, [command, 'init'], { cwd: project });
   appendFileSync(join(project, 'server/schema.ts'), EFFECT);
+  const app = join(project, 'server/app.ts');
+  writeFileSync(app, readFileSync(app, 'utf8').replace('  try {', `${SUBSCRIPTION}$&`));
   buildSync({
     entryPoints: [join(project, 'server/main.ts')],
     outfile: join(image, 'main.mjs'),
@@ -159,6 +166,7 @@ it(`loses no write and no delivery in ${DEPLOYS} deploys onto empty disks, half 
   };
   const moreWrites = () => expect.poll(() => completed.length, PATIENCE).toBeGreaterThan(completed.length + 20);
   let server = await whenListening(deploy());
+  expect(server.output()).toContain('Began empty');
   for (let number = 0; number < DEPLOYS; number++) {
     const clients = [server, server, server].map(work);
     const stopped = Promise.allSettled(clients);
@@ -169,7 +177,8 @@ it(`loses no write and no delivery in ${DEPLOYS} deploys onto empty disks, half 
     expect(await server.signal('SIGTERM'), server.output()).toBe(0);
     await stopped;
     server = await whenListening(early ?? deploy());
-    expect([await server.status('/health/backup'), await server.status('/health/effects')]).toEqual([200, 200]);
+    for (const path of ['backup', 'effects', 'subscriptions']) expect(await server.status(`/health/${path}`)).toBe(200);
+    expect(server.output()).toContain('Was handed over');
   }
   const tasks = await server.tasks();
   const done = tasks.flatMap((task) => (task.done ? task.id : []));
@@ -195,6 +204,8 @@ it('loses only the last seconds with its machine, twice, and nothing after a shu
     replaceDisk();
 
     server = await start();
+    expect(server.output()).toContain(signal === 'SIGKILL' ? 'Restored the backup' : 'Was handed over');
+    expect(server.output().includes('WritesMayBeLost')).toBe(signal === 'SIGKILL');
     const numbers = await server.numbers();
     expect(numbers).toEqual([...numbers.keys()]);
     expect(numbers.length).toBeGreaterThan(count);
@@ -205,14 +216,17 @@ it('loses only the last seconds with its machine, twice, and nothing after a shu
   expect(JSON.parse(memoir('verify', s3.url('tasks'), '--json'))).toMatchObject({ isWhole: true, generation: 3 });
 });
 
-it('shows that a restore has paused its effects, and resumes them on command', async () => {
+it('shows that a restore has paused its effects and stopped its subscription, and resumes the effects', async () => {
   const server = await start();
   const id = await server.add(-1);
   await server.complete(id);
   expect([await server.status('/health'), await server.status('/health/effects')]).toEqual([200, 503]);
-  const args = ['--import', 'tsx', 'server/scripts/resume.ts', 'earliest'];
-  const output = execFileSync(process.execPath, args, { cwd: project, env: { DATA_DIR: data } });
-  expect([String(output), await server.status('/health/effects')]).toEqual(['Resumed emails.\n', 200]);
+  expect(server.output()).toContain('Continued from the data folder');
+  expect(await server.status('/health/subscriptions')).toBe(503);
+  const args = ['--import', 'tsx', 'server/scripts/resume.ts', 'restore'];
+  // Asynchronously, so that `fetch` notices if the server closes an idle connection meanwhile.
+  const { stdout } = await promisify(execFile)(process.execPath, args, { cwd: project, env: { DATA_DIR: data } });
+  expect([stdout, await server.status('/health/effects')]).toEqual(['Resumed emails.\n', 200]);
   await expect.poll(delivered, PATIENCE).toContain(id);
 });
 

@@ -3,8 +3,11 @@ import { askProgram } from 'memoir/control';
 
 const dir = process.env['DATA_DIR'];
 const from = process.argv[2];
-if (!dir || (from !== 'earliest' && from !== 'latest')) {
-  console.error('Set DATA_DIR, and pass "earliest" to send the pending deliveries, or "latest" to drop them.');
+if (!dir || (from !== 'earliest' && from !== 'restore' && from !== 'latest')) {
+  console.error(`Set DATA_DIR, and say which pending deliveries to send:
+  earliest  all of them, although those from before the restore may have been sent already
+  restore   those that were added after the restore
+  latest    none`);
   process.exit(2);
 }
 
