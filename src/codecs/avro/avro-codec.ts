@@ -1,12 +1,13 @@
 import type avsc from 'avsc';
 
-import type { ByteCodec, RowReader } from '../schema/byte-codec.js';
+import type { ByteCodec, RowCoder, RowReader } from '../schema/byte-codec.js';
+import { updateWriters, type WriteUpdate } from '../schema/update-writers.js';
 import type { ByteWriter } from '../bytes/byte-writer.js';
 import { ValueError } from '../bytes/value-error.js';
 import { convertingReader } from '../evolution/shape-converter.js';
 import { namedShapes } from '../shapes/named-shapes.js';
 import { recordPrefetcher, type PrefetchRecords } from '../shapes/record-prefetcher.js';
-import type { Shape } from '../shapes/shape.js';
+import type { RecordShape, Shape } from '../shapes/shape.js';
 import { writeCanonical } from '../values/canonical-bytes.js';
 import { avscReader, bufferOf } from './avsc-reader.js';
 import { avscTypeOf } from './avsc-type.js';
@@ -14,6 +15,7 @@ import { canonicalRowWriter, type WriteWithCanonical } from './canonical-row-wri
 import { pathOfOverflow } from './overflow.js';
 import { rowReader } from './row-reader.js';
 import { rowWriter, type Write } from './row-writer.js';
+import { updateWriter } from './update-writer.js';
 
 /**
  * Encodes rows as Avro, which other Avro tools can read by the schema in the file's header. It takes half the size of
@@ -32,7 +34,7 @@ export const avro: ByteCodec = {
     let writeRow: Write | undefined;
     let writeBoth: WriteWithCanonical | undefined;
     let prefetch: PrefetchRecords | undefined;
-    return {
+    const recordCoder: RowCoder = {
       ...coder,
       write(row, to) {
         writeRow ??= rowWriter(shape, fieldWriters(type)) ?? writeByAvsc;
@@ -59,10 +61,33 @@ export const avro: ByteCodec = {
         }
       },
     };
+    updateWriters.set(recordCoder.write, updateWriterOf(shape, type, recordCoder.write));
+    return recordCoder;
   },
   resolver: (writer, reader, namespace) =>
     convertingReader(readerOf(writer, avscTypeOf(writer, namespace).type), writer, reader),
 };
+
+function updateWriterOf(shape: RecordShape, type: avsc.Type, writeRow: Write): WriteUpdate {
+  const writePlainly: WriteUpdate = (before, after, to) => {
+    writeRow(before, to);
+    to.long(1);
+    writeRow(after, to);
+  };
+  // Compiled at the first update.
+  let writeUpdate: WriteUpdate | undefined;
+  return (before, after, to) => {
+    writeUpdate ??= updateWriter(shape, fieldWriters(type)) ?? writePlainly;
+    const { at } = to;
+    try {
+      writeUpdate(before, after, to);
+    } catch {
+      // The writer of single rows adds the field's path to the error.
+      to.at = at;
+      writePlainly(before, after, to);
+    }
+  };
+}
 
 function wholeValueWriter(shape: Shape, type: avsc.Type): Write {
   return (value, to) => {
