@@ -121,10 +121,10 @@ function fieldWriters(type: avsc.Type): readonly Write[] {
 /** Encodes into the writer's buffer, and again after enlarging it if the row did not fit. */
 function write(type: avsc.Type, row: unknown, to: ByteWriter): void {
   // The writer's bytes begin at offset 0 of their buffer.
-  let end = type.encode(row, bufferOf(to.bytes), to.at);
+  let end = type.encode(row, bufferOf(to), to.at);
   if (end < 0) {
     to.reserve(to.bytes.length - to.at - end);
-    end = type.encode(row, bufferOf(to.bytes), to.at);
+    end = type.encode(row, bufferOf(to), to.at);
   }
   to.at = end;
 }

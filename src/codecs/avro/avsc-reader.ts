@@ -3,6 +3,7 @@ import { Buffer } from 'node:buffer';
 import type avsc from 'avsc';
 
 import type { ByteReader } from '../bytes/byte-reader.js';
+import type { ByteWriter } from '../bytes/byte-writer.js';
 import { ValueError } from '../bytes/value-error.js';
 import type { RowReader } from '../schema/byte-codec.js';
 
@@ -20,9 +21,10 @@ export function avscReader(type: avsc.Type): RowReader {
   };
 }
 
-function decode(type: avsc.Type, { bytes, at }: ByteReader, start: number): { value: unknown; offset: number } {
+function decode(type: avsc.Type, from: ByteReader, start: number): { value: unknown; offset: number } {
+  const { at } = from;
   try {
-    return type.decode(bufferOf(bytes), start + at);
+    return type.decode(bufferOf(from), start + at);
   } catch (error) {
     if (error instanceof ValueError) throw error;
     // An error of avsc, or a stack overflow from deep nesting.
@@ -30,14 +32,12 @@ function decode(type: avsc.Type, { bytes, at }: ByteReader, start: number): { va
   }
 }
 
-/** avsc accepts only Buffers. Cached, because consecutive rows are mostly in the same ArrayBuffer. */
-const buffers = new WeakMap<ArrayBufferLike, Buffer>();
-
-export function bufferOf({ buffer: whole }: Uint8Array): Buffer {
-  let buffer = buffers.get(whole);
-  if (buffer === undefined) {
-    buffer = Buffer.from(whole);
-    buffers.set(whole, buffer);
-  }
-  return buffer;
+/**
+ * The whole buffer of a reader or writer as a Buffer, since avsc accepts nothing else. It is cached there and not in a
+ * WeakMap, whose values survive minor collections: each buffer would then stay in memory until a full collection.
+ */
+export function bufferOf(owner: ByteReader | ByteWriter): Buffer {
+  const { buffer } = owner.bytes;
+  if (owner.codecView?.buffer !== buffer) owner.codecView = Buffer.from(buffer);
+  return owner.codecView as Buffer;
 }

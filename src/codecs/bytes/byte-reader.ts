@@ -20,6 +20,8 @@ export class ByteReader {
   at: number;
   /** The offset at which reading must stop. */
   readonly end: number;
+  /** @internal A codec's cached view of the whole buffer of `bytes`. */
+  codecView: Uint8Array | undefined;
 
   constructor(bytes: Uint8Array, at = 0, end = bytes.length) {
     this.bytes = bytes;

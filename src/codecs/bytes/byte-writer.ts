@@ -17,6 +17,8 @@ export class ByteWriter {
   bytes: Uint8Array;
   /** The offset of the next value. */
   at = 0;
+  /** @internal A codec's cached view of the whole buffer of `bytes`. */
+  codecView: Uint8Array | undefined;
   #view: DataView | undefined;
 
   /** @param room the first buffer, or its size */
@@ -30,7 +32,7 @@ export class ByteWriter {
     const larger = new Uint8Array(Math.max(this.bytes.length * 2, this.at + count));
     larger.set(this.bytes.subarray(0, this.at));
     this.bytes = larger;
-    this.#view = undefined;
+    this.#view = this.codecView = undefined;
   }
 
   /** A view of `bytes`, until they are replaced by a larger buffer. */
