@@ -76,3 +76,13 @@ it('a codec that spreads another coder and replaces its `write` also writes the 
   const { encoder, decoder } = batchFormat(marking, schema);
   expect(decoder.decode(encoder.encode(batch)).changes).toEqual(batch.changes);
 });
+
+it('an encoded batch keeps its bytes while later ones are encoded, since a log may hold it for any time', () => {
+  const batch = batchOfEachKind();
+  const { encoder } = batchFormat(json, schema);
+  const held = Array.from({ length: 200 }, (_, i) => {
+    const body = encoder.encode({ ...batch, offset: i + 1 });
+    return { body, copy: body.slice() };
+  });
+  for (const { body, copy } of held) expect(body).toEqual(copy);
+});
