@@ -99,5 +99,5 @@ it('an update has the bytes, or the error, of its two rows written by themselves
     const { type } = avscTypeOf(shape, 'tests');
     expect(plain.subarray(start)).toEqual(Uint8Array.of(...type.toBuffer(before), 2, ...type.toBuffer(after)));
   });
-  fc.assert(property, { numRuns: runs(200) });
+  fc.assert(property, { numRuns: runs(500) });
 });
