@@ -126,6 +126,7 @@ const project = (name: string, options: Options) => ({
       'rxjs',
       'valibot',
       'zod',
+      'zod-4.0',
       'zod/mini',
       'zod/v3',
     ],

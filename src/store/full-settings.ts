@@ -50,6 +50,7 @@ import { currentSchema } from '../codecs/evolution/current-schema.js';
 import { Releases } from '../codecs/schema-history/releases.js';
 import { timerSettings, type TimerSettings } from '../features/timers/timers-feature.js';
 import { withTimerTable } from '../features/timers/timer-table.js';
+import { withCompiledZod } from '../codecs/standard-schema/compiled-zod/compile-zod.js';
 import { copyGraph } from '../codecs/values/copy-graph.js';
 import { systemTable } from '../codecs/schema/table-roles.js';
 
@@ -180,6 +181,7 @@ function resolveDefinitions(options: StoreOptions<Tables, Events>, isReadOnly: b
   const { projections } = resolved;
   const { limits } = quotaSettings(options);
   let { definitions } = resolved;
+  definitions = new Map(Array.from(definitions, ([name, definition]) => [name, withCompiledZod(definition)]));
   const effects = effectsOf(options.effects, events);
   const outbox = effects.length === 0 ? undefined : new Outbox(effects, events);
   if (outbox !== undefined) definitions = withOutboxTables(definitions);

@@ -12,7 +12,16 @@ export interface ZodNode {
     readonly bag: { readonly Class?: { readonly name: string } };
     /** The schema that `refine` or `describe` has copied. The copy lacks its `Class`. */
     readonly parent?: ZodNode;
+    readonly version?: { readonly major: number };
+    run(payload: ZodPayload, context: object): ZodPayload;
+    /** Only a check has it. It adds issues to the payload, and returns a promise if it is asynchronous. */
+    check(payload: ZodPayload): unknown;
   };
+}
+
+interface ZodPayload {
+  readonly value: unknown;
+  readonly issues: readonly unknown[];
 }
 
 /** The properties of all Zod types combined. A given type has only some of them. */
@@ -30,6 +39,12 @@ interface ZodDefinition extends Readonly<Record<ZodChild, ZodNode>> {
   readonly partial?: boolean;
   readonly mode?: string;
   readonly getter: () => ZodNode;
+  readonly discriminator?: string;
+  readonly inclusive?: boolean;
+  readonly value?: unknown;
+  readonly minimum: number;
+  readonly maximum: number;
+  readonly fn?: unknown;
 }
 
 type ZodChild = 'innerType' | 'element' | 'keyType' | 'valueType' | 'left' | 'right' | 'in' | 'out';

@@ -14,7 +14,8 @@ const OBJECTS_MAX = 2 ** 20;
 export class TraversalLimits {
   /** The current nesting depth. A caller that continues after an error must restore it. */
   depth = 0;
-  #objects = 0;
+  /** The number of objects entered. A caller that visits a value again must restore it. */
+  objects = 0;
   readonly #code: ErrorCode;
   readonly #tooMany: ErrorCode;
   readonly #objectsMax: number;
@@ -29,7 +30,7 @@ export class TraversalLimits {
   /** Enters an object. `leave` need not be called after an error. */
   enter(): void {
     if (++this.depth > DEPTH_MAX) throw tooDeep(this.#code);
-    if (++this.#objects > this.#objectsMax)
+    if (++this.objects > this.#objectsMax)
       throw new ValueError(
         this.#tooMany,
         `contains more than ${this.#objectsMax} objects, counting shared ones each time`,

@@ -3,13 +3,14 @@ import { describe, expect, it, vi } from 'vitest';
 import * as z from 'zod';
 
 import { onlyChecks } from '../../../../src/codecs/standard-schema/only-checks.js';
+import { createStore as createCoreStore } from '../../../../src/entries/core.js';
 import { createStore, readSnapshot, table } from '../../../../src/entries/index.js';
 import { errorOf } from '../../../support/assertions/thrown-errors.js';
 
 describe('a schema that only checks', () => {
   it('runs once for a write in development', () => {
     const Note = z.strictObject({ id: z.int().min(1), tags: z.array(z.string().max(5)), at: z.date().nullish() });
-    const store = createStore({ tables: { notes: table(Note, { primaryKey: 'id' }) } });
+    const store = createCoreStore({ tables: { notes: table(Note, { primaryKey: 'id' }) } });
     const validate = vi.spyOn(Note['~standard'], 'validate');
     store.transact((tx) => tx.notes.insert({ id: 1, tags: ['a'], at: new Date(0) }));
     expect(validate).toHaveBeenCalledTimes(1);
