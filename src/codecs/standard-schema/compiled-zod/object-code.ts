@@ -62,12 +62,15 @@ export function compileObject(
   };
 }
 
+/** The types of a node and of the schemas that it wraps, such as `optional`, `nullable` and `string`. */
+export function wrappedTypes(node: ZodNode | undefined): readonly string[] {
+  return node === undefined ? [] : [node._zod.def.type, ...wrappedTypes(node._zod.def.innerType)];
+}
+
 /** True if Zod accepts an absent or undefined field, and puts nothing in its place. */
 function isOptional(node: ZodNode): boolean {
-  const wrappers: string[] = [];
-  for (let at: ZodNode | undefined = node; at !== undefined; at = at._zod.def.innerType)
-    wrappers.push(at._zod.def.type);
-  if (!wrappers.includes('optional') || wrappers.some((type) => SUPPLIES_VALUE.has(type))) return false;
+  const types = wrappedTypes(node);
+  if (!types.includes('optional') || types.some((type) => SUPPLIES_VALUE.has(type))) return false;
   // `z.exactOptional` has the same type as `z.optional`, but refuses undefined.
   const { value, issues } = node._zod.run({ value: undefined, issues: [] }, {});
   return value === undefined && issues.length === 0;

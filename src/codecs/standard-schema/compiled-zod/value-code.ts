@@ -4,7 +4,7 @@ import { onlyChecks } from '../only-checks.js';
 import type { Structure } from '../structural-codecs.js';
 import type { ZodNode } from '../zod.js';
 import { checksOf, codeOfCheck } from './check-code.js';
-import { compileObject, type CompiledObject } from './object-code.js';
+import { compileObject, wrappedTypes, type CompiledObject } from './object-code.js';
 import { UnsupportedSchema, type Scope } from './scope.js';
 
 /** Whether −0 becomes 0 depends on the field's codec, so generated code does not accept it. */
@@ -73,7 +73,10 @@ function codeOfType(node: ZodNode, scope: Scope): string {
     case 'default':
     case 'prefault':
     case 'catch':
+      return codeOf(def.innerType, scope);
     case 'readonly':
+      // Zod freezes the value, which throws for bytes.
+      if (wrappedTypes(node).some((type) => type === 'any' || type === 'unknown')) throw new UnsupportedSchema();
       return codeOf(def.innerType, scope);
     case 'object':
       return `${scope.constant(compileObject(node, scope, (field) => codeOf(field, scope)).copy)}(item, limits)`;

@@ -145,6 +145,7 @@ describe('Zod runs for every write', () => {
     ['an unknown type', changed(z.string(), ({ def }) => Object.assign(def, { type: 'novel' })), 'a'],
     ['an unknown check', changed(z.email(), ({ def }) => Object.assign(def, { check: 'novel' })), 'a@b.co'],
     ['a field that all objects inherit', z.object({ toString: z.int() }), { toString: 1 }],
+    ['a read-only value of any type', z.unknown().nullable().readonly(), 'a'],
     ['a recursive type', Tree, { children: [] }],
   ])('of a schema with %s', (_, field, value) => {
     const { put, ranZod } = storeOf(withField(field));
