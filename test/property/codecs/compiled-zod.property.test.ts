@@ -13,7 +13,9 @@ import { runs } from '../../support/setup/runs.js';
 
 const WRITES = 40;
 
-type Row = Readonly<Record<string, unknown>>;
+interface Row {
+  readonly id: number;
+}
 
 /** Text that also shows the order of keys, −0, undefined properties and classes. */
 function describeValue(value: unknown): string {
@@ -44,7 +46,7 @@ function writeRandomRows(z: Zod, seed: number, create: typeof createCoreStore) {
   Object.assign(standard, { validate: (value: unknown) => (zodRuns++, validate(value)) });
   const outcomes: string[] = [];
   const store = create({
-    tables: { rows: table(schema as newest.ZodType<Row & { id: number }, Row>, { primaryKey: 'id' }) },
+    tables: { rows: table(schema as newest.ZodType<Row, Row>, { primaryKey: 'id' }) },
     mode: random.pick(['development', 'production'] as const),
     // The smaller size also limits the number of objects in a row to three.
     rowBytesMax: random.bool(0.05) ? 24 : 2 ** 20,
@@ -52,8 +54,8 @@ function writeRandomRows(z: Zod, seed: number, create: typeof createCoreStore) {
   });
   let withoutZod = 0;
   for (let i = 0; i < WRITES; i++) {
-    const row = draw() as Row & { id: number };
-    const patch = Object.fromEntries(Object.entries(row).filter(([name]) => name !== 'id' && random.bool(0.5)));
+    const row = draw() as Row;
+    const patch: object = Object.fromEntries(Object.entries(row).filter(([name]) => name !== 'id' && random.bool(0.5)));
     const id = random.below(3);
     const kind = random.pick(['put', 'put', 'patch', 'patch', 'replace']);
     const before = zodRuns;
@@ -81,7 +83,7 @@ describe.each([
     fc.assert(
       fc.property(fc.noShrink(fc.noBias(fc.nat())), (seed) => {
         const expected = writeRandomRows(z, seed, createCoreStore);
-        const actual = writeRandomRows(z, seed, createStore as never);
+        const actual = writeRandomRows(z, seed, createStore);
         expect(actual.outcomes).toEqual(expected.outcomes);
         expect(actual.calls).toBeLessThanOrEqual(expected.calls);
         expect(expected.withoutZod).toBe(0);

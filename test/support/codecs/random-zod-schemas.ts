@@ -111,7 +111,7 @@ export class RandomZodSchemas {
       [z.union([z.url(), z.string()]), [' https://a.example/', 'a']],
       [z.tuple([z.int()]), [[1]]],
       // Zod 4.0.0 has no `xor`.
-      ['xor' in z ? z.xor([z.int(), z.number()]) : z.nan(), [1, 0.5]],
+      [Object.hasOwn(z, 'xor') ? z.xor([z.int(), z.number()]) : z.nan(), [1, 0.5]],
     ];
   }
 
@@ -130,7 +130,7 @@ export class RandomZodSchemas {
       [() => schema.catch(() => this.#count(fixed)), undefined],
       [() => schema.nonoptional(), undefined],
       [() => schema.readonly(), fixed],
-      [() => ('exactOptional' in z ? z.exactOptional(schema) : schema), undefined],
+      [() => (Object.hasOwn(z, 'exactOptional') ? z.exactOptional(schema) : schema), undefined],
     ];
     const [wrap, special] = random.pick(wrappers);
     return { schema: wrap(), draw: () => (random.bool(0.4) ? special : draw()) };

@@ -6,20 +6,23 @@ import { createStore, readSnapshot, table } from '../../../../src/entries/index.
 import { generate } from '../../../../src/platform/runtime/generated-code.js';
 import { errorOf } from '../../../support/assertions/thrown-errors.js';
 
-type Row = Readonly<Record<string, unknown>>;
+interface Row {
+  readonly id: number;
+  readonly field?: unknown;
+  readonly n?: number;
+}
 
 /** False in browsers, and where code generation is forbidden. Zod then runs for every write. */
 const canGenerate = generate('true', {}) === true;
 
-const tableOf = (schema: z.core.$ZodType) =>
-  table(schema as z.ZodType<Row & { id: number }, Row>, { primaryKey: 'id' });
+const tableOf = (schema: z.core.$ZodType) => table(schema as z.ZodType<Row, Row>, { primaryKey: 'id' });
 
 function storeOf(schema: z.core.$ZodType, mode: 'development' | 'production' = 'production') {
   const store = createStore({ tables: { rows: tableOf(schema) }, mode });
   const validate = vi.spyOn(schema['~standard'], 'validate');
   return {
     put: (row: Row) => store.transact((tx) => tx.rows.put(row)).result,
-    update: (patch: Row) => store.transact((tx) => tx.rows.update(1, patch)).result,
+    update: (patch: Partial<Row>) => store.transact((tx) => tx.rows.update(1, patch)).result,
     ranZod: () => validate.mock.calls.length > 0,
   };
 }
@@ -81,8 +84,8 @@ describe.each(['development', 'production'] as const)('a compiled Zod schema in 
 
 describe('a compiled Zod schema', () => {
   it('can come from Zod Mini', () => {
-    const { put, ranZod } = storeOf(mini.object({ id: mini.int(), text: mini.string().check(mini.maxLength(2)) }));
-    put({ id: 1, text: 'ab' });
+    const { put, ranZod } = storeOf(mini.object({ id: mini.int(), field: mini.string().check(mini.maxLength(2)) }));
+    put({ id: 1, field: 'ab' });
     expect(ranZod()).toBe(!canGenerate);
   });
 
@@ -164,11 +167,11 @@ describe('Zod runs for every write', () => {
   });
 
   it('of a schema with a refinement, which runs once and gets a copy of the stored value', () => {
-    const check = vi.fn((_: unknown) => true);
+    const check = vi.fn<(date: Date) => boolean>(() => true);
     const { put, update } = storeOf(z.object({ id: z.int(), field: z.date().refine(check), n: z.int() }));
     const stored = put({ id: 1, field: new Date(5), n: 0 });
     expect(errorOf(() => update({ n: 0.5 }))).toMatchObject({ code: 'RowInvalid', path: 'n' });
     expect(check).toHaveBeenCalledTimes(2);
-    expect(check.mock.lastCall![0]).not.toBe(stored['field']);
+    expect(check.mock.lastCall![0]).not.toBe(stored.field);
   });
 });
