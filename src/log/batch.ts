@@ -53,6 +53,11 @@ export interface Batch<S extends Tables, E extends Events = NoEvents> {
   readonly events: readonly DomainEvent<E>[];
   /** The sequences that `nextId` advanced, with their new last values; absent if there are none. */
   readonly sequences?: Readonly<Record<string, number>>;
+  /**
+   * Only in the streams of a cluster, for a batch from before an erasure: the lineage that it had then. Make the ids of
+   * messages from it, as `memoir/formats` does, so that they stay the same.
+   */
+  readonly idLineage?: string;
 }
 
 /** A change without the types of its table. */

@@ -89,6 +89,7 @@ export type { NodeLog, StagedHistory } from '../log/node-log.js';
 export { nodeFolderOf, openNodeStore, snapshotOfNodeFolder, type NodeStoreOptions } from './opening/open-node-store.js';
 export { storeHeadIn, storeHeadSequences } from '../log/system-catalog/store-head.js';
 export { openErasableCopy, type ErasableCopy } from './opening/open-erasable-copy.js';
+export { endBeforeErasure, erasedLineageSequences } from '../log/system-catalog/erased-lineages.js';
 export { erasedBeforeIn, erasedBeforeSequences, erasureOffset } from '../log/system-catalog/erasures.js';
 export { ERASE_OPTIONS } from '../features/erasure/targets/plan-erasure.js';
 export type { ErasedRow, EraseOptions, ErasureReceipt } from '../features/erasure/erasure-types.js';

@@ -124,6 +124,8 @@ export interface StoreSetup {
   readonly codec?: string;
   /** Lists a stopped projection of the previous store in `stats` until it closes. Absent before version 0.7. */
   readonly adoptStopped?: (projected: object, failure: MemoirError | undefined) => void;
+  /** See `ErasedLineages.has`. Absent before version 0.9. */
+  readonly isInErasedLineage?: (batch: Position) => boolean;
   /** Only for a node's store: true once it runs another state machine, so that this setup is out of date. */
   readonly isReplaced?: () => boolean;
   /** Undefined for a store without a schema history. */

@@ -273,6 +273,7 @@ export class StoreReader<S extends Tables, E extends Events>
       readSnapshot: (bytes) => readSnapshot(bytes, { codec: settings.codec }),
       codec: settings.codec.name,
       adoptStopped: (projected, failure) => (projected as MovableProjection)[MOVE_STOPPED](this.#parts, failure),
+      isInErasedLineage: (batch) => streams.erasedLineages?.has(batch) === true,
       tableVersions: () => tableVersions(this.#parts),
       tablesOutdatedBy: (batch) => tablesOutdatedBy(this.#parts, batch),
     };

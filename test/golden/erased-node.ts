@@ -1,4 +1,4 @@
-/** Writes the folder `erased-node` to the path that it is given. */
+/** Writes the folder `erased-node-3` to the path that it is given. */
 import * as t from 'io-ts';
 
 import { commandOn } from '../../src/entries/commands.js';
@@ -15,6 +15,7 @@ export const erasing = { tables, commands: { add: commandOn(tables)(Job, (tx, jo
 if (process.argv[1] === import.meta.filename) {
   const log = fileLog({ dir: process.argv[2]! });
   await using node = await openNode({ ...erasing, consensus: localCluster().member('a'), log });
-  await node.run('add', { id: 'a', name: 'ada@example.org' });
-  await node.erase({ table: 'jobs', key: 'a' }, { fields: { name: 'erased' } });
+  for (const id of ['a', 'b']) await node.run('add', { id, name: `${id}@example.org` });
+  const rows = ['a', 'b'].map((key) => ({ table: 'jobs', key }) as const);
+  await node.erase(rows, { fields: { name: 'erased' } });
 }

@@ -1,7 +1,8 @@
 import * as t from 'io-ts';
 import { describe, expectTypeOf, it } from 'vitest';
 
-import { createStore, event, table } from 'memoir';
+import { createStore, event, table, type ErasureReceipt } from 'memoir';
+import type { ClusterNode } from 'memoir/fsm';
 
 const Person = t.intersection([t.strict({ id: t.string, email: t.string }), t.partial({ phone: t.string })]);
 const people = table(Person, { primaryKey: 'id' });
@@ -17,6 +18,24 @@ describe('the types of erase', () => {
       const receipt = await store.erase({ table: 'people', key: 'p1' }, { fields: { email: '', phone: undefined } });
       expectTypeOf(receipt.batches).toEqualTypeOf<readonly number[]>();
       await store.erase({ table: 'visits', key: [1, 2] });
+    });
+  });
+
+  it('give a node a receipt for each row of a list', () => {
+    compiled('several', async () => {
+      const node = {} as ClusterNode<{ people: typeof people; visits: typeof visits }, Record<never, never>>;
+      expectTypeOf(await node.erase({ table: 'people', key: 'p1' })).toEqualTypeOf<ErasureReceipt>();
+      const receipts = await node.erase([
+        { table: 'people', key: 'p1', fields: { email: '' } },
+        { table: 'visits', key: [1, 2] },
+      ]);
+      expectTypeOf(receipts).toEqualTypeOf<ErasureReceipt[]>();
+      const rows = ['p1', 'p2'].map((key) => ({ table: 'people' as const, key }));
+      await node.erase(rows, { fields: { email: '' } });
+      // @ts-expect-error the key is that of another table
+      await node.erase([rows[0]!, { table: 'visits', key: 'p1' }]);
+      // @ts-expect-error the table has no such field
+      await node.erase(rows, { fields: { day: 1 } });
     });
   });
 

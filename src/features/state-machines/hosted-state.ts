@@ -8,6 +8,7 @@ import { schemaInNotes } from '../../log/format/schema-notes.js';
 import { activeReleaseIn, type ActiveRelease, type Digests } from '../../log/system-catalog/active-release.js';
 import { deletedBeforeIn, deletedOffsetIn } from '../../log/system-catalog/deleted-history.js';
 import { isNamed, sequencesToName } from '../../log/system-catalog/environment.js';
+import { ErasedLineages } from '../../log/system-catalog/erased-lineages.js';
 import { rebuildsIn, validSinceEntry } from '../../log/system-catalog/projection-dependencies.js';
 import { endOfLineage } from '../../log/system-catalog/recoveries.js';
 import { encodeBatch } from '../../txn/commit/encode-batch.js';
@@ -36,11 +37,13 @@ export interface InternalWrites {
 
 /** What a node reads and writes in the store of its machine, beside commands. */
 export class HostedState {
+  readonly erasedLineages: ErasedLineages;
   readonly #parts: HostedParts;
   #release: { readonly value: ActiveRelease; readonly of: unknown } | undefined;
 
   constructor(parts: HostedParts) {
     this.#parts = parts;
+    this.erasedLineages = new ErasedLineages(parts);
   }
 
   get release(): ActiveRelease {

@@ -168,6 +168,7 @@ export class Emitter {
   emit(batch: AnyBatch, mark: Readonly<Mark>, extra?: Extra, shown = extra): void {
     const { offset, at, id, hasGeneratedId, meta, changes, events, sequences } = batch;
     const { lineage } = this.#parts.parts.log;
+    const idLineage = this.#parts.parts.streams.erasedLineages?.idLineageOf(offset);
     const previous = this.previous;
     const position =
       extra?.load === undefined ? mark.position : tagged(mark.position, `${extra.load} ${this.#count++}`);
@@ -187,6 +188,7 @@ export class Emitter {
     };
     if (hasGeneratedId === true) message['hasGeneratedId'] = true;
     if (sequences !== undefined) message['sequences'] = sequences;
+    if (idLineage !== undefined) message['idLineage'] = idLineage;
     if (shown !== undefined) Object.defineProperties(message, Object.getOwnPropertyDescriptors(shown));
     this.previous = position;
     this.#parts.sink.next(message as unknown as AnyMessage);

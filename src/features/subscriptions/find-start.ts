@@ -1,6 +1,8 @@
 import type { HistoryStamp } from '../../log/history-stamp.js';
+import { isSameLog } from '../../log/lineage.js';
 import { streamFloor } from '../../log/streams/cursor.js';
 import type { Relay } from '../../log/streams/relay.js';
+import { endOfLineage } from '../../log/system-catalog/recoveries.js';
 import { onAbort } from '../../platform/async/abort.js';
 import { settled, type Steps } from '../../platform/async/steps.js';
 import { HangWatch } from '../../platform/scheduling/hang-watch.js';
@@ -85,8 +87,9 @@ function* whenInOwnEnvironment({ parts, term, emitter, reports }: StartParts): S
 }
 
 /** @param isTracked true if the store invalidates this position when its history is replaced */
-function* compare(parts: StartParts, checkpoint: Checkpoint, isTracked: boolean): Steps<Omit<Start, 'isSaved'>> {
+function* compare(parts: StartParts, saved: Checkpoint, isTracked: boolean): Steps<Omit<Start, 'isSaved'>> {
   const { store } = parts;
+  const checkpoint = continued(parts, saved);
   const { lineage, newest: offset, at } = checkpoint;
   if (lineage !== store.lineage || offset > store.head) {
     yield store.sync?.();
@@ -101,10 +104,22 @@ function* compare(parts: StartParts, checkpoint: Checkpoint, isTracked: boolean)
   return { checkpoint, stamp, loss: isKnown === undefined && !isTracked && offset > 0 ? 'unsure' : undefined };
 }
 
+/** Moves a checkpoint from before an erasure in a cluster to the current lineage, if the subscriber can continue. */
+function continued({ parts, store, settings }: StartParts, checkpoint: Checkpoint): Checkpoint {
+  const last = { lineage: checkpoint.lineage, offset: checkpoint.newest };
+  const isContinued = settings.continuesAfterErasure && parts.streams.erasedLineages?.has(last) === true;
+  return isContinued ? { ...checkpoint, lineage: store.lineage } : checkpoint;
+}
+
 /** Waits until the store has reached a position that comes from another process. */
 function* catchUp({ parts, store, emitter }: StartParts, { lineage, newest }: Checkpoint): Steps<void> {
+  // The position may come from a node that has already switched to the lineage after an erasure.
+  const mayBeNext = (): boolean =>
+    parts.settings.machine !== undefined &&
+    isSameLog(lineage, store.lineage) &&
+    endOfLineage(lineage, store.lineage, parts.metadata.settings) === undefined;
   // A replica has no lineage before its first batch.
-  while (store.lineage === '' || (store.lineage === lineage && store.head < newest)) {
+  while (store.lineage === '' || (store.head < newest && (store.lineage === lineage || mayBeNext()))) {
     parts.streams.checkOpen();
     yield emitter.nextChange();
   }

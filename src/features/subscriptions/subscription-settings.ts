@@ -1,6 +1,7 @@
 import { copyGraph } from '../../codecs/values/copy-graph.js';
 import type { ReadOnlyLog } from '../../log/log.js';
 import { isCompacted, offsetOf, timeOfBound, type Position } from '../../log/position.js';
+import { continuesAfterErasure } from '../../log/streams/erasure-filter.js';
 import { STREAM_OPTIONS, type AnyStreamOptions } from '../../log/streams/streams.js';
 import { assert } from '../../platform/assert.js';
 import { checkFlag, checkOptions, MemoirError, show } from '../../platform/errors.js';
@@ -30,6 +31,8 @@ export interface SubscriptionSettings {
   readonly selection: Selection;
   /** False if reloading the rows makes up for lost batches. */
   readonly needsBatches: boolean;
+  /** True if a position from before an erasure in a cluster stays valid. */
+  readonly continuesAfterErasure: boolean;
   /** True if out-of-order acknowledgements cause a warning, because the copy may then be wrong. */
   readonly needsOrder: boolean;
   /** The stream options. They are mutable because `locateStart` replaces a Date in `from` with an offset. */
@@ -72,11 +75,14 @@ export function subscriptionSettings(parts: ProjectionParts, options: AnyChanges
   const label = name ?? stream.label ?? 'changes()';
   const selection = new Selection(parts, stream, label);
   const needsBatches = !initial || selection.eventTypes.length > 0;
+  const continues = initial || continuesAfterErasure(stream);
+  const start = continues ? parts.streams.continuedStart(from) : from;
   return {
     name,
     label,
     selection,
     needsBatches,
+    continuesAfterErasure: continues,
     needsOrder: !checkFlag('anyOrder', anyOrder) && initial,
     initial,
     hasAfter,
@@ -86,7 +92,7 @@ export function subscriptionSettings(parts: ProjectionParts, options: AnyChanges
     ackWaitMs: checkCount('ackWaitMs', ackWaitMs),
     progressEvery: stream.markers === true || hasAfter ? (stream.progressEvery ?? 1000) : Infinity,
     limit: holdLimitOf(parts, holdLimit),
-    stream: from !== undefined && needsBatches ? { ...stream, from } : stream,
+    stream: start !== undefined && needsBatches ? { ...stream, from: start } : stream,
   };
 }
 

@@ -9,6 +9,11 @@ export interface NodeEraseOptions<S extends Tables, N extends keyof S & string>
   readonly timeoutMs?: number;
 }
 
+/** A row in a list for `node.erase`. Its own options replace those of the call. */
+export type NodeErasedRow<S extends Tables, N extends keyof S & string = keyof S & string> = {
+  [Name in N]: ErasedRow<S, Name> & Pick<EraseOptions<S, Name>, 'fields' | 'texts' | 'keep'>;
+}[N];
+
 /** What a member reports about erasures. */
 export interface MemberErasureStatus {
   /** The index of the last erasure whose values the member has removed from all its files. */
@@ -25,9 +30,20 @@ export interface MemberErasureStatus {
 
 export interface NodeEraseMethod<S extends Tables> {
   /**
+   * Erases several rows in order, with one pause in writes. Either all are erased, or none.
+   *
+   * @returns a receipt for each row
+   * @throws (rejects) as for one row; `LogRefused` with the reason `MemberOutdated` unless all members run memoir 0.9
+   */
+  erase<N extends keyof S & string>(
+    rows: readonly (NodeErasedRow<S, N> & { readonly table: N })[],
+    options?: NodeEraseOptions<S, N>,
+  ): Promise<ErasureReceipt[]>;
+  /**
    * Erases a row, or some of its fields, from the state and the history of all members, as `store.erase` does. Call it
    * on the leader, which needs a `log`. All members must be running, with memoir 0.8 or later. Writes pause while the
-   * history is rewritten and copied, except in a dry run. The cluster then has a new lineage.
+   * history is rewritten and copied, except in a dry run. The cluster then has a new lineage. Streams of events
+   * continue in it, as do those with `initial` or `markers`, if all members run memoir 0.9.
    *
    * @returns the receipt, once every member has replaced its files, and those of its consensus library
    * @throws (rejects) the errors of `store.erase`, `LogRefused` or `WaitAborted` if nothing was erased;

@@ -1,6 +1,10 @@
-/**
- * The newest set of rules for entries that this version of memoir supports. Members report it to the leader, and
- * those up to version 0.7 report none. 2 adds prepared batches, the checksum of a release, and the retry of a timer.
- * See docs/internals/format.md.
- */
-export const RULES = 2;
+// The versions of the rules by which nodes apply entries and snapshots. See docs/internals/format.md.
+
+/** From memoir 0.8: prepared batches, the checksum of a release, and the retry of a timer. */
+export const PREPARED_RULES = 2;
+
+/** From memoir 0.9: an erasure can have several rows, and readers continue after it. */
+export const ERASURE_RULES = 3;
+
+/** The newest rules that this version supports. Members report it to the leader; those up to version 0.7 do not. */
+export const RULES = ERASURE_RULES;

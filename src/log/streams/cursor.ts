@@ -4,7 +4,7 @@ import { erasesOf } from '../erasure-batch.js';
 import type { BatchFilter } from './change-filter.js';
 import type { Log } from '../log.js';
 import type { Feed } from '../memory/feed.js';
-import { lineageChangedError, startOffset, type Bound } from '../position.js';
+import { lineageChangedError, startOffset, type Bound, type Position } from '../position.js';
 import type { HistoryStamp } from '../history-stamp.js';
 import type { Relay } from './relay.js';
 import { reachesSource, type SourceProgress } from './source-progress.js';
@@ -32,6 +32,8 @@ export interface StreamPlan {
   /** The number of skipped batches after which a progress marker is sent; no markers at all if undefined. */
   readonly progressEvery: number | undefined;
   readonly relay?: Relay<Cursor> | undefined;
+  /** Whether the stream can continue after a batch of an earlier lineage. Default: no. */
+  readonly continuesAfter?: (last: Position) => boolean;
 }
 
 /** A log outside the process. Streams read from it the batches that memory no longer has. */
@@ -118,8 +120,10 @@ export class Cursor {
   /** Resumes from another store's cursor, and returns the next offset. A gap or divergence counts as a restore. */
   #takeOver(before: Cursor, floor: number): number {
     const { head, lineage } = before.#log;
+    const isContinued =
+      lineage === this.#log.lineage || this.#plan.continuesAfter?.({ lineage, offset: head }) === true;
     // Every log continues an empty one.
-    const isOther = head > 0 && (lineage !== this.#log.lineage || head > this.#log.head);
+    const isOther = head > 0 && (!isContinued || head > this.#log.head);
     const hasDiverged = isOther || before.#stamp.hasDiverged;
     if (hasDiverged) this.#lineage = before.#lineage;
     if (hasDiverged || before.#stamp.wasRestored || before.#next < floor)

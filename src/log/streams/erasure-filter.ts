@@ -40,6 +40,16 @@ export function withErasures(narrow: BatchFilter, options: ErasureOptions, reade
   };
 }
 
+/**
+ * True if a stream can continue after an erasure has changed a cluster's lineage: it has no rows, or its markers report
+ * the erasure. A replica cannot, since it needs the erased values.
+ */
+export function continuesAfterErasure(options: ErasureOptions): boolean {
+  const { tables, markers, erasures } = options;
+  const hasRows = tables?.length !== 0 && (selectsChanges(options) || !isFiltered(options));
+  return erasures !== 'replicate' && (markers === true || !hasRows);
+}
+
 /** True if the filter could be a replica's, because it selects all changes of the erased table. */
 function mayFeedReplica({ tables, events, kinds, where }: AnyFilter, { table }: Erases): boolean {
   return kinds === undefined && where === undefined && (tables?.includes(table) ?? events === undefined);

@@ -10,14 +10,15 @@ import type { AnyBatch } from '../batch.js';
 import { compileFilter, type BatchFilter, type KnownNames } from './change-filter.js';
 import type { Marker, StoredSource, StreamPlan, StreamSource } from './cursor.js';
 import { Cursor, streamFloor } from './cursor.js';
-import { withErasures, type ErasureOptions } from './erasure-filter.js';
+import { continuesAfterErasure, withErasures, type ErasureOptions } from './erasure-filter.js';
 import { StreamIterator, type PositionTracker } from './stream-iterator.js';
 import { observeStream } from './stream-observable.js';
 import type { Feed } from '../memory/feed.js';
 import type { OnError } from './guarded-subscriber.js';
 import type { Ancestry } from '../lineage.js';
 import type { Log } from '../log.js';
-import { offsetOf, timeOfBound, type Bound } from '../position.js';
+import { offsetOf, timeOfBound, type Bound, type Position } from '../position.js';
+import type { ErasedLineages } from '../system-catalog/erased-lineages.js';
 import { RELAY, type Relay } from './relay.js';
 import type { Subscribers } from './subscribers.js';
 import type { SourceProgress } from './source-progress.js';
@@ -76,6 +77,8 @@ export class Streams {
   stored: StoredSource | undefined;
   /** Set only for a store that writes to a shared log. */
   ancestry: Ancestry | undefined;
+  /** Set only for a state machine. */
+  erasedLineages: ErasedLineages | undefined;
   /** Set only for a background projection. */
   progress: SourceProgress | undefined;
   /** Runs a search that has to wait for the stored log. */
@@ -200,7 +203,9 @@ export class Streams {
   #plan(options: AnyStreamOptions): StreamPlan {
     this.checkOpen();
     checkOptions('a stream', options, STREAM_OPTIONS);
-    const { from, markers, progressEvery = 1000 } = options;
+    const { markers, progressEvery = 1000 } = options;
+    const continues = continuesAfterErasure(options);
+    const from = continues ? this.continuedStart(options.from) : options.from;
     const relay = options[RELAY] as Relay<Cursor> | undefined;
     const first =
       relay?.reader?.next ?? (from === undefined || from instanceof Date ? undefined : offsetOf(this.#log, from));
@@ -209,9 +214,28 @@ export class Streams {
     }
     return {
       from: copyGraph(from),
-      narrow: this.filter(copyGraph(options), first),
+      narrow: this.#withIdLineage(this.filter(copyGraph(options), first)),
       progressEvery: markers === true ? progressEvery : undefined,
       relay,
+      continuesAfter: (last) => continues && this.erasedLineages?.has(last) === true,
+    };
+  }
+
+  /** Moves the start of a stream to the current lineage if only erasures separate the two. */
+  continuedStart<From extends Bound | undefined>(from: From): From | Position {
+    const { lineage, offset } = (from ?? {}) as Partial<Position>;
+    if (lineage === undefined || typeof offset !== 'number') return from;
+    const isContinued = this.erasedLineages?.has({ lineage, offset: offset - 1 }) === true;
+    return isContinued ? { lineage: this.#log.lineage, offset } : from;
+  }
+
+  #withIdLineage(narrow: BatchFilter): BatchFilter {
+    const { erasedLineages } = this;
+    if (erasedLineages === undefined) return narrow;
+    return (whole) => {
+      const batch = narrow(whole);
+      const idLineage = erasedLineages.idLineageOf(whole.offset);
+      return batch === undefined || idLineage === undefined ? batch : { ...batch, idLineage };
     };
   }
 

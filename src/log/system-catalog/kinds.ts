@@ -4,6 +4,7 @@
 //   active-release.ts           the release that a cluster runs
 //   deleted-history.ts          how much history all nodes delete
 //   environment.ts              the environment that a log belongs to
+//   erased-lineages.ts          where erasures in a cluster have ended lineages
 //   erasures.ts                 the newest erasure
 //   fingerprints.ts             the last batch in the snapshot of a background projection
 //   incomplete-ranges.ts        the states from which erasures have removed rows of a projection

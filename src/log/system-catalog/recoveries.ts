@@ -1,5 +1,5 @@
 import { isSameLog } from '../lineage.js';
-import type { BatchSequences, Sequences } from './sequences.js';
+import { entriesUnder, type BatchSequences, type Sequences } from './sequences.js';
 
 const PREFIX = 'memoir.setting.recovered.';
 
@@ -12,4 +12,9 @@ export function recoverySequences(lineage: string, offset: number): BatchSequenc
 export function endOfLineage(earlier: string, current: string, sequences: Sequences): number | undefined {
   // Check that it is the same log: a restored backup inherits these sequences, but not the history.
   return isSameLog(earlier, current) ? sequences.get(PREFIX + earlier) : undefined;
+}
+
+/** The offsets at which recoveries have ended earlier lineages of a log. */
+export function recoveryEnds(current: string, sequences: Sequences): readonly number[] {
+  return entriesUnder(sequences, PREFIX).flatMap(([earlier, end]) => (isSameLog(earlier, current) ? end : []));
 }

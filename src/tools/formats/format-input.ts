@@ -1,7 +1,15 @@
-import { checkOptions, MemoirError, show, type AnyBatch, type EventSchemas, type Tables } from '../../core/facade.js';
+import {
+  checkOptions,
+  isSameLog,
+  MemoirError,
+  show,
+  type AnyBatch,
+  type EventSchemas,
+  type Tables,
+} from '../../core/facade.js';
 
 /** A batch, or a message of a subscription. */
-interface BatchOrMessage extends Pick<AnyBatch, 'offset' | 'at' | 'changes' | 'events'> {
+interface BatchOrMessage extends Pick<AnyBatch, 'offset' | 'at' | 'changes' | 'events' | 'idLineage'> {
   readonly lineage?: string | undefined;
   readonly marker?: string | undefined;
   /** With a reset: the tables that are loaded again. */
@@ -30,7 +38,7 @@ export interface FormatOptions {
 /** The characters of RFC 3986. */
 const URI_REFERENCE = /^[\w.~:/?#[\]@!$&'()*+,;=%-]+$/;
 
-/** The options with their defaults. @throws `OptionInvalid` */
+/** The options with their defaults, and the lineage for the ids of a batch. @throws `OptionInvalid` */
 export function formatSettings(
   subject: string,
   batch: BatchOrMessage,
@@ -47,5 +55,7 @@ export function formatSettings(
     const message = `${subject} needs the id of the log to make unique ids: pass { lineage: store.lineage }`;
     throw new MemoirError('OptionInvalid', message, { path: 'lineage' });
   }
-  return { lineage, source };
+  // A caller that passes a name of its own as the lineage keeps its ids, too.
+  const { idLineage = lineage } = batch;
+  return { lineage: isSameLog(idLineage, lineage) ? idLineage : lineage, source };
 }

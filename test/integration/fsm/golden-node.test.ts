@@ -88,6 +88,16 @@ it('the folder of a node opens with its erased history', async () => {
   expect(sequences).toEqual({ 'memoir.setting.erased-before': meta['index'] });
 });
 
+it('the folder of a node continues a stream from the lineage before its erasure', async () => {
+  const dir = join(testCluster().root, 'node');
+  cpSync(join(GOLDEN, 'erased-node-3'), dir, { recursive: true });
+  const { store } = (await follower({ log: fileLog({ dir }) }, erasing)).node;
+  const lineage = '80be06fc35dc20128ecbf43c175cb502';
+  const batches = store.follow({ from: { lineage, offset: 4 }, markers: true });
+  expect((await batches.next()).value).toMatchObject({ idLineage: lineage, changes: [{ after: { name: 'erased' } }] });
+  expect((await batches.next()).value).toMatchObject({ meta: { erases: { key: 'a' } } });
+});
+
 it.each([golden.rejectEntries, ''])(
   "golden 'positions', 'verdict' and 'recover' entries give the recorded state hash (rejectEntries: %j)",
   async (rejectEntries) => {

@@ -1,8 +1,9 @@
-// The life of a cluster whose leader prepares batches, while clients use it and the simulation injects its faults.
+// The life of a cluster whose leader prepares batches and erases, under load and with injected faults.
 import { expect } from 'vitest';
 
 import type { MemoirError } from '../../../src/entries/index.js';
 import { checkClosing, checkEnd } from './checks.js';
+import { checkConsumers, eraseUsers } from './erasures.js';
 import { loseFolder, reboot, replaceNode, upgrade } from './life.js';
 import type { AppNode } from './releases.js';
 import { World } from './world.js';
@@ -14,10 +15,14 @@ export async function liveWithCorrections(seed: number): Promise<number> {
   using world = new World(seed);
   const { random } = world;
   await world.pass(1000);
+  const [live, late] = [world.addLedger(), world.addLedger()];
   for (const release of [2, 3, 4]) await upgrade(world, release, { hasDuplicates: false });
   /** By user, whether the correction has deleted the row. An unknown outcome is left out. */
   const deleted = new Map<string, boolean>();
   for (let i = 0; i < CORRECTIONS; i++) await correct(world, `before${i}`, deleted);
+  // This ledger resumes from a position before both erasures.
+  late.isPaused = true;
+  await eraseUsers(world, 'first');
   if (world.keepsHistory) {
     await upgrade(world, 5, { hasDuplicates: false });
     await world.until('the rebuild', () => world.all((node) => node.status().rebuilds === undefined));
@@ -25,7 +30,10 @@ export async function liveWithCorrections(seed: number): Promise<number> {
   }
   await random.pick([reboot, loseFolder, replaceNode])(world);
   for (let i = 0; i < CORRECTIONS; i++) await correct(world, `after${i}`, deleted);
+  await eraseUsers(world, 'second');
+  late.isPaused = false;
   await checkEnd(world);
+  await checkConsumers(world, [live, late, world.addLedger()]);
   for (const { store } of world.nodes)
     expect(new Map(Array.from(deleted.keys(), (id) => [id, !store.now().users.has(id)]))).toEqual(deleted);
   await checkClosing(world);

@@ -32,7 +32,7 @@ describe('a simulated cluster of nodes', () => {
 
   // Every third seed has nodes without a folder.
   it.each(Array.from({ length: SEEDS / 2 }, (_, i) => randomSeed + i).filter((seed) => seed % 3 !== 0))(
-    'keeps its guarantees through undos, merges and a rebuild (MEMOIR_SEED=%i)',
+    'keeps its guarantees through undos, merges, erasures and a rebuild (MEMOIR_SEED=%i)',
     async (seed) => expect(await liveWithCorrections(seed)).toBeGreaterThan(0),
   );
 

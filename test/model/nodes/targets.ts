@@ -1,13 +1,14 @@
 import { concatMap, retry, type Observable } from 'rxjs';
 
+import { toDebezium, type FormatInput } from '../../../src/entries/formats.js';
 import type { MemoirError } from '../../../src/entries/index.js';
-import type { AppNode, Line } from './releases.js';
+import type { AppNode } from './releases.js';
 
 export const SUBSCRIPTIONS = ['broker', 'search'];
 
-interface Message<Row> {
+interface Message {
   readonly marker?: string;
-  readonly changes: readonly { readonly table: string; readonly key: string; readonly after?: Row }[];
+  readonly changes: readonly { readonly table: string; readonly key: string; readonly after?: unknown }[];
   ack(): void;
 }
 
@@ -20,18 +21,20 @@ export interface Process {
 
 /** The services to which the subscriptions of the cluster write. */
 export class Targets {
-  /** The ids of the journal's lines that the broker has received. */
-  readonly published = new Set<string>();
+  /** The ids of the messages that the broker has received, by the id of the journal's line. */
+  readonly published = new Map<unknown, Set<string>>();
   /** A copy of the counters and the leases, by `table key`. */
   readonly copy = new Map<string, unknown>();
   isBrokerDown = false;
 
   subscribe({ store }: AppNode, process: Process): void {
     const lines = store.changes({ name: 'broker', tables: ['journal'] });
-    consume<Line>(lines, process, async ({ changes }) => {
+    consume(lines, process, async (message) => {
       do await process.sleep(this.isBrokerDown ? 400 : 40);
       while (this.isBrokerDown && !process.stopped.aborted);
-      if (!process.stopped.aborted) for (const { after } of changes) this.published.add(after!.id);
+      if (process.stopped.aborted) return;
+      for (const { id, after } of toDebezium(message as unknown as FormatInput))
+        this.published.set(after!['id'], new Set(this.published.get(after!['id'])).add(id));
     });
     // It writes at once: nothing can repair the late write of a former leader that then crashes.
     const rows = store.changes({ name: 'search', tables: ['counters', 'leases'], initial: true });
@@ -45,9 +48,9 @@ export class Targets {
   }
 }
 
-function consume<Row>(messages: unknown, process: Process, write: (message: Message<Row>) => Promise<void>): void {
+function consume(messages: unknown, process: Process, write: (message: Message) => Promise<void>): void {
   const { stopped, sleep, onError } = process;
-  const handle = async (message: Message<Row>): Promise<void> => {
+  const handle = async (message: Message): Promise<void> => {
     if (!stopped.aborted) await write(message);
     if (!stopped.aborted) message.ack();
   };
@@ -56,6 +59,6 @@ function consume<Row>(messages: unknown, process: Process, write: (message: Mess
     if (!['StoreClosed', 'LineageChanged'].includes(error.code) && error.reason !== 'LeaseLost') onError(error);
     return sleep(200);
   };
-  const subscription = (messages as Observable<Message<Row>>).pipe(concatMap(handle), retry({ delay })).subscribe();
+  const subscription = (messages as Observable<Message>).pipe(concatMap(handle), retry({ delay })).subscribe();
   stopped.addEventListener('abort', () => subscription.unsubscribe());
 }

@@ -1,6 +1,7 @@
 import type { MemoirError } from '../../../src/entries/index.js';
 import { simulateNodes, type ClusterFaults, type SimulatedNodes } from '../../../src/entries/testing.js';
 import { TestRandom } from '../../support/random/test-random.js';
+import { Ledger } from './ledger.js';
 import { Model, type Call } from './model.js';
 import { AMOUNTS, type Amount, type AppNode, type View } from './releases.js';
 import { Server } from './server.js';
@@ -35,6 +36,7 @@ export class World implements Disposable {
   hasFaults = true;
   /** The first batch after the last deletion or restore. */
   floor = 1;
+  readonly #ledgers: Ledger[] = [];
   #failure: { readonly error: unknown } | undefined;
   #ids = 0;
 
@@ -86,6 +88,13 @@ export class World implements Disposable {
     return this.targets !== undefined && !this.hasGivenUp;
   }
 
+  /** Starts a subscriber that saves its own position. It cannot follow a restore or a deletion of history. */
+  addLedger(): Ledger {
+    const ledger = new Ledger((error) => void (this.keepsHistory && this.#fail(error, 'a ledger')));
+    this.#ledgers.push(ledger);
+    return ledger;
+  }
+
   /** Whether all nodes are open, and meet a condition. */
   all(condition: (node: AppNode) => boolean): boolean {
     return this.nodes.length === this.servers.size && this.nodes.every(condition);
@@ -131,7 +140,7 @@ export class World implements Disposable {
 
   #act(node: AppNode): void {
     const { random } = this;
-    for (const subscriber of this.subscribers) subscriber.connect(node);
+    for (const subscriber of [...this.subscribers, ...this.#ledgers]) subscriber.connect(node);
     if (this.hasFaults && random.bool(0.03)) node.consensus.transferLeadership().catch(() => undefined);
     const methods = (random.bool(0.5) ? node.previous : undefined) ?? node;
     const id = `c${++this.#ids}`;

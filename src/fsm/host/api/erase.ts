@@ -13,26 +13,32 @@ import {
 import {
   ERASE_OPTIONS,
   erasedBeforeSequences,
+  erasedLineageSequences,
   openErasableCopy,
   type ErasableCopy,
   type ErasureReceipt,
 } from '../../../store/facade.js';
 import { planMachine } from '../../plan-machine.js';
 import { confirmRestore } from '../history/confirm-restore.js';
-import { ERASURE_BATCHES } from '../history/install-snapshot.js';
 import type { Host } from '../host.js';
 import type { Leader } from '../leader/leader.js';
 import { REPORT_MS } from '../leader/members.js';
 import type { MemberStatus, RequestOptions } from '../node-types.js';
 import { isRefusal } from '../requests/proposals.js';
+import { ERASURE_RULES } from '../rules.js';
 import { Deadline, LONG_TIMEOUT_MS } from '../runtime.js';
 import { rowsInLineage } from '../subscriptions/position-rows.js';
+
+/** The arguments for one `store.erase`. */
+interface Target {
+  readonly row: unknown;
+  readonly options: { readonly meta?: object };
+}
 
 interface Erasure {
   readonly host: Host;
   readonly leader: Leader;
-  readonly row: unknown;
-  readonly options: { readonly meta?: object };
+  readonly targets: readonly Target[];
   readonly deadline: Abort;
   /** The lineage of the erased history. */
   readonly lineage: string;
@@ -44,37 +50,68 @@ const NOT_REACHED = [
   'backups until their next update, and other snapshots and copies of a folder that were made earlier',
   'the folders of nodes that are no longer members',
   'open views, forks and background projections of any node, until they are closed or rebuilt',
-  'what subscribers have stored. The lineage is new, so open streams fail with LineageChanged: named ones continue ' +
-    'when they subscribe again, but a position that the program has saved itself is refused',
+  'what subscribers have stored. The lineage is new, so streams of rows without `initial` or `markers` fail with ' +
+    'LineageChanged, as do other streams if a member runs memoir 0.8. Named ones continue when they subscribe again',
   'free space of the disks, which keeps removed data until it is written again',
 ];
 
-export async function eraseInCluster(host: Host, target: unknown, given: RequestOptions): Promise<ErasureReceipt> {
+/** The options that a row in a list can have of its own. */
+const ROW_OPTIONS = ['fields', 'texts', 'keep'];
+
+/** Returns a receipt for a row, and a list of receipts for a list of rows. */
+export async function eraseInCluster(host: Host, rows: unknown, given: RequestOptions): Promise<unknown> {
   checkOptions('erase', given, [...ERASE_OPTIONS, 'timeoutMs', 'signal']);
   const { machines, runtime } = host;
   const { timeoutMs = LONG_TIMEOUT_MS, signal, ...rest } = given;
-  const row = copyGraph(target);
-  const options = copyGraph(rest);
+  const targets = targetsOf(copyGraph(rows), copyGraph(rest));
   using deadline = new Deadline(runtime, { timeoutMs, ...(signal && { signal }) });
   await host.reads.catchUp(deadline, 'nothing was erased');
   const leader = host.leading('erase');
   const { folder, fsm } = machines.current;
   if (folder === undefined)
     throw new MemoirError('OptionInvalid', 'erase needs a leader with a `log`: use deleteHistory', { path: 'log' });
-  const { isDryRun } = folder.checkErasure(row, options);
+  const [first] = targets.map(({ row, options }) => folder.checkErasure(row, options));
+  if (first === undefined) return [];
   const lineage = lineageAfterCrash(fsm.store.lineage, runtime.randomId());
-  const erasure: Erasure = { host, leader, row, options, deadline, lineage, warnings: [] };
-  const receipt = await (isDryRun ? withCopy(erasure, (copy) => copy.erase(row, options)) : erase(erasure));
+  const erasure: Erasure = { host, leader, targets, deadline, lineage, warnings: [] };
+  const receipts = await (first.isDryRun ? withCopy(erasure, (copy) => dryRun(erasure, copy)) : erase(erasure));
+  return Array.isArray(rows) ? receipts.map(clusterReceipt) : clusterReceipt(receipts[0]!);
+}
+
+function targetsOf(rows: unknown, options: object): readonly Target[] {
+  if (!Array.isArray(rows)) return [{ row: rows, options }];
+  return Array.from(rows, (one: Readonly<Record<string, unknown>>) => {
+    checkOptions('a row to erase', one, ['table', 'key', ...ROW_OPTIONS]);
+    // Skip undefined values: they would override shared `fields`, and so erase the whole row.
+    const own = ROW_OPTIONS.filter((name) => one[name] !== undefined).map((name) => [name, one[name]] as const);
+    return { row: { table: one['table'], key: one['key'] }, options: { ...options, ...Object.fromEntries(own) } };
+  });
+}
+
+function clusterReceipt(receipt: ErasureReceipt): ErasureReceipt {
   const tables = receipt.undefinedTables.map((table) => `the table ${table}, which is not defined here`);
   // List no files: every member has replaced all of its own, and the copy's file names would be meaningless.
   return { ...receipt, files: { rewritten: [], removed: [] }, notReached: [...NOT_REACHED, ...tables] };
 }
 
-async function erase(erasure: Erasure): Promise<ErasureReceipt> {
+async function dryRun(erasure: Erasure, copy: ErasableCopy): Promise<readonly ErasureReceipt[]> {
+  const { targets } = erasure;
+  const receipts: ErasureReceipt[] = [];
+  for (const { row, options } of targets) {
+    checkCanContinue(erasure);
+    receipts.push(await copy.erase(row, options));
+    // Erase the row in the copy, since that can change what the next erasure finds.
+    if (receipts.length < targets.length) await copy.erase(row, { ...options, dryRun: false });
+  }
+  return receipts;
+}
+
+async function erase(erasure: Erasure): Promise<readonly ErasureReceipt[]> {
   const { host, leader, deadline, warnings } = erasure;
   const { state, machines } = host;
   await checkMembers(erasure);
-  const { receipt, index } = await leader.hold(async () => {
+  checkVersions(erasure);
+  const { receipts, index } = await leader.hold(async () => {
     // Stop effects too: they could not record their outcomes during the pause, and would be delivered again.
     await leader.stopCommands();
     const { lineage, head: offset } = machines.current.fsm.store;
@@ -92,7 +129,7 @@ async function erase(erasure: Erasure): Promise<ErasureReceipt> {
   }, deadline);
   for (const warning of warnings) state.report(warning);
   await whenPurged(host, index, deadline);
-  return receipt;
+  return receipts;
 }
 
 /** Throws if a member is down, before writes are paused. Waits briefly, since a new leader has no reports yet. */
@@ -100,6 +137,14 @@ async function checkMembers({ host: { state, runtime } }: Erasure): Promise<void
   using patience = new Deadline(runtime, { timeoutMs: 4 * REPORT_MS });
   if (await state.until(() => absentIn(state.members).length === 0, patience)) return;
   throw membersAbsent(absentIn(state.members));
+}
+
+/** Refuses several rows if a member runs 0.8, which expects the snapshot of an erasure to add exactly two batches. */
+function checkVersions({ leader, targets }: Erasure): void {
+  const reasons = leader.outdatedMembers(ERASURE_RULES).map((id) => `${id} runs an older version of memoir`);
+  if (targets.length === 1 || reasons.length === 0) return;
+  const message = `nothing was erased, because several rows need memoir 0.9 on all members: ${reasons.join(', and ')}`;
+  throw new MemoirError('LogRefused', message, { reason: 'MemberOutdated', reasons });
 }
 
 function absentIn(members: readonly MemberStatus[]): readonly string[] {
@@ -142,18 +187,29 @@ async function openCopy(erasure: Erasure): Promise<ErasableCopy> {
 
 /** Erases in the copy, and gives its history to all members. */
 async function prepare(erasure: Erasure, copy: ErasableCopy) {
-  const { host, row, options, lineage } = erasure;
+  const { host, leader, targets, lineage } = erasure;
   const { fsm, release } = host.machines.current;
   const metaAt = (index: number) => ({ command: 'memoir.erase', index, outcome: 'accepted', term: 0 });
-  const index = fsm.appliedIndex + ERASURE_BATCHES;
-  const writes = { ...rowsInLineage(fsm, release.subscriptions, lineage), sequences: erasedBeforeSequences(index) };
-  const receipt = await copy.erase(row, { ...options, meta: { ...options.meta, ...metaAt(index - 1) } });
+  const last = { lineage: fsm.store.lineage, offset: fsm.store.head };
+  const first = fsm.appliedIndex + 1;
+  const index = first + targets.length;
+  // Readers continue only if they can do so on every member.
+  const continues = leader.outdatedMembers(ERASURE_RULES).length === 0;
+  const writes = {
+    ...rowsInLineage(fsm, release.subscriptions, lineage, continues),
+    sequences: { ...erasedBeforeSequences(index), ...(continues && erasedLineageSequences(last, lineage)) },
+  };
+  const receipts: ErasureReceipt[] = [];
+  for (const [i, { row, options }] of targets.entries()) {
+    receipts.push(await copy.erase(row, { ...options, meta: { ...options.meta, ...metaAt(first + i) } }));
+    checkCanContinue(erasure);
+  }
   const snapshot = await copy.finish(writes, metaAt(index), String(index));
   checkCanContinue(erasure);
-  host.state.erasedCopy = { end: { lineage, offset: receipt.offset + 1 }, history: copy.history };
+  host.state.erasedCopy = { end: { lineage, offset: receipts.at(-1)!.offset + 1 }, history: copy.history };
   host.state.askAgain.notify();
   await host.state.until(() => areAllPrepared(erasure), erasure.deadline);
-  return { receipt, snapshot, index };
+  return { receipts, snapshot, index };
 }
 
 /** Whether all members have stored the erased history. @throws if they never will */
@@ -164,6 +220,7 @@ function areAllPrepared(erasure: Erasure): boolean {
   if (!members.some((member) => member.erasure?.offered?.lineage === erasure.lineage)) return false;
   const absent = absentIn(members);
   if (absent.length > 0) throw membersAbsent(absent);
+  checkVersions(erasure);
   for (const { id, erasure: answer } of members)
     if (answer?.answered === erasure.lineage && answer.problem !== undefined)
       throw notErased(`${id} cannot take the erased history: ${answer.problem}`);

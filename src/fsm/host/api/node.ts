@@ -201,8 +201,8 @@ export class Node {
     });
   }
 
-  erase(row: unknown, options: RequestOptions = {}): Promise<unknown> {
-    return eraseInCluster(this.#host, row, options);
+  erase(rows: unknown, options: RequestOptions = {}): Promise<unknown> {
+    return eraseInCluster(this.#host, rows, options);
   }
 
   async deleteHistory(before: number, options: DeleteHistoryOptions = {}): Promise<void> {

@@ -1,6 +1,7 @@
-import { isSameLog, MemoirError, messageOf } from '../../../core/facade.js';
+import { isSameLog, MemoirError, messageOf, type Position } from '../../../core/facade.js';
 import {
   copyHistory,
+  endBeforeErasure,
   erasedBeforeIn,
   erasureOffset,
   type SnapshotSummary,
@@ -26,9 +27,6 @@ interface Copy {
   readonly history?: Pick<StagedHistory, 'commit'> | undefined;
   readonly failure?: unknown;
 }
-
-/** An erasure adds its own batch, and one that moves the subscriptions. */
-export const ERASURE_BATCHES = 2;
 
 export const WAITING_FOR = 'the history from the leader';
 
@@ -62,12 +60,17 @@ export async function installSnapshot(parts: InstallParts, snapshot: Snapshot): 
       await fsm.restore(bytes);
     else await machines.replace(await machines.load(wanted, bytes), 'drop history');
   });
-  const hasAllEntries =
-    isErased && erasureOffset(snapshot.sequences) === head + 1 && snapshot.offset === head + ERASURE_BATCHES;
+  const hasAllEntries = isErased && addsOnlyErasure(snapshot, { lineage, offset: head });
   // Do not warn of missing batches for a prepared history: the node has already accepted its floor.
   finishInstall(parts, copy, { floor: prepared ? Infinity : floor, head, hasAllEntries });
   // Install again, since the snapshot may be newer than the erased history.
   if (prepared !== undefined) await installSnapshot(parts, snapshot);
+}
+
+/** An erasure adds a batch for each row, and one that moves the subscriptions. Without a record, it had one row. */
+function addsOnlyErasure({ lineage, offset, sequences }: Snapshot, last: Position): boolean {
+  const end = endBeforeErasure(last.lineage, lineage, sequences) ?? offset - 2;
+  return end === last.offset && erasureOffset(sequences) === offset - 1;
 }
 
 /** The batches that a node had before a snapshot, or should have had. */

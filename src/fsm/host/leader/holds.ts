@@ -2,6 +2,7 @@ import { MemoirError, type Abort } from '../../../core/facade.js';
 import type { Turn } from '../../../store/facade.js';
 import { encodePreparedCommand, PREPARED } from '../../prepared-command.js';
 import { noLeader, refused, type Send } from '../requests/proposals.js';
+import { PREPARED_RULES } from '../rules.js';
 import { Deadline } from '../runtime.js';
 import type { NodeMachine } from '../state/node-machines.js';
 import type { TaskParts } from './leader-parts.js';
@@ -63,8 +64,8 @@ export class Holds {
     if (machines.current.release.needsRules) return;
     members.list = await consensus.members();
     using deadline = new Deadline(runtime, { timeoutMs: 3 * REPORT_MS });
-    if (await state.until(() => members.lackingRules().length === 0, deadline)) return;
-    const reasons = members.lackingRules();
+    if (await state.until(() => members.lackingRules(PREPARED_RULES).length === 0, deadline)) return;
+    const reasons = members.lackingRules(PREPARED_RULES);
     const message = `nothing was changed, because all members must run memoir 0.8 or later: ${reasons.join(', and ')}`;
     throw new MemoirError('LogRefused', message, { reason: 'MemberOutdated', reasons });
   }

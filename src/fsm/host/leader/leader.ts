@@ -100,7 +100,12 @@ export class Leader {
     await this.#append(entry, false);
   }
 
-  /** Runs work while no entry makes a batch, once all members support `RULES`. See `Holds`. */
+  /** As `Members.outdated`. */
+  outdatedMembers(rules: number): readonly string[] {
+    return this.#members.outdated(rules);
+  }
+
+  /** Runs work while no entry makes a batch, once all members support `PREPARED_RULES`. See `Holds`. */
   hold<A>(work: (turn: Turn) => Promise<A>, deadline: Abort): Promise<A> {
     return this.#holds.run(work, deadline);
   }

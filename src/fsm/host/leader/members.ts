@@ -3,7 +3,6 @@ import type { Verdict } from '../envelope.js';
 import type { MemberStatus, NodeRebuild } from '../node-types.js';
 import type { Runtime } from '../runtime.js';
 import type { ActivationStatus } from '../state/activation-progress.js';
-import { RULES } from '../rules.js';
 
 /** Time between two reports of a member, in ms. */
 export const REPORT_MS = 500;
@@ -129,13 +128,20 @@ export class Members {
     });
   }
 
-  /** Says which members may not support `RULES`, and why. @param since older reports do not count */
-  lackingRules(since = -Infinity): readonly string[] {
+  /** Says which members may not support a version of the rules, and why. */
+  lackingRules(rules: number): readonly string[] {
+    const outdated = this.outdated(rules);
     return this.statuses().flatMap(({ id, isReachable }) => {
       if (id === this.#id) return [];
-      if (!isReachable || !this.#hasReported(id, since)) return `${id} has not reported to the leader`;
-      return (this.#reports.get(id)!.report.rules ?? 1) >= RULES ? [] : `${id} runs an older version of memoir`;
+      if (!isReachable) return `${id} has not reported to the leader`;
+      return outdated.includes(id) ? `${id} runs an older version of memoir` : [];
     });
+  }
+
+  /** The members whose last report names an older version of the rules. */
+  outdated(rules: number): readonly string[] {
+    const reports = this.list.flatMap(({ id }) => this.#reports.get(id)?.report ?? []);
+    return reports.filter((report) => (report.rules ?? 1) < rules).map(({ id }) => id);
   }
 
   /** Whether the clocks of a majority of voters are within `skewMax` of the leader's. */

@@ -116,16 +116,32 @@ export function changedRows(
   return { rows: { [SUBSCRIPTIONS_TABLE]: moved } };
 }
 
-/** The rows with which the valid positions continue after an erasure. The leader then claims the names again. */
-export function rowsInLineage(fsm: ReplicatedFsm, names: readonly string[], lineage: string): InternalWrites {
+/**
+ * The rows with which the valid positions continue after an erasure.
+ *
+ * @param keepsClaims false if the owners cannot continue, so that the leader must claim the names again
+ */
+export function rowsInLineage(
+  fsm: ReplicatedFsm,
+  names: readonly string[],
+  lineage: string,
+  keepsClaims: boolean,
+): InternalWrites {
   const rows = names
     .map((name) => rowOf(fsm, name))
     .filter((row) => positionOf(fsm, row).status !== 'invalid')
-    .map((row) => {
-      const checkpoint = row.checkpoint && continuedCheckpoint(row.checkpoint, fsm.store.lineage, lineage);
-      return { ...row, lineage, checkpoint, owner: null, token: '' };
-    });
+    .map((row) => ({ ...inLineage(row, fsm.store.lineage, lineage), ...(!keepsClaims && { owner: null, token: '' }) }));
   return { rows: { [SUBSCRIPTIONS_TABLE]: rows } };
+}
+
+/** Moves a position from the lineage that an erasure has ended to a later one. */
+export function inLineage<Row extends Partial<PositionRow>>(row: Row, erased: string, lineage: string): Row {
+  const { checkpoint } = row;
+  return {
+    ...row,
+    lineage,
+    ...(typeof checkpoint === 'string' && { checkpoint: continuedCheckpoint(checkpoint, erased, lineage) }),
+  };
 }
 
 /** Converts a row to a position. It stays valid after a recovery of the cluster, but not after a restore. */

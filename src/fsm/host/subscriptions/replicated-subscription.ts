@@ -2,8 +2,8 @@
 //
 // - The leader claims the name by writing a random token into its row. It delivers while it leads, and the row has that
 //   token.
-// - Acknowledgements move a position in memory, which outlives subscribers and machines. It is saved only while the row
-//   has the token, also by a node that no longer leads.
+// - Acknowledgements move a position in memory, which outlives subscribers, machines and erasures. It is saved only
+//   while the row has the token, also by a node that no longer leads.
 // - If a save finds another token, this node may have overwritten the next owner's output, so copied rows are reloaded.
 
 import { Cancellation, MemoirError, show } from '../../../core/facade.js';
@@ -14,7 +14,7 @@ import {
   type ConsumerTerm,
   type HoldLimit,
 } from '../../../store/facade.js';
-import { movedTo, positionOf, rowOf, type PositionChange, type PositionRow } from './position-rows.js';
+import { inLineage, movedTo, positionOf, rowOf, type PositionChange, type PositionRow } from './position-rows.js';
 import type { SubscribingNode } from './subscribing-node.js';
 
 /** What a subscription needs from the loop that replicates the positions. */
@@ -28,7 +28,7 @@ export interface Replication {
 /** A claim of this node that the log has accepted. */
 interface Ownership {
   readonly token: string;
-  readonly lineage: string;
+  lineage: string;
   progress: Partial<PositionRow>;
   /** Counts the changes of `progress`, so that a save can tell whether it was the last. */
   version: number;
@@ -87,6 +87,7 @@ export class ReplicatedSubscription {
     const { lineage } = fsm.store;
     const before = this.#row;
     const row = (this.#row = rowOf(fsm, this.#name));
+    if (this.#owned?.token === row.token && this.#owned.lineage !== lineage) this.#continueAfterErasure(this.#owned);
     if (this.#owned?.token !== row.token || this.#owned.lineage !== lineage) {
       this.#owned = row.token === this.#claimed ? { token: row.token, lineage, progress: {}, version: 0 } : undefined;
       if (this.#owned !== undefined) this.#claimed = undefined;
@@ -95,6 +96,18 @@ export class ReplicatedSubscription {
     for (const one of this.#unsaved) if (one.lineage !== lineage) this.#unsaved.delete(one);
     if (row.lateAcks !== before?.lateAcks) this.#term?.onLateAck?.();
     return row;
+  }
+
+  /** Keeps the acknowledgements that could not be saved while an erasure paused the writes. */
+  #continueAfterErasure(ownership: Ownership): void {
+    const { store, setup } = this.#host.machines.current.fsm;
+    const { lineage, progress } = ownership;
+    if (!setup.hosted.erasedLineages.has({ lineage, offset: progress.offset ?? 0 })) return;
+    this.endTerm();
+    ownership.lineage = store.lineage;
+    if (progress.offset === undefined) return;
+    ownership.progress = inLineage(progress, lineage, store.lineage);
+    this.#markUnsaved(ownership, true);
   }
 
   endTerm(): void {
@@ -176,6 +189,7 @@ export class ReplicatedSubscription {
     const term: Term = { ending: new Cancellation() };
     this.#term = term;
     const lateAcks = (): number => this.#row!.lateAcks;
+    const { lineage } = ownership;
     let reached: Progress = start;
     return {
       start,
@@ -187,7 +201,9 @@ export class ReplicatedSubscription {
         if (this.#term !== term) return;
         const isStored = this.#isStored(ownership, reached, { offset, checkpoint });
         reached = { offset, checkpoint };
-        ownership.progress = { lineage: ownership.lineage, offset, checkpoint, hasAfter, isNew: false };
+        const progress = { lineage, offset, checkpoint, hasAfter, isNew: false };
+        // An acknowledgement can arrive after an erasure has ended the term.
+        ownership.progress = lineage === ownership.lineage ? progress : inLineage(progress, lineage, ownership.lineage);
         if (!isStored) this.#markUnsaved(ownership, term.ending.aborted);
       },
       reportLateAck: () => {

@@ -1,4 +1,5 @@
 import type { Position } from '../../../core/facade.js';
+import { internalsOf, SETUP } from '../../../store/facade.js';
 import type { Policy } from '../access/policy.js';
 import { badRequest, releaseInactive } from '../http/problems.js';
 import { refTo, type Schemas } from '../openapi/json-schema.js';
@@ -77,7 +78,8 @@ function logRoute(parts: ReadParts, contents: Contents): Route {
         if (filter === 'table') parts.policy.noteRefused(unknown);
         throw badRequest(filter, `${unknown} is unknown`);
       }
-      const last = lastBatchOf(parts, context);
+      const given = lastBatchOf(parts, context);
+      const last = name === 'events' ? continued(parts, given) : given;
       await reach(parts, context, last, 'from');
       const start = { lineage: parts.store.lineage, offset: checkedOffset(parts.store, last, 'from') };
       const format = context.incoming.header('accept')?.toLowerCase().includes(SSE.type) === true ? SSE : NDJSON;
@@ -100,6 +102,13 @@ function lastBatchOf({ store }: ReadParts, { incoming, query }: RequestContext):
     readPosition(incoming.header('last-event-id') || undefined, 'Last-Event-ID') ??
     stateBefore(readPosition(query.get('from'), 'from') ?? store.head + 1)
   );
+}
+
+/** Moves a position from before an erasure in a cluster to the current lineage. */
+function continued({ store }: ReadParts, last: number | Position): number | Position {
+  if (typeof last === 'number' || last.lineage === store.lineage) return last;
+  const isContinued = internalsOf(store)[SETUP]?.().isInErasedLineage?.(last) === true;
+  return isContinued ? { lineage: store.lineage, offset: last.offset } : last;
 }
 
 function operationOf({ name, operationId, filter, describeMembers }: Contents, schemas: Schemas): JsonObject {

@@ -12,8 +12,8 @@ import { effects, projection, readAt, schedule, table } from '../../../../../src
 import { fileLog } from '../../../../../src/entries/log-file.js';
 import { replay } from '../../../../../src/entries/replay.js';
 import { sessionTables } from '../../../../../src/entries/server.js';
-import { fromJson, isJson, toJson } from '../../../../../src/fsm/host/envelope.js';
 import { filesWith } from '../../../../cluster/files.js';
+import { atSwitch, onRequest } from '../../../../support/state-machines/erasing-nodes.js';
 import { hashesOf, idsOf, Job, testCluster, v1, v2, type TestNode } from '../../../../support/state-machines/nodes.js';
 import { rowsIn } from '../../../../support/state-machines/folder-machine.js';
 
@@ -54,26 +54,6 @@ async function started(release: object = v1) {
   return { ...test, nodes, n1, n2, n3, index, copies, expectErased };
 }
 
-/** Replaces the step at which the leader passes the erased snapshot to its consensus library. */
-function atSwitch({ consensus }: TestNode, step: (restore: () => Promise<void>) => Promise<unknown>): void {
-  const restore = consensus.restore.bind(consensus);
-  consensus.restore = async (bytes, index) => {
-    consensus.restore = restore;
-    await step(() => restore(bytes, index));
-  };
-}
-
-/** Lets a test see and change the requests of a follower. */
-function onRequest({ consensus }: TestNode, act: (request: Record<string, unknown>) => unknown): void {
-  const send = consensus.requestLeader.bind(consensus);
-  consensus.requestLeader = async (bytes) => {
-    if (!isJson(bytes)) return send(bytes);
-    const request = fromJson(bytes) as Record<string, unknown>;
-    await act(request);
-    return send(toJson(request));
-  };
-}
-
 const whenPurged = (node: TestNode) =>
   expect.poll(() => node.status().members.filter(({ erasedBefore }) => erasedBefore).length, PATIENT).toBe(3);
 
@@ -97,6 +77,36 @@ it('erases from rows, events, records and projections of all nodes, and loses no
   await expectErased(n1, n2, await open('n3', release), await open('n4', release));
   expect([(await idsOf(inMemory)).length, (await hashesOf(n1, inMemory)).size, errors]).toEqual([count, 1, []]);
   expect(n1.store).not.toHaveProperty('erase');
+});
+
+it('erases several rows with one switch, or none, and loses no concurrent command', async () => {
+  const { n1, n2, n3, open, root, errors } = await started();
+  for (const id of ['eve', 'zoe']) await n1.run('add', job(id));
+  const { lineage, head } = n1.store;
+  const rows = [
+    ADA,
+    { ...ADA, key: 'eve', fields: { name: 'gone' } },
+    { ...ADA, key: 'zoe', fields: undefined as never },
+  ];
+  await expect(n1.erase([...rows, { ...ADA, key: 'nobody' }], NAME)).rejects.toMatchObject({ code: 'RowNotFound' });
+  await expect(n1.erase([{ ...ADA, dryRun: true } as typeof ADA])).rejects.toMatchObject({ code: 'OptionInvalid' });
+  const offsets = [1, 2, 3].map((count) => ({ isFound: true, offset: head + count }));
+  expect(await n1.erase(rows, { ...NAME, dryRun: true })).toMatchObject(offsets);
+  expect([await n1.erase([]), n1.store.lineage, n1.store.head]).toEqual([[], lineage, head]);
+
+  let waiting: Promise<unknown> | undefined;
+  atSwitch(n1, (restore) => {
+    waiting = Promise.all([n1, n2].map((node) => node.run('count', null, { timeoutMs: 60_000 })));
+    return restore();
+  });
+  expect(await n1.erase(rows, NAME)).toMatchObject(offsets);
+  await waiting;
+  expect(['ada@', 'eve@', 'zoe@'].flatMap((text) => filesWith(text, root))).toEqual([]);
+  await n3.close();
+  const all = [n1, n2, await open('n3'), await open('n4')];
+  expect([(await hashesOf(...all)).size, errors]).toEqual([1, []]);
+  for (const node of all)
+    expect(await namesAt(node, node.indexOf(head))).toEqual(['erased', 'bob@example.org', 'gone', 'erased']);
 });
 
 it('continues effects, timers and named subscriptions', async () => {
