@@ -1,12 +1,14 @@
 import { showOutline } from '../../platform/errors.js';
 import { PRIMARY } from '../../codecs/definitions/check-index.js';
 import type { IndexDefinition, Row } from '../../codecs/definitions/index-definition.js';
-import { compareParts, indexError, toKey, type Key, type KeyPart, type IndexName } from '../../codecs/keys/key.js';
+import { compareKeys, indexError, toKey, type Key, type IndexName } from '../../codecs/keys/key.js';
 import type { TableDefinition } from '../../codecs/definitions/table.js';
+import { rowKeyReader, type RowKeyReader } from '../indexes/row-key-reader.js';
 
 /** Reads primary keys from rows and from callers' arguments. */
 export class PrimaryKey {
   readonly #fields: readonly string[];
+  readonly #reader: RowKeyReader;
   /** True if callers pass a key as a single value, not a list. */
   readonly #bare: boolean;
   readonly #place: IndexName;
@@ -15,19 +17,17 @@ export class PrimaryKey {
 
   constructor(table: string, { primaryKey, bare, isKeyImmutable }: TableDefinition) {
     this.#fields = primaryKey;
+    this.#reader = rowKeyReader(primaryKey);
     this.#bare = bare;
     this.#place = { table, index: PRIMARY };
     this.#cached = isKeyImmutable ? undefined : new WeakMap();
   }
 
   of(row: Row): Key {
-    const fields = this.#fields;
-    if (this.#cached === undefined)
-      return fields.length === 1 ? [row[fields[0]!] as KeyPart] : fields.map((field) => row[field] as KeyPart);
+    if (this.#cached === undefined) return this.#reader.keyOf(row);
     let key = this.#cached.get(row);
     if (key === undefined) {
-      const parts = fields.map((field) => row[field]);
-      key = toKey(parts, this.#place);
+      key = toKey(this.#reader.keyOf(row), this.#place);
       this.#cached.set(row, key);
     }
     return key;
@@ -46,14 +46,15 @@ export class PrimaryKey {
     return toKey(this.#bare ? parts : [...(parts as readonly unknown[])], this.#place);
   }
 
-  /** True if the row has this key; the last `skipped` parts are not compared. */
+  /** True if the row has this key; the last `skipped` parts need not be compared. */
   matches(row: Row, key: Key, skipped: 0 | 1): boolean {
-    const own = this.#cached === undefined ? undefined : this.of(row);
-    for (let i = 0; i < this.#fields.length - skipped; i++) {
-      const part = own === undefined ? (row[this.#fields[i]!] as KeyPart) : own[i]!;
-      if (part !== key[i] && compareParts(part, key[i]!) !== 0) return false;
-    }
-    return true;
+    if (this.#cached !== undefined) return compareKeys(this.of(row), key) === 0;
+    return this.#reader.beginsWith(row, key, this.#fields.length - skipped);
+  }
+
+  /** True if `after` has the key of the stored row `before`. Always false if keys are mutable. */
+  isUnchanged(before: Row, after: Row): boolean {
+    return this.#cached === undefined && this.#reader.haveSameParts(before, after, this.#fields.length);
   }
 }
 

@@ -1,4 +1,3 @@
-import type { Row } from '../../../codecs/definitions/index-definition.js';
 import type { Key, KeyPart } from '../../../codecs/keys/key.js';
 import { encodePart, TAG } from '../../../codecs/keys/key-encoding.js';
 
@@ -14,14 +13,23 @@ export const SKIP_MAX = 3 * PREFIX_BYTES;
 /** Fills a prefix after the bytes of a short key: zeros, or ones for the bound after all keys that begin with it. */
 export type Padding = 0x00 | 0xff;
 
-// A scratch buffer, with slack because encoding may overrun the prefix: a number takes nine bytes.
+/** Numbers from 0 up to this have a short form, of at most six bytes. */
+const SHORT_LIMIT = 0x8000_0000_0000;
+
+/** The tag of numbers from `SHORT_LIMIT` up. It follows those of the short forms, and precedes those of bigints. */
+const LARGE_NUMBER = TAG.number + 7;
+
+// A scratch buffer, with slack because encoding may overrun the prefix: a number takes up to 15 bytes.
 const bytes = new Uint8Array(SKIP_MAX + PREFIX_BYTES + 16);
 const view = new DataView(bytes.buffer);
 
 /**
- * Computes a key's *prefix*: the first bytes of `encodeKey`'s result, as three integers of six bytes each, so that most
+ * Computes a key's *prefix*: the first bytes of its encoding, as three integers of six bytes each, so that most
  * comparisons in a tree are of numbers (Graefe, 'Modern B-tree techniques', 2011: poor man's normalized keys). If a <
  * b, the prefix of a is not greater than that of b; if prefixes are equal, the keys must be compared.
+ *
+ * The encoding is that of `encodeKey`, except for numbers. Prefixes exist only in memory, so it can change.
+ *
  * @param parts the key, or the beginning of one
  * @param cut true if the last part is the beginning of a string
  * @param into three elements, overwritten
@@ -31,19 +39,7 @@ export function encodePrefix(parts: Key, cut: boolean, padding: Padding, into: F
   const end = skip + PREFIX_BYTES;
   let at = 0;
   for (let i = 0; i < parts.length && at < end; i++) at = writePart(parts[i]!, at, end, cut && i === parts.length - 1);
-  finish(at, padding, into, skip);
-}
-
-/** Computes the prefix of a key read from a row's fields, without allocating the key. */
-export function encodeFieldsPrefix(row: Row, fields: readonly string[], into: Float64Array, skip = 0): void {
-  const end = skip + PREFIX_BYTES;
-  let at = 0;
-  for (let i = 0; i < fields.length && at < end; i++) at = writePart(row[fields[i]!] as KeyPart, at, end, false);
-  finish(at, 0x00, into, skip);
-}
-
-function finish(from: number, padding: Padding, into: Float64Array, skip: number): void {
-  for (let at = from; at < skip + PREFIX_BYTES; at++) bytes[at] = padding;
+  for (; at < end; at++) bytes[at] = padding;
   for (let i = 0; i < 3; i++) readSixBytes(skip + 6 * i, into, i);
 }
 
@@ -98,16 +94,34 @@ function writeCodePoint(point: number, from: number): number {
   return at;
 }
 
+/**
+ * Writes an integer from 0 to 127 in two bytes, and one up to 32,767 in three, so that a prefix holds several. The tag
+ * of a short form gives its length. Its value is twice the integer part, plus one if the number has a fraction, in
+ * which case the double follows. Negative and very large numbers have only a tag and the double.
+ */
 function writeNumber(value: number, at: number): number {
-  bytes[at] = TAG.number;
-  if (value >= 0) {
-    view.setFloat64(at + 1, value === 0 ? 0 : value);
-    bytes[at + 1]! ^= 0x80;
-  } else {
-    view.setFloat64(at + 1, value);
-    for (let i = 1; i <= 8; i++) bytes[at + i]! ^= 0xff;
+  if (value < 0 || value >= SHORT_LIMIT) {
+    bytes[at] = value < 0 ? TAG.number : LARGE_NUMBER;
+    return writeDouble(value, at + 1);
   }
-  return at + 9;
+  const integer = Math.floor(value);
+  const hasFraction = integer !== value;
+  let rest = 2 * integer + (hasFraction ? 1 : 0);
+  let length = 1;
+  for (let limit = 0x100; rest >= limit; limit *= 0x100) length++;
+  bytes[at] = TAG.number + length;
+  // A `Uint8Array` stores the lowest byte of the integer part.
+  for (let i = length; i > 0; i--, rest /= 0x100) bytes[at + i] = rest;
+  const end = at + 1 + length;
+  return hasFraction ? writeDouble(value, end) : end;
+}
+
+/** Writes a number other than zero as `encodeKey` does, without the tag. */
+function writeDouble(value: number, at: number): number {
+  view.setFloat64(at, value);
+  if (value > 0) bytes[at]! ^= 0x80;
+  else for (let i = 0; i < 8; i++) bytes[at + i]! ^= 0xff;
+  return at + 8;
 }
 
 function writeOther(part: Exclude<KeyPart, string | number>, at: number, end: number): number {
