@@ -44,6 +44,12 @@ export interface CoreOptions<S extends Tables> extends Partial<Limits> {
    */
   readonly mode?: 'development' | 'production';
   /**
+   * Freezes stored rows at any depth in `production`, without the other checks of `development`. Modifying a row that
+   * you have read then throws a `TypeError`, instead of changing the state in memory but not the log. Dates and bytes
+   * cannot be frozen, and stay mutable. `development` always freezes rows. Default: false.
+   */
+  readonly freezeRows?: boolean;
+  /**
    * Which copy of the row the callback of `update` gets. It may modify a `deep` copy at any depth. A `shallow` one
    * shares its nested objects with earlier reads, so `===` and `indexOf` find them; they are frozen in both modes.
    * Tables with a field for Dates, bytes or untyped data always give a deep copy. Default: `deep`.

@@ -20,6 +20,8 @@ export interface StoreSettings extends Required<Omit<CoreOptions<Tables>, 'table
   readonly history: HistorySettings;
   readonly filterRows: number;
   readonly development: boolean;
+  /** True with the option, and in development mode. */
+  readonly freezeRows: boolean;
 }
 
 export const CORE_OPTIONS = [
@@ -27,6 +29,7 @@ export const CORE_OPTIONS = [
   'keep',
   'strict',
   'mode',
+  'freezeRows',
   'updateCopy',
   'clock',
   'lineage',
@@ -53,9 +56,10 @@ export function refuseLog(options: unknown): void {
 
 /** Checks the options other than `tables`, and fills in defaults. @throws `DefinitionInvalid` */
 export function coreSettings(options: CoreOptions<Tables>): Omit<StoreSettings, 'definitions'> {
-  const { mode = 'development', updateCopy = 'deep', keep = DEFAULT_KEEP } = options;
+  const { mode = 'development', freezeRows = false, updateCopy = 'deep', keep = DEFAULT_KEEP } = options;
   if (!['development', 'production'].includes(mode))
     throw invalid('mode', `must be 'development' or 'production', got ${show(mode)}`);
+  if (typeof freezeRows !== 'boolean') throw invalid('freezeRows', `must be true or false, got ${show(freezeRows)}`);
   if (!['deep', 'shallow'].includes(updateCopy))
     throw invalid('updateCopy', `must be 'deep' or 'shallow', got ${show(updateCopy)}`);
   checkKeep(keep);
@@ -73,6 +77,7 @@ export function coreSettings(options: CoreOptions<Tables>): Omit<StoreSettings, 
     history: { batches: Infinity },
     filterRows,
     development: mode === 'development',
+    freezeRows: freezeRows || mode === 'development',
     updateCopy,
     clock,
     lineage,

@@ -1,8 +1,9 @@
 /**
  * Prepares log data for callers, so that mutating it cannot change the log. In development mode, all of it goes through
- * `protect`. In production mode, it is copied, except for the rows: copying those would cost too much.
+ * `protect`. In production mode, it is copied, except for the rows: copying those would cost too much. With
+ * `freezeRows`, they are frozen when they are written or decoded.
  */
-import { cloneData } from '../codecs/values/plain-data.js';
+import { cloneData, freezePlain } from '../codecs/values/plain-data.js';
 import { protect } from '../codecs/values/protect.js';
 import { createBatch, NO_META, type AnyBatch, type AnyChange, type AnyEvent, type Meta } from './batch.js';
 import { NO_EVENTS } from './format/batch-coder.js';
@@ -48,6 +49,13 @@ export function handOutHistory<A extends { readonly meta: Meta }>(
   development: boolean,
 ): readonly A[] {
   return all.map((entry) => (development ? { ...protect(entry) } : { ...entry, meta: cloneData(entry.meta) }));
+}
+
+export function freezeChangedRows({ changes }: AnyBatch): void {
+  for (const { before, after } of changes) {
+    freezePlain(before);
+    freezePlain(after);
+  }
 }
 
 function protectChange(change: AnyChange): AnyChange {

@@ -77,6 +77,7 @@ export async function* readLog<
     const parts = {
       codec: settings.codec,
       development: false,
+      freezeRows: false,
       stateHash: false,
       onError: settings.onError,
       current: currentSchema(settings),

@@ -160,13 +160,13 @@ function createLoadTarget(
   { engine: present, settings }: FullParts,
   options: RestoreOptions,
 ): { readonly engine: Engine; readonly plan: LoadPlan } {
-  const { development, filterRows, stateHash } = settings;
+  const { freezeRows, filterRows, stateHash } = settings;
   const { version } = present;
   const definitions = definitionsOf(present);
   const releases = settings.releases?.fork();
   const current = currentSchema({ ...settings, definitions, releases });
   const beforeRows = (schema: StoreSchema): void => releases?.startInPlaceOf(settings.releases!, schema);
-  const plan = { development, stateHash, sliceMs: sliceMsOf(options), scheduler: platform, current, beforeRows };
+  const plan = { freezeRows, stateHash, sliceMs: sliceMsOf(options), scheduler: platform, current, beforeRows };
   return { engine: new Engine(definitions, filterRows, version), plan };
 }
 

@@ -40,6 +40,7 @@ export class OpenTransaction implements WriteContext {
   readonly meta: Meta;
   readonly engine: Engine;
   readonly development: boolean;
+  readonly freezeRows: boolean;
   readonly updateCopy: WriteContext['updateCopy'];
   limits: Limits;
   /** The new values of sequences that this transaction has changed. */
@@ -74,6 +75,7 @@ export class OpenTransaction implements WriteContext {
     const { engine, settings, sequences, hooks, development, lineage, offset, at, id, meta } = start;
     this.engine = engine;
     this.limits = settings;
+    this.freezeRows = settings.freezeRows;
     this.updateCopy = settings.updateCopy;
     this.#sequences = sequences;
     this.#hooks = hooks;

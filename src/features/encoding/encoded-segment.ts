@@ -3,6 +3,7 @@ import { ByteWriter } from '../../codecs/bytes/byte-writer.js';
 import { freezePlain } from '../../codecs/values/plain-data.js';
 import { MemoirError } from '../../platform/errors.js';
 import type { AnyBatch } from '../../log/batch.js';
+import { freezeChangedRows } from '../../log/hand-out.js';
 import type { BatchDecoder } from '../../log/format/batch-coder.js';
 import { omittedFrom } from '../../log/format/event-coder.js';
 import { EncodedBatch } from './encoded-batch.js';
@@ -15,6 +16,8 @@ export interface SegmentCodec {
   readonly fingerprint: string;
   /** Whether decoded batches are frozen. */
   readonly frozen: boolean;
+  /** Whether their rows are frozen, even if the rest is not. */
+  readonly freezeRows?: boolean;
 }
 
 /**
@@ -50,10 +53,11 @@ export class EncodedSegment {
 
   /** The batch at an index, or undefined if it was removed. */
   batch(index: number): AnyBatch | undefined {
-    const { decoder, frozen } = this.#codec;
+    const { decoder, frozen, freezeRows } = this.#codec;
     if (this.#starts[index] === this.#starts[index + 1]) return undefined;
     const batch = decoder.read(this.#at(index));
     if (frozen) freezePlain(batch);
+    else if (freezeRows === true) freezeChangedRows(batch);
     return batch;
   }
 

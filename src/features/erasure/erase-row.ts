@@ -1,7 +1,7 @@
 import { cloneData } from '../../codecs/values/plain-data.js';
 import type { AnyBatch } from '../../log/batch.js';
 import type { LogRewrite, RewrittenFiles } from '../../log/byte-log.js';
-import { handOutBatch } from '../../log/hand-out.js';
+import { freezeChangedRows, handOutBatch } from '../../log/hand-out.js';
 import { MemoirError, show } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
 import type { ErasureParts } from './erasure-parts.js';
@@ -65,7 +65,10 @@ export async function eraseRow(
 
 async function dryRun(attempt: ErasureAttempt, erasureLog: ErasureLog): Promise<ErasureReceipt> {
   const { parts, history } = attempt;
-  const handOut = (batch: AnyBatch): AnyBatch => handOutBatch(batch, parts.settings.development);
+  const handOut = (batch: AnyBatch): AnyBatch => {
+    if (parts.settings.freezeRows) freezeChangedRows(batch);
+    return handOutBatch(batch, parts.settings.development);
+  };
   const preview: { before: AnyBatch; after: AnyBatch }[] = [];
   const prepared = await PreparedErasure.prepare(attempt, (before, after) => {
     if (preview.length < LISTED_MAX) preview.push({ before: handOut(before), after: handOut(after) });

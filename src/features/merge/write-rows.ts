@@ -42,11 +42,7 @@ export function writeRows(
 }
 
 /** Validates and copies a row, also a stored one: its definition may have become stricter. @throws `RowInvalid` */
-export function normalForm(
-  { limits, development }: OpenTransaction,
-  { name, definition }: TableState,
-  given: Row,
-): Row {
+export function normalForm({ limits, freezeRows }: OpenTransaction, { name, definition }: TableState, given: Row): Row {
   try {
     // Use the same limit as for rows from callers: the maximum row size, at 8 bytes or more per object.
     const walk = new TraversalLimits('RowInvalid', 'RowTooLarge', limits.rowBytesMax / 8);
@@ -54,7 +50,7 @@ export function normalForm(
     const isSchema = definition.validate !== definition.normalize;
     const row = definition.validate(given, walk, isSchema ? given : undefined) as Row;
     keepUnknownFields(given, row);
-    if (development) freezePlain(row);
+    if (freezeRows) freezePlain(row);
     return row;
   } catch (error) {
     throw toMemoirError(error, `a row of ${name}`, { table: name });

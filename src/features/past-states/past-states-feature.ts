@@ -19,13 +19,13 @@ export type PastStateParts = EncodingParts &
 /** Lets views show states whose row versions are no longer in memory. */
 export function addPastStates(parts: EncodingParts): PastStates {
   const { settings, views, retention } = parts;
-  const { history, codec, development, onError } = settings;
+  const { history, codec, freezeRows, onError } = settings;
   const reconstruction = new StateReconstruction({
     ...parts,
     layout: parts.snapshotLayout,
     history,
     codec,
-    development,
+    freezeRows,
     onError,
     scheduler: platform,
     // Fields that only old checkpoints have must not become part of what the store writes.

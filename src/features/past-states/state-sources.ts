@@ -25,7 +25,7 @@ export interface StateSourceParts {
   readonly codec: ByteCodec;
   /** The schema to which the rows of checkpoints are converted. */
   readonly schema: (definitions: EngineDefinitions) => CurrentSchema;
-  readonly development: boolean;
+  readonly freezeRows: boolean;
 }
 
 /** A state from which others can be reached by replaying batches. */
@@ -125,8 +125,8 @@ function oldestInMemory({ retention }: StateSourceParts, pacer: Pacer): StateSou
 }
 
 function decode(parts: StateSourceParts, from: Checkpoint, to: Engine, pacer: Pacer): Steps<void> {
-  const { schema, development, engine } = parts;
-  const options = { current: schema(definitionsOf(to)), development, stateHash: false, allowsDuplicates: true };
+  const { schema, freezeRows, engine } = parts;
+  const options = { current: schema(definitionsOf(to)), freezeRows, stateHash: false, allowsDuplicates: true };
   const rows = new LoadedRows(engine);
   const sharing = (sink: SnapshotSink): SnapshotSink => ({
     state: (state) => sink.state({ ...state, streams: noStreams() }),

@@ -6,7 +6,7 @@ import { currentSchema } from '../../codecs/evolution/current-schema.js';
 import { PlacedDefinition } from '../../codecs/schema-history/placed-definition.js';
 import type { Position } from '../../codecs/schema-history/position.js';
 import { equalPlain } from '../../codecs/values/equality.js';
-import { getOwn, setOwn } from '../../codecs/values/plain-data.js';
+import { freezePlain, getOwn, setOwn } from '../../codecs/values/plain-data.js';
 import { MemoirError, show } from '../../platform/errors.js';
 import { Engine } from '../../engine/tables/engine.js';
 import type { TableState } from '../../engine/tables/table-state.js';
@@ -47,6 +47,7 @@ export function afterEarlierUpgrades(view: OldView, upgrade: UpgradeDefinition, 
     if (rows === undefined) throw cannotShowError(upgrade, name, parts);
     const table = engine.tables.get(name)!;
     for (const row of rows) {
+      if (parts.settings.freezeRows) freezePlain(row);
       table.prepare(row);
       engine.load(table, table.ensureSlot(table.keyOf(row), -1), row);
     }

@@ -17,7 +17,16 @@ import type { CorrectionMethods } from './correction-types.js';
 import type { MemberErasureStatus, NodeEraseMethod } from './erasure-types.js';
 
 /** The options of a state machine that each node chooses for itself, for all releases. */
-export const LOCAL_OPTIONS = ['keep', 'history', 'mode', 'onError', 'checkPurity', 'lineage', 'environment'] as const;
+export const LOCAL_OPTIONS = [
+  'keep',
+  'history',
+  'mode',
+  'freezeRows',
+  'onError',
+  'checkPurity',
+  'lineage',
+  'environment',
+] as const;
 
 type LocalOption = (typeof LOCAL_OPTIONS)[number];
 

@@ -48,10 +48,10 @@ export function* encodedState(parent: FullParts, state: WholeState): Steps<Verif
 
 /** The first state of a fork, converted to its definitions. */
 export function* convertedState(image: VerifiedSnapshotFile, settings: FullSettings): Steps<ReplacementState> {
-  const { definitions, filterRows, development, stateHash } = settings;
+  const { definitions, filterRows, freezeRows, stateHash } = settings;
   settings.releases?.start([image.schema]);
   const current = currentSchema(settings);
-  const plan = { current, development, stateHash, sliceMs: SLICE_MS, scheduler: platform };
+  const plan = { current, freezeRows, stateHash, sliceMs: SLICE_MS, scheduler: platform };
   const loaded = yield* settled(LoadedState.loadInSlices(image, new Engine(definitions, filterRows), plan));
   adoptProjections(loaded, settings, { written: image.schema, current });
   return loaded;

@@ -21,6 +21,8 @@ const DEFINITIONS = ['events', 'projections', 'effects', 'migrate', 'upgrades', 
 export function forkSettings(parent: FullParts, given: GivenOptions, clock: () => number): FullSettings {
   const { settings, engine, projector, log } = parent;
   checkGiven(given);
+  if (given.freezeRows === true && !settings.freezeRows)
+    throw invalid('freezeRows', 'must be set on the parent too, because a fork shares its rows');
   const own = resolveStoreOptions({
     ...inheritedOptions(settings, given.tables !== undefined),
     lineage: lineageOfCopy(platform.lineage()),

@@ -31,10 +31,10 @@ export async function initializeLog(
         'snapshot is to replace that data',
       { floor, head },
     );
-  const { definitions, filterRows, development, lineage } = settings;
+  const { definitions, filterRows, freezeRows, lineage } = settings;
   settings.releases?.start([image.schema]);
   const current = currentSchema(settings);
-  const plan = { current, development, stateHash: false, sliceMs: SLICE_MS, scheduler: platform };
+  const plan = { current, freezeRows, stateHash: false, sliceMs: SLICE_MS, scheduler: platform };
   const loaded = await LoadedState.loadInSlices(image, new Engine(definitions, filterRows), plan);
   const upgrades = missingUpgrades(settings.upgrades, loaded);
   checkRelease(settings, image.schema, upgrades);

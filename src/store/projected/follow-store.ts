@@ -211,10 +211,10 @@ async function loadState(
       `snapshot must come from readSnapshot(bytes), got ${show(snapshot)}. ${BYTES_ADVICE}`,
     );
   const { offset } = snapshot;
-  const { development, filterRows, stateHash } = settings;
+  const { freezeRows, filterRows, stateHash } = settings;
   const definitions = tablesForFollower(definition, engine);
   const current = currentSchema({ definitions, events: new Map(), migrate: migrationsOf(definitions, settings) });
-  const plan = { current, development, stateHash, sliceMs: SLICE_MS, scheduler: platform };
+  const plan = { current, freezeRows, stateHash, sliceMs: SLICE_MS, scheduler: platform };
   const hold = holdBatches(source, definition, () => offset);
   try {
     const { fingerprint, isCertain } = await checkOrigin(source, snapshot);

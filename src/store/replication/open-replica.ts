@@ -88,8 +88,8 @@ class AppliedReplica<S extends Tables, E extends Events> implements Replica<S, E
   apply(given: unknown): void {
     const { engine, settings, log, streams } = this.#parts;
     streams.checkOpen();
-    const { events, development } = settings;
-    const batch: AnyBatch = checkReceivedBatch(given, { engine, events, development, head: log.head });
+    const { events, development, freezeRows } = settings;
+    const batch: AnyBatch = checkReceivedBatch(given, { engine, events, development, freezeRows, head: log.head });
     if (batch.at < log.lastAt)
       throw new MemoirError(
         'Damaged',

@@ -26,6 +26,7 @@ export interface FollowingOptions<S extends Tables, E extends Events = NoEvents>
   | 'codec'
   | 'strict'
   | 'mode'
+  | 'freezeRows'
   | 'updateCopy'
   | 'clock'
   | 'onError'

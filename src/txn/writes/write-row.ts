@@ -21,7 +21,7 @@ export function writeRow(tx: WriteContext, table: TableState, row: Row, key: Key
   const present = slot < 0 ? undefined : table.rows.at(slot);
   if (present !== undefined && equalFields(present, row)) return present;
   if (present !== undefined) keepUnknownFields(present, row);
-  if (tx.development) guardRow(tx, table, row);
+  if (tx.freezeRows) guardRow(tx, table, row);
   const { engine } = tx;
   const { savepoint } = engine;
   table.prepare(row);
@@ -37,9 +37,9 @@ export function writeRow(tx: WriteContext, table: TableState, row: Row, key: Key
   return row;
 }
 
-function guardRow({ warn }: WriteContext, table: TableState, row: Row): void {
+function guardRow({ development, warn }: WriteContext, table: TableState, row: Row): void {
   // Make the watched copy before index callbacks get the row, so that any mutation by them can be detected.
-  if (table.definition.hasMutableValues) protectWatched(row, { warn, table: table.name });
+  if (development && table.definition.hasMutableValues) protectWatched(row, { warn, table: table.name });
   // Freeze the row last, because caching the copy of a frozen row is slower.
   freezePlain(row);
 }

@@ -46,6 +46,8 @@ export interface ConnectOptions<S extends Tables, C, U extends User = User> {
    * `development`.
    */
   readonly mode?: 'development' | 'production';
+  /** As for a store: freezes rows in `production` too. Default: false. */
+  readonly freezeRows?: boolean;
   /** As for the server's store, so that commands have the same effect here. Default: `deep`. */
   readonly updateCopy?: 'deep' | 'shallow';
   /**

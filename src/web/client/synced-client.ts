@@ -61,6 +61,7 @@ export class SyncedClient {
 
   constructor(options: AnyOptions) {
     const { url, tables, user, lingerMs = 5000, mode = 'development', updateCopy = 'deep' } = options;
+    const freezeRows = options.freezeRows === true || mode === 'development';
     this.#tables = tables;
     const onError = (this.#onError = (error: unknown): void => void detached(() => report(error, options.onError)));
     this.#warn = warnOnce(onError).warn;
@@ -68,7 +69,7 @@ export class SyncedClient {
     const queue = this.#queue;
     const commands = (this.#commands = new ClientCommands((options.commands ?? {}) as Commands<Tables>, user));
     const replica = (this.#replica = new ClientReplica({
-      options: { tables, mode, updateCopy, onError },
+      options: { tables, mode, freezeRows, updateCopy, onError },
       queue,
       commands,
       selectionOf: (query) => this.#subscriptions.selectionOf(query),

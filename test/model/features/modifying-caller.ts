@@ -1,4 +1,6 @@
 // A caller that modifies all that it has passed to the store or got from it. Nothing that the store says later changes.
+import { expect } from 'vitest';
+
 import { MemoirError } from '../../../src/entries/index.js';
 import { feature } from '../harness/feature.js';
 import { isObject } from '../harness/match.js';
@@ -6,27 +8,51 @@ import { statement } from '../harness/part.js';
 import { MINUTE } from '../harness/world.js';
 import { drawKey } from './rows.js';
 
-/** In production, callers get the stored rows and the stored data of events, and must leave them alone. */
-const isStored = (name: string, value: object): boolean =>
+/** Tells whether the caller must leave a value alone. `name` is the field that holds it. */
+type IsSpared = (name: string, value: object) => boolean;
+
+/** In production, callers get the stored rows and the stored data of events. */
+const isStored: IsSpared = (name, value) =>
   ['before', 'after', 'data'].includes(name) || ('id' in value && !('offset' in value) && !('root' in value));
 
+/** `freezeRows` protects neither the data of events, nor Dates and bytes. */
+const isStoredAndMutable: IsSpared = (name, value) =>
+  name === 'data' || value instanceof Date || value instanceof Uint8Array;
+
 /** Changes all that is not frozen. */
-function deface(value: unknown, sparesStored: boolean, name = '', seen = new Set<unknown>()): void {
-  if (!isObject(value) || seen.has(value) || (sparesStored && isStored(name, value))) return;
+function deface(value: unknown, isSpared: IsSpared | undefined, name = '', seen = new Set<unknown>()): void {
+  if (!isObject(value) || seen.has(value) || isSpared?.(name, value) === true) return;
   seen.add(value);
   if (value instanceof Date) return void value.setTime(0);
   if (value instanceof Uint8Array) return void value.fill(0);
   for (const [field, inner] of Object.entries(value))
-    if (isObject(inner)) deface(inner, sparesStored, field, seen);
+    if (isObject(inner)) deface(inner, isSpared, field, seen);
     else Reflect.set(value, field, 'defaced');
   if (Array.isArray(value) && !Object.isFrozen(value)) value.shift();
 }
 
+/** Also finds unfrozen rows that were decoded for this caller alone, which `deface` could change without an effect. */
+function expectFrozenChanges(value: unknown, seen = new Set<unknown>()): void {
+  if (!isObject(value) || seen.has(value)) return;
+  seen.add(value);
+  if ('kind' in value)
+    for (const field of ['before', 'after'])
+      expect(Reflect.get(value, field), `${field} of a change`).toSatisfy(Object.isFrozen);
+  for (const inner of Object.values(value)) expectFrozenChanges(inner, seen);
+}
+
 export const modifyingCaller = feature({
   name: 'a modifying caller',
-  start: (world, tookEffect) => ({
+  settings: (random) => ({ freezeRows: random.bool(0.7) }),
+  start: (world, tookEffect, { freezeRows }) => ({
+    options: () => ({ freezeRows }),
     onShared(value, what) {
-      deface(value, what === 'result' && world.mode === 'production');
+      if (what !== 'result' || world.mode !== 'production') deface(value, undefined);
+      else if (!freezeRows) deface(value, isStored);
+      else {
+        expectFrozenChanges(value);
+        deface(value, isStoredAndMutable);
+      }
       tookEffect();
     },
     expectsError: (error) => error instanceof MemoirError && error.reason === 'StoredValueModified',

@@ -8,7 +8,7 @@ import { systemTableOf, type SystemTable } from '../../../codecs/schema/table-ro
 
 /** Replaces the old texts in the copies of events, or in the rows of a projection that cannot be folded again. */
 export function eraseCopies(tx: OpenTransaction, name: string, scrubber: Scrubber): void {
-  const { engine, development } = tx;
+  const { engine, freezeRows } = tx;
   const table = engine.tables.get(name)!;
   const system = systemTableOf(table);
   for (const [slot, row] of Array.from(table.rows.entries())) {
@@ -20,7 +20,7 @@ export function eraseCopies(tx: OpenTransaction, name: string, scrubber: Scrubbe
       if (system?.keySuffix !== undefined) storeAgain(tx, system, scrubber.copy(name, row!));
       continue;
     }
-    if (development) freezePlain(copy);
+    if (freezeRows) freezePlain(copy);
     table.prepare(copy);
     engine.put(table, key!, slot, copy);
   }
@@ -28,7 +28,7 @@ export function eraseCopies(tx: OpenTransaction, name: string, scrubber: Scrubbe
 
 /** Scrubs the values of undefined fields from a row whose defined fields were just erased. */
 export function eraseUnknownValues(
-  { engine, development }: OpenTransaction,
+  { engine, freezeRows }: OpenTransaction,
   erased: ErasedValues,
   scrubber: Scrubber,
 ): void {
@@ -38,7 +38,7 @@ export function eraseUnknownValues(
   if (row === undefined || unknownFieldsOf(row) === undefined) return;
   const copy = scrubber.row(table.name, erased.key, row, scrubber.last - 1)!;
   if (copy === row) return;
-  if (development) freezePlain(copy);
+  if (freezeRows) freezePlain(copy);
   table.prepare(copy);
   engine.put(table, key, table.slotOf(key), copy);
 }

@@ -1,5 +1,6 @@
 import { freezePlain } from '../../../codecs/values/plain-data.js';
 import type { AnyBatch } from '../../../log/batch.js';
+import { freezeChangedRows } from '../../../log/hand-out.js';
 import { erasesOf } from '../../../log/erasure-batch.js';
 import { streamIndexOf } from '../../events/stream-index.js';
 import type { ErasureParts } from '../erasure-parts.js';
@@ -27,7 +28,9 @@ export function* eraseFromMemory(parts: ErasureParts, scrubber: Scrubber, offset
   const { log, retention, reconstruction, allMetadata, settings } = parts;
   const batch = (old: AnyBatch): AnyBatch => {
     const changed = scrubber.batch(old);
-    if (changed !== old && settings.development) freezePlain(changed);
+    if (changed === old) return old;
+    if (settings.development) freezePlain(changed);
+    else if (settings.freezeRows) freezeChangedRows(changed);
     return changed;
   };
   yield* log.erase(batch, scrubber.mayChange);

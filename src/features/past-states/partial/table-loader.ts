@@ -193,14 +193,14 @@ export class TableLoader {
   }
 
   *#decode(source: EncodedSource, wanted: WantedTables): Steps<readonly PastTable[]> {
-    const { schema, engine, development } = this.#reconstruction.parts;
+    const { schema, engine, freezeRows } = this.#reconstruction.parts;
     const tables = this.#empty(wanted, source.offset);
     const byName = new Map<string | undefined, PastTable>(tables.map((table) => [table.name, table]));
     const rows = new LoadedRows(engine);
     const sink: SnapshotSink = {
       wants: ({ table }) => byName.has(table),
       row(row, { table }) {
-        if (development) freezePlain(row);
+        if (freezeRows) freezePlain(row);
         byName.get(table)!.load(rows.row(table, row));
       },
       state: () => undefined,

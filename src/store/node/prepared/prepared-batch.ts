@@ -66,7 +66,7 @@ export function repeatWrites(tx: OpenTransaction, prepared: PreparedBatch): void
   for (const { table: name, key, before, after } of batch.changes) {
     const table = engine.tables.get(name)!;
     const primaryKey = table.toPrimaryKey(key);
-    if (tx.development) freezePlain(after);
+    if (tx.freezeRows) freezePlain(after);
     if (after !== undefined) table.prepare(after);
     engine.put(table, primaryKey, table.slotOf(primaryKey), after);
     tx.bytes += sizeOf(after ?? before);

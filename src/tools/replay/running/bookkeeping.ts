@@ -30,7 +30,7 @@ export function copyRow(tx: OpenTransaction, name: string, given: unknown, row: 
     if (table.rowByKey(key) !== undefined) tx.engine.remove(table, table.slotOf(key));
     return;
   }
-  if (tx.development) freezePlain(row);
+  if (tx.freezeRows) freezePlain(row);
   table.prepare(row);
   tx.bytes += table.rowSize.of(row);
   tx.engine.put(table, key, table.slotOf(key), row);

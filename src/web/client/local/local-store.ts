@@ -70,7 +70,7 @@ export class LocalStore {
       return mirrorTable(name, options.tables, fields, () => this.#isTrusted);
     });
     this.#tables = new Map(tables.map((one) => [one.name, one]));
-    this.#freezes = options.mode !== 'production';
+    this.#freezes = options.freezeRows === true;
     this.store = createStore({
       ...options,
       tables: Object.fromEntries(tables.map(({ name, table }) => [name, table])),

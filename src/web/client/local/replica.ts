@@ -72,7 +72,7 @@ export class ClientReplica {
   /** Moves to another state of the server. @param isWhole true if `rows` replace all that the client holds */
   advance(state: ServerState, rows: ServerRows, isWhole: boolean): void {
     let { local } = this;
-    if (this.#parts.options.mode !== 'production')
+    if (this.#parts.options.freezeRows === true)
       for (const result of Object.values(state.results)) if (!Object.isFrozen(result)) freezePlain(result);
     const dropped = isWhole
       ? Array.from(local.serverRows(), ([id, one]) => [id, { ...one, row: undefined }] as const)

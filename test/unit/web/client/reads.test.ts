@@ -29,6 +29,14 @@ it('freezes the results that the server sends', async () => {
   await expect.poll(() => seen.last().value.map(Object.isFrozen)).toEqual([true, true]);
 });
 
+it.each([false, true])('freezes rows and results in production mode only with freezeRows: %s', async (freezeRows) => {
+  const client = servedDesk().clientOf('ada', { mode: 'production', freezeRows });
+  const rows = watch(client.live(query('tickets')));
+  const groups = watch(client.live(query('tickets', { groupBy: ['team'] })));
+  await expect.poll(() => [rows.last().isLoading, groups.last().isLoading]).toEqual([false, false]);
+  expect([rows.last().value[0], groups.last().value[0]].map(Object.isFrozen)).toEqual([freezeRows, freezeRows]);
+});
+
 it('reports the errors of subscribers and of headers, and goes on', async () => {
   const errors: unknown[] = [];
   const headers = vi.fn(() => ({ 'x-user': 'ada' })).mockImplementationOnce(fail);
