@@ -20,13 +20,15 @@ interface TpccOrder extends Order {
   readonly phases: readonly number[];
   readonly smoke: boolean;
   /** Whether to check the final tables, which takes long. */
-  readonly checksTables: boolean;
+  readonly checksTables?: boolean;
+  readonly freezeRows?: boolean;
 }
 
-const { part, peer, phases, smoke, checksTables, rows: transactions } = JSON.parse(process.argv[2]!) as TpccOrder;
+const order = JSON.parse(process.argv[2]!) as TpccOrder;
+const { part, peer, phases, smoke, checksTables = false, rows: transactions } = order;
 const scale = smoke ? SMOKE : FULL;
 const dir = part === 'folder' ? freshFolder() : undefined;
-const db = peer === 'sqlite' ? openSqlite(dir) : await openMemoir(peer, dir);
+const db = peer === 'sqlite' ? openSqlite(dir) : await openMemoir(peer, dir, order.freezeRows);
 const nextRequest = requests(scale);
 let answers = 0;
 

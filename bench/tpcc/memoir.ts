@@ -24,11 +24,12 @@ import {
 
 const ROWS_PER_LOAD = 1000;
 
-/** A store with default options, in memory or in a folder. */
-export async function openMemoir(mode: Mode, dir: string | undefined): Promise<Database> {
-  const durable = dir === undefined ? undefined : await openStore({ tables, mode, log: fileLog({ dir }) });
+/** A store with otherwise default options, in memory or in a folder. */
+export async function openMemoir(mode: Mode, dir: string | undefined, freezeRows = false): Promise<Database> {
+  const options = { tables, mode, freezeRows };
+  const durable = dir === undefined ? undefined : await openStore({ ...options, log: fileLog({ dir }) });
   // Its results are awaited, so a store in memory can have the same type.
-  const store = durable ?? (createStore({ tables, mode }) as unknown as DurableStore<Tables>);
+  const store = durable ?? (createStore(options) as unknown as DurableStore<Tables>);
   const transact = async (body: (tx: Transaction<Tables>) => number) => (await store.transact(body)).result;
   const insert = (rows: NamedRow[]) =>
     transact((tx) => rows.map(([name, row]) => tx[name].insert(row as never)).length);
