@@ -9,6 +9,8 @@ import { warnOfModified, type Watcher } from './modified-copies.js';
 import { setOwn } from './plain-data.js';
 import { isDate } from './is-date.js';
 
+type Fields = Readonly<Record<string, unknown>>;
+
 interface Copy {
   readonly value: object;
   /** Receives mutation warnings. Undefined if mutation is harmless in production, or an enclosing copy is watched. */
@@ -76,12 +78,22 @@ function protectedForm<A>(value: A, watcher?: Watcher): A {
   const known = copies.get(value);
   if (known !== undefined) {
     known.watcher ??= watcher;
-    if (equalPlain(known.value, value)) return known.value as A;
+    if (isUnmodified(known, value)) return known.value as A;
     if (known.watcher !== undefined) warnOfModified(known.watcher, value, known.value);
   }
-  const copy = Array.isArray(value) ? withProtectedItems(value) : withProtectedFields(value as Record<string, unknown>);
+  const copy = Array.isArray(value) ? withProtectedItems(value) : withProtectedFields(value as Fields);
   if (copy !== value) copies.set(value, { value: copy, watcher: known?.watcher ?? watcher });
   return Object.freeze(copy) as A;
+}
+
+function isUnmodified({ value: copy, watcher }: Copy, stored: object): boolean {
+  if (watcher === undefined || Array.isArray(stored)) return equalPlain(copy, stored);
+  // The store never changes a watched object, and its copy is frozen. So only the objects in them can differ.
+  for (const name in stored) {
+    const item = (stored as Fields)[name];
+    if (typeof item === 'object' && item !== null && !equalPlain((copy as Fields)[name], item)) return false;
+  }
+  return true;
 }
 
 function withProtectedItems(items: readonly unknown[]): readonly unknown[] {
@@ -97,7 +109,7 @@ function withProtectedItems(items: readonly unknown[]): readonly unknown[] {
   return copy ?? items;
 }
 
-function withProtectedFields(fields: Readonly<Record<string, unknown>>): object {
+function withProtectedFields(fields: Fields): object {
   let copy: Record<string, unknown> | undefined;
   for (const name in fields) {
     const stored = fields[name];
