@@ -241,6 +241,8 @@ export interface ByteLog extends ReadableLog {
    * log is then unchanged.
    */
   rewrite?(change: LogChange): Promise<LogRewrite>;
+  /** The `notReached` of a rewrite, for the receipt of a dry run. */
+  readonly notReached?: readonly string[];
   /** Removes entries before an offset. It may keep some of them, but leaves no gap. */
   compact(before: number): Promise<void>;
   /** Calls `tell` once if the log fails while no append is waiting: acknowledged entries may be lost. */

@@ -11,6 +11,8 @@ export interface Erases {
   readonly rows?: number;
   /** The row counts of the other tables whose history has changed. Absent if there are none. */
   readonly others?: Readonly<Record<string, number>>;
+  /** If only fields were erased: the tables of projections that have lost whole rows. Absent if there are none. */
+  readonly removedFrom?: readonly string[];
   /** What replicas have to erase. It is never written to a log. */
   readonly old?: unknown;
 }
@@ -22,6 +24,11 @@ export function erasesOf({
   meta,
 }: Pick<AnyBatch, 'offset' | 'sequences' | 'meta'>): Erases | undefined {
   return erasureOffset(sequences) === offset ? (meta['erases'] as Erases) : undefined;
+}
+
+/** True if an erasure may have removed rows of a table. Its stored batch lacks these deletions. */
+export function removesRowsOf({ fields, removedFrom = [] }: Erases, table: string): boolean {
+  return fields === undefined || removedFrom.includes(table);
 }
 
 /** The tables that an erasure has changed, now or in the past; none for other batches. */

@@ -40,6 +40,8 @@ export async function eraseRow(
   const request = checkErasure(parts, target, options);
   return erasureLog.alone(async () => {
     const failed = new Set<string>();
+    // The online builds of a release can end one after the other, so each may cost an attempt that does not count.
+    let rebuildsLeft = parts.settings.projections.length;
     for (let attempts = 0; attempts < ATTEMPTS;) {
       parts.streams.checkOpen();
       const history = new History(parts, erasureLog);
@@ -50,12 +52,14 @@ export async function eraseRow(
           ? dryRun(attempt, erasureLog)
           : erase(attempt, erasureLog, attempts < ATTEMPTS_WITH_OTHERS));
         if (receipt !== undefined) return receipt;
-        attempts++;
+        if (!projections.wasRebuilt || rebuildsLeft-- <= 0) attempts++;
       } catch (error) {
         const names = projections.failedBy(error);
         if (names.length === 0) throw isTooLarge(error) ? tooLargeError(request, error) : error;
         for (const name of names) failed.add(name);
       } finally {
+        // A rebuild may have corrected what made a refold fail.
+        if (projections.wasRebuilt) failed.clear();
         history.close();
       }
     }
@@ -75,7 +79,7 @@ async function dryRun(attempt: ErasureAttempt, erasureLog: ErasureLog): Promise<
   });
   await erasureLog.rehearse(storedErasure(attempt, prepared));
   history.close();
-  const receipt = receiptOf(attempt, prepared, parts.committer.head + 1);
+  const receipt = receiptOf(attempt, prepared, parts.committer.head + 1, erasureLog.notReached);
   return { ...receipt, at: parts.transactions.now(), files: cloneData(NO_FILES), preview: preview as never };
 }
 
@@ -87,6 +91,7 @@ async function erase(
 ): Promise<ErasureReceipt | undefined> {
   const { parts, request, history } = attempt;
   const prepared = await PreparedErasure.prepare(attempt);
+  if (attempt.projections.wasRebuilt) return undefined;
   const { scrubber } = prepared;
   const rewrite = await erasureLog.rewrite(storedErasure(attempt, prepared));
   const step = async (): Promise<Committed | undefined> =>
@@ -173,7 +178,9 @@ function receiptOf(
 }
 
 function conflictError({ table, key }: ErasureRequest): MemoirError {
-  const message = `${table.name} ${show(key)} was changed whenever it was about to be erased: try again later`;
+  const message =
+    `${table.name} ${show(key)} was changed whenever it was about to be erased, or a projection was rebuilt: ` +
+    'try again later';
   return new MemoirError('Conflict', message, { table: table.name, key: table.toPrimaryKey(key) });
 }
 

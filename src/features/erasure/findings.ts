@@ -20,6 +20,10 @@ export class Findings {
   readonly changed = new Set<number>();
   /** For each projection input (such as a table or an event type) that the erasure changes, the first offset. */
   readonly touched = new Map<string, number>();
+  /** The tables of projections in which the search for texts has changed or removed a row, in any state. */
+  readonly changedBySearch = new Set<string>();
+  /** Those of them that have lost a row, because its key has one of the texts. */
+  readonly removedBySearch = new Set<string>();
   /** True if a declared personal field held values of the erased row. */
   hasDeclaredValues = false;
   /** The tables whose rows are meant to stay if they were linked to the erased row. */

@@ -2,6 +2,7 @@ import { equalPlain } from '../../codecs/values/equality.js';
 import { freezePlain } from '../../codecs/values/plain-data.js';
 import { SYSTEM_TABLES, systemTableOf } from '../../codecs/schema/table-roles.js';
 import { createBatch, type AnyBatch, type AnyChange, type Meta } from '../../log/batch.js';
+import type { Erases } from '../../log/erasure-batch.js';
 import { recordErasureOffset } from '../../log/system-catalog/erasures.js';
 import { deferredError } from '../references/check-references.js';
 import type { OpenTransaction } from '../../txn/transaction.js';
@@ -16,7 +17,7 @@ import { ResultCheck } from './leftovers/result-check.js';
 import { UnchosenTexts } from './leftovers/unchosen-texts.js';
 import { UndeclaredSearch } from './leftovers/undeclared-search.js';
 import { allRules } from './targets/declared-fields.js';
-import type { ErasurePlan } from './targets/erasure-plan.js';
+import type { ErasurePlan, RowPatch } from './targets/erasure-plan.js';
 import { forEachInSlices, type History } from './storage/history.js';
 import { OldTexts } from './texts/old-texts.js';
 import {
@@ -182,7 +183,7 @@ export class PreparedErasure {
     const meta: Meta = { ...request.meta, erases };
     return parts.transactions.append((tx) => {
       const changes = this.#write(tx);
-      Object.assign(erases, this.#rowCounts(), { old: this.scrubber.committed.plan });
+      Object.assign(erases, this.#changedTables(), { old: this.scrubber.committed.plan });
       if (tx.development) freezePlain(meta);
       return changes;
     }, meta);
@@ -211,14 +212,27 @@ export class PreparedErasure {
   }
 
   /** See `Erases`. */
-  #rowCounts(): object {
+  #changedTables(): Partial<Erases> {
     const { parts, request } = this.#attempt;
     const countOf = (table: string): number => parts.engine.tables.get(table)!.rowCountAt(Infinity);
-    const others = this.scrubber.patches.tables.filter((table) => table !== request.table.name);
+    const { patches, findings } = this.scrubber;
+    const others = [...patches.tables, ...findings.changedBySearch].filter((table) => table !== request.table.name);
+    const removedFrom = request.fields === undefined ? [] : this.#tablesThatLoseRows();
     return {
       ...(request.fields === undefined && { rows: countOf(request.table.name) }),
       ...(others.length > 0 && { others: Object.fromEntries(others.map((table) => [table, countOf(table)])) }),
+      ...(removedFrom.length > 0 && { removedFrom }),
     };
+  }
+
+  /** Ignores the rows that a refold removes from the history and inserts again. */
+  #tablesThatLoseRows(): readonly string[] {
+    const { patches, findings } = this.scrubber;
+    const isLost = ({ table: name, key, fields }: RowPatch): boolean => {
+      const table = this.#attempt.parts.engine.tables.get(name)!;
+      return fields === undefined && table.rowByKey(table.toPrimaryKey(key)) === undefined;
+    };
+    return [...new Set([...patches.all.filter(isLost).map(({ table }) => table), ...findings.removedBySearch])];
   }
 }
 

@@ -1,6 +1,6 @@
 import { digestOf } from '../../codecs/schema-history/digests.js';
 import type { AnyBatch, AnyChange } from '../../log/batch.js';
-import type { Erases } from '../../log/erasure-batch.js';
+import { removesRowsOf, type Erases } from '../../log/erasure-batch.js';
 import type { BatchFilter } from '../../log/streams/change-filter.js';
 import { rebuiltBy } from '../../projections/building/projection-versions.js';
 import { codeOf } from '../../projections/definition/fold-indexes.js';
@@ -90,8 +90,9 @@ export class CopyState {
     if (tables.length === 0) return;
     if (this.#settings.initial) {
       this.#markOutdated(tables.filter((table) => batch.offset > (this.#loads.get(table)?.[1] ?? Infinity)));
-    } else if (this.#settings.stream.erasures === undefined && removesRows(batch)) {
-      for (const table of tables) if (this.#versions.has(table)) this.#selection.warnOfErasure(table);
+    } else if (this.#settings.stream.erasures === undefined) {
+      for (const table of tables)
+        if (this.#versions.has(table) && removesRows(batch, table)) this.#selection.warnOfErasure(table);
     }
   }
 
@@ -186,7 +187,8 @@ export class CopyState {
   }
 }
 
-/** Whether a batch that outdates tables erases whole rows. Rebuilds and field erasures arrive as normal changes. */
-function removesRows(batch: AnyBatch): boolean {
-  return rebuiltBy(batch) === undefined && (batch.meta['erases'] as Erases | undefined)?.fields === undefined;
+/** Whether a batch that outdates a table erases whole rows of it. Rebuilds and erased fields arrive as normal changes. */
+function removesRows(batch: AnyBatch, table: string): boolean {
+  const erases = batch.meta['erases'] as Erases | undefined;
+  return rebuiltBy(batch) === undefined && (erases === undefined || removesRowsOf(erases, table));
 }

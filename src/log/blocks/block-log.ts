@@ -9,7 +9,7 @@ import { follows, isLost, renewedError } from './block-chain.js';
 import { BlockPositions } from './block-positions.js';
 import { IndexUpdater } from './block-indexes/index-updater.js';
 import { BlockReader } from './block-reader.js';
-import { BlockRewrite } from './block-rewrite.js';
+import { BlockRewrite, notReachedIn } from './block-rewrite.js';
 import { capsOf, type BlockStore, type IdleCall } from './block-store.js';
 import { ANY_PROCESS, isMarker, LogMoved, type Block } from './block.js';
 import { copiedError, copyChanges, hasMoved, nextLocation, readLocation, type Location } from './log-copy.js';
@@ -198,6 +198,10 @@ export class BlockLog extends BlockReader implements ByteLog {
   override async compact(before: number): Promise<void> {
     await super.compact(before);
     this.#indexUpdater?.check(this.newest!);
+  }
+
+  get notReached(): readonly string[] {
+    return notReachedIn(this.#store);
   }
 
   async #rewrite(change: LogChange): Promise<LogRewrite> {

@@ -24,6 +24,11 @@ const BEYOND_THE_DATABASE = [
   'what consumers of the streams have stored, and replicas that are not connected',
 ];
 
+/** Where erased values may still exist after a rewrite. */
+export function notReachedIn(store: BlockStore): readonly string[] {
+  return [...(store.notReached ?? NOT_REACHED), ...BEYOND_THE_DATABASE];
+}
+
 export interface BlockRewriteParts {
   /** A block store that implements `transaction`. */
   readonly store: BlockStore;
@@ -68,7 +73,7 @@ export class BlockRewrite implements LogRewrite {
   private constructor(parts: BlockRewriteParts) {
     this.#parts = parts;
     this.#known = parts.log.erasure;
-    this.notReached = [...(parts.store.notReached ?? NOT_REACHED), ...BEYOND_THE_DATABASE];
+    this.notReached = notReachedIn(parts.store);
   }
 
   static async begin(parts: BlockRewriteParts): Promise<BlockRewrite> {

@@ -68,6 +68,8 @@ export class PostgresBlockStore implements BlockStore {
     return [
       `dead rows and statistics of ${place.blocks} and ${place.values}, until VACUUM (FULL, ANALYZE) rewrites them`,
       "PostgreSQL's WAL, on the server, on standbys and in archives, until it is recycled or deleted",
+      // Logged statements include their parameters: see "What to Log" in PostgreSQL's manual.
+      "the server's statement log, if a setting such as log_statement or log_min_duration_statement has logged writes",
       'backups and dumps of the database, and snapshots that were made earlier',
     ];
   }

@@ -1,7 +1,6 @@
 import { MemoirError, show } from '../../platform/errors.js';
 import type { Warn } from '../../platform/warnings.js';
-import type { AnyBatch } from '../batch.js';
-import { erasedTables, erasesOf, type Erases } from '../erasure-batch.js';
+import { erasedTables, erasesOf, removesRowsOf, type Erases } from '../erasure-batch.js';
 import { isFiltered, selectsChanges, type AnyFilter, type BatchFilter } from './change-filter.js';
 
 export interface ErasureOptions extends AnyFilter {
@@ -28,8 +27,9 @@ export function withErasures(narrow: BatchFilter, options: ErasureOptions, reade
     const erases = erasesOf(whole);
     if (erases === undefined) return batch;
     // The reader misses the erasure if it is filtered out, or read from history: only a live batch has the deletions.
-    const isMissed = batch === undefined || (erases.old === undefined && erases.fields === undefined);
-    if (isMissed && lacksErasureHandling) warnOfMissed(whole, options, reader);
+    const isMissed = (table: string): boolean =>
+      batch === undefined || (erases.old === undefined && removesRowsOf(erases, table));
+    if (lacksErasureHandling) warnOfMissed(whole.offset, erasedTables(whole).filter(isMissed), options, reader);
     if (batch === undefined || erases.old === undefined) return batch;
     const shown = batch.meta['erases'] as Erases;
     const given =
@@ -74,10 +74,10 @@ function withWatchedValues(erases: Erases, options: ErasureOptions, { warn }: Er
   };
 }
 
-function warnOfMissed(batch: AnyBatch, options: ErasureOptions, { firstRelevantOffset, warn }: ErasureReader): void {
-  const { offset } = batch;
+function warnOfMissed(offset: number, tables: readonly string[], options: ErasureOptions, reader: ErasureReader): void {
+  const { firstRelevantOffset, warn } = reader;
   if (offset < firstRelevantOffset || (isFiltered(options) && !selectsChanges(options))) return;
-  const table = erasedTables(batch).find((name) => options.tables?.includes(name) ?? true);
+  const table = tables.find((name) => options.tables?.includes(name) ?? true);
   if (table === undefined) return;
   const message = (): string =>
     `${nameOf(options)} does not get the rows of ${table} that batch ${offset} has erased, so a copy keeps them. ` +

@@ -28,7 +28,12 @@ import { Engine } from '../../engine/tables/engine.js';
 import { checkKeep, limitOrDefault } from '../../core/store-settings.js';
 import { commitToMemory, createFullParts, createLog, type FullParts } from '../full-parts.js';
 import type { FullSettings } from '../full-settings.js';
-import { withSources } from '../../features/erasure/refolding/followers.js';
+import {
+  isErasing,
+  stampWithSources,
+  whenNotErasing,
+  withSources,
+} from '../../features/erasure/refolding/followers.js';
 import type { ProjectOptions } from '../types/readable-store.js';
 import { batchAt, checkOrigin, fingerprintOf } from './fingerprint.js';
 import { ProjectionFollower } from './projected-store.js';
@@ -46,7 +51,7 @@ import { refuseStaleSources } from './stale-sources.js';
 import { alignWithStore } from '../../projections/chains/chained-build.js';
 import { NO_FIRST_BATCHES, warnOfKeptReader } from '../../projections/chains/kept-readers.js';
 import { findUpstreamChange, upstreamIn } from '../../projections/chains/source-batches.js';
-import { withUpstream, type Upstream } from '../../projections/chains/upstream.js';
+import { awaitsRebuild, isReplaced, withUpstream, type Upstream } from '../../projections/chains/upstream.js';
 import { differsFrom } from '../../log/system-catalog/sequences.js';
 
 /**
@@ -111,10 +116,11 @@ function warnOfRetention({ streams, settings }: FullParts, { name, from }: Proje
 
 /** Builds a state, and builds it again after a concurrent erasure, since it may contain erased values. */
 async function betweenErasures(source: FullParts, build: () => Promise<StartState>): Promise<StartState> {
-  const { log, erasures, streams } = source;
+  const { log, streams } = source;
   for (;;) {
-    if (erasures.isRunning) await erasures.whenIdle();
-    const stamp = log.stamp();
+    if (isErasing(source)) await whenNotErasing(source);
+    const stamp = stampWithSources(source);
+    const own = log.stamp();
     try {
       const built = await build();
       if (!stamp.wasErased) return built;
@@ -123,7 +129,7 @@ async function betweenErasures(source: FullParts, build: () => Promise<StartStat
       // An erasure by another process changes the log, or makes the store open it again, before the store knows of it.
       if (error instanceof MemoirError && ['LineageChanged', 'StoreClosed'].includes(error.code))
         await streams.stored?.whenStable();
-      if (!stamp.wasErased || stamp.wasRestored) throw error;
+      if (!stamp.wasErased || own.wasRestored) throw error;
     }
   }
 }
@@ -141,7 +147,15 @@ async function buildState(
   if (!isChained || !canBuild(source, older, definition)) return runBuild(request);
   // A projection that can read the logged rows starts at offset 0, and so has a history of its own.
   if (source.retained.windowFloor === 1 && !(await hasUpstreamChanged(source, definition))) return runBuild(request);
-  return withUpstream(source, [definition], (upstream) => runBuild(request, { upstream }));
+  return withUpstream(source, [definition], async (upstream) => {
+    const isLogged = (one: ProjectionDefinition): boolean => upstream?.definitions.includes(one) !== true;
+    const stale = upstreamIn(source, definition).filter((one) => isLogged(one) && awaitsRebuild(source, one));
+    const built = await runBuild(request, { upstream });
+    if (stale.every((one) => awaitsRebuild(source, one) && !isReplaced(source, [one]))) return built;
+    // The build has read stale rows, and may have folded the rebuild that corrects them like any other batch.
+    discard(built);
+    return buildState(source, older, definition, plan, signal);
+  });
 }
 
 async function hasUpstreamChanged(source: FullParts, definition: ProjectionDefinition): Promise<boolean> {

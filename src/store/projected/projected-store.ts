@@ -277,7 +277,7 @@ export class ProjectionFollower<S extends Tables>
   async #foldRebuild(batch: AnyBatch): Promise<void> {
     const { source, older } = this.#start;
     if (this.#progress.parked.length > 0 && canBuild(source, older, this.#definition)) return this.#rebuild();
-    const correction = await correctionAfterRebuild(this.#start, this.#definition, batch);
+    const correction = await correctionAfterRebuild(this.#start, this.#definition, batch, this.#erasures);
     if (correction !== undefined && !this.#isOver()) await this.#foldNext(batch, correction);
   }
 

@@ -1,7 +1,8 @@
 // How a background projection follows the rebuild of a projection that it reads. See ADR 096.
 
 import { applyChange } from '../../engine/tables/apply-batch.js';
-import type { Correction } from '../../features/erasure/refolding/follower-erasure.js';
+import type { Correction, FollowerErasures } from '../../features/erasure/refolding/follower-erasure.js';
+import { isErasing, stampWithSources, whenNotErasing } from '../../features/erasure/refolding/followers.js';
 import { forEachInSlices } from '../../features/erasure/storage/history.js';
 import type { AnyBatch } from '../../log/batch.js';
 import { projectionStatus, versionEntry } from '../../log/system-catalog/projection-versions.js';
@@ -43,14 +44,18 @@ export async function correctionAfterRebuild(
   start: ProjectedStart,
   definition: ProjectionDefinition,
   batch: AnyBatch,
+  { hasRefoldedSources }: FollowerErasures,
 ): Promise<Correction | undefined> {
   const { source, older, parts } = start;
-  const stamp = source.log.stamp();
+  if (isErasing(source)) return whenNotErasing(source).then(() => undefined);
+  const stamp = stampWithSources(source);
+  // The batch lists only how the stored rows change, which does not correct the copies that an erasure has refolded.
+  const replaced = [...definition.tables.keys(), ...(hasRefoldedSources ? definition.sources.keys() : [])];
   let revision = NO_REVISION;
   let failure: string | undefined;
   try {
     if (!canBuild(source, older, definition)) failure = NO_FIRST_BATCHES;
-    else if (definition.from === 'log') revision = await refold(start, definition, batch.offset);
+    else if (definition.from === 'log') revision = await refold(start, definition, batch.offset, replaced);
   } catch (error) {
     failure = messageOf(error);
   }
@@ -62,7 +67,13 @@ export async function correctionAfterRebuild(
   return { ...revision, sequences: () => sequences };
 }
 
-async function refold(start: ProjectedStart, definition: ProjectionDefinition, last: number): Promise<Revision> {
+/** @param replaced the tables that get the newly folded rows */
+async function refold(
+  start: ProjectedStart,
+  definition: ProjectionDefinition,
+  last: number,
+  replaced: readonly string[],
+): Promise<Revision> {
   const { source, older, parts } = start;
   const state = emptyState(source, definition, tablesForFollower(definition, source.engine));
   try {
@@ -78,8 +89,7 @@ async function refold(start: ProjectedStart, definition: ProjectionDefinition, l
     before(tx, batch) {
       const { engine } = tx;
       for (const change of batch.changes) if (definition.sources.has(change.table)) applyChange(engine, last, change);
-      for (const name of definition.tables.keys())
-        replaceRows(tx, engine.tables.get(name)!, state.engine.tables.get(name)!);
+      for (const name of replaced) replaceRows(tx, engine.tables.get(name)!, state.engine.tables.get(name)!);
       return batchOfChanges([], batch);
     },
   };

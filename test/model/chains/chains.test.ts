@@ -8,6 +8,7 @@ import { Life } from './life.js';
 const { MEMOIR_SEED = '1', MEMOIR_SEEDS = '30' } = process.env;
 const SEEDS = Array.from({ length: Number(MEMOIR_SEEDS) }, (_, i) => Number(MEMOIR_SEED) + i);
 const STEPS = ['write', 'write', 'release', 'release', 'rebuild', 'erase'] as const;
+const ERASURES_DURING_BUILDS = ['releaseAndErase', 'rebuildAndErase', 'failAndErase'] as const;
 
 it.each(SEEDS)(
   'chained projections equal those of a new store after each step, with seed %i',
@@ -19,8 +20,8 @@ it.each(SEEDS)(
     await life.open();
     try {
       await life.write();
-      while (trace.length < 16) {
-        const step = life.random.pick(STEPS);
+      while (trace.length < 12) {
+        const step = life.random.bool(0.3) ? life.random.pick(ERASURES_DURING_BUILDS) : life.random.pick(STEPS);
         trace.push(step);
         await life[step]();
         await life.check();

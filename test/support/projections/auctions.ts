@@ -39,7 +39,7 @@ export const wealth = (version = 1) =>
 const pricesTable = (isWide: boolean) => ({ prices: isWide ? (wideAmounts as unknown as typeof amounts) : amounts });
 
 /** The last price of each item. A price of 1 withdraws the item. */
-export const prices = (version = 1, { isWide = false, factor = version } = {}) =>
+export const prices = (version = 1, { isWide = false, factor = version, onFold = (): void => undefined } = {}) =>
   projection({
     name: 'prices',
     version,
@@ -47,6 +47,7 @@ export const prices = (version = 1, { isWide = false, factor = version } = {}) =
     tables: pricesTable(isWide),
     on: {
       Listed(tx, { data }) {
+        onFold();
         if (data.n !== 1) tx.prices.put({ id: data.item, n: data.n * factor, ...(isWide && { note: 'wide' }) });
         else if (tx.prices.has(data.item)) tx.prices.delete(data.item);
       },
@@ -70,6 +71,21 @@ export const bids = (version = 1, { isWide = false } = {}) =>
           return [put(saved.bids, { id: item, n: (saved.bids.get(item)?.n ?? 0) + added })];
         }),
       ),
+  });
+
+/** Adds up the changes of each price, so that one that is counted twice shows. An erasure of a person refolds it. */
+export const sums = ({ isWide = false, onFold = (): void => undefined } = {}) =>
+  projection({
+    name: 'sums',
+    sources: { ...pricesTable(isWide), people: amounts },
+    tables: { sums: amounts },
+    on: {
+      changes: {
+        people: onFold,
+        prices: (tx, { key, before, after }) =>
+          void tx.sums.put({ id: key, n: (tx.sums.get(key)?.n ?? 0) + (after?.n ?? 0) - (before?.n ?? 0) }),
+      },
+    },
   });
 
 /** Sums every value that a row of `bids` has had, so that a missing or an extra change shows. */

@@ -15,7 +15,7 @@ import { eraseFromMemory, erasureOf } from '../storage/erase-from-memory.js';
 import type { ErasureParts } from '../erasure-parts.js';
 import { rowId, type CommittedPlan, type RowPatch, type StoreErasure } from '../targets/erasure-plan.js';
 import { batchesInMemory, forEachInSlices, History } from '../storage/history.js';
-import { addFollower, followersOf, type FollowerParts } from './followers.js';
+import { addFollower, followersOf, stampWithSources, whenNotErasing, type FollowerParts } from './followers.js';
 import { Refold } from './refold.js';
 import { correctingChanges } from '../targets/row-patches.js';
 import { Scrubber } from '../scrubbing/scrubber.js';
@@ -48,6 +48,11 @@ export class FollowerErasures {
   /** True if the next batch must be folded by `foldNext`. */
   get isPending(): boolean {
     return this.#since().length > 0;
+  }
+
+  /** True if the projection's copies of upstream tables come from a refold, and not only from logged changes. */
+  get hasRefoldedSources(): boolean {
+    return this.#refoldedInput !== undefined;
   }
 
   /** The batch that the projection must fold in place of a logged one. */
@@ -87,8 +92,8 @@ export class FollowerErasures {
     fold: (batch: AnyBatch, correction: Correction | undefined) => Promise<void>,
   ): Promise<MemoirError | undefined> {
     const { source, parts } = this.#follower;
-    await source.erasures.whenIdle();
-    const stamp = source.log.stamp();
+    await whenNotErasing(source);
+    const stamp = stampWithSources(source);
     const plans = this.#since().flatMap((erasure) => erasure.plans());
     if (plans.length === 0) return undefined;
     const prepared = await this.#prepare(plans, skipped);
@@ -129,7 +134,7 @@ export class FollowerErasures {
 
   /** Folds again what the projection has folded. Returns an error if that is impossible. */
   async #refold(definition: ProjectionDefinition, scrubbers: readonly Scrubber[], skipped: readonly number[]) {
-    const { parts } = this.#follower;
+    const { source, parts } = this.#follower;
     const scrubber = scrubbers.at(-1)!;
     const history = new History(parts, batchesInMemory(parts));
     const scrubRow = rowScrubber(scrubbers);
@@ -141,8 +146,10 @@ export class FollowerErasures {
     };
     try {
       const erasure = erasureOf(scrubbers);
+      // The source must keep its first batches until they are read.
+      const release = source.retention.pinBatches(`the projection ${definition.name}`, () => 1);
       // The projection's history may be longer than that of the source.
-      await history.forEachBatch((batch) => void erasure.batch(batch));
+      await history.forEachBatch((batch) => void erasure.batch(batch)).finally(release);
       for (const { findings } of scrubbers) for (const touched of findings.touched) scrubber.findings.touch(...touched);
       if (definition.from === 'log') await this.#refoldSource(refold, history, fold);
       else {

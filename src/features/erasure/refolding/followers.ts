@@ -1,5 +1,6 @@
 // The background projections of each store, which its erasures must reach.
 
+import type { HistoryStamp } from '../../../log/history-stamp.js';
 import { getOrInsert } from '../../../platform/collections/maps.js';
 import type { ProjectionDefinition } from '../../../projections/definition/projection.js';
 import { canBuild } from '../../../projections/new-build.js';
@@ -36,6 +37,31 @@ export function followersOf(source: ErasureParts): readonly FollowerParts[] {
 export function withSources(parts: ErasureParts): readonly ErasureParts[] {
   const source = sources.get(parts);
   return source === undefined ? [parts] : [parts, ...withSources(source)];
+}
+
+/**
+ * A stamp of a store and of the stores that it follows. The older batches of a background projection are folded from
+ * theirs, so an erasure there invalidates a read before the projection has applied it.
+ */
+export function stampWithSources(parts: ErasureParts): Pick<HistoryStamp, 'isValid' | 'wasErased'> {
+  const stamps = withSources(parts).map(({ log }) => log.stamp());
+  return {
+    get isValid() {
+      return stamps.every((stamp) => stamp.isValid);
+    },
+    get wasErased() {
+      return stamps.some((stamp) => stamp.wasErased);
+    },
+  };
+}
+
+/** True while an erasure runs in a store, or in one that it follows. */
+export function isErasing(parts: ErasureParts): boolean {
+  return withSources(parts).some(({ erasures }) => erasures.isRunning);
+}
+
+export async function whenNotErasing(parts: ErasureParts): Promise<void> {
+  while (isErasing(parts)) for (const { erasures } of withSources(parts)) await erasures.whenIdle();
 }
 
 /** What the receipt of an erasure says about background projections. Stopped ones have been cleared. */

@@ -1,6 +1,6 @@
 import type { AnyBatch } from '../../../log/batch.js';
 import { MemoirError } from '../../../platform/errors.js';
-import { withReaders } from '../../../projections/building/projection-versions.js';
+import { rebuiltBy, upstreamOf, withReaders } from '../../../projections/building/projection-versions.js';
 import type { ProjectionDefinition } from '../../../projections/definition/projection.js';
 import { applyChange } from '../../../engine/tables/apply-batch.js';
 import type { OpenTransaction } from '../../../txn/transaction.js';
@@ -12,7 +12,14 @@ import { Refold } from './refold.js';
 import type { Scrubber } from '../scrubbing/scrubber.js';
 import { backfillEntry, clearKeptRows, lacksBackfill } from '../../../log/system-catalog/projection-dependencies.js';
 import { batchOfChanges } from '../../../projections/building/standalone-projection.js';
-import { splitAdjustment, Upstream, withUpstream, type Adjustment } from '../../../projections/chains/upstream.js';
+import {
+  awaitsRebuild,
+  isReplaced,
+  splitAdjustment,
+  Upstream,
+  withUpstream,
+  type Adjustment,
+} from '../../../projections/chains/upstream.js';
 
 type Definitions = readonly ProjectionDefinition[];
 
@@ -27,6 +34,10 @@ export class ProjectionCorrections {
   readonly #hasWholeLog: boolean;
   #refolded: Definitions = [];
   #refold: Refold | undefined;
+  /** The projections that the refolded ones read, if a refold computes their rows from the log. */
+  #upstream: readonly string[] = [];
+  /** The newest batch of the history. */
+  readonly #head: number;
   /** The newest batch that was folded again. */
   #last: Pick<AnyBatch, 'offset' | 'id'>;
 
@@ -41,6 +52,7 @@ export class ProjectionCorrections {
       ({ name, from }) =>
         failed.has(name) || (from === 'log' && (history.floor > 1 || lacksBackfill(parts.metadata.sequences, name))),
     );
+    this.#head = history.head;
     this.#last = { offset: history.head, id: parts.committer.find(history.head)?.id };
   }
 
@@ -69,6 +81,8 @@ export class ProjectionCorrections {
     if (definitions.length === 0) return;
     const refold = new Refold({ parts: this.#parts, definitions, scrubber, scrubRow: scrubber.row.bind(scrubber) });
     this.#refold = refold;
+    if (definitions.some(({ from }) => from === 'log'))
+      this.#upstream = upstreamOf(this.#all, definitions).map(({ name }) => name);
     await refold.load(history);
     const { upstream, adjustment } = await this.#verifiedUpstream(history, scrubber);
     await history.forEachBatch((batch) => refold.fold(this.#input(batch, scrubber, upstream), batch.changes));
@@ -87,7 +101,7 @@ export class ProjectionCorrections {
     history: History,
     scrubber: Scrubber,
   ): Promise<{ upstream?: Upstream; adjustment?: Adjustment }> {
-    if (this.#refolded.every(({ from }) => from === 'rows')) return {};
+    if (this.#upstream.length === 0) return {};
     return withUpstream(this.#parts, this.#refolded, async (upstream) => {
       if (upstream === undefined) return {};
       await history.forEachBatch((batch) => this.#input(batch, scrubber, upstream));
@@ -106,6 +120,7 @@ export class ProjectionCorrections {
     const { committer } = this.#parts;
     while (this.#last.offset < Math.min(to, committer.head, scrubber.last - 1) && !this.#isReverted) {
       const batch = committer.find(this.#last.offset + 1)!;
+      if (this.#rebuildsUpstream(batch)) return;
       const scrubbed = scrubber.batch(batch);
       this.#refold?.fold(scrubbed, batch.changes);
       this.#last = batch;
@@ -113,11 +128,25 @@ export class ProjectionCorrections {
     }
   }
 
-  /** True if a projection was replaced meanwhile, or new batches affect another one. */
+  /**
+   * True if a rebuild has replaced a projection since the history was read, or the rows of an upstream projection. The
+   * refold has computed those rows itself, so it would count the changes of that rebuild twice.
+   */
+  get wasRebuilt(): boolean {
+    const { committer } = this.#parts;
+    for (let offset = this.#head + 1; offset <= committer.head; offset++)
+      if (this.#rebuildsUpstream(committer.find(offset))) return true;
+    return isReplaced(this.#parts, this.#all);
+  }
+
+  #rebuildsUpstream(batch: AnyBatch | undefined): boolean {
+    const name = batch && rebuiltBy(batch);
+    return name !== undefined && this.#upstream.includes(name);
+  }
+
+  /** True if a projection was rebuilt meanwhile, or new batches affect another one. */
   isOutdated(scrubber: Scrubber): boolean {
-    const present = this.#parts.projector?.definitions ?? [];
-    if (present.some((one) => !this.#all.includes(one)) || this.#isReverted) return true;
-    return this.#affected(scrubber).length > this.#refolded.length;
+    return this.wasRebuilt || this.#isReverted || this.#affected(scrubber).length > this.#refolded.length;
   }
 
   /** Corrects the projections in the erasure's transaction. @param own that transaction's batch, scrubbed */
@@ -141,6 +170,10 @@ export class ProjectionCorrections {
   /** The names of the projections that `error` prevents from being refolded. */
   failedBy(error: unknown): readonly string[] {
     if (!(error instanceof MemoirError)) return [];
+    // A projection that awaits its rebuild gets all its new rows in the erasure's batch. Leave it out before others.
+    const stale = withReaders(this.#all, (one) => awaitsRebuild(this.#parts, one));
+    const unbuilt = this.#refolded.filter((one) => stale.includes(one));
+    if (error.code === 'BatchTooLarge' && unbuilt.length > 0) return unbuilt.map(({ name }) => name);
     const isCause = ({ name, from }: ProjectionDefinition): boolean =>
       error.code === 'BatchTooLarge' ? from === 'log' : error.projection === name;
     return this.#refolded.filter(isCause).map(({ name }) => name);

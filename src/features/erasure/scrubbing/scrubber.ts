@@ -246,7 +246,11 @@ export class Scrubber {
     const fixed = state && fixedTextsOf(state.definition.shape);
     if (!everywhere.isIn(withUnknownFields(row), fixed)) return row;
     if (offset < (this.searched.get(name) ?? 0) || (this.#folded.has(name) && table.isOutdated)) {
-      if (everywhere.isIn(key, fixed)) return undefined;
+      this.findings.changedBySearch.add(name);
+      if (everywhere.isIn(key, fixed)) {
+        this.findings.removedBySearch.add(name);
+        return undefined;
+      }
       const replace = <A>(value: A): A => everywhere.replace(value, fixed);
       return changeInline(row, { object: replace, nested: replace });
     }

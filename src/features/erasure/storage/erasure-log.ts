@@ -14,6 +14,8 @@ import { writtenRowFinder } from '../older-schemas/written-rows.js';
 
 /** How an erasure reaches the batches of a store, wherever they are. */
 export interface ErasureLog extends BatchSource {
+  /** See `ByteLog`. */
+  readonly notReached?: readonly string[] | undefined;
   /** Runs an erasure exclusively of other erasures, restores and snapshots. */
   alone<A>(work: () => Promise<A>): Promise<A>;
   /** Prepares the files of the log, if it has any. */
@@ -132,6 +134,7 @@ export function durableErasureLog(
   if (durableLog.rewrite === undefined) throw refusedError();
   return {
     alone,
+    notReached: durableLog.notReached,
     floor: () => durableLog.floor,
     batches: (from, to, isWanted) =>
       decodeBatches(

@@ -65,8 +65,10 @@ describe('the tables', () => {
     const { store, add, errors } = await open('log', app);
     await add('a');
     await store.saveSnapshot();
+    const preview = await store.erase({ table: 'notes', key: 'a' }, { dryRun: true });
     const { notReached } = await store.erase({ table: 'notes', key: 'a' });
-    expect(notReached.join()).toMatch(/dead rows.*"events".memoir_blocks.*WAL.*backups/);
+    expect(preview.notReached).toEqual(notReached);
+    expect(notReached.join()).toMatch(/dead rows.*"events".memoir_blocks.*WAL.*statement log.*backups/);
     await sql(server.url, 'revoke insert on events.memoir_blocks from app');
     await expect(add('b')).rejects.toMatchObject(refusal(/permission denied for table memoir_blocks.*INSERT/));
     await sql(server.url, 'grant insert on events.memoir_blocks to app');

@@ -1,6 +1,7 @@
 import * as t from 'io-ts';
-import { createStore, openReplica, projection, readSnapshot, table, valueProjection } from 'memoir';
+import { createStore, MemoirError, openReplica, projection, readSnapshot, table, valueProjection } from 'memoir';
 import { count, groupBy } from 'memoir/folds';
+import { filter, firstValueFrom } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import { allowWarnings } from '../../../support/assertions/warnings.js';
 
@@ -107,6 +108,30 @@ describe('the projections of a store', () => {
     expect(await store.erase(p1)).toMatchObject({ refolded: [], searched: ['firsts'] });
     expect([...store.now().firsts.scan()]).toEqual([{ city: 'Hull' }]);
   });
+
+  it.each([
+    ['searched', 2],
+    ['folded again', 100],
+  ])(
+    'name the tables that lose rows with an erased field, and warn readers that miss it, if %s',
+    async (_, batches) => {
+      const missed: unknown[] = [];
+      const onError = (error: unknown): void => {
+        if (error instanceof MemoirError && error.reason === 'ErasureMissed') missed.push(error.table);
+      };
+      const store = fill(createStore({ ...definitions, keep: { batches }, onError }));
+      const { offset } = await store.erase(p1, { fields: { city: 'nowhere' } });
+      const erases = store.batch(offset).meta['erases'];
+      expect(erases).toMatchObject({ others: { visits: store.now().visits.size } });
+      expect(erases).toHaveProperty('removedFrom', expect.arrayContaining(['cities', 'visits']));
+      for (const name of ['people', 'visits'] as const)
+        await firstValueFrom(store.changes({ from: offset, tables: [name] }));
+      expect(missed).toEqual(['visits']);
+      const messages = store.changes({ after: null, from: offset, tables: ['people', 'cities'] });
+      await firstValueFrom(messages.pipe(filter(({ marker }) => marker === undefined)));
+      expect(missed).toEqual(['visits', 'cities']);
+    },
+  );
 
   it('are the same in a replica, whose past is incomplete, too', async () => {
     const store = fill(create());

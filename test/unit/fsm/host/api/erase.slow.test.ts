@@ -37,6 +37,8 @@ const seen = (version: number, check = (): void => undefined) =>
     on: { Added: (tx, { data }) => void (check(), tx.seen.put(data)) },
   });
 
+type Seen = Record<'seen', { scan(): Iterable<{ name: string }> }>;
+
 /** Three nodes with the jobs of ada and bob. */
 async function started(release: object = v1) {
   const test = testCluster({ hasFolders: true });
@@ -181,6 +183,26 @@ it('erases from a projection that is yet to be rebuilt', async () => {
   await node.close();
   isBroken = false;
   await (await open('n1', release)).waitForRebuilds();
+});
+
+it('continues an online build after the erasure, on every member', async () => {
+  const previous = { ...emitting, projections: [seen(1)] };
+  const { open, nodes, root } = await started(previous);
+  let isBroken = true;
+  const projections = [seen(2, () => expect(isBroken).toBe(false))];
+  const release = { ...emitting, release: 2, projections, rebuild: 'online', previous };
+  for (const node of nodes) await node.close();
+  const all = await Promise.all(['n1', 'n2', 'n3'].map((id) => open(id, release)));
+  const leader = () => all.find((node) => node.status().leader === node.consensus.id);
+  await expect.poll(() => leader()?.status().rebuilds, PATIENT).toMatchObject([{ state: 'failed' }]);
+  await leader()!.erase(ADA, { ...NAME, allowIncomplete: true });
+  isBroken = false;
+  for (const node of all) {
+    await expect.poll(() => node.status().rebuilds, PATIENT).toBeUndefined();
+    const names = node.store.read((db) => Array.from((db as unknown as Seen).seen.scan(), ({ name }) => name));
+    expect(names).toEqual(['erased', 'bob@example.org']);
+  }
+  expect(filesWith('ada@', root)).toEqual([]);
 });
 
 it('does not mistake an index or a term for personal data, and warns of an incomplete erasure', async () => {
