@@ -58,8 +58,8 @@ export class OutboxControl implements StoreEffects {
     if (former === undefined) throw invalid(`the effect ${show(effect)} is not waiting: it goes on by itself`);
     const { reader, writer, feed } = this.#parts;
     const { lineage } = reader;
-    if (options.from === 'restore') await this.#discardRestored(effect);
-    const deliver = (batch: AnyBatch): void => this.#warnOfDropped(effect, batch);
+    if (options.from === 'restore') await this.#discardRestored(effect, former);
+    const deliver = (batch: AnyBatch): void => this.#warnOfDropped(effect, former, batch);
     const stopListening = options.from === 'latest' ? feed.add({ deliver, reset() {}, end() {} }) : undefined;
     await writer.commit(effect, () => ({ kind: 'resume', lineage, from })).finally(stopListening);
   }
@@ -69,24 +69,24 @@ export class OutboxControl implements StoreEffects {
   }
 
   /** Records the deliveries from before the restore as done. Nodes of every version can apply that change. */
-  async #discardRestored(effect: string): Promise<void> {
+  async #discardRestored(effect: string, former: string): Promise<void> {
     const { reader, writer } = this.#parts;
     const outcomes = reader
       .read(DELIVERIES_TABLE, (rows) => rowsOf(rows, 'inOrder', effect))
-      .filter((row) => row.parked === undefined && !reader.isAfterRestore(row))
+      .filter((row) => row.parked === undefined && !reader.isAfterRestore(row, former))
       .map(({ key }) => ({ key, parked: null }));
     for (let i = 0; i < outcomes.length; i += DISCARDED_MAX)
       await writer.commit(effect, () => ({ kind: 'outcomes', outcomes: outcomes.slice(i, i + DISCARDED_MAX) }));
   }
 
   /** Counts in the batch that resumes the effect, since deliveries can be added until that is committed. */
-  #warnOfDropped(effect: string, { changes }: AnyBatch): void {
+  #warnOfDropped(effect: string, former: string, { changes }: AnyBatch): void {
     const { reader, warn } = this.#parts;
     if (!changes.some(({ table, after }) => table === EFFECTS_TABLE && (after as EffectRow).name === effect)) return;
     const actual = changes
       .filter(({ table, after }) => table === DELIVERIES_TABLE && after === undefined)
       .map(({ before }) => before as DeliveryRow)
-      .filter((row) => row.effect === effect && reader.isAfterRestore(row)).length;
+      .filter((row) => row.effect === effect && reader.isAfterRestore(row, former)).length;
     if (actual === 0) return;
     const message = (): string =>
       `resuming the effect ${effect} from 'latest' has dropped ${actual} of the deliveries that were added after the ` +

@@ -135,9 +135,14 @@ export class OutboxReader implements Listener {
     return isSameLog(lineage, present) && !this.isForeign ? undefined : lineage;
   }
 
-  /** True if a delivery of a paused effect is newer than the restore, copy or change of environment that paused it. */
-  isAfterRestore({ offset }: DeliveryRow): boolean {
-    return offset >= (firstAfterRestore(this.#parts.metadata.sequences, this.lineage) ?? Infinity);
+  /**
+   * True if a delivery of a paused effect is newer than the restore, copy or change of environment that paused it.
+   *
+   * @param former the effect's `formerLog`
+   */
+  isAfterRestore({ offset }: DeliveryRow, former: string): boolean {
+    const { sequences } = this.#parts.metadata;
+    return offset >= (firstAfterRestore(sequences, effectLineage(former, sequences)) ?? Infinity);
   }
 
   stats(): readonly EffectStats[] {

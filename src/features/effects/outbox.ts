@@ -110,8 +110,9 @@ export class Outbox {
 function noteRestore(tx: OpenTransaction, effect: string): void {
   const { lineage } = tx.writer(EFFECTS_TABLE).get(effect) as EffectRow;
   const present = effectLineage(tx.lineage, tx.storedSequences);
-  if (!isSameLog(lineage, present) && firstAfterRestore(tx.storedSequences, present) === undefined)
-    recordFirstAfterRestore(tx, present);
+  if (isSameLog(lineage, present)) return;
+  const pause = effectLineage(lineage, tx.storedSequences);
+  if (firstAfterRestore(tx.storedSequences, pause) === undefined) recordFirstAfterRestore(tx, pause);
 }
 
 function originOf({ id, offset, at, meta }: Pick<AnyBatch, keyof Origin>): Origin {

@@ -4,7 +4,11 @@ import type { CatalogWriter, Sequences } from './sequences.js';
 /** Outside the state hash, so that the nodes of a cluster agree with those of version 0.8, which record nothing. */
 export const RESTORE_PREFIX = 'memoir.dependency.restored.';
 
-/** The first batch that has stored a delivery for a paused effect since a restore. See `effectLineage`. */
+/**
+ * The first batch that has stored a delivery for a paused effect. A further restore during the pause does not move it.
+ *
+ * @param lineage the `effectLineage` of the log in which the effect last ran, so that a new environment does move it
+ */
 export function firstAfterRestore(sequences: Sequences, lineage: string): number | undefined {
   return sequences.get(RESTORE_PREFIX + rootOf(lineage));
 }

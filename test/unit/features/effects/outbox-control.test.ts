@@ -190,14 +190,32 @@ describe('an effect after a restore', () => {
     expect(calls).toEqual(['a2', 'd1']);
   });
 
-  it('counts from the last of two restores, and skips any number of deliveries', async () => {
+  it('counts from the first of two restores', async () => {
     const calls: string[] = [];
     const { copy } = await restored((id) => void calls.push(id));
+    copy.transact((tx) => tx.emit('Opened', { id: 'between' }, { stream: 'x' }));
+    await copy.restore(await copy.snapshot().toBytes(), { lineage: 'second restore' });
+    copy.transact((tx) => tx.emit('Opened', { id: 'after' }, { stream: 'x' }));
+    await copy.effects.resume('mails', { from: 'restore' });
+    await copy.effects.idle();
+    expect([calls, errors.splice(0)]).toMatchObject([['between', 'after'], [{ code: 'LineageChanged' }]]);
+  });
+
+  it('counts from a new restore once it has resumed, and skips any number of deliveries', async () => {
+    const calls: string[] = [];
+    const { copy } = await restored((id) => void calls.push(id));
+    copy.transact((tx) => tx.emit('Opened', { id: 'first pause' }));
+    await copy.effects.resume('mails', { from: 'restore' });
+    await copy.effects.idle();
     copy.transact((tx) => {
       for (let i = 0; i < 2500; i++) tx.emit('Opened', { id: `between ${i}` });
     });
-    await copy.restore(await copy.snapshot().toBytes(), { lineage: 'second restore' });
+    const snapshot = await copy.snapshot().toBytes();
+    await copy.effects.idle();
+    await copy.restore(snapshot, { lineage: 'second restore' });
+    calls.length = 0;
     copy.transact((tx) => tx.emit('Opened', { id: 'after' }));
+    expect(copy.effects.due().length).toBe(2501);
     await copy.effects.resume('mails', { from: 'restore' });
     await copy.effects.idle();
     expect([calls, errors.splice(0)]).toMatchObject([['after'], [{ code: 'LineageChanged' }]]);
