@@ -31,7 +31,7 @@ export function rowWriter({ fields }: RecordShape, slow: readonly Write[]): Writ
   return write && ((row, to) => write(row, to, slow));
 }
 
-/** False if avsc has to write more than a quarter of the fields: it is faster with a whole row than with single fields. */
+/** False if avsc has to write more than a quarter of the fields: it is then faster with the whole row. */
 export function isWorthGenerating(fields: readonly FieldShape[]): boolean {
   const left = fields.filter((field) => codeOfFast(field, 0, '', '') === undefined);
   return 4 * left.length <= fields.length;

@@ -187,7 +187,7 @@ export class CopyState {
   }
 }
 
-/** Whether a batch that outdates a table erases whole rows of it. Rebuilds and erased fields arrive as normal changes. */
+/** Whether a batch that outdates a table erases whole rows. Rebuilds and erased fields arrive as normal changes. */
 function removesRows(batch: AnyBatch, table: string): boolean {
   const erases = batch.meta['erases'] as Erases | undefined;
   return rebuiltBy(batch) === undefined && (erases === undefined || removesRowsOf(erases, table));

@@ -4,8 +4,8 @@ import { isRefusal } from '../requests/proposals.js';
 
 /**
  * Resolves if a restore is committed although `Leader.restore` has failed, as it does when the leader changes. The
- * lineage of this node does not prove that, since a leader can install a snapshot before it is committed. A linearizable
- * read does: it ends only when this node has the lineage of the current leader.
+ * lineage of this node does not prove that, since a leader can install a snapshot before it is committed. A
+ * linearizable read does: it ends only when this node has the lineage of the current leader.
  *
  * @param lineage that of the snapshot
  * @throws (rejects) `failure` otherwise

@@ -124,7 +124,7 @@ export function isRefusal(error: unknown): boolean {
 }
 
 /**
- * The error for a failure after a change that is, or may be, committed. It is never `LogRefused`, which would deny that.
+ * The error for a failure after a change that may be committed. It is never `LogRefused`, which would deny that.
  *
  * @param what says what has changed
  */

@@ -73,7 +73,7 @@ describe.each([
   });
 });
 
-it('erases although the rows of a failed build do not fit into a batch, and still refolds other projections', async () => {
+it('erases although the rows of a failed build exceed a batch, and still refolds other projections', async () => {
   const padded = (version: number, length: number) =>
     projection({
       name: 'padded',
