@@ -78,8 +78,8 @@ export interface LoggedInternals {
 /** The internals of the stores on a shared log. Absent up to version 0.8. */
 export interface SharedInternals {
   /**
-   * If the head of the log cannot be confirmed, transactions with this body reject with `LogRefused` instead of their own
-   * error. Returns false if the log has one writer, which confirms nothing.
+   * If the head of the log cannot be confirmed, transactions with this body reject with `LogRefused` instead of their
+   * own error. Returns false if the log has one writer, which confirms nothing.
    */
   [REQUIRE_CONFIRMATION](body: (tx: never) => unknown): boolean;
 }

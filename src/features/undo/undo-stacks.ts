@@ -3,6 +3,7 @@ import type { Tables } from '../../codecs/definitions/table-types.js';
 import type { AnyBatch } from '../../log/batch.js';
 import { checkOptions, MemoirError, show } from '../../platform/errors.js';
 import { isThenable } from '../../platform/async/promises.js';
+import { NothingToDo } from '../../txn/commit/commit-errors.js';
 import { isFiring } from '../timers/fire-timer.js';
 import { changesSession } from '../sessions/outcomes.js';
 import { ChosenBatch } from './undo-transaction.js';
@@ -83,9 +84,6 @@ function moveOf(batch: AnyBatch): Move {
   return { removes: undoes, actor: hasEffect ? actor : undefined };
 }
 
-/** Aborts an undo or redo transaction that finds its stack empty when it runs. */
-class EmptyStack extends Error {}
-
 class LoggedStacks {
   readonly #store: UndoableStore;
   readonly #stacks: ActorStacks;
@@ -121,13 +119,13 @@ class LoggedStacks {
     if (this.#stacksOf(actor)[stack].length === 0 && !this.#mayBeBehind()) return undefined;
     const newest = new ChosenBatch(() => {
       const offset = this.#stacksOf(actor)[stack].at(-1);
-      if (offset === undefined) throw new EmptyStack();
+      if (offset === undefined) throw new NothingToDo();
       return offset;
     });
     const undone = this.#store.undo(newest, { ...options, meta: { ...options.meta, actor } });
     if (!isThenable(undone)) return undone;
     return undone.then(undefined, (error: unknown) => {
-      if (!(error instanceof EmptyStack)) throw error;
+      if (!(error instanceof NothingToDo)) throw error;
     });
   }
 

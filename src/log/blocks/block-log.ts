@@ -13,20 +13,12 @@ import { BlockRewrite, notReachedIn } from './block-rewrite.js';
 import { capsOf, type BlockStore, type IdleCall } from './block-store.js';
 import { ANY_PROCESS, isMarker, LogMoved, type Block } from './block.js';
 import { copiedError, copyChanges, hasMoved, nextLocation, readLocation, type Location } from './log-copy.js';
+import { decodeTurnRequest, encodeTurnRequest, TURN, type TurnRequest } from './turn-request.js';
 import { Warnings } from './warnings.js';
 
-/** The name of the stored value that holds the newest request for a turn to append. */
-const TURN = 'turn';
+const MARKER: BlockChanges = {};
 
 const encoder = new TextEncoder();
-
-export interface TurnRequest {
-  /** Different for each request. */
-  readonly id: string;
-  readonly process: string;
-  /** How long other processes should wait for the requester's next append, in ms; 0 for an ordinary turn. */
-  readonly reservedMs: number;
-}
 
 export interface Member {
   /** The id of this process. */
@@ -63,6 +55,8 @@ export class BlockLog extends BlockReader implements ByteLog {
   isSilent = false;
   /** Called after each block that is accepted. */
   onAccepted: (block: Block) => void = () => undefined;
+  /** Called when an append has lost its index, and either block is a marker. */
+  onMarkerLoss: (attemptMs: number) => void = () => undefined;
   /** Called before each append of entries; returns whether another process should append next. */
   onAppend: () => boolean = () => false;
 
@@ -229,7 +223,7 @@ export class BlockLog extends BlockReader implements ByteLog {
    * the call.
    */
   async appendMarker(): Promise<void> {
-    await this.#put({});
+    await this.#put(MARKER);
   }
 
   /** Advances `newest` to the next block. Call after this process has read the block's entries. */
@@ -315,12 +309,11 @@ export class BlockLog extends BlockReader implements ByteLog {
 
   /** Asks the processes that append to let this one append, too. */
   async askForTurn(reservedMs = 0): Promise<void> {
-    await this.#store.put(TURN, encoder.encode(`${platform.lineage()} ${this.process} ${reservedMs}`));
+    await this.#store.put(TURN, encodeTurnRequest(this.process, reservedMs));
   }
 
   async readTurnRequest(): Promise<TurnRequest | undefined> {
-    const [id, process, ms = 0] = new TextDecoder().decode(await this.#store.get(TURN)).split(' ');
-    return process === undefined ? undefined : { id: id!, process, reservedMs: Number(ms) };
+    return decodeTurnRequest(await this.#store.get(TURN));
   }
 
   onFailure(): void {
@@ -372,8 +365,11 @@ export class BlockLog extends BlockReader implements ByteLog {
         const location = nextLocation(newest, this.#location);
         const copy = newest === undefined ? copyChanges(this.#store, newest, location) : undefined;
         const header = { ...copy, ...changes, ...location, retain: this.retention.text };
+        const start = platform.elapsed();
         const { block, isOwn } = await this.#appender.append(newest, header, send);
-        if (!isOwn && !isMarker(block, newest)) throw new LogMoved(block.index);
+        const isConflict = !isOwn && !isMarker(block, newest);
+        if (!isOwn && (!isConflict || changes === MARKER)) this.onMarkerLoss(platform.elapsed() - start);
+        if (isConflict) throw new LogMoved(block.index);
         this.accept(block);
         if (isOwn) return this.retention.onStored();
       } catch (error) {

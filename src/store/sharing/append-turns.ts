@@ -12,6 +12,9 @@ const CONTENDED_MS = 1000;
 /** Consecutive conflicts that indicate contention. A single one only means that the process was a block behind. */
 export const LOSSES_MIN = 2;
 
+/** A process reserves the next append after this many consecutive races that markers have made it lose. */
+const MARKER_LOSSES_MIN = 4;
+
 /** Turn-taking stops after this many unfinished turns in a row, which show that there is little to write. */
 const UNFINISHED_MAX = 2;
 
@@ -62,6 +65,8 @@ export class AppendTurns {
   #contendedAt = -Infinity;
   /** The number of append conflicts that this process has had since its last successful append. */
   #losses = 0;
+  /** The races with markers that this process has lost since its last block. */
+  #markerLosses = 0;
   /** The turns in a row that were left unfinished. */
   #unfinished = 0;
   /** When the current append of this process began, and whether it is the last of its turn. */
@@ -86,13 +91,19 @@ export class AppendTurns {
   }
 
   record({ process, bodies, endsTurn }: Pick<Block, 'process' | 'bodies' | 'endsTurn'>): void {
+    if (process === this.#log.process) {
+      if (this.#markerLosses >= MARKER_LOSSES_MIN) this.release();
+      this.#markerLosses = 0;
+    } else if (process === this.#reserved?.process) {
+      this.#reserved = undefined;
+      this.#notify();
+    }
     if (bodies.length === 0) return;
     const now = platform.elapsed();
     if (process === this.#log.process && this.#appendingAt > 0) {
       this.#appendMs += (now - this.#appendingAt - this.#appendMs) * WEIGHT;
     }
     this.#active.set(process, now);
-    if (process === this.#reserved?.process && process !== this.#log.process) this.#reserved = undefined;
     if (process === this.#log.process) this.#losses = 0;
     if (process !== this.#lastWriter || this.#isTurnOver) this.#recordTurn(process, now);
     this.#lastWriter = process;
@@ -107,6 +118,14 @@ export class AppendTurns {
     if (++this.#losses >= LOSSES_MIN) this.#contendedAt = platform.elapsed();
     // Delay the reverted transactions until the other process's block arrives.
     this.#isEnding = true;
+  }
+
+  /**
+   * Must be called when an append has lost its index, and either block was a marker. Markers take no turns, so a
+   * process with a slow connection could lose every such race.
+   */
+  recordMarkerLoss(attemptMs: number): void {
+    if (++this.#markerLosses % MARKER_LOSSES_MIN === 0) void this.reserve(attemptMs);
   }
 
   /** Requests a turn, unless this process is already in the round. Call it when others keep it from appending. */
@@ -148,6 +167,12 @@ export class AppendTurns {
     // Poll for turn requests unless the log is idle: the result only affects later appends, and would be stale.
     if (platform.elapsed() - this.#lastAt < RESERVED_MS_MAX) void this.#pollRequest();
     await this.#wait(() => this.#turnInMs());
+  }
+
+  /** Resolves when a marker may be appended: it only waits for the reservations of other processes. */
+  async nextMarker(): Promise<void> {
+    void this.#pollRequest();
+    await this.#wait(() => this.#reservedInMs());
   }
 
   /** Must be called when an append begins. Returns whether it ends the turn of this process. */
@@ -225,9 +250,14 @@ export class AppendTurns {
     return Math.max(this.#turnInMs(), answeredInMs);
   }
 
+  /** The time until a reservation of another process must be checked again. */
+  #reservedInMs(): number {
+    return Math.min((this.#reserved?.until ?? 0) - platform.elapsed(), POLL_MS);
+  }
+
   #turnInMs(): number {
-    const reservedMs = (this.#reserved?.until ?? 0) - platform.elapsed();
-    if (reservedMs > 0) return Math.min(reservedMs, POLL_MS);
+    const reservedMs = this.#reservedInMs();
+    if (reservedMs > 0) return reservedMs;
     if (!this.#isContended()) return 0;
     const { process } = this.#log;
     const isMine = this.#lastWriter === process && !this.#isTurnOver;

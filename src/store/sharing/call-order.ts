@@ -41,7 +41,7 @@ export class CallOrder {
     return ++this.#lastPlace;
   }
 
-  /** Resolves when a call may make an attempt. The calls that wait together are resolved in the order of their places. */
+  /** Resolves when a call may make an attempt. Calls that wait together are resolved in the order of their places. */
   wait(place: number): Promise<void> {
     return new Promise((resolve, reject) => {
       if (this.#waiting.push({ place, resolve, reject }) === 1) void detached(() => this.#release());

@@ -3,6 +3,7 @@ import type { Observable } from 'rxjs';
 import type { Events } from '../../codecs/definitions/event-types.js';
 import type { Tables } from '../../codecs/definitions/table-types.js';
 import { copyGraph } from '../../codecs/values/copy-graph.js';
+import type { View } from '../../engine/views/view-types.js';
 import type { FiredTimers } from '../../features/timers/timer-types.js';
 import { isRange } from '../../features/undo/undo-range.js';
 import type { UndoRange } from '../../features/undo/undo-types.js';
@@ -43,6 +44,16 @@ export class SharedLogStore<S extends Tables, E extends Events>
 
   get role(): WriterInfo['role'] {
     return this.#parts.election.current.role;
+  }
+
+  override now(options?: { readonly label?: string }): View<S> {
+    this.#parts.writer.viewsOpened++;
+    return super.now(options);
+  }
+
+  override read<A>(query: (view: View<S>) => A): A {
+    this.#parts.writer.viewsOpened++;
+    return super.read(query);
   }
 
   /** Copies the options, since the caller may change them before the body runs, or runs again. */

@@ -29,7 +29,7 @@ export interface SharedWriterParts extends BlockReceiverParts {
 
 /**
  * Commits to a log that other processes write to, too. Transactions that were not in the log yet when another process
- * appended are reverted, and run again on the new state. So do transactions without a batch that have read an old state.
+ * appended are reverted, and run again on the new state. Those without a batch run again if they have read old rows.
  */
 export class SharedWriter implements FullWriter {
   readonly isAsync = true;
@@ -48,6 +48,8 @@ export class SharedWriter implements FullWriter {
   #nextMarker: Promise<void> | undefined;
   /** Resolves when the current exclusive call ends. Other calls wait for it. */
   #exclusiveCall: Promise<unknown> | undefined;
+  /** Counts the views that the store has given out. A body can read through one, instead of through its `tx`. */
+  viewsOpened = 0;
   #upgradeFailure: { readonly error: unknown } | undefined;
 
   constructor(shared: SharedWriterParts) {
@@ -63,7 +65,12 @@ export class SharedWriter implements FullWriter {
     const { onAppended } = queue;
     log.onAccepted = (block) => {
       turns.record(block);
+      // Opening reads these blocks, too.
+      if (block.bodies.length === 0) shared.schedule.count(0, 0);
       this.#receiver.notifyProgress();
+    };
+    log.onMarkerLoss = (attemptMs) => {
+      if (this.#hasManyWriters) turns.recordMarkerLoss(attemptMs);
     };
     queue.onAppending = () => this.#confirmer.onAppendBegun();
     queue.onAppended = (batches, bytes) => {
@@ -172,6 +179,8 @@ export class SharedWriter implements FullWriter {
     try {
       parts.streams.checkOpen();
       const confirmation = this.beginCall();
+      // With many writers, the body runs later, when it could no longer tell that its caller was a transaction.
+      if (confirmation !== undefined) parts.transactions.checkNotNested();
       let attempts = 0;
       const value = await this.#repeat(() => {
         if (attempts++ > 0) parts.transactions.unrecordedIds.forget(options.id);
@@ -191,12 +200,12 @@ export class SharedWriter implements FullWriter {
     const { parts, writer } = this.#parts;
     if (confirmation === undefined || confirmation.isDone) return writer.transactPending(body, options);
     const earlierTx = parts.transactions.lastFacade;
+    const { viewsOpened } = this;
     const request: StaleReadCheck['request'] = () => {
       const tx = parts.transactions.lastFacade;
       // If the body has not run, a check of the options has failed, and that may depend on the state.
-      const hasRun = tx !== undefined && tx !== earlierTx;
-      if (hasRun && !PublicTransaction.hasUsedState(tx) && (options.id ?? options.expect) === undefined)
-        return undefined;
+      const hasRead = tx === earlierTx || PublicTransaction.hasUsedState(tx!) || this.viewsOpened !== viewsOpened;
+      if (!hasRead && options.id === undefined && options.expect === undefined) return undefined;
       void confirmation.request();
       return confirmation;
     };
@@ -246,7 +255,10 @@ export class SharedWriter implements FullWriter {
     // All calls that were made before a marker is appended can wait for the same one.
     this.#nextMarker ??= this.#markers.run(() => {
       this.#nextMarker = undefined;
-      return this.#untilAppended(() => this.#parts.log.appendMarker());
+      return this.#untilAppended(async () => {
+        if (this.#hasManyWriters) await this.#parts.turns.nextMarker();
+        await this.#parts.log.appendMarker();
+      });
     });
     return this.#nextMarker;
   }

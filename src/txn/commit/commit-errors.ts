@@ -52,3 +52,6 @@ export function unconfirmedError(cause: unknown): MemoirError {
     `${messageOf(cause)}. Try again later`;
   return new MemoirError('LogRefused', message, { reason: 'HeadUnconfirmed', cause });
 }
+
+/** Ends a transaction that finds nothing to do. Its caller takes that for an empty outcome, not for a failure. */
+export class NothingToDo extends Error {}

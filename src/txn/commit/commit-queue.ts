@@ -80,6 +80,8 @@ export class CommitQueue implements Committer {
   /** How often `takeBack` has rejected callers. */
   takeBacks = 0;
   readonly counts = new CommitCounts();
+  /** Call it when a confirmation is done, or has failed. */
+  readonly settleWaiters = (): void => this.#waiters.settleReady();
   /** Called before each asynchronous append. */
   onAppending: () => void = () => {};
   /** Called after each durable group. */
@@ -301,11 +303,6 @@ export class CommitQueue implements Committer {
     });
   }
 
-  /** Call it when a confirmation is done, or has failed. */
-  settleWaiters(): void {
-    this.#waiters.settleReady();
-  }
-
   /** Resolves when the append in progress has ended, even if no caller waits for it any more. */
   async whenAppended(): Promise<void> {
     await this.#appending;
@@ -313,8 +310,7 @@ export class CommitQueue implements Committer {
 
   async #write(): Promise<void> {
     const { durableLog, sharing } = this.#parts;
-    // Transactions made in the same turn join the first group.
-    await Promise.resolve();
+    await Promise.resolve(); // so that transactions made in the same turn join the first group
     while (this.#canWrite()) {
       if (sharing !== undefined) {
         await sharing.turn();

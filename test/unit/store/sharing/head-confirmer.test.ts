@@ -85,6 +85,15 @@ describe.each([true, false])('a process that lags, if the database has lineariza
     expect(await late[method as 'transact'](body, { id: 'once' })).toMatchObject({ offset: 1, repeated: true });
   });
 
+  it('deletes a new row that the body looks up through the store', async () => {
+    const { late, grant } = await openPair(isLinearizable);
+    await grant();
+    await late.transact((tx) => late.now().roles.has('ada') && tx.roles.delete('ada'));
+    await grant('eve');
+    await late.transact((tx) => late.read((db) => db.roles.has('eve')) && tx.roles.delete('eve'));
+    expect([late.head, late.now().roles.size]).toEqual([4, 0]);
+  });
+
   it('undoes a new batch, by its offset and by its actor', async () => {
     const { late, grant } = await openPair(isLinearizable);
     await late.undo((await grant()).offset);
@@ -193,10 +202,44 @@ describe('calls of one process', () => {
     expect(settled).toEqual(['read', 'probe', 'write']);
   });
 
+  it('cannot be nested', async () => {
+    const { late, read } = await openPair();
+    const { result } = await late.transact(() => [read().catch((error: unknown) => error)]);
+    expect(await result[0]).toMatchObject({ code: 'NestedTransaction' });
+  });
+
   it('are confirmed while the store closes', async () => {
     const { late, grant, read } = await openPair();
     await grant();
     expect((await Promise.all([read(), late.close()]))[0]).toEqual(ADMIN);
+  });
+});
+
+describe('a distant process, if confirmations are appends', () => {
+  const run = (store: Awaited<ReturnType<typeof openPair>>['late'], kind: string) =>
+    store.transact((tx) => (kind === 'write' ? tx.nextId('n') : tx.roles.size));
+
+  it.each([
+    ['read', 'read'],
+    ['read', 'write'],
+    ['write', 'read'],
+  ])('completes a %s while a near process does one %s after the other', async (distantKind, nearKind) => {
+    vi.useFakeTimers();
+    const { first, late, connection } = await openPair(false);
+    onTestFinished(() => void vi.useRealTimers());
+    connection.beforeRequest = () => platform.wait(20);
+    const distant = { isDone: false };
+    const near = (async () => {
+      while (!distant.isDone) await Promise.all([run(first, nearKind), platform.wait(5)]);
+    })();
+    await vi.advanceTimersByTimeAsync(20);
+    const call = run(late, distantKind).then(() => (distant.isDone = true));
+    for (let ms = 0; ms < 3000 && !distant.isDone; ms += 50) await vi.advanceTimersByTimeAsync(50);
+    const { isDone } = distant;
+    distant.isDone = true;
+    await vi.advanceTimersByTimeAsync(TIMEOUT_MS);
+    await Promise.all([call, near]);
+    expect(isDone).toBe(true);
   });
 });
 
@@ -211,6 +254,13 @@ describe('without the database', () => {
     expect((await transact(() => 'alive')).result).toBe('alive');
     connection.reconnect();
     expect(await read()).toBe(undefined);
+  });
+
+  it('an undo stack is not reported as empty', async () => {
+    const { late, connection, grant } = await openPair();
+    await grant();
+    connection.disconnect();
+    await expect(undoStacks(late).undo('bob')).rejects.toMatchObject(UNCONFIRMED);
   });
 
   it('the failure of a later append does not abort earlier calls', async () => {
