@@ -7,4 +7,4 @@ export const PREPARED_RULES = 2;
 export const ERASURE_RULES = 3;
 
 /** The newest rules that this version supports. Members report it to the leader; those up to version 0.7 do not. */
-export const RULES = ERASURE_RULES;
+export const RULES = 3;
