@@ -7,6 +7,7 @@ import type { View } from '../../engine/views/view-types.js';
 import type { FiredTimers } from '../../features/timers/timer-types.js';
 import { isRange } from '../../features/undo/undo-range.js';
 import type { UndoRange } from '../../features/undo/undo-types.js';
+import type { EventStream } from '../../log/event-stream-types.js';
 import type { Position } from '../../log/position.js';
 import type { AnyBody, AnyTransactOptions } from '../../txn/transaction-runner.js';
 import type { Appended, Body } from '../../txn/transaction-types.js';
@@ -54,6 +55,11 @@ export class SharedLogStore<S extends Tables, E extends Events>
   override read<A>(query: (view: View<S>) => A): A {
     this.#parts.writer.viewsOpened++;
     return super.read(query);
+  }
+
+  override stream(name: string): EventStream<E> {
+    this.#parts.writer.viewsOpened++;
+    return super.stream(name);
   }
 
   /** Copies the options, since the caller may change them before the body runs, or runs again. */

@@ -48,7 +48,7 @@ export class SharedWriter implements FullWriter {
   #nextMarker: Promise<void> | undefined;
   /** Resolves when the current exclusive call ends. Other calls wait for it. */
   #exclusiveCall: Promise<unknown> | undefined;
-  /** Counts the views that the store has given out. A body can read through one, instead of through its `tx`. */
+  /** Counts the views and event streams that the store has given out. A body can read these instead of its `tx`. */
   viewsOpened = 0;
   #upgradeFailure: { readonly error: unknown } | undefined;
 

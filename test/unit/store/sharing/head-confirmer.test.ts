@@ -94,6 +94,12 @@ describe.each([true, false])('a process that lags, if the database has lineariza
     expect([late.head, late.now().roles.size]).toEqual([4, 0]);
   });
 
+  it('sees a new event that the body looks up through the store', async () => {
+    const { first, late } = await openPair(isLinearizable);
+    await first.transact((tx) => tx.emit('Edited', {}, { stream: 'note' }));
+    expect((await late.transact(() => late.stream('note').head)).result).toBe(1);
+  });
+
   it('undoes a new batch, by its offset and by its actor', async () => {
     const { late, grant } = await openPair(isLinearizable);
     await late.undo((await grant()).offset);
