@@ -46,7 +46,10 @@ export function revertBatch(engine: Engine, { offset, changes }: AnyBatch): void
 export function applyChange(engine: Engine, offset: number, change: AnyChange): void {
   const table = tableOf(engine, offset, change);
   const primaryKey = table.toPrimaryKey(change.key);
-  engine.put(table, primaryKey, slotFor(table, primaryKey, offset, change), change.after);
+  const slot = slotFor(table, primaryKey, offset, change);
+  // A stale projection can lack a row that a batch deletes. A slot without any row could never be freed.
+  if (change.after === undefined && (slot < 0 || table.rows.at(slot) === undefined)) return;
+  engine.put(table, primaryKey, slot, change.after);
 }
 
 /** Applies a batch without undo and history, for loading. After the last batch, call `engine.endTransaction()`. */
