@@ -199,11 +199,16 @@ function refoldError({ name: projection }: ProjectionDefinition, cause: MemoirEr
 }
 
 /** Creates a projection's scrubber. Ignores patches for source tables that have the name of a projection table. */
-function scrubberFor({ plan, offset }: CommittedPlan, parts: ErasureParts, { tables }: ProjectionDefinition): Scrubber {
+function scrubberFor({ plan, offset }: CommittedPlan, parts: ErasureParts, definition: ProjectionDefinition): Scrubber {
+  const { tables, sources } = definition;
   const [target, ...others] = plan.patches;
+  // The next batch corrects the copies of the sources. It may have refolded rows that the source's log lacks until the
+  // erasure's own batch, and must keep them.
+  const untilCorrected = (patch: RowPatch): RowPatch =>
+    sources.has(patch.table) ? { ...patch, to: Math.min(patch.to ?? Infinity, parts.log.head + 1) } : patch;
   const patches: [RowPatch, ...RowPatch[]] = [
     tables.has(target.table) ? { ...target, table: '' } : target,
-    ...others.filter(({ table }) => !tables.has(table)),
+    ...others.filter(({ table }) => !tables.has(table)).map(untilCorrected),
   ];
   const searched = (plan.searched ?? []).filter(([table]) => !tables.has(table));
   return Scrubber.of({ plan: { ...plan, patches, searched }, offset }, parts);

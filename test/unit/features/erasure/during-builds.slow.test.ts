@@ -4,11 +4,12 @@ import { openStore, projection, type Projection } from '../../../../src/entries/
 import { fileLog } from '../../../../src/entries/log-file.js';
 import { sharedLog } from '../../../../src/entries/log-shared.js';
 import type { LogPlan } from '../../../../src/log/byte-log.js';
+import { platform } from '../../../../src/platform/platform.js';
 import type { Store } from '../../../model/harness/store-types.js';
 import { testFolder } from '../../../support/folders/temporary-folders.js';
 import { fastDisk } from '../../../support/logs/fast-disk.js';
 import { BlockMedium } from '../../../support/logs/memory-block-store.js';
-import { amounts, bids, events, prices, sums, tables, wealth } from '../../../support/projections/auctions.js';
+import { amounts, audit, bids, events, prices, sums, tables, wealth } from '../../../support/projections/auctions.js';
 import { holdBuild } from '../../../support/stores/online-rebuilds.js';
 
 const BOB = { table: 'people', key: 'bob' } as const;
@@ -130,4 +131,22 @@ it('leaves a background projection with the rebuilt rows of its source', async (
   await emit(store, 'Bid', 'vase', 'ada', 7);
   await follower.waitFor(store.head);
   expect(rowsOf(follower, 'bids')).toEqual([{ id: 'lamp', n: 10 }]);
+});
+
+it('keeps a refolded row of its source in the log of a background projection that lags behind', async () => {
+  const store = await open(folder(), [wealth(), prices(), bids()]);
+  await store.transact((tx) => tx.people.insert({ id: 'bob', n: 1 }));
+  await emit(store, 'Listed', 'lamp', 'ada', 5);
+  using follower = await store.project(audit(), { catchUp: true });
+  await platform.pause();
+  await platform.pause();
+  // The projection pauses when the bid wakes it, and goes on after the erasure.
+  const erasing = emit(store, 'Bid', 'lamp', 'bob', 7).then(() => store.erase(BOB, ALLOWED));
+  const pause = vi.spyOn(platform, 'pause').mockImplementationOnce(async () => void (await erasing));
+  onTestFinished(() => pause.mockRestore());
+  await erasing;
+  expect(follower.lag).toBe(2);
+  await follower.waitFor(store.head);
+  expect(rowsOf(follower, 'audit')).toEqual([{ id: 'lamp', n: 5 }]);
+  expect(() => follower.check({ report: true })).not.toThrow();
 });
