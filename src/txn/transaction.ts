@@ -58,7 +58,7 @@ export class OpenTransaction implements WriteContext {
   housekeeping: { readonly writes: number; readonly bytes: number } | undefined;
   /** Set if the body, or the command that it runs, has written and returned a Left. */
   leftReturnedBy: { readonly command?: string } | undefined;
-  /** Set if memoir's own code has taken this object from the `tx` of a body, and so may have read any state. */
+  /** Set by `openOf`. Internal code that calls it, such as undo, can read any state without using a table of `tx`. */
   isUnwrapped = false;
   #abortReason: MemoirError | undefined;
   readonly #sequences: ReadonlyMap<string, number>;

@@ -55,7 +55,7 @@ export class BlockLog extends BlockReader implements ByteLog {
   isSilent = false;
   /** Called after each block that is accepted. */
   onAccepted: (block: Block) => void = () => undefined;
-  /** Called when an append has lost its index, and either block is a marker. */
+  /** Called when another process has appended first, and either block is a marker. */
   onMarkerLoss: (attemptMs: number) => void = () => undefined;
   /** Called before each append of entries; returns whether another process should append next. */
   onAppend: () => boolean = () => false;

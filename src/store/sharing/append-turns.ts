@@ -12,7 +12,7 @@ const CONTENDED_MS = 1000;
 /** Consecutive conflicts that indicate contention. A single one only means that the process was a block behind. */
 export const LOSSES_MIN = 2;
 
-/** A process reserves the next append after this many consecutive races that markers have made it lose. */
+/** A process reserves the next append after it has lost this many consecutive races that involve a marker. */
 const MARKER_LOSSES_MIN = 4;
 
 /** Turn-taking stops after this many unfinished turns in a row, which show that there is little to write. */
@@ -65,7 +65,7 @@ export class AppendTurns {
   #contendedAt = -Infinity;
   /** The number of append conflicts that this process has had since its last successful append. */
   #losses = 0;
-  /** The races with markers that this process has lost since its last block. */
+  /** The number of races involving a marker that this process has lost since its last block. */
   #markerLosses = 0;
   /** The turns in a row that were left unfinished. */
   #unfinished = 0;
@@ -121,8 +121,8 @@ export class AppendTurns {
   }
 
   /**
-   * Must be called when an append has lost its index, and either block was a marker. Markers take no turns, so a
-   * process with a slow connection could lose every such race.
+   * Must be called when another process has appended first, and either block was a marker. Markers do not wait for a
+   * turn, so a process with a slow connection could lose every such race.
    */
   recordMarkerLoss(attemptMs: number): void {
     if (++this.#markerLosses % MARKER_LOSSES_MIN === 0) void this.reserve(attemptMs);

@@ -25,7 +25,7 @@ export class CallOrder {
   readonly #parts: CallOrderParts;
   readonly #waiting: WaitingCall[] = [];
   #lastPlace = 0;
-  /** The number of conflicts whose calls have all come to wait. */
+  /** The value of `queue.takeBacks` when all rejected calls were last known to be waiting here. */
   #takeBacks = 0;
 
   constructor(parts: CallOrderParts) {

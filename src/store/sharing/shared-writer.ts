@@ -65,7 +65,7 @@ export class SharedWriter implements FullWriter {
     const { onAppended } = queue;
     log.onAccepted = (block) => {
       turns.record(block);
-      // Opening reads these blocks, too.
+      // Count empty blocks towards the next snapshot, since opening the store has to read them.
       if (block.bodies.length === 0) shared.schedule.count(0, 0);
       this.#receiver.notifyProgress();
     };
@@ -179,7 +179,7 @@ export class SharedWriter implements FullWriter {
     try {
       parts.streams.checkOpen();
       const confirmation = this.beginCall();
-      // With many writers, the body runs later, when it could no longer tell that its caller was a transaction.
+      // Check for nesting here: with many writers, the body runs only after an enclosing transaction has ended.
       if (confirmation !== undefined) parts.transactions.checkNotNested();
       let attempts = 0;
       const value = await this.#repeat(() => {
