@@ -246,6 +246,11 @@ export class Engine {
     }
   }
 
+  /** Does all of that maintenance in one step, so that no reader has to wait for an index. */
+  completeIndexes(): void {
+    while (this.isBehind) this.catchUp();
+  }
+
   /** The floor of the last `trim`. */
   get floor(): number {
     return this.#floor;
