@@ -15,6 +15,7 @@ export type {
   RewrittenFiles,
   SnapshotEvery,
   SnapshotStore,
+  StandbyLog,
   WrittenSchema,
 } from '../log/byte-log.js';
 export type { DurationHistogram } from '../platform/collections/duration-histogram.js';

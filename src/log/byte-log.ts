@@ -106,6 +106,23 @@ export interface FollowedLog extends ReadableLog {
   close(): Promise<void>;
 }
 
+/**
+ * Follows a log for a process that is going to open it. It changes nothing, and makes nothing durable, so its entries
+ * must not be shown to anyone before `matches` has confirmed them.
+ */
+export interface StandbyLog extends FollowedLog {
+  /**
+   * True for good once the entries that were read may not belong to the log's history, as after a reset. `look` does
+   * not throw in all of these cases.
+   */
+  readonly hasDiverged: boolean;
+  /**
+   * True if the entries up to `head` are exactly those of an opened log. Call `look` first, since opening can recover
+   * further entries.
+   */
+  matches(log: ByteLog): boolean;
+}
+
 /** The new content of a log that is reset: the state at an offset. */
 export interface LogStart {
   /** The new id of the log. */
@@ -247,8 +264,12 @@ export interface ByteLog extends ReadableLog {
   compact(before: number): Promise<void>;
   /** Calls `tell` once if the log fails while no append is waiting: acknowledged entries may be lost. */
   onFailure(tell: (error: MemoirError) => void): void;
-  /** Makes all entries durable and releases the log to other writers. The log is released even if this rejects. */
-  close(): Promise<void>;
+  /**
+   * Makes all entries durable and releases the log to other writers. The log is released even if this rejects.
+   *
+   * @param options `isQuick` skips work that only makes the next opening faster
+   */
+  close(options?: { readonly isQuick?: boolean }): Promise<void>;
 }
 
 /** An unopened log, as `fileLog` and similar functions return it. Pass it to `openStore` as `log`. */
@@ -259,13 +280,21 @@ export interface LogPlan {
   readonly keep?: Keep;
   /** How often the store saves a snapshot. Default: determined by the `history` property of the opened log. */
   readonly snapshotEvery?: SnapshotEvery;
-  open(): Promise<ByteLog>;
+  /** @param standby the result of `standBy`; what it has verified need not be verified again */
+  open(standby?: StandbyLog): Promise<ByteLog>;
   /**
    * Opens the log for reading while another process writes it, without locking or changing it.
    *
    * @param onError gets problems for which no call rejects, such as a database that does not answer
    */
   follow?(onError?: (error: unknown) => void): Promise<FollowedLog>;
+  /** Like `follow`, for a process that waits to open the log. Without it, that process loads nothing while it waits. */
+  standBy?(): Promise<StandbyLog>;
+  /**
+   * Whether another writer has the log open. It changes nothing, never rejects, and is cheap enough to call many times
+   * a second. After false, `open` can still reject with `LogLocked`.
+   */
+  isLocked?(): Promise<boolean>;
 }
 
 /** How often a snapshot is saved: after this many batches or this many bytes of batches, whichever comes first. */

@@ -1,4 +1,4 @@
-import type { ByteLog } from './byte-log.js';
+import type { ByteLog, StandbyLog } from './byte-log.js';
 
 export const OPEN_CLAIMED = Symbol.for('memoir.openClaimed');
 
@@ -12,6 +12,8 @@ export interface Claimant {
   readonly environment: string | undefined;
   /** `retain.bytes`, if the store has that limit. */
   readonly retainedBytes: number | undefined;
+  /** As for `LogPlan.open`. */
+  readonly standby?: StandbyLog | undefined;
   readonly onError: (error: unknown) => void;
   /** Stops the store's effects and closes the store, or makes `openStore` fail. The log already refuses appends. */
   readonly stop: (cause: Error) => void;
