@@ -97,5 +97,6 @@ export { noteCommandResult } from '../txn/committed-left.js';
 export type { Appended, Emitter, Repeated, Transaction, TransactOptions, Unchanged } from '../txn/transaction-types.js';
 export { DEFER_CONSTRAINTS, type DefersConstraints } from '../txn/writes/defer-constraints.js';
 export { createStore, type CoreStoreOptions } from './core-store.js';
+export { EDITION, editionOf, isEdition, withEdition, type Edition } from './edition.js';
 export type { CoreStore, RowChange } from './store-types.js';
 export { table } from './table.js';

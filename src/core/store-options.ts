@@ -1,6 +1,7 @@
 import type { Tables } from '../codecs/definitions/table-types.js';
 import type { Keep } from '../log/retention-options.js';
 import type { Limits } from '../txn/writes/write-context.js';
+import type { Edition } from './edition.js';
 
 /** The `strict` option of a store, which detects scans that should use an index. */
 export interface Strict {
@@ -12,6 +13,11 @@ export interface Strict {
 export interface CoreOptions<S extends Tables> extends Partial<Limits> {
   /** The tables by name, each created by `table`. */
   readonly tables: S;
+  /**
+   * Selects safe defaults for other options, also in the store's forks and servers. Options that you set win. Set it to
+   * 2027 in a new program; docs/reference/edition.md lists its rules. Default: none.
+   */
+  readonly edition?: Edition | undefined;
   /**
    * How much history the store keeps in memory. Default: the last 100,000 batches, or fewer if they are too large for
    * the heap. `memoir/core` limits only their number.
@@ -57,6 +63,21 @@ export interface CoreOptions<S extends Tables> extends Partial<Limits> {
    * An update that changes a list stores copies of its items, so reread the list afterwards.
    */
   readonly updateCopy?: 'deep' | 'shallow';
+  /**
+   * What `update` does with a patch that has `undefined` for a field: `clear` the field, or `refuse` the patch with
+   * `RowInvalid`. The callback of `update` can always clear a field, and so can folds and erasures. Default: `clear`.
+   */
+  readonly undefinedInPatch?: 'clear' | 'refuse';
+  /**
+   * The default of `evenEmpty` for transactions with an `id`. With true, such a transaction gets a batch even if it
+   * changes nothing, so that it never runs again. Default: false.
+   */
+  readonly evenEmpty?: boolean;
+  /**
+   * What a stream without the option `erasures` does. `handled`: it gets no erased values. `warn`: a stream of whole
+   * tables gets them, and a reader that copies them or misses erased rows causes a warning. Default: `warn`.
+   */
+  readonly erasures?: 'handled' | 'warn';
   /** Returns milliseconds since 1970. Default: `Date.now`. Commit times never go back, even if the clock does. */
   readonly clock?: () => number;
   /** The lineage of the log: the id that distinguishes its offsets from those of other logs. Default: a random id. */

@@ -26,11 +26,15 @@ export interface StoreSettings extends Required<Omit<CoreOptions<Tables>, 'table
 
 export const CORE_OPTIONS = [
   'tables',
+  'edition',
   'keep',
   'strict',
   'mode',
   'freezeRows',
   'updateCopy',
+  'undefinedInPatch',
+  'evenEmpty',
+  'erasures',
   'clock',
   'lineage',
   'onError',
@@ -56,12 +60,9 @@ export function refuseLog(options: unknown): void {
 
 /** Checks the options other than `tables`, and fills in defaults. @throws `DefinitionInvalid` */
 export function coreSettings(options: CoreOptions<Tables>): Omit<StoreSettings, 'definitions'> {
-  const { mode = 'development', freezeRows = false, updateCopy = 'deep', keep = DEFAULT_KEEP } = options;
-  if (!['development', 'production'].includes(mode))
-    throw invalid('mode', `must be 'development' or 'production', got ${show(mode)}`);
-  if (typeof freezeRows !== 'boolean') throw invalid('freezeRows', `must be true or false, got ${show(freezeRows)}`);
-  if (!['deep', 'shallow'].includes(updateCopy))
-    throw invalid('updateCopy', `must be 'deep' or 'shallow', got ${show(updateCopy)}`);
+  const { keep = DEFAULT_KEEP } = options;
+  const mode = choiceOrDefault('mode', options.mode, ['development', 'production']);
+  const freezeRows = flagOrDefault('freezeRows', options.freezeRows);
   checkKeep(keep);
   const { filterRows } = strictSettings(options.strict);
   const { clock = platform.clock, onError = platform.onError, lineage = platform.lineage() } = options;
@@ -71,6 +72,7 @@ export function coreSettings(options: CoreOptions<Tables>): Omit<StoreSettings, 
     throw invalid('lineage', `must be a non-empty string, got ${show(lineage)}`);
   const report = (error: unknown): void => ignoreErrors(() => detached(() => onError(error)));
   return {
+    edition: options.edition,
     derivedTables: new Set(),
     unlistedTables: [],
     keep: keep === 'all' ? keep : { ...keep },
@@ -78,7 +80,10 @@ export function coreSettings(options: CoreOptions<Tables>): Omit<StoreSettings, 
     filterRows,
     development: mode === 'development',
     freezeRows: freezeRows || mode === 'development',
-    updateCopy,
+    updateCopy: choiceOrDefault('updateCopy', options.updateCopy, ['deep', 'shallow']),
+    undefinedInPatch: choiceOrDefault('undefinedInPatch', options.undefinedInPatch, ['clear', 'refuse']),
+    evenEmpty: flagOrDefault('evenEmpty', options.evenEmpty),
+    erasures: choiceOrDefault('erasures', options.erasures, ['warn', 'handled']),
     clock,
     lineage,
     onError: report,
@@ -128,6 +133,19 @@ function strictSettings(strict: unknown): { readonly filterRows: number } {
   if (!isCount(filterRows))
     throw invalid('strict.filterRows', `must be a whole number from 0, got ${show(filterRows)}`);
   return { filterRows };
+}
+
+/** Checks an option that was given, or returns the first of its choices. */
+function choiceOrDefault<const C>(name: string, given: C | undefined, choices: readonly [C, C]): C {
+  if (given === undefined) return choices[0];
+  if (choices.includes(given)) return given;
+  throw invalid(name, `must be '${choices.join("' or '")}', got ${show(given)}`);
+}
+
+/** Checks a flag that was given, or returns false. */
+export function flagOrDefault(name: string, given: unknown = false): boolean {
+  if (typeof given !== 'boolean') throw invalid(name, `must be true or false, got ${show(given)}`);
+  return given;
 }
 
 /** Checks a limit that was given, or returns the default. */

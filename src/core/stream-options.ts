@@ -19,8 +19,7 @@ export interface StreamOptions<S extends Tables, N extends keyof S & string, M e
   readonly where?: (change: Change<Pick<S, N>>) => boolean;
   /**
    * `'handled'`: the reader keeps no copy of rows, or compares it with the store after an erasure. `'replicate'`: it
-   * feeds a replica, which needs the erased values in `meta.erases.old`. Default: a stream of whole tables has these
-   * values; a reader that copies them, or that misses erased rows, gives a warning.
+   * feeds a replica, which needs the erased values in `meta.erases.old`. Default: the store's `erasures`.
    */
   readonly erasures?: 'handled' | 'replicate';
   /** Shown in `stats()` and, if the stream holds history, in `holders()`. */

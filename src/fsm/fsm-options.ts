@@ -11,6 +11,8 @@ export interface FsmOptions<
   P extends readonly Projection[] = readonly [],
 > extends Omit<
   StoreOptions<S, E>,
+  | 'edition'
+  | 'undefinedInPatch'
   | 'clock'
   | 'snapshot'
   | 'stateHash'
@@ -44,7 +46,7 @@ export interface FsmOptions<
 
 /** The options of any state machine. Only a node's machine accepts those that `FsmOptions` lacks. */
 export type AnyFsmOptions = FsmOptions<Tables, Commands<Tables, EventSchemas>, EventSchemas, readonly Projection[]> &
-  Pick<StoreOptions<Tables, EventSchemas>, 'effects'> & {
+  Pick<StoreOptions<Tables, EventSchemas>, 'effects' | 'edition' | 'undefinedInPatch'> & {
     readonly skipBackfill?: readonly string[];
     readonly record?: boolean | RecordingOptions;
     readonly rebuild?: 'online';

@@ -61,6 +61,8 @@ export function planMachine(options: MachineOptions, hosting: Hosting | undefine
     drop: 'all',
     ...rest,
     ...(isActive && effects !== undefined && { effects }),
+    // Entries from before the first release keep the outcomes that `createFsm` gave them.
+    ...(!isActive && { undefinedInPatch: 'clear' as const }),
     stateHash: options.stateHash ?? true,
     clock: () => now,
     expiry: 'transactions',
@@ -127,12 +129,15 @@ const REFUSED: Readonly<Record<string, string>> = {
   environment: 'option environment: leave it out',
   skipBackfill: 'option skipBackfill, because each node would start at another entry: use openNode',
   rebuild: 'option rebuild, because each node would finish the build at another entry: use openNode',
+  edition: 'option edition, because old entries would get new outcomes: use openNode, where it is part of a release',
+  undefinedInPatch:
+    'option undefinedInPatch, because old entries would get new outcomes: use openNode, where it is part of a release',
   upgrades:
     'option upgrades: keep the old tables until a command has moved their rows, at the same entry on every node',
 };
 
 /** The options in `REFUSED` that a node does accept. */
-const OF_NODES = ['effects', 'environment', 'record', 'skipBackfill', 'rebuild'];
+const OF_NODES = ['effects', 'environment', 'record', 'skipBackfill', 'rebuild', 'edition', 'undefinedInPatch'];
 
 export function isRefusedOption(name: string, isHosted: boolean): boolean {
   return Object.hasOwn(REFUSED, name) && !(isHosted && OF_NODES.includes(name));

@@ -84,6 +84,7 @@ export interface ErrorFields {
   /** Distinguishes errors that have the same code. */
   readonly reason?:
     | 'ReferenceViolation'
+    | 'UndefinedInPatch'
     | 'QuotaExceeded'
     | 'RowsChanged'
     | 'UpgradeCrossed'

@@ -41,9 +41,11 @@ import {
   checkOptionNames,
   CORE_OPTIONS,
   coreSettings,
+  flagOrDefault,
   tableDefinitions,
   type StoreSettings,
 } from '../core/store-settings.js';
+import { withEdition } from '../core/edition.js';
 import { importSettings } from '../features/importing/importing.js';
 import type { StoreOptions } from './types/options.js';
 import { currentSchema } from '../codecs/evolution/current-schema.js';
@@ -116,10 +118,11 @@ export const STORE_OPTIONS = [
  */
 export function resolveStoreOptions(given: Partial<StoreOptions<Tables, Events>>, isReadOnly = false): FullSettings {
   checkOptionNames(given, STORE_OPTIONS);
-  const options = (given.tables === undefined ? { ...given, tables: {} } : given) as StoreOptions<Tables, Events>;
+  const stated = (given.tables === undefined ? { ...given, tables: {} } : given) as StoreOptions<Tables, Events>;
+  const options = withEdition('store', stated.edition, stated);
   const core = coreSettings(options);
-  const { snapshot, stateHash = false } = options;
-  if (typeof stateHash !== 'boolean') throw invalid('stateHash', `must be true or false, got ${show(stateHash)}`);
+  const { snapshot } = options;
+  const stateHash = flagOrDefault('stateHash', options.stateHash);
   if (snapshot !== undefined && !(snapshot instanceof VerifiedSnapshotFile))
     throw invalid('snapshot', `must come from \`await readSnapshot(bytes)\`, got ${show(snapshot)}. ${BYTES_ADVICE}`);
   const defined = resolveDefinitions(options, isReadOnly);
@@ -135,7 +138,7 @@ export function resolveStoreOptions(given: Partial<StoreOptions<Tables, Events>>
   return {
     ...core,
     ...defined,
-    options: copyOptions(options),
+    options: copyOptions(stated),
     definitions: withHistory(defined.definitions, own, releases),
     releases,
     codecCheck: new CodecCheck(own, defined, core.warn),

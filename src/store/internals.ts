@@ -126,6 +126,8 @@ export interface StoreSetup {
   readonly adoptStopped?: (projected: object, failure: MemoirError | undefined) => void;
   /** See `ErasedLineages.has`. Absent before version 0.9. */
   readonly isInErasedLineage?: (batch: Position) => boolean;
+  /** The store's `erasures` option. Absent before version 0.9. */
+  readonly erasures?: 'handled' | 'warn';
   /** Only for a node's store: true once it runs another state machine, so that this setup is out of date. */
   readonly isReplaced?: () => boolean;
   /** Undefined for a store without a schema history. */

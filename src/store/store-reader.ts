@@ -267,6 +267,7 @@ export class StoreReader<S extends Tables, E extends Events>
       whenErased: () => erasures.whenIdle(),
       retainsAll: retained.archive?.retainsAll() ?? settings.keep === 'all',
       findFloor: async () => await retained.archive?.findFloor(),
+      erasures: settings.erasures,
       environment: settings.environment,
       environmentMismatch: () => environmentMismatch(settings.environment, metadata.sequences),
       trace: (kind, name, field) => schema.releases && traceName(schema.releases.of(schema), kind, name, field),

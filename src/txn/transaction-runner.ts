@@ -33,7 +33,7 @@ export interface TransactionRunnerParts {
   readonly retained: RetainedLog;
   readonly committer: Committer;
   readonly retention: Retention;
-  readonly settings: WriteSettings;
+  readonly settings: WriteSettings & { readonly evenEmpty: boolean };
   readonly metadata: StoreMetadata;
   readonly development: boolean;
   readonly clock: () => number;
@@ -114,6 +114,7 @@ export class TransactionRunner {
     if (options.expect !== undefined) checkExpectations(options.expect, this.#expectations);
     retention.checkPinLimit();
     const labels = this.#withId(given);
+    const evenEmpty = options.evenEmpty ?? (given.id !== undefined && this.#parts.settings.evenEmpty);
 
     const { result, batch, bytes, left } = this.#run(
       (tx) => {
@@ -121,7 +122,7 @@ export class TransactionRunner {
         const changes = engine.changes(changeOf);
         const hasChanges = changes.length > 0 && engine.savepoint !== tx.housekeeping?.writes;
         const isEmpty = !hasChanges && tx.changedSequences === undefined && tx.batchEvents?.isEmpty !== false;
-        if (isEmpty && options.evenEmpty !== true) {
+        if (isEmpty && evenEmpty !== true) {
           engine.rollback(0);
           return { result: returned, batch: undefined, bytes: 0, left: undefined };
         }

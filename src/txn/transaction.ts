@@ -42,6 +42,7 @@ export class OpenTransaction implements WriteContext {
   readonly development: boolean;
   readonly freezeRows: boolean;
   readonly updateCopy: WriteContext['updateCopy'];
+  undefinedInPatch: WriteContext['undefinedInPatch'];
   limits: Limits;
   /** The new values of sequences that this transaction has changed. */
   changedSequences: Map<string, number> | undefined;
@@ -77,6 +78,7 @@ export class OpenTransaction implements WriteContext {
     this.limits = settings;
     this.freezeRows = settings.freezeRows;
     this.updateCopy = settings.updateCopy;
+    this.undefinedInPatch = settings.undefinedInPatch;
     this.#sequences = sequences;
     this.#hooks = hooks;
     this.rowHooks = hooks?.rows;

@@ -138,8 +138,8 @@ export interface TableWriter<R, K, I, W = unknown> extends TableReader<R, K, I> 
    */
   put(row: Written<R, W>): R;
   /**
-   * Updates a row and returns it as stored. Pass the fields to change (undefined removes an optional field), or a
-   * function that takes the current row and returns the new row.
+   * Updates a row and returns it as stored. Pass the fields to change, or a function that takes the current row and
+   * returns the new row. Undefined removes an optional field, unless the store's `undefinedInPatch` refuses the patch.
    *
    * @throws `RowNotFound`; `KeyChanged` if the update changes the primary key; and the errors of `insert`
    */

@@ -30,6 +30,8 @@ export function digestsOf({ tables, commands }: DigestedDefinitions, settings: D
   const described = new Map<string, unknown>([['option.idWindow', settings.idWindow]]);
   if (settings.streamPrefixes !== undefined) described.set('option.streamsAsState', true);
   if (settings.updateCopy !== 'deep') described.set('option.updateCopy', settings.updateCopy);
+  if (settings.edition !== undefined) described.set('option.edition', settings.edition);
+  if (settings.undefinedInPatch !== 'clear') described.set('option.undefinedInPatch', settings.undefinedInPatch);
   if (settings.rebuild === 'online') described.set('option.rebuild', true);
   for (const table of schema.tables.filter(({ name }) => Object.hasOwn(tables, name))) {
     const references = settings.references.all

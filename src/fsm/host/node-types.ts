@@ -39,7 +39,7 @@ export interface Release<
 >
   extends
     Omit<FsmOptions<S, C, E, P>, LocalOption | 'contiguous' | 'stateHash' | 'onInvalid'>,
-    Pick<StoreOptions<S, E>, 'effects'> {
+    Pick<StoreOptions<S, E>, 'effects' | 'edition' | 'undefinedInPatch'> {
   /** The number of the release, from 1. Raise it when tables, commands or their handlers change. Default: 1. */
   readonly release?: number;
   /**

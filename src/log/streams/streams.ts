@@ -39,6 +39,8 @@ export interface StreamParts {
   /** The names that filters can refer to. */
   readonly known: KnownNames;
   readonly development: boolean;
+  /** The default of the option `erasures`. */
+  readonly erasures: 'handled' | undefined;
   readonly subscribers: Subscribers;
   readonly watch: OnCollected;
   readonly onError: OnError;
@@ -89,13 +91,16 @@ export class Streams {
   readonly #pin: PinCursor;
   readonly #known: KnownNames;
   readonly #development: boolean;
+  readonly #erasures: StreamParts['erasures'];
   readonly #subscribers: Subscribers;
   readonly #watch: OnCollected;
   readonly #onError: OnError;
   readonly #warn: Warn;
   #open = true;
 
-  constructor({ log, feed, pin, known, subscribers, watch, onError, warn, development, ...times }: StreamParts) {
+  constructor(parts: StreamParts) {
+    const { log, feed, pin, known, subscribers, watch, onError, warn, development, erasures, ...times } = parts;
+    this.#erasures = erasures;
     this.#times = times;
     this.#development = development;
     this.#log = log;
@@ -245,6 +250,8 @@ export class Streams {
     // Past erasures matter only to a resumed reader. One that starts at the oldest batch never saw the erased rows.
     const isResumed = first > streamFloor(this.source);
     const reader = { firstRelevantOffset: isResumed ? first : head + 1, warn: this.#warn };
-    return withErasures(compileFilter(options, this.#known, this.#development), options, reader);
+    const { erasures = this.#erasures } = options;
+    const narrow = compileFilter(options, this.#known, this.#development);
+    return withErasures(narrow, { ...options, ...(erasures !== undefined && { erasures }) }, reader);
   }
 }

@@ -8,6 +8,7 @@ import { createMemoryParts } from '../memory-parts.js';
 import type { Projection, TablesOf } from '../../projections/definition/projection-types.js';
 import { VerifiedSnapshotFile, type VerifiedSnapshot } from '../../features/snapshots/verified-snapshot.js';
 import { readOnlyStore } from '../compose-store.js';
+import { internalsOf, SETUP } from '../internals.js';
 import { SnapshotRestore } from '../restore.js';
 import { STORE_PARTS } from '../store-reader.js';
 import { SerialQueue } from '../../platform/async/serial-queue.js';
@@ -120,12 +121,17 @@ class AppliedReplica<S extends Tables, E extends Events> implements Replica<S, E
     const signal = given === undefined ? this.#closing.signal : AbortSignal.any([given, this.#closing.signal]);
     this.#isFollowing = true;
     try {
-      // Pass `erasures` only to real stores: a custom source may forward its options to an older version of memoir.
-      const stream = { from: log.head + 1, ...(STORE_PARTS in source && { erasures: 'replicate' as const }) };
+      const stream = { from: log.head + 1, ...(this.#asksForErased(source) && { erasures: 'replicate' as const }) };
       await this.#applyAll(source.follow(stream)[Symbol.asyncIterator](), signal);
     } finally {
       this.#isFollowing = false;
     }
+  }
+
+  /** A custom source may forward its options to a version of memoir without `erasures`, so it gets none by default. */
+  #asksForErased(source: Source): boolean {
+    if (STORE_PARTS in source || this.#parts.settings.erasures === 'handled') return true;
+    return internalsOf(source)[SETUP]?.().erasures === 'handled';
   }
 
   /** Applies batches until the source ends or the signal aborts, even while it waits for the next batch. */

@@ -10,6 +10,7 @@ import type { ForkMethod } from './writable-store.js';
 export interface FollowingOptions<S extends Tables, E extends Events = NoEvents> extends Pick<
   StoreOptions<S, E>,
   | 'tables'
+  | 'edition'
   | 'events'
   | 'projections'
   | 'effects'
@@ -28,6 +29,9 @@ export interface FollowingOptions<S extends Tables, E extends Events = NoEvents>
   | 'mode'
   | 'freezeRows'
   | 'updateCopy'
+  | 'undefinedInPatch'
+  | 'evenEmpty'
+  | 'erasures'
   | 'clock'
   | 'onError'
 > {

@@ -1,8 +1,11 @@
 import type { Row } from '../../codecs/definitions/index-definition.js';
 import type { TableDefinition } from '../../codecs/definitions/table.js';
+import { systemTable } from '../../codecs/schema/table-roles.js';
 import { equalPlain } from '../../codecs/values/equality.js';
 import { cloneData, freezePlain, getOwn } from '../../codecs/values/plain-data.js';
+import { MemoirError } from '../../platform/errors.js';
 import type { Warn } from '../../platform/warnings.js';
+import type { TableState } from '../../engine/tables/table-state.js';
 import type { WriteContext } from './write-context.js';
 
 /** The argument of the callback of `update`. The stored row cannot be modified through it. */
@@ -11,6 +14,18 @@ export function copyToUpdate(row: Row, table: TableDefinition, { updateCopy }: W
   if (updateCopy === 'deep' || table.hasMutableValues) return cloneData(row);
   for (const name in row) freezePlain(row[name]);
   return { ...row };
+}
+
+/** Implements `undefinedInPatch: 'refuse'`. System tables are exempt: memoir patches them. @throws `RowInvalid` */
+export function refuseUndefined({ name: table, definition }: TableState, patch: Row): void {
+  for (const path in patch) {
+    if (patch[path] !== undefined) continue;
+    if (systemTable({ name: table, primaryKey: definition.primaryKey }) !== undefined) return;
+    const message =
+      `an update of ${table} has undefined for ${path}, and undefinedInPatch is 'refuse'. Leave the field out to ` +
+      `keep its value. To clear it, pass a function: update(key, ({ ${path}, ...rest }) => rest)`;
+    throw new MemoirError('RowInvalid', message, { reason: 'UndefinedInPatch', table, path });
+  }
 }
 
 /** Warns of each stored value that a schema has replaced by its default because `given` has `undefined` for it. */

@@ -1,4 +1,4 @@
-import { MemoirError, type Tables } from '../../core/facade.js';
+import { isEdition, MemoirError, type Tables } from '../../core/facade.js';
 import type { ConnectOptions } from './client-types.js';
 
 const isFunction = (value: unknown): boolean => typeof value === 'function';
@@ -15,6 +15,7 @@ const OPTIONS: Readonly<Record<string, readonly [string, (value: unknown) => boo
   storage: ['a name', (name) => typeof name === 'string'],
   store: ['a name', (name) => typeof name === 'string' && /^[^\p{Cc}\p{Cs}]+$/u.test(name)],
   lingerMs: ['a number of milliseconds', (ms) => typeof ms === 'number' && ms >= 0 && ms < 2 ** 31],
+  edition: ['the year of an edition, such as 2027', isEdition],
   mode: ["'development' or 'production'", (mode) => mode === 'development' || mode === 'production'],
   freezeRows: ['true or false', (freezes) => typeof freezes === 'boolean'],
   updateCopy: ["'deep' or 'shallow'", (copy) => copy === 'deep' || copy === 'shallow'],

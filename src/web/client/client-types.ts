@@ -1,6 +1,6 @@
 import type { Observable } from 'rxjs';
 
-import type { KeyOf, Position, RowOf, Tables, View } from '../../core/facade.js';
+import type { Edition, KeyOf, Position, RowOf, Tables, View } from '../../core/facade.js';
 import type { AnswerOf, InputOf } from '../../commands/command-types.js';
 import type { User } from '../../features/sessions/caller.js';
 import type { HistoryChange } from '../protocol/history.js';
@@ -46,6 +46,8 @@ export interface ConnectOptions<S extends Tables, C, U extends User = User> {
    * `development`.
    */
   readonly mode?: 'development' | 'production';
+  /** The edition of the server's store, so that commands have the same effect here. Default: none. */
+  readonly edition?: Edition | undefined;
   /** As for a store: freezes rows in `production` too. Default: false. */
   readonly freezeRows?: boolean;
   /** As for the server's store, so that commands have the same effect here. Default: `deep`. */

@@ -1,5 +1,5 @@
 import type { Commands } from '../../commands/command-types.js';
-import { warnOnce, type EventSchemas, type NoEvents, type Tables } from '../../core/facade.js';
+import { editionOf, warnOnce, withEdition, type EventSchemas, type NoEvents, type Tables } from '../../core/facade.js';
 import { NODE, type NodeInternals } from '../../fsm/host/node-internals.js';
 import { HALTED, type ReplicatedFsm } from '../../fsm/replicated-fsm.js';
 import type { ReadableStore } from '../../store/facade.js';
@@ -150,14 +150,14 @@ export function serve(served: object, options: unknown): ServedHandler {
   if (node !== undefined) return serveNode(node, options);
   const hosting = (served as Partial<HasHosting> | undefined)?.[HOSTING];
   if (hosting === undefined) return serveRoutes(served, options, createRoutes);
-  const given = checkStoresOptions(checkOptions(options, STORES_OPTION_NAMES));
   using blank = hosting.createBlank();
+  const given = checkStoresOptions(resolveOptions(blank, options, STORES_OPTION_NAMES));
   return createHandler(blank, given, (parts) => storesRouting(hosting, parts, given));
 }
 
 /** Implements `serve`, for any routes. */
 export function serveRoutes(served: object, options: unknown, routesOf: typeof createRoutes): ServedHandler {
-  const given = checkOptions(options, OPTION_NAMES);
+  const given = resolveOptions(served, options, OPTION_NAMES);
   return createHandler(served, given, (parts) => {
     const authenticator = new Authenticator(given, parts);
     const routes = routesOf(served, parts, given);
@@ -168,7 +168,7 @@ export function serveRoutes(served: object, options: unknown, routesOf: typeof c
 }
 
 function serveNode(node: NodeInternals, options: unknown): ServedHandler {
-  const given = checkOptions(options, NODE_OPTION_NAMES);
+  const given = resolveOptions(node.newest.encoder, options, NODE_OPTION_NAMES);
   return createHandler(node.newest.encoder, given, (parts) => nodeRouting(node, parts, given));
 }
 
@@ -223,6 +223,12 @@ async function reportError(onError: (error: unknown) => unknown, error: unknown)
   } catch {
     // An error of `onError` itself can be reported nowhere.
   }
+}
+
+/** Checks the options, and adds the defaults of the store's edition. */
+function resolveOptions(served: object, options: unknown, names: readonly string[]): AnyServeOptions {
+  const given = checkOptions(options, names);
+  return withEdition('serve', editionOf(storeOf(served)), given);
 }
 
 function checkOptions(options: unknown, names: readonly string[]): AnyServeOptions {

@@ -60,6 +60,8 @@ export function checkErasure(parts: ErasureParts, target: unknown, options: unkn
 
 /** Deletes or updates the erased row. Deleting a missing row is allowed, since it can still have a history. */
 export function writeErasure(tx: OpenTransaction, { table, key, fields }: ErasureRequest): void {
+  // In `fields`, undefined is the way to remove a field.
+  tx.undefinedInPatch = 'clear';
   if (fields === undefined) tx.writer(table.name).delete(key);
   else tx.writer(table.name).update(key, fields);
 }

@@ -1,6 +1,14 @@
 import { concatWith, defer, EMPTY, ignoreElements } from 'rxjs';
 
-import { INSPECT, MemoirError, warnOnce, type Position, type Tables } from '../../../core/facade.js';
+import {
+  EDITION,
+  editionOf,
+  INSPECT,
+  MemoirError,
+  warnOnce,
+  type Position,
+  type Tables,
+} from '../../../core/facade.js';
 import {
   COMPACT,
   HISTOGRAMS,
@@ -42,6 +50,7 @@ export function resumingStore(stores: StoreSwitch, own: object): ReadableStore<T
     {
       ...Object.fromEntries(GETTERS.map((name) => [name, { get: () => present()[name], enumerable: true }])),
       ...Object.fromEntries([COMPACT, INSPECT].map((key) => [key, { value: forward(key) }])),
+      [EDITION]: { get: () => editionOf(present()) },
       [PAST]: { value: () => pastReads(stores) },
       [SETUP]: { value: setup },
       [HISTOGRAMS]: { value: () => histograms },

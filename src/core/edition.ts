@@ -1,0 +1,48 @@
+// An edition is a set of defaults for named options. No other file depends on which edition is set, and a released
+// edition never changes. See docs/adr/106-editions.md.
+
+import { invalidDefinition, show } from '../platform/errors.js';
+
+/** The year of a set of safe defaults. */
+export type Edition = 2027;
+
+const CORE_2027 = { freezeRows: true, undefinedInPatch: 'refuse', evenEmpty: true, erasures: 'handled' };
+
+/** The defaults of each edition: for `memoir/core`, for the stores of `memoir`, for `serve` and for `connect`. */
+const EDITIONS = {
+  2027: {
+    core: CORE_2027,
+    store: { ...CORE_2027 },
+    serve: { hideInResults: true, reconnectMs: 60_000 },
+    client: { freezeRows: true },
+  },
+} satisfies Record<Edition, object>;
+
+/** The key of a property of stores. It comes from `Symbol.for`, since a server can belong to another copy of memoir. */
+export const EDITION = Symbol.for('memoir.edition');
+
+export function editionOf(store: object): Edition | undefined {
+  return (store as { readonly [EDITION]?: Edition })[EDITION];
+}
+
+export function isEdition(value: unknown): value is Edition {
+  return typeof value === 'number' && value in EDITIONS;
+}
+
+/** Returns the options, with the edition's defaults for those that are undefined. @throws `DefinitionInvalid` */
+export function withEdition<O extends object>(
+  section: keyof (typeof EDITIONS)[Edition],
+  edition: unknown,
+  options: O,
+): O {
+  if (edition === undefined) return options;
+  if (!isEdition(edition))
+    throw invalidDefinition(
+      'edition',
+      `must be ${Object.keys(EDITIONS).join(' or ')} or left out, got ${show(edition)}`,
+    );
+  const defaults = Object.entries(EDITIONS[edition][section]).filter(
+    ([name]) => options[name as keyof O] === undefined,
+  );
+  return { ...options, ...Object.fromEntries(defaults) };
+}
