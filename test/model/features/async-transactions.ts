@@ -70,6 +70,11 @@ export const asyncTransactions = feature({
         }),
         'end async': step({ weight: 3, overlaps: true, draw: (random) => random.below(2), run: end }),
       },
+      async settle() {
+        // A body begins without waiting for the batch that deletes expired rows before it.
+        const isAppended = (): boolean => open.length === 0 || world.writer.stats().writes.pendingBytes === 0;
+        await until('the batches before an async body are appended', isAppended);
+      },
       check: () => void (runsAtCheck = open.map(({ runs }) => runs())),
       // Each begins again after a short wait, and deletes expired rows then.
       onRestored: () => until('an async body runs again', () => open.every(({ runs }, i) => runs() > runsAtCheck[i]!)),
