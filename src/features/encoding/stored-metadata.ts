@@ -123,6 +123,14 @@ export class StoredMetadata extends StoreMetadata {
     this.hash.finishReset(head);
   }
 
+  /** Starts the metadata of pending batches. It avoids `capture`, after which the next event copies all heads. */
+  resetToDurable(): void {
+    const durable = this.#durable!;
+    const { head, lastValues: sequences, streams, newest } = durable;
+    durable.#unknownCaptured = true;
+    this.reset({ head, sequences, streams, ids: [], newest, unknown: durable.#unknown });
+  }
+
   /** The last position of each event stream, without pending batches. Transactions read `heads`. */
   get streams(): ReadonlyMap<string, number> {
     return this.#committedHeads.all;

@@ -1,12 +1,12 @@
 import type { NamedConsumers } from '../../features/consumers/named-consumers.js';
 import type { StoredMetadata } from '../../features/encoding/stored-metadata.js';
-import type { LoadedState } from '../../features/snapshots/snapshot-loader.js';
 import { DEFAULT_KEEP } from '../../log/retention-options.js';
 import { platform } from '../../platform/platform.js';
 import type { ArchivedLog } from '../archive/log-archive.js';
 import { retentionOf, type LogDefaults } from '../archive/retention-limit.js';
 import type { FullParts } from '../full-parts.js';
 import type { FullSettings } from '../full-settings.js';
+import type { RecoveredState } from './recovered-state.js';
 
 /** The most replayed batches that recovery keeps in the default window. Skipping the history of the rest is faster. */
 const RECOVERED_MAX = 4096;
@@ -14,7 +14,7 @@ const RECOVERED_MAX = 4096;
 /** Decides which batches recovery keeps in memory. */
 export interface HistoryWindow {
   /** The offset of the oldest batch to keep. Recovery raises it to the floor of the log if it is lower. */
-  readonly firstOffset: (snapshot: LoadedState | undefined, metadata: StoredMetadata) => number;
+  readonly firstOffset: (snapshot: Pick<RecoveredState, 'head' | 'at'> | undefined, metadata: StoredMetadata) => number;
   /** Tells retention which batches must stay in memory. Called before any are added. */
   readonly attach?: (parts: FullParts) => void;
 }
@@ -22,6 +22,11 @@ export interface HistoryWindow {
 /** True if old batches can be read synchronously when they are needed, so that recovery need not load them. */
 export function readsOnDemand({ retain }: FullSettings, log: ArchivedLog): boolean {
   return retain !== 'window' && log.canIndex === true;
+}
+
+/** True if all batches of the window must be decoded, to learn the sizes of rows or the versions of projections. */
+export function needsDecoded({ keep, projections }: FullSettings): boolean {
+  return projections.length > 0 || (keep !== 'all' && keep.bytes !== undefined);
 }
 
 /** The largest window that `keep` allows. @param defaultBatches applies if `keep` limits only the age or the size */
