@@ -16,7 +16,13 @@ export type {
 export type { UndoResult } from '../web/protocol/undo.js';
 export type { AccessOptions, AccessRule, AccessRules, EventRules } from '../web/server/access/access-options.js';
 export type { PreviousServeOptions, ServeNodeOptions } from '../web/server/cluster/node-options.js';
-export type { RunOptions, ServedHandler, ServerHandler, StoreHandler } from '../web/server/handler-types.js';
+export type {
+  ReadAsOptions,
+  RunOptions,
+  ServedHandler,
+  ServerHandler,
+  StoreHandler,
+} from '../web/server/handler-types.js';
 export type { RequestHead } from '../web/server/http/exchange.js';
 export type { ServerLimits } from '../web/server/limits.js';
 export type { Authenticate, Login } from '../web/server/login.js';

@@ -30,6 +30,7 @@ export type ProblemReason =
   | 'StoreNotFound'
   | 'StoreNameInvalid'
   | 'Forbidden'
+  | 'PastDenied'
   | 'CrossSite'
   | 'LimitExceeded'
   | 'CommandUnknown'

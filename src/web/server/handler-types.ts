@@ -1,4 +1,5 @@
 import type { AnswerOf, InputOf } from '../../commands/command-types.js';
+import type { Position } from '../../core/facade.js';
 import type { User } from '../../features/sessions/caller.js';
 import type { Query } from '../../query/facade.js';
 import type { RequestHead } from './http/exchange.js';
@@ -59,14 +60,21 @@ export interface RunOptions<U extends User = User> {
   readonly request?: Partial<RequestHead> | undefined;
 }
 
+/** Options of `readAs` of a handler. Those besides `at` are only for many stores, whose `storeOf` gets them. */
+export interface ReadAsOptions extends Partial<StoreRequest> {
+  /** A past state, by offset, position or time. The access rules must grant the `past`. Default: the current state. */
+  readonly at?: number | Position | Date | undefined;
+}
+
 /** The result of `serve`: a `StoreHandler` that can also read as a user, and run its commands `C` for one. */
 export interface ServedHandler<U extends User = User, C = unknown> extends StoreHandler<U> {
   /**
    * Runs a query in this process, and returns what a client of the user would get: no hidden rows or fields. The limits
    * of the server do not apply.
    *
-   * @param request only for many stores: what `storeOf` gets, such as `{ store: 'acme' }`
-   * @throws (rejects) `OptionInvalid` if the query uses a hidden table or field, or if `storeOf` refuses the user
+   * @param request `at` for a past state; for many stores, what `storeOf` gets, such as `{ store: 'acme' }`
+   * @throws (rejects) `OptionInvalid` if the query uses a hidden table or field, if the past of one of its tables is
+   *   denied, or if `storeOf` refuses the user; with `at`, the errors of `asOf`
    *
    * @example
    * ```ts
@@ -78,7 +86,7 @@ export interface ServedHandler<U extends User = User, C = unknown> extends Store
    * }
    * ```
    */
-  readAs<A>(user: U, query: Query<A, never>, request?: Partial<StoreRequest>): Promise<A>;
+  readAs<A>(user: U, query: Query<A, never>, request?: ReadAsOptions): Promise<A>;
   /**
    * Runs a command for a user, with the checks and records of a request. The limits on rates and connections do not
    * apply.

@@ -145,6 +145,7 @@ export const OPTION_NAMES: readonly string[] = [
   'record',
   'openApi',
   'access',
+  'defaultPast',
   'hideInResults',
   'relations',
   'events',

@@ -163,7 +163,7 @@ export function serveRoutes(served: object, options: unknown, routesOf: typeof c
     const routes = routesOf(served, parts, given);
     if (HALTED in served) return { authenticator, ...machineRouting(served as ReplicatedFsm, routes, parts, given) };
     const router = new Router(routes, given.prefix);
-    return { authenticator, router, readAs: readAs(parts, (_user, _request, query) => parts.store.read(query)) };
+    return { authenticator, router, readAs: readAs(parts, (_user, _request, read) => read(parts)) };
   });
 }
 

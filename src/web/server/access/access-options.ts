@@ -16,6 +16,11 @@ export interface AccessRule<S extends Tables, N extends keyof S, U extends User 
   readonly read: PerUser<U, Where<S, N, X> | boolean>;
   /** Fields that are removed from the rows and cannot be used in queries. Primary key fields cannot be hidden. */
   readonly hide?: PerUser<U, readonly FieldOf<RowOf<S[N]>>[]>;
+  /**
+   * Whether a user may read old versions and deleted rows: with `at`, in histories and in `changes`. If it is set, a
+   * deleted row must meet `read` both just before its deletion and now. Default: the option `defaultPast`.
+   */
+  readonly past?: PerUser<U, boolean>;
 }
 
 /** The read rules, by table name. A table without a rule is hidden. */
@@ -35,6 +40,11 @@ export type EventRules<S extends Tables, E extends EventSchemas, U extends User 
 export interface AccessOptions<S extends Tables, E extends EventSchemas, U extends User = User, X = unknown> {
   /** Which rows and fields a user may read, by table. A table without a rule is hidden. Default: all hidden. */
   readonly access?: AccessRules<S, U, NoInfer<X>>;
+  /**
+   * Whether users may read the old versions and deleted rows of a table whose rule has no `past`. Live queries and undo
+   * work either way. Default: true.
+   */
+  readonly defaultPast?: boolean;
   /**
    * If true, the fields that `hide` names are removed from rows in a command's result and in its rejection's data.
    * False states that users may see them there. An object counts as a row if a table stores its value under its key. It

@@ -10,8 +10,8 @@ import { platform, type Steps } from '../../../core/facade.js';
 import { BatchReader } from '../reads/batch-reader.js';
 import type { ReadParts } from '../reads/read-parts.js';
 import { RowVersions } from '../reads/row-versions.js';
-import type { RequestContext } from '../request-context.js';
 import type { Charge } from '../resources/memory-account.js';
+import type { Requester } from '../resources/state-reader.js';
 import { erasureIn, type Erasure } from './past-erasures.js';
 import { TableNeeds, TableTimeline } from './table-timeline.js';
 
@@ -38,7 +38,7 @@ interface Scanned {
 
 export class LaterChanges {
   readonly #parts: ReadParts;
-  readonly #context: RequestContext;
+  readonly #request: Requester;
   readonly #charge: Charge;
   readonly #needs = new Map<string, TableNeeds>();
   /** By the id of a table and a key. */
@@ -53,10 +53,10 @@ export class LaterChanges {
   #stamp: HistoryStamp | undefined;
   #needCounts = '';
 
-  constructor(parts: ReadParts, context: RequestContext) {
+  constructor(parts: ReadParts, request: Requester) {
     this.#parts = parts;
-    this.#context = context;
-    this.#charge = context.charge();
+    this.#request = request;
+    this.#charge = request.charge();
   }
 
   /** What the access rules need to know about a table. Call `update` after adding to it. */
@@ -136,7 +136,7 @@ export class LaterChanges {
     const { policy, scheduler } = this.#parts;
     const start = platform.elapsed();
     const key = policy.allTables.get(table)!.bare ? parts[0] : parts;
-    using versions = new RowVersions(this.#parts, this.#context, { table, key, ...range });
+    using versions = new RowVersions(this.#parts, this.#request, { table, key, ...range });
     for (let changes; (changes = yield* versions.older()) !== undefined;) {
       for (const change of changes) {
         if (scheduler.isDue()) yield;
@@ -147,7 +147,7 @@ export class LaterChanges {
   }
 
   *#readBatches({ tables, erasures }: Scanned, from: number, to: number): Steps<void> {
-    using batches = new BatchReader(this.#parts, this.#context);
+    using batches = new BatchReader(this.#parts, this.#request);
     for (let next = from; next <= to;) {
       for (const batch of yield* batches.group(next, to)) {
         next = batch.offset + 1;

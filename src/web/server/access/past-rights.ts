@@ -3,13 +3,14 @@
 // rows count.
 //
 // Invariants:
+// - Routes get old versions only through this class, which refuses a table whose past the user may not read.
 // - Neither a delete nor an insert that reuses a key can make a hidden version visible.
 // - In the present state, the visible rows are those that meet the rule.
 
 import { equalPlain, type Steps, type Tables, type View } from '../../../core/facade.js';
 import { ALWAYS, compileTest, retried, Run, type Condition, type RunMeter } from '../../../query/facade.js';
 import type { ReadParts } from '../reads/read-parts.js';
-import type { RequestContext } from '../request-context.js';
+import type { Requester } from '../resources/state-reader.js';
 import { LaterChanges } from './later-changes.js';
 import { ownParts, PastRuleCompiler, type PastTest } from './past-rule.js';
 import type { Row } from './policy.js';
@@ -37,9 +38,9 @@ export class PastRights {
   readonly #tests = new SuspendingTests();
   #run: Run | undefined;
 
-  constructor(parts: ReadParts, context: RequestContext, rights: Rights) {
+  constructor(parts: ReadParts, request: Requester, rights: Rights) {
     this.#rights = rights;
-    this.#later = new LaterChanges(parts, context);
+    this.#later = new LaterChanges(parts, request);
     this.#compiler = new PastRuleCompiler(parts, this.#later);
   }
 
@@ -113,6 +114,7 @@ export class PastRights {
   #rule(table: string): Rule {
     const known = this.#rules.get(table);
     if (known !== undefined) return known;
+    this.#rights.checkPast([table], 'table');
     const { where } = this.#rights.of(table);
     const allowsAll = where.kind === 'and' && where.of.length === 0;
     const past = allowsAll ? undefined : this.#compiler.compile(table, where);

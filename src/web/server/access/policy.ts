@@ -69,7 +69,7 @@ export class Policy {
    * @throws `DefinitionInvalid`
    */
   constructor(store: ServerParts['store'], options: AnyServeOptions, warn: Warn, like?: Policy) {
-    const { access = {}, events = {}, relations = {} } = options;
+    const { access = {}, events = {}, relations = {}, defaultPast } = options;
     this.#options = options;
     this.#warn = warn;
     if (like !== undefined) {
@@ -84,6 +84,8 @@ export class Policy {
       for (const name of like.tables.keys()) this.tables.set(name, this.allTables.get(name)!);
       return;
     }
+    if (!['boolean', 'undefined'].includes(typeof defaultPast))
+      throw invalidOption('defaultPast', 'must be true or false');
     this.#eventRules = new Map(Object.entries(events));
     for (const [type, rule] of this.#eventRules)
       if (!['function', 'boolean'].includes(typeof rule))
@@ -134,6 +136,16 @@ export class Policy {
   grant(table: string, user: User): Grant {
     const { read, hide = [] } = this.#options.access![table]!;
     return blaming(`access.${table}`, () => this.#compile(table, valueFor(read, user), valueFor(hide, user)));
+  }
+
+  /** Whether a user may read the old versions and deleted rows of a table. @throws as `grant` */
+  grantsPast(table: string, user: User): boolean {
+    const { past = this.#options.defaultPast ?? true } = this.#options.access![table]!;
+    return blaming(`access.${table}.past`, () => {
+      const isGranted = valueFor(past, user);
+      if (typeof isGranted !== 'boolean') throw new Error('the function must return true or false');
+      return isGranted;
+    });
   }
 
   /** The fields that are hidden from a user, in all tables. @throws as `grant` */
@@ -211,9 +223,11 @@ export class Policy {
 }
 
 function checkRule(path: string, rule: unknown): void {
-  const names = Object.keys(rule ?? {});
-  if ((rule as Row | undefined)?.['read'] === undefined || names.some((name) => name !== 'read' && name !== 'hide'))
-    throw invalidOption(path, 'must be { read } or { read, hide }');
+  const { read, hide: _hide, past, ...others } = (rule ?? {}) as Row;
+  if (read === undefined || Object.keys(others).length > 0)
+    throw invalidOption(path, 'must be { read }, with optional hide and past');
+  if (!['function', 'boolean', 'undefined'].includes(typeof past))
+    throw invalidOption(`${path}.past`, 'must be true, false or a function');
 }
 
 export function tableOf(view: View<Tables>, name: string): TableDefinition {
@@ -233,12 +247,15 @@ function valueFor(option: unknown, user: User): unknown {
   return isFunction(option) ? option(user) : option;
 }
 
-/** Runs `work`, and rethrows any error as `DefinitionInvalid`, so that the operator sees it and the client does not. */
+/**
+ * Runs `work`, and rethrows an error as `DefinitionInvalid`, so that the operator sees it and the client does not.
+ * A stale projection is not the fault of the rule that reads it.
+ */
 function blaming<A>(path: string, work: () => A): A {
   try {
     return work();
   } catch (cause) {
-    if (cause instanceof MemoirError && cause.code === 'DefinitionInvalid') throw cause;
+    if (cause instanceof MemoirError && ['DefinitionInvalid', 'ProjectionStale'].includes(cause.code)) throw cause;
     const problem = cause instanceof Error ? cause.message : String(cause);
     throw Object.assign(invalidOption(path, `has failed: ${problem}`), { cause });
   }

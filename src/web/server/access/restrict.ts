@@ -40,6 +40,11 @@ export function linksIn(where: Condition, isNegated = false): { readonly link: L
   return 'of' in where ? where.of.flatMap((inner) => linksIn(inner, isNegated)) : [];
 }
 
+/** The tables that a condition reads through relations, at any depth. */
+export function tablesIn(where: Condition): string[] {
+  return linksIn(where).flatMap(({ link }) => [link.table, ...tablesIn(link.where)]);
+}
+
 /** The number of reads of a table in a selection: its own, and one for each relation that it follows. */
 export function countReads(selection: Selection): number {
   let reads = 0;

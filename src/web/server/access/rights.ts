@@ -1,9 +1,13 @@
+import { MemoirError, type Tables, type View } from '../../../core/facade.js';
 import type { User } from '../../../features/sessions/caller.js';
+import { ProblemError } from '../http/problems.js';
 import type { Grant, Policy, Row } from './policy.js';
+import { tablesIn } from './restrict.js';
 
 /** What the user of one request may read. The rule of a table is called once, when the table is first needed. */
 export class Rights {
   readonly #grants = new Map<string, Grant>();
+  readonly #pastGrants = new Map<string, boolean>();
 
   constructor(
     readonly policy: Policy,
@@ -15,6 +19,34 @@ export class Rights {
     let grant = this.#grants.get(table);
     if (grant === undefined) this.#grants.set(table, (grant = this.policy.grant(table, this.user)));
     return grant;
+  }
+
+  /** True if the user may read the old versions and deleted rows of a table. */
+  hasPast(table: string): boolean {
+    if (!this.#pastGrants.has(table)) this.#pastGrants.set(table, this.policy.grantsPast(table, this.user));
+    return this.#pastGrants.get(table)!;
+  }
+
+  /** @param path the field of the request that asks for the past @throws `ProblemError` unless `hasPast` for all */
+  checkPast(tables: readonly string[], path: string): void {
+    const denied = tables.find((table) => !this.hasPast(table));
+    if (denied === undefined) return;
+    const detail =
+      `the user may not read the past of ${denied}: read its current rows with query, or follow them with sync. ` +
+      `To grant the past, set access.${denied}.past`;
+    throw new ProblemError(403, { code: 'OptionInvalid', reason: 'PastDenied', detail, path });
+  }
+
+  /** @throws `ProblemError` if the rule of one of the tables reads a projection that is stale in the current state */
+  checkProjections(tables: Iterable<string>, present: View<Tables>): void {
+    const related = [...tables].flatMap((table) => tablesIn(this.of(table).where));
+    try {
+      for (const table of related) void present[table]!.size;
+    } catch (error) {
+      if (!(error instanceof MemoirError && error.code === 'ProjectionStale')) throw error;
+      const detail = 'an access rule reads a projection that is not up to date: send the request again';
+      throw new ProblemError(503, { code: error.code, detail, retryAfter: 1 }).causedBy(error);
+    }
   }
 
   /** The values of a row's primary key. */

@@ -29,7 +29,8 @@ export interface ResultPart {
 export class UserQuery {
   /** The client's query, in the server's names. It must run only through `guarded`. */
   readonly selection: Selection;
-  readonly #tables: readonly string[];
+  /** The tables that the query reads, without those that only its rules read. */
+  readonly tables: readonly string[];
   /** Equal for queries that have the same result in every state: it covers the rules of all their tables. */
   readonly key: string;
   /** The number of characters of the query without its rules. */
@@ -56,14 +57,14 @@ export class UserQuery {
     this.#asked = asked;
     this.length = query.key.length;
     this.selection = this.#translation?.selection ?? asked;
-    this.#tables = [...checkFields(this.selection, (table) => rights.of(table).hidden)].sort();
-    const rules = this.#tables.map((table) => rights.of(table).key);
+    this.tables = [...checkFields(this.selection, (table) => rights.of(table).hidden)].sort();
+    const rules = this.tables.map((table) => rights.of(table).key);
     this.key = `[${[query.key, ...rules, ...Array.from(this.#translated.values(), ({ key }) => key)].join()}]`;
   }
 
   /** The hidden fields of each table that the query reads, in the client's names. */
   get hidden(): readonly (readonly [table: string, fields: readonly string[]])[] {
-    return this.#tables.map((table) => {
+    return this.tables.map((table) => {
       const translation = this.translationOf(table);
       return translation ? [translation.name, translation.hidden(this.rights)] : [table, this.rights.of(table).hidden];
     });
@@ -81,7 +82,7 @@ export class UserQuery {
 
   /** True for the path of a condition in one of its rules, as opposed to one that the client has named. */
   isOfRule(path: readonly string[]): boolean {
-    return this.#tables.some((table) => hasPath(this.rights.of(table).where, path));
+    return this.tables.some((table) => hasPath(this.rights.of(table).where, path));
   }
 
   /** A selection that reads only visible rows, and counts them. Its rows still have their hidden fields. */

@@ -50,9 +50,9 @@ export function machineRouting(
   const guarded = routes.map((route): Route => ({ ...route, handle: (context) => gate.pass(route, context) }));
   return {
     router: new Router(guarded, prefix),
-    readAs: readAs(parts, (_user, _request, query) => {
+    readAs: readAs(parts, (_user, _request, read) => {
       gate.check();
-      return parts.store.read(query);
+      return read(parts);
     }),
     checkOpenRequests: () => gate.checkOpenRequests(),
   };

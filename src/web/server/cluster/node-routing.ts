@@ -62,10 +62,10 @@ export function nodeRouting(node: NodeInternals, parts: ReadParts, options: AnyN
     authenticator: new Authenticator(options, parts),
     router: { match: (target) => current().router.match(target), notFound: () => current().router.notFound() },
     whenReady,
-    async readAs(given, query) {
+    async readAs(given, query, request) {
       const user = copyOfUser(given);
       await whenReady();
-      return current().readAs(user, query);
+      return current().readAs(user, query, request);
     },
   };
 }

@@ -11,8 +11,8 @@
 import type { HistoryStamp } from '../../../core/facade.js';
 import { platform, settled, sizeOf, type AnyBatch, type Steps } from '../../../core/facade.js';
 import { closedError } from '../http/problems.js';
-import type { RequestContext } from '../request-context.js';
 import type { Charge } from '../resources/memory-account.js';
+import type { Requester } from '../resources/state-reader.js';
 import type { ServerParts } from '../route.js';
 
 /** A group ends when it has this many batches, changes and events, or has taken this long to read. */
@@ -35,10 +35,10 @@ export class BatchReader {
   /** The history stamp from before the follower's last read. */
   #stamp: HistoryStamp | undefined;
 
-  constructor(parts: ServerParts, context: RequestContext, lineage = parts.store.lineage) {
+  constructor(parts: ServerParts, request: Requester, lineage = parts.store.lineage) {
     this.#parts = parts;
     this.#lineage = lineage;
-    this.#charge = context.charge();
+    this.#charge = request.charge();
   }
 
   /** The batches from an offset on: at least one, and none after `last`. They are charged until the next call. */

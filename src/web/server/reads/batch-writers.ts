@@ -18,6 +18,8 @@ import { visibleMeta } from './visible-meta.js';
 export interface Selected {
   /** The names of tables, or of event types. */
   readonly names: ReadonlySet<string>;
+  /** False if the request names none, and so asks for all that the user may read. */
+  readonly isFiltered: boolean;
   readonly lineage: string;
   readonly format: StreamFormat;
   readonly metaNames: readonly string[];
@@ -59,12 +61,17 @@ export class ChangeWriter implements BatchWriter {
   /** The rows of the erasures that the stream has noted and not yet passed, by offset. */
   readonly #erased = new Map<number, { readonly rows: readonly ErasedRow[]; readonly charge: Charge }>();
 
+  /** @throws `ProblemError` if the request names a table whose past is denied, or a rule reads a stale projection */
   constructor(parts: ReadParts, context: RequestContext, selected: Selected) {
+    const rights = new Rights(parts.policy, context.user);
+    if (selected.isFiltered) rights.checkPast([...selected.names], 'table');
+    const names = new Set([...selected.names].filter((table) => rights.hasPast(table)));
+    parts.store.read((present) => rights.checkProjections(names, present));
     this.#parts = parts;
     this.#context = context;
-    this.#selected = selected;
-    this.#rights = new Rights(parts.policy, context.user);
-    this.#past = new PastRights(parts, context, this.#rights);
+    this.#selected = { ...selected, names };
+    this.#rights = rights;
+    this.#past = new PastRights(parts, context, rights);
   }
 
   beginGroup(present: View<Tables>, meter: RunMeter): void {

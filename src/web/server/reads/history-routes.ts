@@ -52,9 +52,10 @@ async function answerGet(parts: ReadParts, context: RequestContext): Promise<Rep
   }
   const [from, to] = ['from', 'to'].map((bound) => readPosition(query.get(bound), bound));
   const key = readKey(parseKey(query.get('key')), table);
+  const history = new VisibleHistory(parts, context, { table: name, key, from, to });
   if (from !== undefined) await reach(parts, context, stateBefore(from), 'from');
   if (to !== undefined) await reach(parts, context, to, 'to');
-  return await new VisibleHistory(parts, context, { table: name, key, from, to }).reply();
+  return await history.reply();
 }
 
 async function answerPost(parts: ReadParts, context: RequestContext): Promise<Reply> {

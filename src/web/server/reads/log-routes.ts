@@ -85,6 +85,7 @@ function logRoute(parts: ReadParts, contents: Contents): Route {
       const format = context.incoming.header('accept')?.toLowerCase().includes(SSE.type) === true ? SSE : NDJSON;
       const writer = createWriter(context, {
         names: new Set(asked.length > 0 ? asked : names),
+        isFiltered: asked.length > 0,
         lineage: start.lineage,
         format,
         metaNames: parts.policy.metaNames(context.user),
@@ -120,7 +121,7 @@ function operationOf({ name, operationId, filter, describeMembers }: Contents, s
     summary: `The ${name} from a position on, without gaps.`,
     parameters: [
       positionParameter('from', 'The first batch; by default the next new one.'),
-      { name: filter, in: 'query', description: 'By default all.', schema: listOf(TEXT) },
+      { name: filter, in: 'query', description: 'By default all that the user may follow.', schema: listOf(TEXT) },
       { name: 'Last-Event-ID', in: 'header', description: 'The last batch received. Replaces from.', schema: TEXT },
     ],
     responses: { 200: { description: 'A message on each line, or as the data of each event.', content } },

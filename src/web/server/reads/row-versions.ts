@@ -9,8 +9,8 @@ import {
 } from '../../../core/facade.js';
 import { idOfAll } from '../../../query/facade.js';
 import type { Row } from '../access/policy.js';
-import type { RequestContext } from '../request-context.js';
 import type { Charge } from '../resources/memory-account.js';
+import type { Requester } from '../resources/state-reader.js';
 import type { ServerParts } from '../route.js';
 import { BatchReader, CHANGE_BYTES } from './batch-reader.js';
 
@@ -54,7 +54,7 @@ const SAMPLE_DISTANCE = 1021;
  */
 export class RowVersions {
   readonly #parts: ServerParts;
-  readonly #context: RequestContext;
+  readonly #request: Requester;
   readonly #range: RowRange;
   readonly #charge: Charge;
   /** The last batch of the next window. */
@@ -67,11 +67,11 @@ export class RowVersions {
   #isCut = false;
   #isBusy: boolean | undefined;
 
-  constructor(parts: ServerParts, context: RequestContext, range: RowRange) {
+  constructor(parts: ServerParts, request: Requester, range: RowRange) {
     this.#parts = parts;
-    this.#context = context;
+    this.#request = request;
     this.#range = range;
-    this.#charge = context.charge();
+    this.#charge = request.charge();
     this.#last = range.to;
     const { states } = parts.reader;
     const changeBytes = 2 * sizeOf(states.viewAt(states.head)?.[range.table]?.get(range.key));
@@ -163,7 +163,7 @@ export class RowVersions {
     const { reader, scheduler } = this.#parts;
     const id = idOfKey(this.#range.key);
     const isInMemory = reader.states.viewAt(first - 1) !== undefined;
-    using batches = new BatchReader(this.#parts, this.#context);
+    using batches = new BatchReader(this.#parts, this.#request);
     for (let next = first; next <= this.#last;) {
       for (const { offset, at, meta, changes } of yield* batches.group(next, this.#last)) {
         next = offset + 1;

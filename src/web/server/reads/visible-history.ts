@@ -50,6 +50,7 @@ export class VisibleHistory {
     this.#context = context;
     this.#request = request;
     this.#rights = new Rights(parts.policy, context.user);
+    this.#rights.checkPast([request.table], 'table');
     this.#metaNames = parts.policy.metaNames(context.user);
     this.#charge = context.charge();
   }
@@ -60,7 +61,8 @@ export class VisibleHistory {
   }
 
   *#answer(present: View<Tables>): Steps<Output> {
-    const { limit = Infinity, members } = this.#request;
+    const { table, limit = Infinity, members } = this.#request;
+    this.#rights.checkProjections([table], present);
     this.#charge.resize(0);
     using charge = this.#context.charge();
     using past = new PastRights(this.#parts, this.#context, this.#rights);

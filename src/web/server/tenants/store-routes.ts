@@ -15,6 +15,7 @@ interface StoreState {
   readonly parts: ServerParts;
   readonly closing: AbortController;
   commands?: Route['handle'];
+  readParts?: ReadParts;
   reads?: readonly Route[];
 }
 
@@ -51,11 +52,19 @@ export class StoreRoutes {
     });
   }
 
-  routeOf(template: Route, { name, store }: Hold): Pick<Route, 'handle'> {
-    const state = this.#states.get(store) ?? this.#add(store);
+  routeOf(template: Route, hold: Hold): Pick<Route, 'handle'> {
+    const state = this.#states.get(hold.store) ?? this.#add(hold.store);
     if (template === this.#commands) return { handle: (state.commands ??= this.#commands.handlerFor(state.parts)) };
-    state.reads ??= this.#readRoutes(name, state.parts);
+    state.reads ??= readRoutes(this.readPartsOf(hold), this.#tokens.forStore(hold.name));
     return state.reads.find(({ path }) => path === template.path)!;
+  }
+
+  readPartsOf({ store }: Hold): ReadParts {
+    const state = this.#states.get(store) ?? this.#add(store);
+    if (state.readParts !== undefined) return state.readParts;
+    const policy = new Policy(store, this.#options, state.parts.warn, this.#blank.policy);
+    const definitions = servedDefinitions(policy, this.#blank.definitions);
+    return (state.readParts = { ...state.parts, policy, definitions, canLag: false });
   }
 
   #add(store: HostedStore): StoreState {
@@ -63,11 +72,5 @@ export class StoreRoutes {
     const state = { closing, parts: { ...this.#blank, store, reader: new StateReader(store), closed: closing.signal } };
     this.#states.set(store, state);
     return state;
-  }
-
-  #readRoutes(name: string, parts: ServerParts): readonly Route[] {
-    const policy = new Policy(parts.store, this.#options, parts.warn, this.#blank.policy);
-    const definitions = servedDefinitions(policy, this.#blank.definitions);
-    return readRoutes({ ...parts, policy, definitions, canLag: false }, this.#tokens.forStore(name));
   }
 }

@@ -40,7 +40,7 @@ export function storesRouting(hosting: Hosting, parts: ReadParts, options: AnySt
   local.follow(hosting);
   return {
     authenticator,
-    readAs: readAs(parts, storeReader(hosting, authenticator)),
+    readAs: readAs(parts, storeReader(hosting, authenticator, local)),
     headersFor: answerHeaders,
     router: { match: (target) => router.match(prefix.generalize(target)), notFound: () => router.notFound() },
   };
