@@ -29,8 +29,17 @@ export interface EntryInfo {
   readonly trace?: TraceContext;
 }
 
-/** The third argument of a handler defined with `forUser`. Outside a state machine, `index` and `term` are 0. */
+/** The entry and the caller of a command. Outside a state machine, `index` and `term` are 0. */
 export interface CallInfo<U extends User = User> extends EntryInfo, Caller<U> {}
+
+/** The third argument of a handler defined with `forUser`. */
+export interface HandlerInfo<U extends User = User> extends CallInfo<U> {
+  /**
+   * Returns the UUID for a name, such as `'card'`. It is derived only from the user, `id` and the name, so the client
+   * and the server get the same one even if the handler takes different branches. Give each new row its own name.
+   */
+  readonly idFor: (name: string) => string;
+}
 
 /** The function that executes a command: it reads and writes through `tx`, and returns the answer. */
 export type Handler<S extends Tables, I, A, E extends EventSchemas = NoEvents, Info = EntryInfo> = (

@@ -20,6 +20,7 @@ import type {
   CommandUndoOptions,
   EntryInfo,
   Handler,
+  HandlerInfo,
   SchemaCommand,
 } from './command-types.js';
 
@@ -54,11 +55,11 @@ type UserOf<Info> = Info extends CallInfo<infer U> ? U : User;
 export interface DefineCommands<S extends Tables, E extends EventSchemas = NoEvents> extends DefineCommand<S, E> {
   /**
    * Returns a function that defines commands which users call through `memoir/server`. The third argument of their
-   * handlers also has `user`, `id` and `newId`. An entry without a user is rejected with the code `UserMissing`.
+   * handlers also has `user`, `id`, `idFor` and `newId`. An entry without a user is rejected with `UserMissing`.
    *
    * @typeParam U what `authenticate` returns as the user
    */
-  forUser<U extends User = User>(): DefineCommand<S, E, CallInfo<U>>;
+  forUser<U extends User = User>(): DefineCommand<S, E, HandlerInfo<U>>;
 }
 
 /**

@@ -9,6 +9,7 @@ export type {
   CommandUndoOptions,
   EntryInfo,
   Handler,
+  HandlerInfo,
   InputOf,
   UndoneCommand,
   Upcast,

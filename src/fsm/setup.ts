@@ -35,7 +35,7 @@ type Settings = t.TypeOf<typeof Settings>;
 type Portion = t.TypeOf<typeof Portion>;
 
 export const SETTINGS = 'memoir.settings';
-const OLDER_EVENTS = 'memoir.older-events';
+export const OLDER_EVENTS = 'memoir.older-events';
 export const FIRE_TIMER = 'memoir.fire-timer';
 
 export const SETUP_COMMANDS: readonly string[] = [SETTINGS, OLDER_EVENTS, FIRE_TIMER];

@@ -1,5 +1,6 @@
 import { toHex } from '../../codecs/bytes/hex.js';
 import { sha256 } from '../../codecs/bytes/sha256.js';
+import { MemoirError } from '../../platform/errors.js';
 
 /** The logged-in user: plain data with an `id` and any other fields. Commands and access rules get the whole object. */
 export interface User {
@@ -13,7 +14,7 @@ export interface Caller<U extends User = User> {
   readonly id: string;
   /**
    * Returns a new UUID on each call. The UUIDs are derived from the user and `id`, so the client and the server
-   * generate the same ones.
+   * generate the same ones, as long as the handler makes the same calls in both places.
    */
   readonly newId: () => string;
 }
@@ -29,7 +30,14 @@ export function sequenceId(client: string, sequence: number): string {
 /** The third argument of a handler, for one run. Outside a state machine, `index` and `term` are 0. */
 export function callInfo<U extends User>(user: U, id: string, at: number, index = 0, term = 0) {
   let count = 0;
-  return { index, term, at, user, id, newId: (): string => uuidOf(JSON.stringify([String(user.id), id, count++])) };
+  // In JSON, no name equals a count, and no part of the list can run into the next.
+  const derive = (key: string | number): string => uuidOf(JSON.stringify([String(user.id), id, key]));
+  const newId = (): string => derive(count++);
+  const idFor = (name: string): string => {
+    if (typeof name === 'string') return derive(name);
+    throw new MemoirError('OptionInvalid', `the name for idFor must be a string, got ${typeof name}`);
+  };
+  return { index, term, at, user, id, newId, idFor };
 }
 
 /**

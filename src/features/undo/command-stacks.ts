@@ -5,10 +5,11 @@
 // 3. A step leaves its stack through the batch that undoes it (`meta.undoes`), or through the batch that records that
 //    its undo was rejected (`meta.skips`).
 // 4. A step is chosen before its transaction, because the log may have to be read in slices. The transaction checks
-//    that the step is still the newest one, and is aborted otherwise.
+//    that the steps down to the chosen one are still the same, and is aborted otherwise.
 
+import { equalPlain } from '../../codecs/values/equality.js';
 import type { BatchToUndo } from '../../log/archive.js';
-import type { AnyBatch, Meta } from '../../log/batch.js';
+import type { AnyBatch, AnyChange, Meta } from '../../log/batch.js';
 import { handOutChanges, handOutEvent } from '../../log/hand-out.js';
 import { MemoirError } from '../../platform/errors.js';
 import type { Pacer } from '../../platform/scheduling/pacer.js';
@@ -17,6 +18,7 @@ import type { Steps } from '../../platform/async/steps.js';
 import type { StoreParts } from '../../core/store-parts.js';
 import { lastErasure } from '../../txn/metadata/erases.js';
 import { PublicTransaction } from '../../txn/transaction.js';
+import { sequenceId } from '../sessions/caller.js';
 import { SlicedRead } from '../past-states/sliced-read.js';
 import { COMMAND_IDS, roleOf, SESSIONS } from '../../codecs/schema/table-roles.js';
 import { ActorStacks, type Move, type Stacks } from './actor-stacks.js';
@@ -24,6 +26,9 @@ import { changesToRevert, readBatch, revertBatch, type UndoParts } from './undo-
 
 /** The stacks cover this many of the newest batches. That bounds their memory, and the time to build them. */
 const BATCHES_MAX = 100_000;
+
+/** How many of the newest steps are searched for a named command. All of them are read if it was rejected. */
+const SEARCHED_MAX = 100;
 
 /** What a step has done. */
 type Undone = Pick<AnyBatch, 'changes' | 'events'>;
@@ -49,7 +54,7 @@ export interface UndoStep {
 
 /** The top of a stack, as it was read before a transaction. */
 export interface StackTop {
-  /** Undefined if the stack was empty. */
+  /** Undefined if the stack was empty, or lacked the named command. */
   readonly step: UndoStep | undefined;
   /** Call first in the transaction. @throws `Aborted` if the top has changed */
   confirm(): void;
@@ -65,8 +70,12 @@ export interface CommandNames {
 
 /** What a store gives a server to undo commands. */
 export interface CommandStacks {
-  /** Reads the log as far as necessary, in time slices, and returns the newest step on a stack of a user. */
-  top(actor: string, stack: keyof Stacks): Promise<StackTop>;
+  /**
+   * Reads the log as far as necessary, in time slices, and returns the newest step on a stack of a user.
+   *
+   * @param id if given, only the step of the command with this id counts
+   */
+  top(actor: string, stack: keyof Stacks, id?: string): Promise<StackTop>;
 }
 
 export class LoggedCommandStacks implements CommandStacks {
@@ -86,26 +95,27 @@ export class LoggedCommandStacks implements CommandStacks {
     });
   }
 
-  top(actor: string, stack: keyof Stacks): Promise<StackTop> {
+  top(actor: string, stack: keyof Stacks, id?: string): Promise<StackTop> {
     const read = new SlicedRead(this.#parts, undefined);
-    return this.#reads.run(() => read.run((pacer) => this.#readTop(actor, stack, pacer)));
+    return this.#reads.run(() => read.run((pacer) => this.#readTop(actor, stack, id, pacer)));
   }
 
-  *#readTop(actor: string, stack: keyof Stacks, pacer: Pacer): Steps<StackTop> {
+  *#readTop(actor: string, stack: keyof Stacks, id: string | undefined, pacer: Pacer): Steps<StackTop> {
     const { retained, committer } = this.#parts;
     yield* this.#stacks.catchUp(pacer);
     const readAt = retained.head;
     const stamp = retained.stamp();
     const erasure = lastErasure({ metadata: this.#parts.pending });
-    const offset = this.#stacks.of(actor)[stack].at(-1);
-    const read = offset === undefined ? undefined : yield* this.#read(offset, pacer);
+    const newest = (): number[] => this.#stacks.of(actor)[stack].slice(id === undefined ? -1 : -SEARCHED_MAX);
+    const offsets = newest();
     // A pending batch can be reverted, and another one of the same user can get its offset.
-    const isReplaced = (batch: AnyBatch): boolean =>
-      batch.offset > readAt && committer.find(batch.offset)?.id !== batch.id;
+    const pending = offsets.filter((offset) => offset > readAt).map((offset) => committer.find(offset)!);
+    const isReplaced = (batch: AnyBatch): boolean => committer.find(batch.offset)?.id !== batch.id;
+    const read = yield* this.#find(offsets, id, pacer);
     const hasChanged = (): boolean => {
       const isErased = lastErasure({ metadata: this.#parts.pending }) > erasure;
       if (!stamp.isValid || isErased || this.#stacks.isFarBehind()) return true;
-      return this.#stacks.of(actor)[stack].at(-1) !== offset || (read !== undefined && isReplaced(read.batch));
+      return !equalPlain(newest(), offsets) || pending.some(isReplaced);
     };
     return {
       step: read && this.#stepOf(read),
@@ -115,9 +125,18 @@ export class LoggedCommandStacks implements CommandStacks {
     };
   }
 
+  /** Reads the newest of these batches, or the one of the command with an id. */
+  *#find(offsets: readonly number[], id: string | undefined, pacer: Pacer): Steps<BatchToUndo | undefined> {
+    for (const offset of offsets.toReversed()) {
+      const read = yield* this.#read(offset, pacer);
+      if (id === undefined || id === commandIdOf(read.batch)) return read;
+    }
+    return undefined;
+  }
+
   *#read(offset: number, pacer: Pacer): Steps<BatchToUndo> {
     const { retained } = this.#parts;
-    if (offset >= retained.floor) return readBatch(this.#parts, offset);
+    if (offset >= retained.memory.floor) return readBatch(this.#parts, offset);
     return yield* retained.archive!.batchToUndo(offset, pacer);
   }
 
@@ -141,7 +160,7 @@ export class LoggedCommandStacks implements CommandStacks {
 
   #moveOf(batch: AnyBatch): Move {
     const { meta } = batch;
-    const user = userOf(batch);
+    const user = callOf(batch)?.['user'] as string | undefined;
     // A batch without a command can also remove a step, if the application calls `store.undo` itself.
     if (user === undefined) return { removes: meta['undoes'] };
     const command = commandOf(meta);
@@ -160,10 +179,15 @@ function commandOf(meta: Meta): unknown {
   return meta['originalCommand'] ?? meta['command'];
 }
 
-/** The user whose command a batch records. Undefined for any other batch, whatever its `meta` says. */
-function userOf({ changes }: AnyBatch): string | undefined {
+/** The row in which a batch records a user's command. Undefined for any other batch, whatever its `meta` says. */
+function callOf({ changes }: AnyBatch): AnyChange['after'] {
   const record = changes.find(
     ({ table, after }) => after !== undefined && (table === SESSIONS || table === COMMAND_IDS),
   );
-  return record?.after!['user'] as string | undefined;
+  return record?.after;
+}
+
+function commandIdOf(batch: AnyBatch): unknown {
+  const row = callOf(batch);
+  return row && (row['id'] ?? sequenceId(row['client'] as string, row['sequence'] as number));
 }

@@ -1,4 +1,5 @@
 import { isEdition, MemoirError, type Tables } from '../../core/facade.js';
+import type { Query } from '../../query/facade.js';
 import type { ConnectOptions } from './client-types.js';
 
 const isFunction = (value: unknown): boolean => typeof value === 'function';
@@ -36,4 +37,10 @@ export function checkConnectOptions(options: ConnectOptions<Tables, unknown>): v
     const [expected, isValid] = OPTIONS[path]!;
     if (!isValid(value)) throw new MemoirError('OptionInvalid', `${path} must be ${expected}`, { path });
   }
+}
+
+/** @throws `OptionInvalid` */
+export function checkQuery(query: Query<unknown, never>): Query {
+  if (typeof query === 'function' && 'page' in query) return query as Query;
+  throw new MemoirError('OptionInvalid', 'a client needs a query of memoir/query, with the values of its parameters');
 }

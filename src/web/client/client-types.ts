@@ -158,7 +158,7 @@ export interface Client<S extends Tables, C> extends Disposable {
   run<N extends keyof C & string>(name: N, input: InputOf<C[N]>): Promise<AnswerOf<Pick<C, N>>>;
   /**
    * Undoes the user's newest command that has the option `canUndo`. It is queued like a command, and takes effect when
-   * the server has run it.
+   * the server has run it. If that command is still queued, the undo takes back no other, even if it is rejected.
    *
    * @returns the name of the command, or null if there is nothing to undo
    * @throws (rejects) a `Rejection` with the code `Conflict`, `UndoNotAllowed` or `UndoUnavailable`; and as `run` does

@@ -11,19 +11,24 @@ import {
 } from '../../core/facade.js';
 import type { Commands } from '../../commands/command-types.js';
 import { queryOn, type Query, type UntypedQueryBuilder } from '../../query/facade.js';
-import { REDO, UNDO } from '../protocol/undo.js';
+import { isUndo, REDO, UNDO } from '../protocol/undo.js';
+import { checkQuery } from './check-options.js';
 import { ClientCommands } from './queue/client-commands.js';
 import { ClientDefinitions } from './network/client-definitions.js';
 import type { ClientStatus, ConnectOptions, ServerQueryOptions, Synced, SyncedHistory } from './client-types.js';
 import { CommandQueue, describe } from './queue/command-queue.js';
+import { Confirmer } from './queue/confirmer.js';
 import { CurrentStore } from './current-store.js';
 import { warnOfDroppedFields } from './queue/dropped-fields.js';
+import { isForeign } from './queue/origin.js';
+import { nameTargets } from './queue/undo-targets.js';
 import { liveHistory } from './network/live-history.js';
 import { LiveValue } from './live-value.js';
 import type { ServerRows } from './local/local-store.js';
 import { isHidden, LeaveGuard, listenToPage } from './browser/page.js';
 import { Receiver } from './network/receiver.js';
 import { ClientReplica } from './local/replica.js';
+import { reportError } from './report-error.js';
 import { Sender } from './queue/sender.js';
 import { ServerReads } from './network/server-reads.js';
 import type { ServerState } from './local/server-state.js';
@@ -48,6 +53,7 @@ export class SyncedClient {
   readonly #storage: ClientStorage | undefined;
   readonly #receiver: Receiver;
   readonly #sender: Sender;
+  readonly #confirmer: Confirmer;
   readonly #reads: ServerReads;
   readonly #statuses: LiveValue<ClientStatus>;
   readonly #stopListening: () => void;
@@ -63,7 +69,7 @@ export class SyncedClient {
     const { url, tables, user, lingerMs = 5000, mode = 'development', updateCopy = 'deep' } = options;
     const freezeRows = options.freezeRows === true || mode === 'development';
     this.#tables = tables;
-    const onError = (this.#onError = (error: unknown): void => void detached(() => report(error, options.onError)));
+    const onError = (this.#onError = (error: unknown) => void detached(() => reportError(error, options.onError)));
     this.#warn = warnOnce(onError).warn;
     const post = poster(options, onError, (store, path) => this.#current.noteAnswer(store, path === 'sync'));
     const queue = this.#queue;
@@ -95,6 +101,7 @@ export class SyncedClient {
       onChange,
       onError,
     });
+    this.#confirmer = new Confirmer(queue, options);
     this.#sender = this.#createSender(post);
     this.#reads = new ServerReads(definitions);
     // Report the invalid URL now: server-side rendering cannot wait for the first request to fail.
@@ -141,6 +148,7 @@ export class SyncedClient {
       if (this.#closed !== undefined) throw closedError();
       const made = { ...this.#commands.prepare(name, input), at: Date.now(), madeIn: this.#current.origin };
       const command = this.#queue.add(made, { resolve, reject });
+      if (isUndo(name)) this.#nameTargets();
       this.#storage?.add(command);
       detached(() => {
         warnOfDroppedFields(command, this.#commands.outputOf(name, input), this.#replica, this.#warn);
@@ -171,6 +179,7 @@ export class SyncedClient {
     this.#isPaused = true;
     this.#receiver.stop();
     this.#sender.stop();
+    this.#confirmer.stop();
     this.#setConnection(this.#closed === undefined ? 'offline' : 'closed');
   }
 
@@ -179,6 +188,7 @@ export class SyncedClient {
     this.#isPaused = false;
     this.#receiver.restart();
     this.#sender.loop.restart();
+    this.#confirmer.restart();
     this.#setConnection('connecting');
   }
 
@@ -189,6 +199,7 @@ export class SyncedClient {
     this.#closed = Promise.resolve(closing);
     if (closed !== undefined) return this.#closed;
     this.#stopListening();
+    if (!this.#isPaused) this.#confirmer.confirm();
     this.disconnect();
     this.#subscriptions.close();
     this.#current.stopHiding();
@@ -226,6 +237,7 @@ export class SyncedClient {
       storage: this.#storage,
       current: this.#current,
       post,
+      confirmer: this.#confirmer,
       position: () => this.#replica.state?.position,
       onAnswer: (position, isRewound) => this.#onAnswer(position, isRewound),
       onProblem: () => {
@@ -246,6 +258,8 @@ export class SyncedClient {
       restore: (state, rows) => this.#restore(state, rows),
       onCommands: () => {
         if (this.#closed !== undefined) return;
+        // An undo that was made before the storage was read can be behind commands that the tab did not know.
+        if (this.#nameTargets()) void this.#storage!.syncQueue();
         this.#sender.sendForOthers();
         this.#onCommandsChanged();
       },
@@ -260,6 +274,7 @@ export class SyncedClient {
       online: resume,
       pagehide: () => {
         isCached = true;
+        if (!this.#isPaused) this.#confirmer.confirm();
         this.#receiver.stop();
         void this.#storage?.setOpen(false);
       },
@@ -308,6 +323,12 @@ export class SyncedClient {
     if (position !== undefined) this.#reads.see(position, isRewound);
     if (isRewound) this.#receiver.restart(true);
     this.#onCommandsChanged();
+  }
+
+  #nameTargets(): boolean {
+    const { all, client } = this.#queue;
+    const commands = all.filter(({ madeIn }) => !isForeign(madeIn, this.#replica.state));
+    return nameTargets(commands, client, (name) => this.#commands.isUndoable(name));
   }
 
   #onCommandsChanged(): void {
@@ -368,20 +389,6 @@ export class SyncedClient {
       needs: needOf(problem),
     };
   }
-}
-
-/** Calls `onError`, and logs anything that it throws, so that the caller can continue. */
-async function report(error: unknown, onError: (error: unknown) => unknown = console.error): Promise<void> {
-  try {
-    await onError(error);
-  } catch (thrown) {
-    console.error(thrown);
-  }
-}
-
-function checkQuery(query: Query<unknown, never>): Query {
-  if (typeof query === 'function' && 'page' in query) return query as Query;
-  throw new MemoirError('OptionInvalid', 'a client needs a query of memoir/query, with the values of its parameters');
 }
 
 function closedError(): MemoirError {

@@ -2,6 +2,9 @@ import type { RowOf, Tables } from '../../codecs/definitions/table-types.js';
 import type { Position } from '../../log/position.js';
 import type { Refusal } from '../../features/sessions/outcomes.js';
 
+/** A built-in command that does nothing. A client sends it for the `confirmed` of its request. */
+export const CONFIRM = 'memoir.confirm';
+
 /** A command in a request. It has a `sequence` if the request has a `client`, and otherwise an `id`. */
 export interface WireCommand {
   /** An idempotency key that the caller chooses: a retry with the same id gets the stored outcome. */

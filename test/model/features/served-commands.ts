@@ -1,4 +1,7 @@
 // Commands through `serve`, by id and by sequence. A caller that has lost an answer sends the same command again.
+// A queue can also confirm its outcomes, and name a command to undo.
+import { createHash } from 'node:crypto';
+
 import * as t from 'io-ts';
 
 import { commandOn, Rejection, type User } from '../../../src/entries/commands.js';
@@ -54,13 +57,19 @@ export const servedCommands = feature({
     }
 
     const commands = {
-      planned: commandOn({}).forUser()(t.number, (tx, input) => {
-        const plan = plans[input]!;
-        results.set(input, undefined);
-        results.set(input, runPlan(tx as never, plan));
-        if (plan.isRejected) throw new Rejection('Planned', 'as planned', plan.note);
-        return plan.note;
-      }),
+      planned: commandOn({}).forUser()(
+        t.number,
+        (tx, input, { user, id, idFor }) => {
+          const plan = plans[input]!;
+          expectNamedId(idFor('row'), [user.id, id, 'row']);
+          results.set(input, undefined);
+          results.set(input, runPlan(tx as never, plan));
+          if (plan.isRejected) throw new Rejection('Planned', 'as planned', plan.note);
+          return plan.note;
+        },
+        // The batch of a refused undo shows which command the server has chosen. 'undo' checks how rows are restored.
+        { canUndo: () => false },
+      ),
     };
 
     function handlerOf(store: Store): ServedHandler<User, typeof commands> {
@@ -74,9 +83,7 @@ export const servedCommands = feature({
       return handlers.get(store)!;
     }
 
-    async function send(sent: readonly Sent[], toOther: boolean): Promise<void> {
-      const { user, client, confirmed } = sent[0]!.identity;
-      const list = sent.map(({ identity: { id, sequence }, input }) => ({ id, sequence, name: 'planned', input }));
+    async function post({ user, client, confirmed }: Identity, list: readonly object[], toOther: boolean) {
       const body = JSON.stringify({ client, confirmed, commands: list });
       const headers = { 'content-type': 'application/json', user };
       const store = toOther && world.is(['many writers', 'state machine']) ? world.reader : world.writer;
@@ -88,12 +95,60 @@ export const servedCommands = feature({
         new Request('http://model.test/commands', { method: 'POST', headers, body }),
       ).finally(() => Object.assign(platform, { clock }));
       const answer = (await response.json()) as { outcomes?: (CommandOutcome | null)[] };
-      expectTrue('a request of commands fails', answer.outcomes?.length === sent.length, { answer, errors });
+      expectTrue('a request of commands fails', answer.outcomes?.length === list.length, { answer, errors });
       const refused = answer.outcomes.indexOf(null);
       expectMatch('the status of commands', response.status, refused < 0 ? 200 : client && refused > 0 ? 413 : 429);
       await world.catchUp();
-      for (const [i, outcome] of answer.outcomes.entries()) verify(sent[i]!, outcome, refused >= 0 && i > refused);
+      return answer.outcomes;
+    }
+
+    async function send(sent: readonly Sent[], toOther: boolean): Promise<void> {
+      const list = sent.map(({ identity: { id, sequence }, input }) => ({ id, sequence, name: 'planned', input }));
+      const outcomes = await post(sent[0]!.identity, list, toOther);
+      const refused = outcomes.indexOf(null);
+      for (const [i, outcome] of outcomes.entries()) verify(sent[i]!, outcome, refused >= 0 && i > refused);
       tookEffect();
+    }
+
+    /** Sends a built-in command as the next of a queue, and confirms all before it. Undefined if it has no room. */
+    async function sendBuiltIn(user: string, client: string, name: string, input: unknown) {
+      const confirmed = sessionOf(model, user, client).sequence;
+      const identity = { user, client, sequence: confirmed + 1, confirmed };
+      const room = hasRoom(model, identity, Math.max(world.time, model.last.at), limit);
+      const [outcome] = await post(identity, [{ sequence: identity.sequence, name, input }], false);
+      expectMatch('whether a built-in command runs', outcome !== null, room ?? anyOf(true, false));
+      if (outcome === null) return undefined;
+      const { code, note } = shown(outcome!);
+      const expectBatch = (more: object = {}): void => {
+        const meta = { command: name, ...(code === undefined ? { actor: user } : { code, outcome: 'rejected' }) };
+        transactions.adoptUpTo(outcome!.position.offset - 1);
+        transactions.expectCommit(
+          { value: { offset: outcome!.position.offset } },
+          {
+            now: world.time,
+            meta: world.kind === 'state machine' ? undefined : { ...meta, ...more },
+            outcome: { ...identity, code, note },
+            body: () => undefined,
+          },
+        );
+      };
+      return { code, note, expectBatch };
+    }
+
+    /** An undo chooses the command that it names, or none. It chooses none if that was rejected, or has not run. */
+    async function undoNamed(user: string, client: string, back: number): Promise<void> {
+      const sequence = sessionOf(model, user, client).sequence - back;
+      const offset = model.entries.findIndex(
+        ({ outcome: one }) => one?.['user'] === user && one['client'] === client && one['sequence'] === sequence,
+      );
+      const wasAccepted = offset >= 0 && model.entries[offset]!.outcome!['code'] === undefined;
+      const answer = await sendBuiltIn(user, client, 'memoir.undo', { id: `${client}:${sequence}` });
+      if (answer === undefined) return;
+      const { code, note, expectBatch } = answer;
+      const isChosen = wasAccepted && code === 'UndoNotAllowed';
+      if (world.kind === 'state machine') expectMatch('an undo in a state machine', code, 'UndoUnavailable');
+      else if (!isChosen) expectMatch('an undo that chooses no command', { code, note }, { note: null });
+      expectBatch(isChosen ? { skips: offset } : {});
     }
 
     /** `run` shares the ids of requests. */
@@ -204,6 +259,24 @@ export const servedCommands = feature({
             return send(sent, toOther);
           },
         }),
+        'confirm the outcomes of a queue': step({
+          weight: 1,
+          draw: (random) => ({ user: random.pick(USERS), client: random.pick(['c1', 'c1', 'c2']) }),
+          async run({ user, client }) {
+            const answer = await sendBuiltIn(user, client, 'memoir.confirm', null);
+            if (answer === undefined) return;
+            expectMatch('a confirmation', [answer.code, answer.note], [undefined, undefined]);
+            answer.expectBatch();
+            const range = { prefix: [user, client] };
+            const outcomes = world.writer.read((view) => view['memoir.outcomes']!.count(range as never));
+            expectMatch('the outcomes after a confirmation', outcomes, 0);
+          },
+        }),
+        'undo a command of a queue': step({
+          weight: 2,
+          draw: (random) => ({ user: random.pick(USERS), back: random.below(3) }),
+          run: ({ user, back }) => undoNamed(user, 'c1', back),
+        }),
       },
       onClosing() {
         for (const handler of handlers.values()) handler.close();
@@ -212,6 +285,12 @@ export const servedCommands = feature({
     };
   },
 });
+
+/** Compares the first digits of an id with the hash of its parts. A failure rejects the command. */
+function expectNamedId(id: string, parts: readonly unknown[]): void {
+  const hash = createHash('sha256').update(JSON.stringify(parts)).digest('hex');
+  expectMatch('the id for a name', id.slice(0, 8), hash.slice(0, 8));
+}
 
 interface Shown {
   readonly repeated: true | undefined;

@@ -3,6 +3,7 @@ import { recordedCommand } from '../../../features/recorded-commands/recorded-co
 import { storedRecordOf } from '../../../features/recorded-commands/stored-record.js';
 import type { AnyBatch, Meta } from '../../../log/batch.js';
 import { callInfo } from '../../../features/sessions/caller.js';
+import { CONFIRM } from '../../../web/protocol/commands.js';
 import { REDO, UNDO } from '../../../web/protocol/undo.js';
 import { COMMAND_IDS, SESSIONS } from '../../../codecs/schema/table-roles.js';
 import { CannotRerun, type CommandSource, type FoundCommand, type Rerun } from './command-source.js';
@@ -50,7 +51,7 @@ export class RecordSource implements CommandSource {
     if (erasesOf(batch) !== undefined) return undefined;
     const entry = entryOf(batch);
     const name = entry === undefined ? servedCommand(batch) : commandOfEntry(entry, this.#commands);
-    return name === undefined ? undefined : { name, reason: 'unrecorded' };
+    return name === undefined || name === CONFIRM ? undefined : { name, reason: 'unrecorded' };
   }
 }
 

@@ -1,20 +1,16 @@
 import { equalPlain, MemoirError, type Tables } from '../../../core/facade.js';
-import type { Commands } from '../../../commands/command-types.js';
+import type { Commands, CommandUndoOptions } from '../../../commands/command-types.js';
 import { withoutAllow } from '../../../commands/define-command.js';
 import { callInfo, type User } from '../../../features/sessions/caller.js';
 import { inputReader, type ReadInput } from '../../protocol/command-input.js';
 import { digestOfInput } from '../../protocol/definitions.js';
-import { REDO, UNDO } from '../../protocol/undo.js';
+import { isUndo } from '../../protocol/undo.js';
 import { readWire, toWire } from '../../protocol/wire-values.js';
 import { idOfCommand, type QueuedCommand } from './command-queue.js';
 import { withDefaults } from './input-defaults.js';
 import { NeedsServer } from '../local/local-transaction.js';
 
 type Definition = Commands<Tables>[string] & { readonly read: ReadInput; readonly version: number };
-
-export function isUndo(name: string): boolean {
-  return name === UNDO || name === REDO;
-}
 
 /** The definitions of a client's commands. */
 export class ClientCommands {
@@ -40,6 +36,12 @@ export class ClientCommands {
   digestOf(name: string): string | undefined {
     const definition = this.#definitions.get(name);
     return definition && digestOfInput(definition);
+  }
+
+  /** True if a command has `canUndo`. So may one of another release, which this client does not know. */
+  isUndoable(name: string): boolean {
+    const options = this.#definitions.get(name)?.options as CommandUndoOptions<Tables> | undefined;
+    return options === undefined || options.canUndo !== undefined;
   }
 
   /** Checks a call. @throws `OptionInvalid`, `RowInvalid`, `UnknownField` */

@@ -16,6 +16,7 @@ import { rejectionOfRefusal, type Rejection } from '../../../commands/rejection.
 import { sequenceId } from '../../../features/sessions/caller.js';
 import type { CommandOutcome } from '../../protocol/commands.js';
 import type { Refusal } from '../../../features/sessions/outcomes.js';
+import { isUndo } from '../../protocol/undo.js';
 import { readWire } from '../../protocol/wire-values.js';
 import type { WaitingCommand } from '../client-types.js';
 
@@ -35,8 +36,8 @@ export interface QueuedCommand {
   readonly sequence: number;
   readonly name: string;
   readonly version: number;
-  /** The input in wire format. */
-  readonly input: unknown;
+  /** The input in wire format. It changes only when an undo or a redo gets its target. */
+  input: unknown;
   /** When it was made, in ms since 1970. */
   readonly at: number;
   /** The store in which it has to run; undefined until that is known. */
@@ -87,6 +88,8 @@ export class CommandQueue {
   /** The commands that another tab has removed from the storage, each with the time when this tab noticed. */
   readonly #removedAt = new WeakMap<QueuedCommand, number>();
   readonly #ended = new WeakSet<QueuedCommand>();
+  /** The ids of the commands that are known to have had no effect, since the queue was last empty. */
+  readonly #ineffective = new Set<string>();
 
   get all(): readonly QueuedCommand[] {
     return this.#commands;
@@ -118,10 +121,19 @@ export class CommandQueue {
     return this.#ended.has(command);
   }
 
+  /** True if the command with this id was refused, or was an undo or a redo that found nothing. */
+  hadNoEffect(id: string): boolean {
+    return this.#ineffective.has(id);
+  }
+
+  nextSequence(): number {
+    return ++this.#sequence;
+  }
+
   add(made: Omit<QueuedCommand, 'client' | 'sequence'>, waiter: Waiter): QueuedCommand {
     if (this.#commands.length >= COMMANDS_MAX)
       throw new MemoirError('PendingFull', `${COMMANDS_MAX} commands are waiting for the server: await some first`);
-    const command = { ...made, client: this.client, sequence: ++this.#sequence };
+    const command = { ...made, client: this.client, sequence: this.nextSequence() };
     this.#commands.push(command);
     this.#waiters.set(command, waiter);
     return command;
@@ -151,6 +163,8 @@ export class CommandQueue {
       const isConfirmed = outcome.status === 'rejected' && outcome.repeated && outcome.reason === 'CommandExpired';
       if (outcome.status === 'accepted' || (isConfirmed && !this.isOwn(command))) {
         command.acceptedAt ??= outcome.position;
+        if (isUndo(command.name) && 'value' in outcome && outcome.value === null)
+          this.#ineffective.add(idOfCommand(command));
         if (this.#waiters.has(command) && 'value' in outcome) this.#waiters.get(command)!.value = outcome.value;
       } else {
         const isInputInvalid = outcome.path?.startsWith('input') === true;
@@ -201,6 +215,9 @@ export class CommandQueue {
   }
 
   #dropEnded(): void {
+    for (const command of this.#commands)
+      if (command.refusal !== undefined) this.#ineffective.add(idOfCommand(command));
     this.#commands = this.#commands.filter((command) => !this.#ended.has(command));
+    if (this.#commands.length === 0) this.#ineffective.clear();
   }
 }

@@ -3,14 +3,19 @@
 // Invariants:
 // - Before a command is sent, it is stored with its place in the queue, and marked as sent.
 // - A command is given up only if the server cannot read it, and no reload of the page would change that.
+// - An old server, which refuses the target of an undo, gets the undo without it, unless the target had no effect.
 
 import { equalPlain, type Position } from '../../../core/facade.js';
 import type { CommandsRequest, CommandsResponse } from '../../protocol/commands.js';
 import type { Refusal } from '../../../features/sessions/outcomes.js';
+import type { Problem } from '../../protocol/problem.js';
+import { isUndo } from '../../protocol/undo.js';
 import { readWire } from '../../protocol/wire-values.js';
 import type { CurrentStore } from '../current-store.js';
-import { isUndo, type ClientCommands } from './client-commands.js';
+import type { ClientCommands } from './client-commands.js';
 import { describe, type CommandQueue, type Origin, type QueuedCommand } from './command-queue.js';
+import type { Confirmer } from './confirmer.js';
+import { targetOf } from './undo-targets.js';
 import { RetryLoop, type Attempt } from '../network/retry-loop.js';
 import type { ClientStorage } from '../storage/storage.js';
 import { isUnreadable, needOf, ServerError, type Post } from '../network/transport.js';
@@ -24,12 +29,15 @@ const HEAD_START_MS = 1000;
 /** How long a command that is too new for both the server and this release waits for a deploy, in ms. */
 const DEPLOY_MS = 600_000;
 
+const NOTHING_TO_UNDO: Refusal = { code: 'UndoUnavailable', message: 'the command to take back has had no effect' };
+
 export interface SenderParts {
   readonly queue: CommandQueue;
   readonly commands: ClientCommands;
   readonly storage: ClientStorage | undefined;
   readonly current: CurrentStore;
   readonly post: Post;
+  readonly confirmer: Confirmer;
   /** The position of the state which the client shows. */
   readonly position: () => Position | undefined;
   /** Called with the outcomes' newest position, and true if that shows that the server has lost batches. */
@@ -74,7 +82,7 @@ export class Sender {
 
   /** Sends the next commands. Returns false if there are none. */
   async #send({ signal, succeeded }: Attempt): Promise<boolean> {
-    const { queue, storage, current } = this.#parts;
+    const { queue, storage, current, confirmer } = this.#parts;
     await storage?.opened;
     signal.throwIfAborted();
     const marked = new Set(this.#next());
@@ -91,6 +99,7 @@ export class Sender {
       const { outcomes } = await this.#post(commands, target, signal);
       signal.throwIfAborted();
       queue.answer(commands, outcomes);
+      if (queue.isOwn(commands[0]!)) confirmer.noteAnswer(outcomes, target);
       this.#requestCommandsMax = Math.min(REQUEST_COMMANDS_MAX, this.#requestCommandsMax + 1);
       const { position, repeated } = outcomes.at(-1)!;
       succeeded();
@@ -139,17 +148,29 @@ export class Sender {
     const definitions = Object.fromEntries(
       [...new Set(commands.map(({ name }) => name))].map((name) => [name, digestOf(name)]),
     );
-    const send = async (confirmed: number): Promise<CommandsResponse> => {
+    const send = async (confirmed: number, firstInput = first.input): Promise<CommandsResponse> => {
       const request: CommandsRequest = {
         client: first.client,
         confirmed,
         definitions,
         ...(lineage !== undefined && { lineage }),
-        commands: commands.map(({ sequence, name, version, input, sentAt }) => {
-          return { sequence, name, version, input, age: Math.max(0, Date.now() - sentAt!) };
+        commands: commands.map(({ sequence, name, version, input, sentAt }, i) => {
+          return {
+            sequence,
+            name,
+            version,
+            input: i === 0 ? firstInput : input,
+            age: Math.max(0, Date.now() - sentAt!),
+          };
         }),
       };
-      return readWire(await (await post('commands', request, signal, store)).json()) as CommandsResponse;
+      try {
+        return readWire(await (await post('commands', request, signal, store)).json()) as CommandsResponse;
+      } catch (error) {
+        const isRefused = firstInput !== null && error instanceof ServerError && refusesTarget(error.problem, first);
+        if (!isRefused || queue.hadNoEffect(targetOf(first)!)) throw error;
+        return send(confirmed, null);
+      }
     };
     try {
       return await send(queue.isOwn(first) ? first.sequence - 1 : 0);
@@ -173,6 +194,7 @@ export class Sender {
       return true;
     };
     if (isUnreadable(problem)) return halve({ code, message });
+    if (refusesTarget(problem, commands[0]!)) return halve(NOTHING_TO_UNDO);
     const command = commands[Number(path.split('.')[1])];
     if (command === undefined || (needOf(problem) !== 'reload' && reason !== 'ClientTooNew')) return false;
     // The commands before the refused one can run, in a smaller request.
@@ -189,6 +211,11 @@ export class Sender {
     if (reason === 'ClientTooNew') return (version ?? 0) < command.version && Date.now() - command.sentAt! > DEPLOY_MS;
     return version === undefined || (reason === 'ClientTooOld' && version > command.version);
   }
+}
+
+/** True if a server of memoir 0.8 or earlier has refused a request because its first command has a target. */
+function refusesTarget({ reason, path }: Problem, first: QueuedCommand): boolean {
+  return reason === 'DefinitionsDiffer' && path === 'commands.0.input' && targetOf(first) !== undefined;
 }
 
 /** The items before the first one that fails a test. */

@@ -3,8 +3,8 @@
 // Invariants:
 // - A command is first written by a transaction that reads nothing, which does not need its page to go on running.
 //   The next transaction of any tab that finds it without a number gives it the highest one. That number is its place.
-// - A record only gains facts: its store, that it was sent, and then one outcome. No tab writes a record that has
-//   been removed.
+// - A record only gains facts: its store, the target of an undo, that it was sent, and then one outcome. No tab
+//   writes a record that has been removed.
 // - An accepted command stays until the stored rows include it, so that a page without a network still shows it.
 // - A refused command stays until its tab has the outcome, or has closed. In that case, the tab that removes it
 //   reports it.
@@ -136,9 +136,10 @@ export class SharedQueue {
       const command = this.#known.get(key) ?? queued.get(key) ?? record;
       this.#known.set(key, command);
       expected.delete(key);
-      const { sentAt, sentAfter, acceptedAt, refusal } = withFactsOf(record, command);
+      const { input, sentAt, sentAfter, acceptedAt, refusal } = withFactsOf(record, command);
       command.madeIn = record.madeIn ?? command.madeIn;
-      return Object.assign(command, { sentAt, sentAfter }, this.#queue.isOwn(command) ? {} : { acceptedAt, refusal });
+      const sent = { input, sentAt, sentAfter };
+      return Object.assign(command, sent, this.#queue.isOwn(command) ? {} : { acceptedAt, refusal });
     });
     for (const key of expected.keys()) this.#known.delete(key);
     this.#queue.arrange(commands, [...expected.values()]);
@@ -149,12 +150,13 @@ function keyOf({ client, sequence }: QueuedCommand): string {
   return `${client}:${String(sequence).padStart(16, '0')}`;
 }
 
-/** Copies the origin, send time and outcome from another copy of a command. Returns `command` if none is new. */
+/** Copies the origin, target, send time and outcome from another copy. Returns `command` if none is new. */
 function withFactsOf<C extends QueuedCommand>(
-  { madeIn, sentAt, sentAfter, acceptedAt, refusal }: QueuedCommand,
+  { input, madeIn, sentAt, sentAfter, acceptedAt, refusal }: QueuedCommand,
   command: C,
 ): C {
-  const placed = command.madeIn === undefined && madeIn !== undefined ? { ...command, madeIn } : command;
+  const named = command.input === null && input !== null ? { ...command, input } : command;
+  const placed = command.madeIn === undefined && madeIn !== undefined ? { ...named, madeIn } : named;
   const sent = command.sentAt === undefined && sentAt !== undefined ? { ...placed, sentAt, sentAfter } : placed;
   const gainsOutcome = (command.acceptedAt ?? command.refusal) === undefined && (acceptedAt ?? refusal) !== undefined;
   return gainsOutcome ? { ...sent, acceptedAt, refusal } : sent;

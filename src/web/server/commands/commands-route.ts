@@ -9,6 +9,7 @@ import type { AnyServeOptions, CommandRetention } from '../options.js';
 import type { ReadParts } from '../reads/read-parts.js';
 import type { RequestContext } from '../request-context.js';
 import type { Route, ServerParts } from '../route.js';
+import { CONFIRMING, undoCommands } from './built-in-commands.js';
 import { CommandAnswer } from './command-answer.js';
 import { CommandRequest } from './command-request.js';
 import { CommandTurns } from './command-turns.js';
@@ -25,7 +26,6 @@ import { resultFilters } from './result-filter.js';
 import { runJobs } from './run-jobs.js';
 import { ServedCommand } from './served-command.js';
 import { StoreExecutor, type WritableStore } from './store-executor.js';
-import { undoCommands } from './undo-commands.js';
 import { UndoExecutor } from './undo-executor.js';
 import { warnOfUnguarded } from './unguarded-commands.js';
 import { uniqueFieldNamer } from './unique-fields.js';
@@ -60,7 +60,7 @@ export function commandsRoute(served: object, parts: ReadParts, options: AnyServ
     );
   const all = [...undoCommands(), ...own];
   const settings: JobSettings = {
-    commands: byName(all),
+    commands: byName([CONFIRMING, ...all]),
     nextCommands: parts.next && byName(servedCommands(parts.next.commands)),
     retention: withDefaults('retention', options.retention ?? {}, RETENTION, Number.isSafeInteger),
     // A node records a command when it applies the entry.
@@ -75,7 +75,7 @@ export function commandsRoute(served: object, parts: ReadParts, options: AnyServ
   const shared = { settings, turns: new CommandTurns(), forward: options.forward };
   const hasUndo = !(ENCODE_CALL in served) && own.some(({ undo }) => undo !== undefined);
   const describe: Route['describe'] = (schemas) =>
-    describeCommands(hasUndo ? settings.commands.values() : own, limits, schemas);
+    describeCommands(hasUndo ? byName(all).values() : own, limits, schemas);
   return {
     method: 'POST',
     path: 'commands',

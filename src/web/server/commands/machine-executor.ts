@@ -1,12 +1,12 @@
 import { refusalOf } from '../../../commands/run-once.js';
 import { ENCODE_CALL, type ReplicatedFsm } from '../../../fsm/replicated-fsm.js';
-import { SETTINGS } from '../../../fsm/setup.js';
+import { OLDER_EVENTS, SETTINGS } from '../../../fsm/setup.js';
 import type { Answer } from '../../../fsm/types.js';
 import { MemoirError } from '../../../core/facade.js';
 import { ProblemError } from '../http/problems.js';
 import type { Propose } from '../options.js';
+import { CONFIRMING, undoUnavailable } from './built-in-commands.js';
 import type { Execute, Job } from './executor.js';
-import { undoUnavailable } from './undo-commands.js';
 import type { NameFields } from './unique-fields.js';
 
 /** Runs each command as an entry of a state machine, which records the outcome on every node. */
@@ -49,8 +49,10 @@ export function machineExecutor(
  *
  * A machine refuses undo and redo, because its nodes keep different amounts of history. The refusal needs an entry, so
  * that the queue goes on. That entry names a command which nodes of every release have: they halt at an unknown one.
+ * So does the entry of a confirmation, whose command must be accepted and change nothing.
  */
 function entryOf(fsm: ReplicatedFsm, { command, input, older, call }: Job): Uint8Array {
+  if (command === CONFIRMING) return fsm[ENCODE_CALL](OLDER_EVENTS, { streams: [] }, call);
   if (command.stack === undefined)
     return fsm[ENCODE_CALL](command.name, older === undefined ? input : older.input, call, older?.version);
   return fsm[ENCODE_CALL](SETTINGS, undefined, { ...call, refusal: call.refusal ?? refusalOf(undoUnavailable()) });

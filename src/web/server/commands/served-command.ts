@@ -1,7 +1,7 @@
 import type { AnyCommand, AnyUndoOptions, CommandRecordingOptions } from '../../../commands/command-types.js';
 import { recordedPaths, type RecordedPaths } from '../../../commands/recorded-secrets.js';
 import { inputReader, type ReadInput } from '../../protocol/command-input.js';
-import type { WireCommand } from '../../protocol/commands.js';
+import { CONFIRM, type WireCommand } from '../../protocol/commands.js';
 import { digestOfInput } from '../../protocol/definitions.js';
 import { pathOf } from '../http/json-body.js';
 import { ProblemError } from '../http/problems.js';
@@ -103,7 +103,7 @@ export function findCommand(
 ): ServedCommand {
   const command = commands.get(name);
   if (command === undefined) {
-    const own = [...commands.values()].filter(({ stack }) => stack === undefined);
+    const own = [...commands.values()].filter((one) => one.stack === undefined && one.name !== CONFIRM);
     const detail = `there is no such command: the commands are ${own.map((one) => one.name).join(', ')}`;
     const details = { code: 'SchemaIncompatible', reason: 'CommandUnknown', detail } as const;
     throw new ProblemError(409, { ...details, path: pathOf(path, 'name') });

@@ -16,7 +16,7 @@ import {
   type StackTop,
   type UndoStep,
 } from '../../../store/facade.js';
-import { UNDO, type UndoResult } from '../../protocol/undo.js';
+import { UNDO, type UndoInput, type UndoResult } from '../../protocol/undo.js';
 import type { Executed, Job, Work } from './executor.js';
 import type { ServedCommand } from './served-command.js';
 import type { StoreExecutor } from './store-executor.js';
@@ -77,7 +77,7 @@ export class UndoExecutor {
   }
 
   *#takeTurn(job: Job, begin: (work: Work) => void, started: Promise<Started>): Steps<Started> {
-    const read = this.#stacks.top(String(job.call.user.id), job.command.stack!);
+    const read = this.#stacks.top(String(job.call.user.id), job.command.stack!, (job.input as UndoInput)?.id);
     begin(yield* settled(read.then((top) => this.#workOf(job, top), failingWork)));
     return yield* settled(started);
   }

@@ -1,0 +1,84 @@
+// The server keeps a result or a rejection until the client's next command confirms it. A client that has no next
+// command sends `memoir.confirm` instead (ADR 108).
+//
+// Invariants:
+// - A confirmation is sent only while all of this client's commands have outcomes: it would drop any other.
+// - It takes a sequence, but is not in the queue. If it is lost or refused, the next command confirms that sequence.
+// - Nothing waits for it, and its failure is not reported.
+
+import { platform, type Tables } from '../../../core/facade.js';
+import { CONFIRM, type CommandOutcome, type CommandsRequest } from '../../protocol/commands.js';
+import type { ConnectOptions } from '../client-types.js';
+import { poster, type Post } from '../network/transport.js';
+import type { CommandQueue, Origin } from './command-queue.js';
+
+/** How long a client waits for a next command, in ms. A confirmation costs the server a batch. */
+const IDLE_MS = 10_000;
+
+/** How long a confirmation may take, in ms. Its request keeps a Node process from exiting. */
+const REQUEST_MS = 5000;
+
+export class Confirmer {
+  readonly #queue: CommandQueue;
+  readonly #post: Post;
+  /** The store that has unconfirmed outcomes of this client, if any. */
+  #unconfirmedIn: Origin | undefined;
+  #cancelTimer: (() => void) | undefined;
+
+  constructor(queue: CommandQueue, options: ConnectOptions<Tables, unknown>) {
+    const { fetch: given } = options;
+    // With `keepalive`, a request outlives its page: https://fetch.spec.whatwg.org/#request-keepalive-flag.
+    const send = (url: string, init: RequestInit) => (given ?? fetch)(url, { ...init, keepalive: true });
+    this.#queue = queue;
+    this.#post = poster({ ...options, fetch: send }, ignore, ignore);
+  }
+
+  /** Call with the outcomes of this client's own commands. */
+  noteAnswer(outcomes: readonly CommandOutcome[], target: Origin): void {
+    if (outcomes.some((one) => one.status === 'rejected' || one.value !== undefined)) this.#unconfirmedIn = target;
+    // The server ignores the `confirmed` of a repeated command.
+    else if (outcomes.some(({ repeated }) => !repeated)) this.#unconfirmedIn = undefined;
+    this.restart();
+  }
+
+  /** Starts the idle time again. */
+  restart(): void {
+    this.stop();
+    if (this.#unconfirmedIn !== undefined) this.#cancelTimer = platform.after(IDLE_MS, this, confirmNow);
+  }
+
+  stop(): void {
+    this.#cancelTimer?.();
+  }
+
+  /** Sends a confirmation, if one is needed and allowed. */
+  confirm(): void {
+    const queue = this.#queue;
+    const target = this.#unconfirmedIn;
+    if (target === undefined || queue.unanswered.some((command) => queue.isOwn(command))) return;
+    this.#unconfirmedIn = undefined;
+    this.#send(queue.nextSequence(), target).catch(() => (this.#unconfirmedIn ??= target));
+  }
+
+  async #send(sequence: number, { store, lineage }: Origin): Promise<void> {
+    const request: CommandsRequest = {
+      client: this.#queue.client,
+      confirmed: sequence - 1,
+      ...(lineage !== undefined && { lineage }),
+      commands: [{ sequence, name: CONFIRM, input: null }],
+    };
+    const controller = new AbortController();
+    const timer = setTimeout(() => controller.abort(), REQUEST_MS);
+    try {
+      await (await this.#post('commands', request, controller.signal, store)).text();
+    } finally {
+      clearTimeout(timer);
+    }
+  }
+}
+
+function confirmNow(confirmer: Confirmer): void {
+  confirmer.confirm();
+}
+
+function ignore(): void {}
