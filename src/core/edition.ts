@@ -13,8 +13,8 @@ const EDITIONS = {
   2027: {
     core: CORE_2027,
     store: { ...CORE_2027 },
-    serve: { hideInResults: true, reconnectMs: 60_000 },
-    client: { freezeRows: true },
+    serve: { requireAllow: true, hideInResults: true, reconnectMs: 60_000, defaultPast: false },
+    client: { freezeRows: true, undefinedInPatch: 'refuse' },
   },
 } satisfies Record<Edition, object>;
 

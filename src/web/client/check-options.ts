@@ -20,6 +20,7 @@ const OPTIONS: Readonly<Record<string, readonly [string, (value: unknown) => boo
   mode: ["'development' or 'production'", (mode) => mode === 'development' || mode === 'production'],
   freezeRows: ['true or false', (freezes) => typeof freezes === 'boolean'],
   updateCopy: ["'deep' or 'shallow'", (copy) => copy === 'deep' || copy === 'shallow'],
+  undefinedInPatch: ["'clear' or 'refuse'", (rule) => rule === 'clear' || rule === 'refuse'],
   onError: ['a function', isFunction],
 };
 

@@ -52,6 +52,8 @@ export interface ConnectOptions<S extends Tables, C, U extends User = User> {
   readonly freezeRows?: boolean;
   /** As for the server's store, so that commands have the same effect here. Default: `deep`. */
   readonly updateCopy?: 'deep' | 'shallow';
+  /** As for the server's store, so that a patch which it refuses is not shown here. Default: `clear`. */
+  readonly undefinedInPatch?: 'clear' | 'refuse';
   /**
    * Called with errors that no caller can catch: those that a subscriber or another callback throws, a storage failure,
    * a warning, or the rejection of a command that a closed tab left behind. Default: `console.error`.

@@ -67,6 +67,11 @@ export interface ServeOptions<
    */
   readonly commands?: C;
   /**
+   * Makes `serve` refuse a command without the option `allow`, which every user could run. The previous release of a
+   * node is exempt. Default: false.
+   */
+  readonly requireAllow?: boolean;
+  /**
    * Only for a state machine: appends a command to its replicated log. Without it, the machine is served read-only.
    * Default: none.
    */
@@ -139,6 +144,7 @@ export const OPTION_NAMES: readonly string[] = [
   'reauthenticateMs',
   'reconnectMs',
   'commands',
+  'requireAllow',
   'propose',
   'forward',
   'trace',

@@ -25,7 +25,7 @@ export function warnOfDroppedFields(command: QueuedCommand, given: unknown, repl
     const fields = paths.map((path) => path.join('.')).join(', ');
     return (
       `the command ${command.name} gets its input without ${fields}: undefined counts as missing, so it removes no ` +
-      'field. To remove one, send null, and let the handler (not the schema) write undefined. To keep it, leave the ' +
+      'field. To remove one, send null, and let the handler (not the schema) clear the field. To keep it, leave the ' +
       'property out'
     );
   });

@@ -40,6 +40,8 @@ export function previousOptions(
   return {
     ...rest,
     ...(commands && { commands }),
+    // The previous release must stay as it is, so its commands cannot get `allow`.
+    requireAllow: false,
     access: given.access ?? sameAccess(options, upgrade),
     events: given.events ?? sameEvents(options, upgrade),
     relations: given.relations ?? options.relations ?? {},

@@ -27,7 +27,7 @@ import { runJobs } from './run-jobs.js';
 import { ServedCommand } from './served-command.js';
 import { StoreExecutor, type WritableStore } from './store-executor.js';
 import { UndoExecutor } from './undo-executor.js';
-import { warnOfUnguarded } from './unguarded-commands.js';
+import { checkUnguarded } from './unguarded-commands.js';
 import { uniqueFieldNamer } from './unique-fields.js';
 
 const DAY_MS = 86_400_000;
@@ -71,7 +71,7 @@ export function commandsRoute(served: object, parts: ReadParts, options: AnyServ
     onError,
     warn,
   };
-  warnOfUnguarded(own, warn);
+  checkUnguarded(own, options.requireAllow, warn);
   const shared = { settings, turns: new CommandTurns(), forward: options.forward };
   const hasUndo = !(ENCODE_CALL in served) && own.some(({ undo }) => undo !== undefined);
   const describe: Route['describe'] = (schemas) =>
