@@ -5,12 +5,13 @@ import type { LogEntry, FollowedLog, ReadableSnapshotStore, WrittenSchema } from
 import type { IndexableLog, IndexedLog, Indexer } from '../indexed-log.js';
 import { RetentionRecord } from '../retention-record.js';
 import { contentsId } from './backup/contents-id.js';
+import { FolderChanges, POLL_INTERVAL_MS } from './folder-changes.js';
 import { FolderIndexes } from './segment-indexes/folder-indexes.js';
 import type { IndexHead } from './segment-indexes/index-head.js';
 import { IndexedSegments } from './segment-indexes/indexed-segments.js';
 import { readShutdownMarker, type ShutdownMarker } from './recovery/shutdown-marker.js';
 import { toMemoirError, damagedError } from './files/file-errors.js';
-import { hasCode, listIfExists, type DiskFile } from './host/disk.js';
+import { listIfExists, syncIfAllowed, type DiskFile } from './host/disk.js';
 import { SHUTDOWN_MARKER, segmentsIn } from './files/file-names.js';
 import type { Host } from './host/host.js';
 import { checkHeader } from './recovery/crash-recovery.js';
@@ -26,9 +27,6 @@ import { openIfExists, readRange } from './files/atomic-write.js';
 /** How often the folder is read again if the writer removes files in the meantime. */
 const REREADS = 10;
 
-/** The longest wait between polls for new entries: file system notifications can be missing or unreliable. */
-const POLL_INTERVAL_MS = 100;
-
 /** How many bytes of the last block are reread to detect a changed file. They include the last entry's checksum. */
 const TAIL_BYTES = 64;
 
@@ -39,10 +37,18 @@ const UNKNOWN_CONTENTS = 'unknown';
 type Found = readonly (readonly [base: number, name: string])[];
 
 /** Opens a log for reading, without locking, repairing or changing it. @throws `Damaged`, `FormatUnknown` */
-export async function followFileLog(host: Host, dir: string): Promise<FollowedLog & { readonly erasure: number }> {
+export function followFileLog(host: Host, dir: string): Promise<FollowedLog & { readonly erasure: number }> {
+  return openFollower(FileFollower, host, dir);
+}
+
+export async function openFollower<F extends FileFollower>(
+  Follower: new (host: Host, dir: string) => F,
+  host: Host,
+  dir: string,
+): Promise<F> {
   const path = (await host.disk.realPath?.(dir)) ?? dir;
   for (let contents: string | undefined = UNKNOWN_CONTENTS, left = REREADS; ; left--) {
-    const log = new FileFollower(host, path);
+    const log = new Follower(host, path);
     try {
       await log.look();
       return log;
@@ -55,7 +61,7 @@ export async function followFileLog(host: Host, dir: string): Promise<FollowedLo
   }
 }
 
-class FileFollower implements FollowedLog, IndexableLog {
+export class FileFollower implements FollowedLog, IndexableLog {
   readonly #host: Host;
   readonly #dir: string;
   readonly #list: SegmentList;
@@ -79,12 +85,12 @@ class FileFollower implements FollowedLog, IndexableLog {
   #isClosed = false;
   /** Open iterations: each keeps a file open between two entries. */
   readonly #followed = new Set<AsyncGenerator<LogEntry>>();
-  /** Resolve the iterations that wait for new entries. */
-  readonly #waiting = new Set<() => void>();
+  readonly #changes: FolderChanges;
 
   constructor(host: Host, dir: string) {
     this.#host = host;
     this.#dir = dir;
+    this.#changes = new FolderChanges(host, dir);
     this.#list = new SegmentList(host.disk, dir, [], 0, () => this.#lookAgain());
     const shelf = readableSnapshotStore(host.disk, dir);
     this.shelf = { ...shelf, list: () => this.#listSnapshots(shelf) };
@@ -168,7 +174,7 @@ class FileFollower implements FollowedLog, IndexableLog {
         next = entry.offset + 1;
         yield entry;
       }
-      const waited = this.#change();
+      const waited = this.#changes.next();
       await this.look();
       if (next <= this.head || isOther() || this.#isDone()) waited.end();
       else await waited.done;
@@ -178,10 +184,19 @@ class FileFollower implements FollowedLog, IndexableLog {
   async close(): Promise<void> {
     this.#isClosed = true;
     this.#indexed?.files.close();
-    for (const wake of this.#waiting) wake();
+    this.#changes.wakeAll();
     // An iteration that its caller has abandoned still has a file open.
     await Promise.all([...this.#followed].map((entries) => entries.return(undefined)));
   }
+
+  protected get segments(): readonly Segment[] {
+    return this.#list.all;
+  }
+
+  /** Called for each segment before its entries are read. */
+  protected onSegment?(segment: Segment): void;
+
+  protected onReset?(marker: ShutdownMarker): void;
 
   /** Lists the snapshots, and catches up if any is beyond `head`: the writer may have removed the older ones. */
   async #listSnapshots(shelf: ReadableSnapshotStore): Promise<readonly number[]> {
@@ -193,23 +208,6 @@ class FileFollower implements FollowedLog, IndexableLog {
   /** A method, so that TypeScript does not narrow `#isClosed`, which can change during any `await`. */
   #isDone(): boolean {
     return this.#isClosed;
-  }
-
-  /** Resolves when the folder may have changed, or after the polling interval. */
-  #change(): { readonly done: Promise<void>; end(): void } {
-    let end = (): void => undefined;
-    const done = new Promise<void>((resolve) => {
-      const unwatch = this.#host.watch(this.#dir, () => end());
-      const cancelTimer = this.#host.after(POLL_INTERVAL_MS, () => end());
-      end = () => {
-        this.#waiting.delete(end);
-        unwatch();
-        cancelTimer();
-        resolve();
-      };
-      this.#waiting.add(end);
-    });
-    return { done, end: () => end() };
   }
 
   async #poll(left = REREADS): Promise<void> {
@@ -266,6 +264,7 @@ class FileFollower implements FollowedLog, IndexableLog {
     this.#start = marker;
     this.#lineage = marker.lineage;
     this.#resets++;
+    this.onReset?.(marker);
   }
 
   /** Returns false if a file was removed in the meantime. */
@@ -320,12 +319,14 @@ class FileFollower implements FollowedLog, IndexableLog {
    */
   async #show(file: DiskFile): Promise<void> {
     const { newest, head } = this.#list;
-    if (head > this.#head && newest?.header.policy === 'always') {
-      await syncIfAllowed(() => file.sync());
-      if (newest !== this.#named) await syncIfAllowed(() => this.#host.disk.syncDir(this.#dir));
-      this.#named = newest;
-    }
+    if (head > this.#head && newest?.header.policy === 'always') await this.sync(file, newest);
     this.#head = head;
+  }
+
+  protected async sync(file: DiskFile, segment: Segment): Promise<void> {
+    await syncIfAllowed(() => file.sync());
+    if (segment !== this.#named) await syncIfAllowed(() => this.#host.disk.syncDir(this.#dir));
+    this.#named = segment;
   }
 
   async #isDamaged(file: DiskFile): Promise<boolean> {
@@ -359,6 +360,7 @@ class FileFollower implements FollowedLog, IndexableLog {
     this.#lineage = head.lineage;
     const segment = new Segment(head);
     this.#list.add(segment);
+    this.onSegment?.(segment);
     this.#tail = new Uint8Array(0);
     return segment;
   }
@@ -384,16 +386,5 @@ async function headerOf(file: DiskFile, size: number): Promise<SegmentHeader> {
     if (error instanceof ValueError && !(error instanceof SegmentError) && error.code === 'Damaged')
       throw new SegmentError(error.message, 0, error);
     throw error;
-  }
-}
-
-/** Error codes with which Windows and read-only file systems refuse to sync a file opened for reading. */
-const SYNC_REFUSED = ['EPERM', 'EACCES', 'EROFS', 'EINVAL', 'EBADF', 'ENOTSUP'];
-
-export async function syncIfAllowed(sync: () => Promise<void>): Promise<void> {
-  try {
-    await sync();
-  } catch (error) {
-    if (!hasCode(error, ...SYNC_REFUSED)) throw error;
   }
 }

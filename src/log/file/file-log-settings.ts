@@ -1,5 +1,6 @@
 import type { ByteCodec } from '../../codecs/schema/byte-codec.js';
 import type { Host } from './host/host.js';
+import type { LockWatcher } from './lock/lock-watcher.js';
 import type { FsyncPolicy } from './segments/segment-header.js';
 
 export interface FileLogSettings {
@@ -18,6 +19,8 @@ export interface FileLogSettings {
   readonly isCopy: boolean | undefined;
   /** True to lock the folder even if another process has it open. */
   readonly takeOver: boolean;
+  /** What a process that waits for the folder has seen of its lock. */
+  readonly lockWatcher: LockWatcher;
   /** Set if a node opens the folder, with the lineage for an empty one. */
   readonly node?: { readonly lineage: string | undefined };
 }

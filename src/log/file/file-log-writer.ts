@@ -60,8 +60,6 @@ export class FileLog implements NodeLog {
   /** Whether the shutdown marker may exist. */
   #hasMarker: boolean;
   readonly #failure: LogFailure;
-  /** Whether a reset failed midway, so that the files may already be those of the new log. */
-  #isResetInDoubt = false;
   readonly #old: OldSegments;
   /** The last append, reset or rewrite, which may be running. Its caller gets its error. */
   #running: Promise<unknown> = Promise.resolve();
@@ -115,6 +113,10 @@ export class FileLog implements NodeLog {
     return this.#last.offset;
   }
 
+  get last(): EntryRef {
+    return this.#last;
+  }
+
   get history(): OldSegments['history'] {
     return this.#old.history;
   }
@@ -157,8 +159,7 @@ export class FileLog implements NodeLog {
     }
     // Send appends to a new segment, so that the existing segments do not grow while they are rewritten.
     this.#startsSegment = true;
-    const segments = (): readonly Segment[] => this.#list.all;
-    const begun = FolderRewrite.begin({ host, dir, change, segments, shelf: this.shelf });
+    const begun = FolderRewrite.begin({ host, dir, change, segments: () => this.#list.all, shelf: this.shelf });
     const rewrite = await begun.catch((error: unknown) => {
       throw toMemoirError(error, `cannot rewrite the log in ${dir}, which is unchanged`);
     });
@@ -173,7 +174,7 @@ export class FileLog implements NodeLog {
   }
 
   async compact(before: number): Promise<void> {
-    if (this.#isResetInDoubt) throw this.#failure.refusal();
+    if (this.#failure.isResetInDoubt) throw this.#failure.refusal();
     await this.#old.compact(before);
   }
 
@@ -207,8 +208,8 @@ export class FileLog implements NodeLog {
     this.#failure.report = tell;
   }
 
-  close(): Promise<void> {
-    this.#closed ??= this.#closeNow();
+  close(options?: { readonly isQuick?: boolean }): Promise<void> {
+    this.#closed ??= this.#closeNow(options?.isQuick === true);
     return this.#closed;
   }
 
@@ -247,7 +248,7 @@ export class FileLog implements NodeLog {
     try {
       await this.#old.reset(offset, () => commitReset(host.disk, dir, temporary, marker));
     } catch (error) {
-      this.#isResetInDoubt = true;
+      this.#failure.isResetInDoubt = true;
       this.#failure.fail('OutcomeUnknown', error);
     }
     await this.#backgroundSync.stop();
@@ -291,16 +292,15 @@ export class FileLog implements NodeLog {
   }
 
   #nextEntry(schema: WrittenSchema): NextEntry {
-    const { lineage, retention } = this;
+    const { lineage, retention, last } = this;
     const { policy } = this.#settings;
-    return { lineage, policy, schema, last: this.#last, isKept: this.#old.isKept, retain: retention.text };
+    return { lineage, policy, schema, last, isKept: this.#old.isKept, retain: retention.text };
   }
 
   /** Opens the newest segment, or a new one if that is full or has another schema, lineage or policy. */
   *#tailFor(access: Access, schema: WrittenSchema): Steps<SegmentWriter> {
-    const { segmentBytes } = this.#settings;
     const { newest } = this.#list;
-    const isFull = this.#startsSegment || (newest?.size ?? 0) >= segmentBytes;
+    const isFull = this.#startsSegment || (newest?.size ?? 0) >= this.#settings.segmentBytes;
     try {
       const segment = nextSegment(newest, isFull, this.#nextEntry(schema));
       return this.#tail?.segment === segment ? this.#tail : yield* this.#openTail(access, segment);
@@ -371,17 +371,17 @@ export class FileLog implements NodeLog {
 
   /** Before saving a snapshot, checks the lock, and syncs the log so that the snapshot is not ahead of it on disk. */
   async #beforeSave(): Promise<void> {
-    if (this.#isResetInDoubt) throw this.#failure.refusal();
+    if (this.#failure.isResetInDoubt) throw this.#failure.refusal();
     await this.#access.assertHeld();
     await runSteps(this.#syncNow());
     this.#startsSegment = this.#list.isNewestLarge;
   }
 
-  async #closeNow(): Promise<void> {
+  async #closeNow(isQuick: boolean): Promise<void> {
     const { host, dir } = this.#settings;
     await Promise.allSettled([this.#running]);
     try {
-      await this.#old.close(this.#failure.first === undefined);
+      await this.#old.close(this.#failure.first === undefined && !isQuick);
       if (this.#failure.first === undefined) await runSteps(this.#syncNow());
       await this.#backgroundSync.stop();
       if (this.#tail !== undefined) await runSteps(this.#tail.close());

@@ -14,10 +14,12 @@ import { followFileLog } from './file-log-follower.js';
 import { countingDisk } from './host/counting-disk.js';
 import type { Host } from './host/host.js';
 import { nodeHost } from './host/node-host.js';
+import { LockWatcher } from './lock/lock-watcher.js';
 import { summarizeLog, type LogSummary } from './log-summary.js';
 import { nodeFolder } from './node/node-folder.js';
 import { repairFileLog, type LogRepair, type RepairOptions } from './repair/repair.js';
 import { verifyLiveLog, type LogReport } from './repair/verify.js';
+import { standByFileLog } from './standby-follower.js';
 import { copyLog } from './backup/copy-log.js';
 import {
   restoreFolder,
@@ -185,8 +187,10 @@ export function fileLog(options: FileLogOptions): FileLogPlan {
     codec,
     ...(keep !== undefined && { keep: copyGraph(keep) }),
     ...(snapshotEvery !== undefined && { snapshotEvery: copyGraph(snapshotEvery) }),
-    open: () => openFileLog(settings),
+    open: (standby) => openFileLog(settings, undefined, standby),
     follow: () => followFileLog(settings.host, dir),
+    standBy: () => standByFileLog(settings.host, dir),
+    isLocked: () => settings.lockWatcher.isLocked(),
     inspect: () => summarizeLog(settings.host, dir),
     verify: () => verifyLiveLog(settings.host, dir, codecs),
     async repair(changes = {}) {
@@ -221,6 +225,7 @@ export function fileLogSettings(options: FileLogOptions): FileLogSettings {
   const policy = typeof fsync === 'object' ? 'timed' : fsync;
   for (const [name, flag] of Object.entries<unknown>({ isCopy, takeOver, blockingWrites }))
     if (flag !== undefined && typeof flag !== 'boolean') throw invalid(name, flag, 'must be true or false');
+  const fullHost = hostWith(host, options.onRead);
   return {
     dir,
     policy,
@@ -230,7 +235,8 @@ export function fileLogSettings(options: FileLogOptions): FileLogSettings {
     codecs: [codec ?? avro, avro, json],
     isCopy,
     takeOver,
-    host: hostWith(host, options.onRead),
+    host: fullHost,
+    lockWatcher: new LockWatcher(fullHost, dir),
   };
 }
 

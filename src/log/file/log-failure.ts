@@ -8,6 +8,8 @@ export class LogFailure {
   first: { readonly cause: unknown } | undefined;
   /** Whether the log failed after the affected appends had been acknowledged. */
   isAfterAck = false;
+  /** Whether a reset failed midway, so that the files may already be those of the new log. */
+  isResetInDoubt = false;
   /** Receives a failure for which no append is waiting. */
   report: (error: MemoirError) => void = () => {};
 

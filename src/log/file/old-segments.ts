@@ -117,9 +117,9 @@ export class OldSegments {
     this.#removed.clear();
   }
 
-  /** @param isIntact false if the log has failed, so that nothing more is written */
-  async close(isIntact: boolean): Promise<void> {
-    await this.#indexes?.close(isIntact);
+  /** @param savesIndexes false to write nothing more */
+  async close(savesIndexes: boolean): Promise<void> {
+    await this.#indexes?.close(savesIndexes);
   }
 
   #exclusively<A>(work: () => Promise<A>): Promise<A> {

@@ -5,10 +5,10 @@ import type { FrozenLog } from '../file/backup/copy-contents.js';
 import { withFrozenFolder } from '../file/backup/frozen-folder.js';
 import { retryReading } from '../file/backup/retry-reading.js';
 import { readSetReleases, refuseRoot, type SetReleases } from '../file/backup/set-releases.js';
-import { followFileLog, syncIfAllowed } from '../file/file-log-follower.js';
+import { followFileLog } from '../file/file-log-follower.js';
 import { isUnfinishedCopy, NODE_MARK, segmentsIn } from '../file/files/file-names.js';
 import { filePositionStore } from '../file/files/file-position-store.js';
-import { listIfExists } from '../file/host/disk.js';
+import { listIfExists, syncIfAllowed } from '../file/host/disk.js';
 import type { Host } from '../file/host/host.js';
 import { readDeletions } from '../file/node/node-mark.js';
 

@@ -91,10 +91,12 @@ export function claimedLogIn(connect: () => ObjectStore & { close(): void }, opt
     ...(snapshotEvery !== undefined && { snapshotEvery }),
     open: refuse,
     follow: () => folder.follow(),
+    standBy: () => folder.standBy!(),
+    isLocked: () => log.lockWatcher.isLocked(),
     status: () => opened?.loop.status() ?? { state: 'starting', head: 0, ageMs: 0, failures: 0, error: undefined },
     flush: () => opened?.loop.flush() ?? refuse(),
     origin: () => opened?.origin,
-    async [OPEN_CLAIMED]({ environment, retainedBytes, onError, stop }) {
+    async [OPEN_CLAIMED]({ environment, retainedBytes, standby, onError, stop }) {
       const store = connect();
       const disconnect = (): void => store.close();
       const onEnd = (error: MemoirError): void => {
@@ -103,7 +105,7 @@ export function claimedLogIn(connect: () => ObjectStore & { close(): void }, opt
       };
       const callbacks = { onError, onWarning: onError, onEnd, disconnect, now: platform.clock };
       try {
-        opened = await ClaimedFolder.open({ ...settings, ...callbacks, store, environment, retainedBytes });
+        opened = await ClaimedFolder.open({ ...settings, ...callbacks, store, environment, retainedBytes, standby });
         return opened.log;
       } catch (error) {
         disconnect();

@@ -132,3 +132,14 @@ export function forwardingDisk(disk: Disk): Disk {
 export function hasCode(error: unknown, ...codes: readonly string[]): boolean {
   return codes.some((code) => (error as { readonly code?: unknown } | null)?.code === code);
 }
+
+/** Error codes with which Windows and read-only file systems refuse to sync a file opened for reading. */
+const SYNC_REFUSED = ['EPERM', 'EACCES', 'EROFS', 'EINVAL', 'EBADF', 'ENOTSUP'];
+
+export async function syncIfAllowed(sync: () => Promise<void>): Promise<void> {
+  try {
+    await sync();
+  } catch (error) {
+    if (!hasCode(error, ...SYNC_REFUSED)) throw error;
+  }
+}

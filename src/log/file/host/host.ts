@@ -25,8 +25,12 @@ export interface Owner {
 export interface Host {
   readonly disk: Disk;
   readonly me: Owner;
-  /** Whether the owner's process is still running; undefined if its process id does not tell. */
-  isAlive(owner: Owner): Promise<boolean | undefined>;
+  /**
+   * Whether the owner's process is still running; undefined if its process id does not tell.
+   *
+   * @param isQuick true to return undefined rather than do slow work, such as starting another program
+   */
+  isAlive(owner: Owner, isQuick?: boolean): Promise<boolean | undefined>;
   /** A unique id of 32 hexadecimal digits. */
   token(): string;
   readonly digest: Digest;

@@ -16,7 +16,7 @@ export function nodeHost(): Host {
   return {
     disk: systemDisk(),
     me,
-    isAlive: (owner) => isAlive(owner, me),
+    isAlive: (owner, isQuick) => isAlive(owner, me, isQuick),
     token: () => randomBytes(16).toString('hex'),
     digest,
     after(ms, then) {

@@ -1,6 +1,5 @@
 import { execFile, execFileSync, type ExecFileSyncOptionsWithStringEncoding } from 'node:child_process';
-import { readFileSync, readlinkSync } from 'node:fs';
-import { readFile } from 'node:fs/promises';
+import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { promisify } from 'node:util';
 import { threadId } from 'node:worker_threads';
@@ -9,6 +8,9 @@ import { hasCode } from './disk.js';
 import type { Owner } from './host.js';
 
 const PS_TIMEOUT_MS = 5000;
+
+/** The flag of a thread that has left its last system call and is ending: see include/linux/sched.h in Linux. */
+const PF_EXITING = 0x4;
 
 let thisProcess: Omit<Owner, 'host'> | undefined;
 
@@ -34,15 +36,15 @@ function describeProcess(): Omit<Owner, 'host'> {
   };
 }
 
-/** Whether the owner's process is running; undefined if that cannot be determined from its pid. */
-export async function isAlive(owner: Owner, me: Owner): Promise<boolean | undefined> {
+/** As in `Host`. */
+export async function isAlive(owner: Owner, me: Owner, isQuick = false): Promise<boolean | undefined> {
   const isOther = (mine?: string, theirs?: string): boolean =>
     mine !== undefined && theirs !== undefined && mine !== theirs;
   if (isOther(me.boot, owner.boot) || isOther(me.pidNamespace, owner.pidNamespace)) return undefined;
-  const stat = statOf(await readFile(`/proc/${owner.pid}/stat`, 'utf8').catch(() => undefined));
+  const stat = statOf(textOf(`/proc/${owner.pid}/stat`));
   if (stat !== undefined) {
-    // A zombie has ended; its parent has not asked for its exit code yet.
-    if ('ZX'.includes(stat.state) || (owner.start !== undefined && owner.start !== stat.start)) return false;
+    if (owner.start !== undefined && owner.start !== stat.start) return false;
+    if (stat.isEnding && !hasWorkingThread(owner.pid)) return false;
     if (owner.start !== undefined) return true;
   }
   try {
@@ -50,8 +52,15 @@ export async function isAlive(owner: Owner, me: Owner): Promise<boolean | undefi
   } catch (error) {
     if (hasCode(error, 'ESRCH')) return false;
   }
+  if (isQuick || owner.psStart === undefined) return undefined;
   // Compare the start times, since another process may have reused the pid.
-  return owner.psStart !== undefined && owner.psStart === (await psStartOf(owner.pid)) ? true : undefined;
+  return owner.psStart === (await psStartOf(owner.pid)) ? true : undefined;
+}
+
+/** The main thread of a killed process can end while another thread is still in a write. */
+function hasWorkingThread(pid: number): boolean {
+  const threads = quietly(() => readdirSync(`/proc/${pid}/task`)) ?? [];
+  return threads.some((id) => statOf(textOf(`/proc/${pid}/task/${id}/stat`))?.isEnding === false);
 }
 
 async function psStartOf(pid: number): Promise<string | undefined> {
@@ -75,13 +84,15 @@ function startIn(output: string): string | undefined {
 }
 
 /**
- * State and start time of a process: the 3rd and 22nd field of /proc/PID/stat, see proc_pid_stat(5). They are counted
- * from behind the name, which may contain anything.
+ * Reads the state, the flags and the start time of a thread: the 3rd, 9th and 22nd field of /proc/PID/stat, see
+ * proc_pid_stat(5). They are counted from behind the name, which may contain anything.
  */
-function statOf(line: string | undefined): { readonly state: string; readonly start: string } | undefined {
+function statOf(line: string | undefined): { readonly isEnding: boolean; readonly start: string } | undefined {
   if (line === undefined) return undefined;
   const fields = line.slice(line.lastIndexOf(')') + 2).split(' ');
-  return { state: fields[0]!, start: fields[19]! };
+  // A thread becomes a zombie only after it has freed the memory, which takes long in a large process.
+  const isEnding = 'ZX'.includes(fields[0]!) || (Number(fields[6]) & PF_EXITING) !== 0;
+  return { isEnding, start: fields[19]! };
 }
 
 function textOf(path: string): string | undefined {

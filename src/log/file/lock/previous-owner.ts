@@ -6,10 +6,10 @@ import type { Host } from '../host/host.js';
 import { decodeLockRecord, otherFile, type FoundFolder, type LockRecord } from './lock-record.js';
 
 /** Time between two looks at a lock file, in ms. */
-const POLL_MS = 250;
+export const POLL_MS = 250;
 
 /** A writer that has sent no heartbeat for this long is taken for dead, in ms. It sends one every second. */
-const SILENCE_MS = 6000;
+export const SILENCE_MS = 6000;
 
 /**
  * A released lock file counts as a copy if its inode differs and it changed this many ms after its release. Neither
@@ -22,13 +22,20 @@ const LOADED_TWICE =
   '. If a framework such as Next.js loads your module several times, open the store at the first request, and keep ' +
   'its promise on globalThis';
 
+export interface LockOptions {
+  /** True to treat an owner that is alive as one that is silent. */
+  readonly takesOver?: boolean;
+  /** The content of a lock file that was already seen unchanged for `SILENCE_MS`. */
+  readonly silentLock?: Uint8Array | undefined;
+}
+
 /**
  * Finds out whether the owner of a lock file is alive, and how it has left the folder.
  *
- * @param takesOver true to treat an owner that is alive as one that is silent
  * @throws `LogLocked` if it is alive, or if it could not notice that it was taken over
  */
-export async function inspectLock(host: Host, path: string, takesOver = false): Promise<FoundFolder> {
+export async function inspectLock(host: Host, path: string, options: LockOptions = {}): Promise<FoundFolder> {
+  const { takesOver = false, silentLock } = options;
   const identity = await host.disk.identity?.(path).catch(() => undefined);
   for (let waited = 0, first: Uint8Array | undefined; ; waited += POLL_MS) {
     const bytes = await readIfExists(host.disk, path);
@@ -41,7 +48,8 @@ export async function inspectLock(host: Host, path: string, takesOver = false): 
     if (record !== undefined && (isAlive === true || hasBeat)) throw lockedError(host, path, record);
     // memoir versions without heartbeats cannot notice a takeover, so their files must not be written to.
     if (isAlive === false) return foundBy(record, identity, record!.beat === undefined);
-    if (waited >= SILENCE_MS) return foundBy(record, identity, true);
+    const wasSilent = silentLock !== undefined && equalBytes(bytes, silentLock);
+    if (wasSilent || waited >= SILENCE_MS) return foundBy(record, identity, true);
     first ??= bytes;
     await new Promise<void>((resolve) => void host.after(POLL_MS, resolve));
   }
@@ -62,17 +70,22 @@ function foundBy(
   };
 }
 
-/** Whether the lock's owner is alive. Undefined if that can only be decided by watching its heartbeats. */
+/**
+ * Whether the lock's owner is alive. Undefined if that can only be decided by watching its heartbeats.
+ *
+ * @param isQuick as for `Host.isAlive`
+ */
 export async function isOwnerAlive(
   host: Host,
   record: LockRecord,
   identity: FileIdentity | undefined,
+  isQuick = false,
 ): Promise<boolean | undefined> {
   const { me } = host;
   const isSameHost = record.host === me.host;
-  if (record.beat === undefined) return isSameHost ? isOldOwnerAlive(host, record) : true;
+  if (record.beat === undefined) return isSameHost ? isOldOwnerAlive(host, record, isQuick) : true;
   if (!isSameHost && !isSameSystem(record, me)) return undefined;
-  const isAlive = await host.isAlive(record);
+  const isAlive = await host.isAlive(record, isQuick);
   if (isAlive !== true) return isAlive;
   // The process runs, but this may be a copy of its folder.
   if (identity !== undefined && otherFile(record, identity) !== undefined) return undefined;
@@ -82,9 +95,9 @@ export async function isOwnerAlive(
 }
 
 /** For memoir versions without heartbeats: the owner is alive if its process is, and the machine has not rebooted. */
-async function isOldOwnerAlive(host: Host, record: LockRecord): Promise<boolean> {
+async function isOldOwnerAlive(host: Host, record: LockRecord, isQuick: boolean): Promise<boolean> {
   const isSameBoot = record.boot === undefined || host.me.boot === undefined || record.boot === host.me.boot;
-  return isSameBoot && (await host.isAlive(record)) !== false;
+  return isSameBoot && (await host.isAlive(record, isQuick)) !== false;
 }
 
 /** True if the owner's process id means the same process here, whatever the machine is called now. */

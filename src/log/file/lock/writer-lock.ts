@@ -9,7 +9,7 @@ import { segmentsIn, snapshotsIn, TEMPORARY_SUFFIX } from '../files/file-names.j
 import { hasCode, type Disk, type DiskFile, type SyncDisk, type SyncDiskFile } from '../host/disk.js';
 import type { Host } from '../host/host.js';
 import { decodeLockRecord, encodeLockRecord, otherFile, type FoundFolder, type LockRecord } from './lock-record.js';
-import { inspectLock } from './previous-owner.js';
+import { inspectLock, type LockOptions } from './previous-owner.js';
 
 // The writer of a folder holds the lock file with the highest number, `lock-<n>`. A process that takes over from a dead
 // one does not reuse its file: it creates the next number, which succeeds for one process alone, and then removes the
@@ -22,13 +22,8 @@ const HEARTBEAT_MS = 1000;
 /** The maximum number of attempts to create a lock file under contention. One process wins each round. */
 const ATTEMPTS = 100;
 
-/**
- * Locks a folder for one writer.
- *
- * @param takesOver true to lock it even if another process has it open
- * @throws `LogLocked` with the `holder`
- */
-export async function acquireWriterLock(host: Host, dir: string, takesOver = false): Promise<WriterLock> {
+/** Locks a folder for one writer. @throws `LogLocked` with the `holder` */
+export async function acquireWriterLock(host: Host, dir: string, options?: LockOptions): Promise<WriterLock> {
   const token = host.token();
   for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
     const names = await host.disk.list(dir);
@@ -37,7 +32,7 @@ export async function acquireWriterLock(host: Host, dir: string, takesOver = fal
     const isUnlocked = highest === 0 && [...segmentsIn(names), ...snapshotsIn(names)].length > 0;
     const found = isUnlocked
       ? { hasSilentWriter: true, isCopy: true }
-      : await inspectLock(host, lockPath(dir, highest), takesOver);
+      : await inspectLock(host, lockPath(dir, highest), options);
     const record: LockRecord = { ...host.me, token, beat: 0, found };
     const isCreated = await createLock(host.disk, dir, highest + 1, record);
     const file = isCreated ? await openLock(host, dir, highest + 1) : undefined;

@@ -2,8 +2,8 @@ import { equalBytes } from '../../../codecs/bytes/byte-arrays.js';
 import { MemoirError } from '../../../platform/errors.js';
 import { NO_DIGEST } from '../../format/frame.js';
 import { lineageAfterCrash, lineageOfCopy } from '../../lineage.js';
-import { FolderIndexes } from '../segment-indexes/folder-indexes.js';
-import type { EntryRef } from '../segments/hash-chain.js';
+import { FolderIndexes, newestErasure } from '../segment-indexes/folder-indexes.js';
+import { isSameEntry, type EntryRef } from '../segments/hash-chain.js';
 import { finishReset } from './log-reset.js';
 import { readShutdownMarker, writeShutdownMarker, type ShutdownMarker } from './shutdown-marker.js';
 import { damagedError } from '../files/file-errors.js';
@@ -15,6 +15,7 @@ import { SegmentError } from '../segments/segment-reader.js';
 import { Segment, type SegmentExtent } from '../segments/segment.js';
 import type { FoundFolder } from '../lock/lock-record.js';
 import { finishReplacement } from './replacement-files.js';
+import { SkippedBlocks, type VerifiedSegments } from './skipped-blocks.js';
 import { checkFreeSpace, recoverTornWrite } from './torn-write.js';
 import { cleanUpFolder, commitTemporary, readRange, temporaryName, writeAll } from '../files/atomic-write.js';
 
@@ -29,6 +30,7 @@ export interface RecoveredLog {
 /**
  * Verifies a log, and makes it durable. Entries that an index covers are verified when they are read.
  *
+ * @param verified what a standby has read
  * @returns undefined for a copy that lacks files or entries, because the original changed while it was copied
  * @throws `Damaged`, `FormatUnknown`
  */
@@ -36,6 +38,7 @@ export async function recoverLog(
   host: Host,
   dir: string,
   { hasSilentWriter, isCopy }: FoundFolder,
+  verified?: VerifiedSegments,
 ): Promise<RecoveredLog | undefined> {
   const { disk } = host;
   await finishReplacement(disk, dir);
@@ -47,6 +50,10 @@ export async function recoverLog(
   const names = await disk.list(dir);
   const found = segmentsIn(names);
   const indexes = await FolderIndexes.read(disk, dir, names);
+  const isUsable = verified !== undefined && verified.erasure === (await newestErasure(disk, dir, names));
+  const skipped = isCopy
+    ? undefined
+    : new SkippedBlocks(indexes, host.digest, isUsable ? verified.segments : undefined);
   for (const [i, [base, name]] of found.entries()) {
     const last = i === found.length - 1;
     const previous = segments.at(-1)?.last ?? start;
@@ -60,8 +67,8 @@ export async function recoverLog(
       segments.push(segment);
       const mayBeTorn = last && (marker === undefined || isCopy);
       if (last && hasSilentWriter) await copyTail(host, dir, file, segment, { mayBeTorn, isCopy });
-      else if (mayBeTorn) await rewriteTail(host, file, file, segment, { mayBeTorn, isCopy });
-      else await readSealed(host, file, segment, isCopy ? undefined : indexes.headOf(segment)?.extent, isCopy);
+      else if (mayBeTorn) await recoverTail(host, file, segment, await skipped?.ofTail(file, segment), isCopy);
+      else await readSealed(host, file, segment, await skipped?.ofSealed(file, segment), isCopy);
     } catch (error) {
       throw damagedError(error, `${dir}/${name}`, (segments.at(-1)?.last.offset ?? offset - 1) + 1);
     } finally {
@@ -80,16 +87,16 @@ export async function recoverLog(
   return await withLineage(host, dir, { segments, last }, marker, isCopy);
 }
 
-/** Verifies a segment whose writer has completed it. @param indexed the blocks that need not be read again */
+/** Verifies a segment whose writer has completed it. @param verified the blocks that need not be read again */
 async function readSealed(
   host: Host,
   file: DiskFile,
   segment: Segment,
-  indexed: SegmentExtent | undefined,
+  verified: SegmentExtent | undefined,
   isCopy: boolean,
 ): Promise<void> {
   const size = await file.size();
-  if (indexed !== undefined) segment.skip(indexed);
+  if (verified !== undefined) segment.skip(verified);
   if (!(await segment.scan(file, size, host.digest))) return;
   // This is checked before anything is changed: what follows damage may be needed for a repair.
   if (!isCopy) await checkFreeSpace(file, segment, size);
@@ -123,7 +130,7 @@ async function withLineage(
 
 /** Throws if the log does not end where the shutdown marker says. Each file may be valid, and one be missing. */
 function checkMarker(dir: string, marker: ShutdownMarker, last: EntryRef): void {
-  if (marker.offset === last.offset && equalBytes(marker.digest, last.digest)) return;
+  if (isSameEntry(marker, last)) return;
   const file = `${dir}/${SHUTDOWN_MARKER}`;
   const summary =
     `${file} says that the log ends with entry ${marker.offset}, but it ends with ${last.offset} or another ` +
@@ -152,6 +159,18 @@ interface TailState {
   readonly isCopy: boolean;
 }
 
+/** Recovers the newest segment in place. @param synced the blocks that need not be read or written again */
+async function recoverTail(
+  host: Host,
+  file: DiskFile,
+  segment: Segment,
+  synced: SegmentExtent | undefined,
+  isCopy: boolean,
+): Promise<void> {
+  if (synced !== undefined) segment.skip(synced);
+  await rewriteTail(host, file, file, segment, { mayBeTorn: true, isCopy });
+}
+
 /** Replaces the newest segment by a copy, because a silent previous writer may still have it open and write to it. */
 async function copyTail(host: Host, dir: string, file: DiskFile, segment: Segment, tail: TailState): Promise<void> {
   const temporary = temporaryName(segment.name);
@@ -165,9 +184,9 @@ async function copyTail(host: Host, dir: string, file: DiskFile, segment: Segmen
 }
 
 /**
- * Verifies the newest segment, and writes all of it to `target`, which may be the same file. After a failed sync, the
- * page cache may hold pages that look written and that later syncs skip; only bytes written again are sure to reach the
- * disk.
+ * Verifies the blocks that the newest segment does not have yet, and writes them to `target`, which may be the same
+ * file. After a failed sync, the page cache may hold pages that look written and that later syncs skip; only bytes
+ * written again are sure to reach the disk.
  */
 async function rewriteTail(
   host: Host,

@@ -7,6 +7,7 @@ import type { Host } from '../host/host.js';
 import type { FoundFolder } from '../lock/lock-record.js';
 import { repairLocked } from '../repair/repair.js';
 import { recoverLog, type RecoveredLog } from './crash-recovery.js';
+import type { VerifiedSegments } from './skipped-blocks.js';
 
 export interface RecoveredFolder {
   readonly log: RecoveredLog;
@@ -22,8 +23,9 @@ export async function recoverFolder(
   dir: string,
   codecs: readonly ByteCodec[],
   found: FoundFolder,
+  verified?: VerifiedSegments,
 ): Promise<RecoveredFolder> {
-  const log = await recoverLog(host, dir, found);
+  const log = await recoverLog(host, dir, found, verified);
   const names = await host.disk.list(dir);
   const isBackup = names.includes(BACKUP_RECORD);
   const snapshots = snapshotsIn(names).map(([offset]) => offset);

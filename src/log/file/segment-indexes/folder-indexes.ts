@@ -67,7 +67,7 @@ async function removeFiles(disk: Disk, dir: string, files: ReturnType<typeof ind
  * The last erasure, according to the newest segment. If that segment cannot be read, no index is trusted; the segment's
  * reader reports the fault.
  */
-async function newestErasure(disk: Disk, dir: string, names: readonly string[]): Promise<number> {
+export async function newestErasure(disk: Disk, dir: string, names: readonly string[]): Promise<number> {
   const newest = segmentsIn(names).at(-1);
   const file = newest && (await openIfExists(disk, `${dir}/${newest[1]}`));
   if (file === undefined) return Infinity;

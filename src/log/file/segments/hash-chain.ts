@@ -1,3 +1,4 @@
+import { equalBytes } from '../../../codecs/bytes/byte-arrays.js';
 import { ValueError } from '../../../codecs/bytes/value-error.js';
 import { follows, readFrame, type Digest, type Frame } from '../../format/frame.js';
 import { SegmentError, type SegmentBlock } from './segment-reader.js';
@@ -6,6 +7,11 @@ import { SegmentError, type SegmentBlock } from './segment-reader.js';
 export interface EntryRef {
   readonly offset: number;
   readonly digest: Uint8Array;
+}
+
+/** True if both are the same entry, and so have the same entries before them. */
+export function isSameEntry(one: EntryRef, other: EntryRef): boolean {
+  return one.offset === other.offset && equalBytes(one.digest, other.digest);
 }
 
 /** Verifies that each entry has the next offset and the digest of the previous entry. */

@@ -27,6 +27,9 @@ export class Segment {
   #last: EntryRef;
   /** A sparse index of blocks: first entry, position, first entry, position … */
   #index: number[] = [];
+  /** `#size` and `#last` before the last call of `extend`. */
+  #previousSize = 0;
+  #previousLast: EntryRef | undefined;
 
   constructor(head: SegmentHeader) {
     this.name = segmentName(head.base);
@@ -48,10 +51,18 @@ export class Segment {
     return this.#last;
   }
 
+  /** All blocks but the last. Undefined if there is none, or if the last one was skipped. */
+  get beforeLastBlock(): SegmentExtent | undefined {
+    const last = this.#previousLast;
+    return last && { size: this.#previousSize, last, blocks: this.blocksUpTo(last.offset) };
+  }
+
   /** Adds a valid block, which ends at position `to`. */
   extend(to: number, last: EntryRef): void {
     if ((this.#index.at(-1) ?? -INDEX_INTERVAL_BYTES) + INDEX_INTERVAL_BYTES <= this.#size)
       this.#index.push(this.#last.offset + 1, this.#size);
+    this.#previousSize = this.#size;
+    this.#previousLast = this.#last;
     this.#size = to;
     this.#last = { offset: last.offset, digest: last.digest };
   }

@@ -9,7 +9,7 @@
 // - A clean end is marked only if the backup has exactly the closed log.
 import { onAbort, type Abort } from '../../../platform/async/abort.js';
 import { MemoirError } from '../../../platform/errors.js';
-import type { ByteLog } from '../../byte-log.js';
+import type { ByteLog, StandbyLog } from '../../byte-log.js';
 import { checkMissedReleases, refuseMissedReleases } from '../../file/backup/missed-releases.js';
 import type { FileLogSettings } from '../../file/file-log-settings.js';
 import { toMemoirError } from '../../file/files/file-errors.js';
@@ -46,6 +46,8 @@ export interface OpenedFolder {
 
 export interface ClaimedFolderSettings extends BackupSettings, Omit<LoopSettings, 'round' | 'isRetried'> {
   readonly log: FileLogSettings;
+  /** As for `LogPlan.open`. */
+  readonly standby?: StandbyLog | undefined;
   readonly takeoverMs: number;
   /** The store's `retain.bytes`, if it has that limit. */
   readonly retainedBytes: number | undefined;
@@ -171,12 +173,13 @@ export class ClaimedFolder {
   }
 
   async #openLog(): Promise<ByteLog> {
-    const log = await openFileLog(this.#settings.log, async (recovered, lock) => {
+    const admit = async (recovered: RecoveredLog, lock: WriterLock): Promise<RecoveredLog> => {
       this.#lock = lock;
       return this.#admit(recovered).catch(async (error: unknown) => {
         throw await this.#endWith(error, { lineage: recovered.lineage, head: recovered.last.offset });
       });
-    });
+    };
+    const log = await openFileLog(this.#settings.log, admit, this.#settings.standby);
     this.#log = log;
     this.#lock!.beforeRelease = () => this.#close(log);
     // The claim can be lost while a large log is verified.

@@ -1,3 +1,4 @@
+import { spawn } from 'node:child_process';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
@@ -45,6 +46,27 @@ describe('the writer lock', () => {
     const { pid } = process;
     const first = await fileLog({ dir, host: { me: { pid, host: hostname(), start: 'another time' } } }).open();
     await (await fileLog({ dir }).open()).close();
+    await first.close();
+  });
+
+  it('is not free while a thread of its owner runs, even if the main thread has ended', async () => {
+    // Node cannot end only its main thread. A kill does that for a moment, while other threads finish their writes.
+    const program =
+      'import ctypes, threading, time; threading.Thread(target=time.sleep, args=(600,)).start(); ' +
+      'ctypes.CDLL(None).pthread_exit(None)';
+    const owner = spawn('python3', ['-c', program]);
+    onTestFinished(() => void owner.kill('SIGKILL'));
+    const stat = (): string[] => readFileSync(`/proc/${owner.pid}/stat`, 'utf8').split(') ')[1]!.split(' ');
+    await expect.poll(() => stat()[0], { timeout: 60_000 }).toBe('Z');
+    const dir = join(processes.dir, 'threads');
+    const me = { pid: owner.pid!, host: hostname(), start: stat()[19]! };
+    const first = await fileLog({ dir, host: { me } }).open();
+    const plan = fileLog({ dir });
+    expect(await plan.isLocked!()).toBe(true);
+    await expect(plan.open()).rejects.toMatchObject({ code: 'LogLocked' });
+    owner.kill('SIGKILL');
+    await expect.poll(() => plan.isLocked!(), { timeout: 60_000 }).toBe(false);
+    await (await plan.open()).close();
     await first.close();
   });
 
