@@ -24,6 +24,7 @@ export { recordedCommand } from '../features/recorded-commands/recorded-command.
 export { runOf } from '../features/recorded-commands/recording-feature.js';
 export type { StoredRecording } from '../features/recorded-commands/stored-record.js';
 export { verifyOwnSnapshot } from '../features/snapshots/snapshot-loader.js';
+export { SnapshotPace } from '../features/snapshots/snapshot-pace.js';
 export type { VerifiedSnapshot } from '../features/snapshots/verified-snapshot.js';
 export type { OutboxEntry } from '../features/state-machines/machine-effects.js';
 export type { Firing } from '../features/state-machines/machine-timers.js';

@@ -1,5 +1,5 @@
 import { MemoirError } from '../../../core/facade.js';
-import { deletionSequences, summarizeSnapshot } from '../../../store/facade.js';
+import { deletionSequences, SnapshotPace, summarizeSnapshot } from '../../../store/facade.js';
 import { GROUP_MAX, HALTED, readAll } from '../../replicated-fsm.js';
 import type { Answer, Entry, FsmSnapshot } from '../../types.js';
 import {
@@ -47,8 +47,8 @@ export class LogApplier {
   /** The pending copy of the leader's state, if this node has joined after the first activation. */
   #joining: object | undefined;
   #isHeldUp = false;
-  /** Resolves when the snapshot that is being encoded is complete. */
-  #saving: Promise<void> | undefined;
+  /** The snapshot that is being encoded. */
+  #saving: { readonly whenDone: Promise<void>; readonly pace: SnapshotPace } | undefined;
 
   constructor(parts: LogApplierParts) {
     this.#parts = parts;
@@ -62,10 +62,10 @@ export class LogApplier {
     const mayReturnEarly =
       state.waiting !== undefined || hasEmptyFolder(machines) || given.some((entry) => rejections.has(entry));
     const entries = mayReturnEarly ? given.map((entry) => ({ ...entry, data: new Uint8Array(entry.data) })) : given;
-    const bytes = entries.reduce((sum, { data }) => sum + ENTRY_BYTES + data.length, 0);
-    return queue.run(bytes, async () => {
+    return queue.run(bytesOf(entries), async () => {
       const cursor = { entries, next: 0 };
       while (cursor.next < entries.length && state.halted === undefined && !state.isClosed) {
+        const first = cursor.next;
         try {
           const rest = this.#applyGroup(cursor);
           if (rest !== undefined) await rest().then(() => cursor.next++);
@@ -75,11 +75,18 @@ export class LogApplier {
         }
         if (machines.current.isActive) state.freshness.onApplied(machines.current.fsm.appliedIndex);
         state.changed.notify();
-        const { current } = machines;
-        const backlog = current.backlog() ?? (this.#saving && current.fsm.setup.hosted.stallFor(this.#saving));
+        const snapshotStall = this.#stallForSnapshot(entries, first, cursor.next);
+        const backlog = machines.current.backlog() ?? snapshotStall;
         if (backlog !== undefined) await backlog;
       }
     });
+  }
+
+  /** Call after applying a range of entries. Returns a promise if a snapshot is overdue, or pins too much memory. */
+  #stallForSnapshot(entries: readonly Entry[], from: number, to: number): Promise<unknown> | undefined {
+    if (this.#saving === undefined) return undefined;
+    const overdue = this.#saving.pace.afterAppend(bytesOf(entries.slice(from, to)));
+    return this.#parts.machines.current.fsm.setup.hosted.stallFor(this.#saving.whenDone) ?? overdue;
   }
 
   /** Applies entries, and stops at one that has to wait for something. */
@@ -272,9 +279,10 @@ export class LogApplier {
     machine: NodeMachines['current'],
   ): AsyncGenerator<Uint8Array, void, undefined> {
     let end!: () => void;
-    this.#saving = new Promise((resolve) => (end = resolve));
+    const pace = new SnapshotPace();
+    this.#saving = { whenDone: new Promise((resolve) => (end = resolve)), pace };
     try {
-      yield* snapshot.persist();
+      yield* pace.watch(snapshot.persist());
     } finally {
       this.#saving = undefined;
       end();
@@ -306,6 +314,10 @@ export class LogApplier {
   whenIdle(): Promise<void> {
     return this.#parts.queue.whenIdle();
   }
+}
+
+function bytesOf(entries: readonly Entry[]): number {
+  return entries.reduce((sum, { data }) => sum + ENTRY_BYTES + data.length, 0);
 }
 
 function foreignFolder({ index }: Entry): MemoirError {
