@@ -12,7 +12,14 @@ const CORE_2027 = { freezeRows: true, undefinedInPatch: 'refuse', evenEmpty: tru
 const EDITIONS = {
   2027: {
     core: CORE_2027,
-    store: { ...CORE_2027 },
+    store: {
+      ...CORE_2027,
+      requireRetain: true,
+      requireEnvironment: true,
+      requireDropList: true,
+      requirePersonal: true,
+      privateFolders: true,
+    },
     serve: { requireAllow: true, hideInResults: true, reconnectMs: 60_000, defaultPast: false },
     client: { freezeRows: true, undefinedInPatch: 'refuse' },
   },

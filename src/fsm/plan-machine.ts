@@ -60,6 +60,7 @@ export function planMachine(options: MachineOptions, hosting: Hosting | undefine
     // Unknown tables are dropped, or a restored node would differ from one that has applied all entries.
     drop: 'all',
     ...rest,
+    ...(options.drop === undefined && { requireDropList: false }),
     ...(isActive && effects !== undefined && { effects }),
     // Entries from before the first release keep the outcomes that `createFsm` gave them.
     ...(!isActive && { undefinedInPatch: 'clear' as const }),

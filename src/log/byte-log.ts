@@ -278,6 +278,8 @@ export interface LogPlan {
   readonly codec: ByteCodec;
   /** How much history to keep, unless the store's options say otherwise. */
   readonly keep?: Keep;
+  /** True if the log deletes old batches unless the store has `retain`. */
+  readonly hasDefaultLimit?: boolean;
   /** How often the store saves a snapshot. Default: determined by the `history` property of the opened log. */
   readonly snapshotEvery?: SnapshotEvery;
   /** @param standby the result of `standBy`; what it has verified need not be verified again */

@@ -76,6 +76,10 @@ export interface FullSettings
   readonly options: Omit<StoreOptions<Tables, Events>, 'snapshot'>;
   /** What a log outside the process retains: `window` for the batches in memory. Undefined if the log decides. */
   readonly retain?: Keep | 'window' | undefined;
+  readonly requireRetain: boolean;
+  readonly privateFolders: boolean;
+  /** True if the batches outlive the process: in a stored log, or in that of a cluster. */
+  readonly isStored: boolean;
   /** Set for a read-only store that has the rows of these tables only. */
   readonly loadedTables?: ReadonlySet<string> | undefined;
   /** True if no transactions will run: the batches come from elsewhere. */
@@ -108,6 +112,11 @@ export const STORE_OPTIONS = [
   'repeats',
   'importing',
   'personalMeta',
+  'requireRetain',
+  'requireEnvironment',
+  'requireDropList',
+  'requirePersonal',
+  'privateFolders',
 ];
 
 /**
@@ -143,6 +152,9 @@ export function resolveStoreOptions(given: Partial<StoreOptions<Tables, Events>>
     releases,
     codecCheck: new CodecCheck(own, defined, core.warn),
     isReadOnly,
+    isStored: defined.machine?.isHosted === true,
+    requireRetain: flagOrDefault('requireRetain', options.requireRetain),
+    privateFolders: flagOrDefault('privateFolders', options.privateFolders),
     rebuild: defined.machine?.rebuild,
     hasDefaultKeep: (options.keep ?? DEFAULT_KEEP) === DEFAULT_KEEP,
     snapshot,

@@ -128,6 +128,8 @@ export interface StoreSetup {
   readonly isInErasedLineage?: (batch: Position) => boolean;
   /** The store's `erasures` option. Absent before version 0.9. */
   readonly erasures?: 'handled' | 'warn';
+  /** Throws if a mirror needs the option `environment`, and the store lacks it. Absent before version 0.9. */
+  readonly checkEnvironment?: () => void;
   /** Only for a node's store: true once it runs another state machine, so that this setup is out of date. */
   readonly isReplaced?: () => boolean;
   /** Undefined for a store without a schema history. */

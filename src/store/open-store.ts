@@ -18,6 +18,7 @@ import { openSharedStore } from './opening/open-shared-store.js';
 import type { FollowingOptions, FollowingStore } from './types/following-store.js';
 import { openClaimedStore } from './opening/open-claimed-store.js';
 import { openExclusiveStore } from './opening/open-exclusive-store.js';
+import { checkRequiredOptions } from './opening/required-options.js';
 import { openReader } from './opening/open-reader.js';
 import { closeOnError } from './opening/phases.js';
 
@@ -156,6 +157,7 @@ async function openToWrite(options: OpenOptions<Tables> | SyncOptions<Tables>): 
   if (rest.lineage !== undefined && rest.snapshot === undefined)
     throw invalid('lineage', 'can be set only together with `snapshot`: without one, the log has its own');
   const settings = settingsWith(plan, rest);
+  checkRequiredOptions(settings, plan, rest.retain);
   limitOrDefault('pendingBytesMax', pendingBytesMax, 0);
   if (sync && 'join' in plan) throw notSyncError();
   if ('join' in plan) return openSharedStore(settings, plan as LogPlan as SharedLogPlan, pendingBytesMax);

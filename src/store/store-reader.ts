@@ -4,7 +4,7 @@ import type { Events } from '../codecs/definitions/event-types.js';
 import type { Tables } from '../codecs/definitions/table-types.js';
 import { currentSchema } from '../codecs/evolution/current-schema.js';
 import { traceName } from '../codecs/schema-history/trace-name.js';
-import { environmentMismatch } from '../features/effects/environment.js';
+import { environmentMismatch, requireEnvironmentFor } from '../features/effects/environment.js';
 import type { AnyConsumeOptions } from '../features/consumers/consumers.js';
 import { openStream, scanStream } from '../features/events/stream-methods.js';
 import type { FirstState, ReadOptions, Step, StepsRange } from '../features/past-states/past-types.js';
@@ -269,6 +269,7 @@ export class StoreReader<S extends Tables, E extends Events>
       findFloor: async () => await retained.archive?.findFloor(),
       erasures: settings.erasures,
       environment: settings.environment,
+      checkEnvironment: () => (settings.isStored ? requireEnvironmentFor('a mirror', settings) : undefined),
       environmentMismatch: () => environmentMismatch(settings.environment, metadata.sequences),
       trace: (kind, name, field) => schema.releases && traceName(schema.releases.of(schema), kind, name, field),
       readSnapshot: (bytes) => readSnapshot(bytes, { codec: settings.codec }),

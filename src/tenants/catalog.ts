@@ -1,14 +1,17 @@
 import type { LogPlan } from '../log/byte-log.js';
+import type { Keep } from '../log/retention-options.js';
 import type { JobRecords, StoreCopies } from './fleet/fleet-types.js';
 
 /** Where many stores are kept: the result of `fileLogs` or `postgresLogs`. */
 export interface StoreLogs<IsShared extends boolean = boolean> {
   /** Whether several processes can use them. */
   readonly isShared: IsShared;
+  /** The option `keep` of each log. */
+  readonly keep?: Keep;
   /** Opens the catalog for `openStores`. It is internal, and can change in any release. */
-  open(): Promise<Catalog>;
+  open(privateFolders?: boolean): Promise<Catalog>;
   /** Opens the catalog for `openStores` with `readOnly`. */
-  read(): Promise<CatalogReader>;
+  read(privateFolders?: boolean): Promise<CatalogReader>;
 }
 
 /** The catalog operations that need no lock, lease or write. */

@@ -3,6 +3,7 @@ import type { Tables } from '../codecs/definitions/table-types.js';
 import { copyGraph } from '../codecs/values/copy-graph.js';
 import { resolveStoreOptions } from '../store/full-settings.js';
 import { checkRebuild } from '../store/opening/open-log.js';
+import { checkRequiredOptions } from '../store/opening/required-options.js';
 import type { LogOptions, StoreOptions } from '../store/types/options.js';
 import { describeRelease, type DescribedRelease } from '../codecs/schema-history/listed-release.js';
 import { isWarning, warningFilter, warningKey, warnOnce, type Warn } from '../platform/warnings.js';
@@ -29,6 +30,7 @@ export interface CheckedOptions {
   readonly openMax: number;
   readonly wake: boolean;
   readonly readOnly: boolean;
+  readonly privateFolders: boolean;
   readonly release: DescribedRelease;
   readonly clock: () => number;
   /** Never throws. */
@@ -56,6 +58,7 @@ export function storesSettings(options: AnyStoresOptions): CheckedOptions {
   limitOrDefault('pendingBytesMax', pendingBytesMax, 0);
   // Stores open later, when the caller may have changed its objects, so they get copies.
   const resolved = resolveStoreOptions(given);
+  if (!readOnly) checkRequiredOptions(resolved, logs, retain);
   const { options: inMemory, clock } = resolved;
   const isNew = newWarnings();
   const report = (error: unknown, store?: string): void => {
@@ -71,6 +74,7 @@ export function storesSettings(options: AnyStoresOptions): CheckedOptions {
     openMax: limitOrDefault('openMax', openMax, 10_000),
     wake: wake && !readOnly,
     readOnly,
+    privateFolders: resolved.privateFolders,
     release: describeRelease(resolved),
     clock,
     report,

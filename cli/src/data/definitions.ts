@@ -14,6 +14,7 @@ import {
 } from 'memoir';
 import { avro } from 'memoir/avro';
 import type { Commands } from 'memoir/commands';
+import { withEdition } from 'memoir/internal';
 import * as files from 'memoir/log/file';
 import type * as postgres from 'memoir/log/postgres';
 import type * as replay from 'memoir/replay';
@@ -59,6 +60,8 @@ export const OWN_LIBRARY: Library = {
 };
 
 const NAMES = ['tables', 'events', 'projections', 'migrate', 'updateCopy'] as const;
+/** The edition, and the options that override those of its rules that affect a command. */
+const NAMES_OF_EDITION = ['edition', 'freezeRows', 'undefinedInPatch', 'requireDropList', 'privateFolders'] as const;
 const NAMES_TO_WRITE = ['upgrades', 'limits', 'rowBytesMax'] as const;
 /** The other options that decide how a release opens a log, and whether it can fire its timers. */
 const NAMES_TO_PLAN = ['drop', 'effects', 'streamsAsState', 'repeats'] as const;
@@ -69,6 +72,7 @@ export interface Program {
   readonly definitions: Definitions;
   readonly toWrite: WriteDefinitions;
   readonly toPlan: WriteDefinitions;
+  readonly privateFolders: boolean;
   /** How a cluster builds the release's projections. A plan takes these options from version 0.8 on. */
   readonly builds: { readonly skipBackfill?: readonly string[]; readonly rebuild?: 'online' };
   /** The limit that the program passes to `postgresLog` or `postgresLogs`. */
@@ -92,16 +96,19 @@ export async function loadDefinitions(path: string): Promise<Program> {
     throw new Failure(
       EXIT.usage,
       `${path} exports no "tables": export what the program passes to openStore, that is tables and, if it has them, ` +
-        'events, projections, migrate, upgrades, drop and limits',
+        'edition, events, projections, migrate, upgrades, drop and limits',
     );
   const pick = (names: readonly string[]): object =>
     Object.fromEntries(names.filter((name) => exported[name] !== undefined).map((name) => [name, exported[name]]));
-  const definitions = pick(NAMES) as Definitions;
+  const rules = pick(NAMES_OF_EDITION) as Pick<StoreOptions<Tables>, (typeof NAMES_OF_EDITION)[number]>;
+  const definitions = { ...pick(NAMES), ...rules } as Definitions;
   const library = await libraryFor(file);
   // Timers are for the program to fire, with its effects.
   const toWrite = {
     ...definitions,
     ...pick(NAMES_TO_WRITE),
+    // A command runs no effects, and leaves the retention to the program.
+    ...(rules.edition !== undefined && { requireEnvironment: false, requireRetain: false }),
     ...(!isBefore04(library) && { timers: 'manual' as const }),
   };
   return {
@@ -109,6 +116,7 @@ export async function loadDefinitions(path: string): Promise<Program> {
     definitions,
     toWrite,
     toPlan: { ...toWrite, ...pick(NAMES_TO_PLAN) },
+    privateFolders: withEdition('store', rules.edition, rules).privateFolders === true,
     builds: pick(exported['rebuild'] === 'online' ? ['skipBackfill', 'rebuild'] : ['skipBackfill']),
     ...pick(['commands', 'rebuildBytesMax']),
   };

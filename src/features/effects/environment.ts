@@ -2,6 +2,7 @@
 // state, so every copy of the data has it. A process with another name replaces it only on `confirmEnvironment`.
 
 import type { StoreParts } from '../../core/store-parts.js';
+import { flagOrDefault } from '../../core/store-settings.js';
 import type { StoreWriter } from '../../core/store-writer.js';
 import { derivedCopy, isSameLog } from '../../log/lineage.js';
 import type { Position } from '../../log/position.js';
@@ -19,6 +20,7 @@ import type { OpenTransaction } from '../../txn/transaction.js';
 export interface EnvironmentSettings {
   /** Undefined if the `environment` option is not set. */
   readonly environment: string | undefined;
+  readonly requireEnvironment: boolean;
 }
 
 type Needed = Pick<StoreParts, 'transactions' | 'metadata' | 'log'> & {
@@ -26,10 +28,23 @@ type Needed = Pick<StoreParts, 'transactions' | 'metadata' | 'log'> & {
 };
 
 /** @throws `DefinitionInvalid` */
-export function environmentSettings({ environment }: { readonly environment?: unknown }): EnvironmentSettings {
-  if (environment === undefined) return { environment };
-  if (typeof environment === 'string' && environment !== '' && environment.isWellFormed()) return { environment };
-  throw invalid('environment', `must be a name such as 'production', got ${show(environment)}`);
+export function environmentSettings(options: Partial<Record<keyof EnvironmentSettings, unknown>>): EnvironmentSettings {
+  const { environment } = options;
+  const isName = typeof environment === 'string' && environment !== '' && environment.isWellFormed();
+  if (environment !== undefined && !isName)
+    throw invalid('environment', `must be a name such as 'production', got ${show(environment)}`);
+  return { environment, requireEnvironment: flagOrDefault('requireEnvironment', options.requireEnvironment) };
+}
+
+/** Call before effects or a mirror start on a stored log. @throws `DefinitionInvalid` */
+export function requireEnvironmentFor(what: 'effects' | 'a mirror', settings: EnvironmentSettings): void {
+  if (!settings.requireEnvironment || settings.environment !== undefined) return;
+  throw invalid(
+    'environment',
+    `is required for ${what} on a stored log, so that a copy of the data cannot act as production. Give the store a ` +
+      "name such as `environment: 'production'`, and keep it in a rollback. `requireEnvironment: false` turns this " +
+      'check off',
+  );
 }
 
 /** Records the environment with the next batch, if the log has none. In a cluster, the leader records it instead. */

@@ -2,6 +2,7 @@ import type { Erasures } from '../../log/erasures.js';
 import { MemoirError } from '../../platform/errors.js';
 import { tablesOf } from '../../engine/views/read-set.js';
 import type { StoreParts } from '../../core/store-parts.js';
+import { flagOrDefault } from '../../core/store-settings.js';
 import { erasureConflict } from '../../txn/metadata/erases.js';
 import type { ExpiryParts } from '../expiry/expiry-feature.js';
 import type { ProjectionParts } from '../../projections/projections-feature.js';
@@ -14,6 +15,7 @@ import type { PastStateParts } from '../past-states/past-states-feature.js';
 export interface ErasureSettings {
   /** Empty if the program says that nothing in `meta` is personal. */
   readonly personalMeta: readonly PersonalRule[] | undefined;
+  readonly requirePersonal: boolean;
 }
 
 export type ErasureParts = PastStateParts &
@@ -26,8 +28,11 @@ export type ErasureParts = PastStateParts &
   };
 
 /** @throws `DefinitionInvalid` */
-export function erasureSettings({ personalMeta }: { readonly personalMeta?: unknown }): ErasureSettings {
-  return { personalMeta: personalRules('personalMeta', personalMeta) };
+export function erasureSettings(options: Partial<Record<keyof ErasureSettings, unknown>>): ErasureSettings {
+  return {
+    personalMeta: personalRules('personalMeta', options.personalMeta),
+    requirePersonal: flagOrDefault('requirePersonal', options.requirePersonal),
+  };
 }
 
 /** Makes a query in `expect` conflict with later erasures of its tables, since their batches omit the erased rows. */

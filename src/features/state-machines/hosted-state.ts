@@ -2,9 +2,10 @@ import { releaseDigests } from '../../codecs/schema-history/add-release.js';
 import type { StoreSchema } from '../../codecs/schema/store-schema.js';
 import { Engine } from '../../engine/tables/engine.js';
 import type { AnyBatch, Meta } from '../../log/batch.js';
-import type { LogEntry } from '../../log/byte-log.js';
+import type { LogEntry, LogPlan } from '../../log/byte-log.js';
 import { BODY_BYTES_MAX } from '../../log/format/frame.js';
 import { schemaInNotes } from '../../log/format/schema-notes.js';
+import { usePrivateFolders } from '../../log/private-folders.js';
 import { activeReleaseIn, type ActiveRelease, type Digests } from '../../log/system-catalog/active-release.js';
 import { deletedBeforeIn, deletedOffsetIn } from '../../log/system-catalog/deleted-history.js';
 import { isNamed, sequencesToName } from '../../log/system-catalog/environment.js';
@@ -13,6 +14,7 @@ import { rebuildsIn, validSinceEntry } from '../../log/system-catalog/projection
 import { endOfLineage } from '../../log/system-catalog/recoveries.js';
 import { encodeBatch } from '../../txn/commit/encode-batch.js';
 import { changeOf } from '../../txn/writes/row-change.js';
+import { requireEnvironmentFor, type EnvironmentSettings } from '../effects/environment.js';
 import { NO_LIMITS } from '../effects/outbox-change.js';
 import type { ExpiryParts } from '../expiry/expiry-feature.js';
 import type { EventParts } from '../events/events-feature.js';
@@ -26,7 +28,8 @@ import { ConversionChecks } from './conversion-checks.js';
 import { MemoirError } from '../../platform/errors.js';
 import type { Warn } from '../../platform/warnings.js';
 
-export type HostedParts = EventParts & ExpiryParts & { readonly settings: DigestedSettings };
+export type HostedParts = EventParts &
+  ExpiryParts & { readonly settings: DigestedSettings & EnvironmentSettings & { readonly privateFolders: boolean } };
 
 /** The content of an internal batch of a node, which no command wrote. */
 export interface InternalWrites {
@@ -130,6 +133,17 @@ export class HostedState {
 
   digests(definitions: DigestedDefinitions): Digests {
     return digestsOf(definitions, this.#parts.settings);
+  }
+
+  /**
+   * Applies the release's options for stored logs to a node, before the node writes anything.
+   *
+   * @throws `DefinitionInvalid`
+   */
+  prepareNode(log: LogPlan | undefined): void {
+    const { settings } = this.#parts;
+    if (settings.outbox !== undefined) requireEnvironmentFor('effects', settings);
+    if (log !== undefined && settings.privateFolders) usePrivateFolders(log);
   }
 
   /** The schema that this machine writes, with its history. */

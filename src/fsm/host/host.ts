@@ -98,6 +98,7 @@ export class Host {
   async #start(): Promise<void> {
     const { state, runtime, releases } = this;
     const { folder, plan, rejected } = this.settings;
+    for (const { encoder } of releases.all) encoder.setup.hosted.prepareNode(folder?.log);
     await checkConversion(releases, this.hosting(true), folder?.log);
     const machines = await NodeMachines.open({ releases, folder, hosting: this.hosting });
     this.machines = machines;

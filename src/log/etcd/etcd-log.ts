@@ -23,5 +23,5 @@ export function etcdLog(options: EtcdLogOptions): SharedLogPlan {
   const connection = Object.fromEntries(
     Object.entries(options).filter(([name]) => ETCD_OPTIONS.includes(name)),
   ) as unknown as EtcdOptions;
-  return sharedLog(() => Promise.resolve(new EtcdBlockStore(connection)), options);
+  return { ...sharedLog(() => Promise.resolve(new EtcdBlockStore(connection)), options), hasDefaultLimit: true };
 }

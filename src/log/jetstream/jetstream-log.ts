@@ -30,5 +30,5 @@ export function jetstreamLog(options: JetStreamLogOptions): SharedLogPlan {
   const connection = Object.fromEntries(
     Object.entries(options).filter(([name]) => JETSTREAM_OPTIONS.includes(name)),
   ) as unknown as JetStreamOptions;
-  return sharedLog(() => JetStreamBlockStore.open(connection), options);
+  return { ...sharedLog(() => JetStreamBlockStore.open(connection), options), hasDefaultLimit: true };
 }

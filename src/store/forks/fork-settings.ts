@@ -75,8 +75,8 @@ function warnOfOmitted({ options }: FullSettings, given: GivenOptions, warn: War
 function inheritedOptions({ options, linker, machine }: FullSettings, hasDefinitions: boolean) {
   const inherited = { ...options, tables: linker.tables };
   if (hasDefinitions) for (const name of DEFINITIONS) delete inherited[name];
-  if (machine !== undefined) inherited.drop ??= 'all';
-  return inherited;
+  const dropsAll = machine !== undefined && inherited.drop === undefined;
+  return dropsAll ? ({ ...inherited, drop: 'all', requireDropList: false } as const) : inherited;
 }
 
 /** The settings for a fork of a state machine. An error that would halt the machine only fails the transaction. */

@@ -27,6 +27,7 @@ import { isWarning } from '../../platform/warnings.js';
 import type { FullParts } from '../full-parts.js';
 import type { FullSettings } from '../full-settings.js';
 import { checkPlan, settingsWith } from '../opening/open-log.js';
+import { checkRequiredOptions } from '../opening/required-options.js';
 import { recoverAndUpgrade } from '../opening/open-exclusive-store.js';
 import type { NoTables, OpenOptions, OptionalTables } from '../types/options.js';
 import { comparisonOf } from './check-release.js';
@@ -107,6 +108,8 @@ export async function planRelease<const S extends Tables = NoTables, E extends E
     const ofOpening = new Rehearsal(settings, plan, source, warnings);
     // Ignore an unreadable schema here: the rehearsal reports it.
     const active = await newestStoredSchema(source).then(nodeReleaseOf, () => undefined);
+    // A node retains everything by default.
+    checkRequiredOptions(settings, plan, active === undefined ? given.retain : 'all');
     if (active === undefined) return await ofOpening.run();
     const rebuild = given.rebuild === 'online' ? 'online' : undefined;
     const ofNode = { ...given, onError, [MACHINE]: plannedMachine({ release: active + 1, skipBackfill, rebuild }) };

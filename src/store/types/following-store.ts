@@ -15,6 +15,8 @@ export interface FollowingOptions<S extends Tables, E extends Events = NoEvents>
   | 'projections'
   | 'effects'
   | 'environment'
+  | 'requireEnvironment'
+  | 'privateFolders'
   | 'streamsAsState'
   | 'history'
   | 'stateHash'

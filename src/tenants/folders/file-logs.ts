@@ -5,7 +5,17 @@ import type { StoreLogs } from '../catalog.js';
 import { FolderCatalog } from './folder-catalog.js';
 import { folderReader, type RootFolder } from './folder-reader.js';
 
-const OPTIONS = ['dir', 'fsync', 'blockingWrites', 'segmentBytes', 'codec', 'keep', 'snapshotEvery', 'isCopy'];
+const OPTIONS = [
+  'dir',
+  'fsync',
+  'blockingWrites',
+  'segmentBytes',
+  'codec',
+  'keep',
+  'snapshotEvery',
+  'isCopy',
+  'privateFolders',
+];
 
 /** Options of `fileLogs`: the root folder, and those of `fileLog` for each store. */
 export interface FileLogsOptions extends Omit<FileLogOptions, 'takeOver' | 'onRead' | 'host'> {
@@ -35,7 +45,17 @@ export function fileLogs(options: FileLogsOptions): StoreLogs<false> {
   checkOptions('fileLogs', options, OPTIONS);
   const ofLog = { blockingWrites: false, ...options };
   // `fileLog` checks the values.
-  const root = resolve(fileLog(ofLog).dir);
-  const folder: RootFolder = { root, logIn: (dir, takeOver = false) => fileLog({ ...ofLog, dir, takeOver }) };
-  return { isShared: false, open: () => FolderCatalog.open(folder), read: () => folderReader(folder) };
+  const { dir: given, keep } = fileLog(ofLog);
+  const root = resolve(given);
+  const folderFor = (ofStores = false): RootFolder => {
+    const { privateFolders = ofStores } = ofLog;
+    const logIn = (dir: string, takeOver = false) => fileLog({ ...ofLog, dir, takeOver, privateFolders });
+    return { root, privateFolders, logIn };
+  };
+  return {
+    isShared: false,
+    ...(keep !== undefined && { keep }),
+    open: (privateFolders) => FolderCatalog.open(folderFor(privateFolders)),
+    read: (privateFolders) => folderReader(folderFor(privateFolders)),
+  };
 }

@@ -15,8 +15,9 @@ import { join } from 'node:path';
 import { toMemoirError } from '../../log/file/files/file-errors.js';
 import { segmentsIn } from '../../log/file/files/file-names.js';
 import { listIfExists, type Disk } from '../../log/file/host/disk.js';
-import { nodeHost } from '../../log/file/host/node-host.js';
+import { hostFor } from '../../log/file/host/private-disk.js';
 import { acquireWriterLock, type WriterLock } from '../../log/file/lock/writer-lock.js';
+import { PRIVATE_MODE } from '../../log/private-folders.js';
 import { MemoirError, show } from '../../platform/errors.js';
 import { getOrInsert } from '../../platform/collections/maps.js';
 import { SerialQueue } from '../../platform/async/serial-queue.js';
@@ -66,7 +67,7 @@ export class FolderCatalog implements Catalog {
   /** @throws (rejects) `LogLocked`, `LogNotEmpty`, `LogRefused` */
   static async open(options: RootFolder): Promise<FolderCatalog> {
     const { root } = options;
-    const host = nodeHost();
+    const host = hostFor(options.privateFolders);
     let lock: WriterLock | undefined;
     try {
       if (segmentsIn(await listIfExists(host.disk, root)).length > 0)
@@ -103,7 +104,8 @@ export class FolderCatalog implements Catalog {
         if (replace) await this.#markReplaced(name, imported!);
         return replace;
       }
-      if (imported === undefined) await mkdir(this.#pathOf('stores', name));
+      const mode = this.#options.privateFolders ? PRIVATE_MODE : undefined;
+      if (imported === undefined) await mkdir(this.#pathOf('stores', name), mode);
       else {
         await this.#wakeFiles.set(name, 0);
         await this.#disk.rename(imported, this.#pathOf('stores', name));

@@ -12,6 +12,7 @@ import { folderReleases } from './folder-releases.js';
 
 export interface RootFolder {
   readonly root: string;
+  readonly privateFolders: boolean;
   readonly logIn: (dir: string, takeOver?: boolean) => FileLogPlan;
 }
 

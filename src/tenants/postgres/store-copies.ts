@@ -1,4 +1,5 @@
 import type { ByteCodec } from '../../codecs/schema/byte-codec.js';
+import { hostFor } from '../../log/file/host/private-disk.js';
 import {
   backUpEmptyLog,
   backUpLog,
@@ -20,11 +21,12 @@ import type { LeaseParts } from './process-lease.js';
 
 /** Copies stores out of PostgreSQL, and into it. A copy is one transaction, which includes the row of the catalog. */
 export function postgresCopies(
-  parts: LeaseParts,
+  parts: LeaseParts & { readonly privateFolders: boolean },
   catalog: Pick<Catalog, 'has' | 'purge'>,
   codec: ByteCodec,
 ): StoreCopies {
   const { client, tables, fleet } = parts;
+  const host = hostFor(parts.privateFolders);
   // Copies run one at a time: each holds a connection for long, and commits and the lease need the others.
   const queue = new SerialQueue();
   const connected = <A>(work: (query: Query) => Promise<A>) => queue.run(() => withPooledConnection(client, work));
@@ -40,7 +42,8 @@ export function postgresCopies(
         await query(BEGIN_READING);
         const [row] = await query(findLog, [fleet, name]);
         const store = row && new TransactionStore(query, placeOf(row[0]!));
-        const report = store && (await ((await store.range()).last > 0 ? backUpLog(store, dir) : backUpEmptyLog(dir)));
+        const isEmpty = store !== undefined && (await store.range()).last === 0;
+        const report = store && (await (isEmpty ? backUpEmptyLog(dir, host) : backUpLog(store, dir, host)));
         await query('rollback');
         return report;
       }),

@@ -66,6 +66,8 @@ export function mirrorSettings(store: unknown, options: AnyOptions, opened?: Dat
   const setup = internalsOf(store)[SETUP]?.();
   if (setup === undefined) throw invalid('the first argument must be a store of the entry `memoir`');
   checkOptions('mirror', options, OPTIONS);
+  // A running mirror continues when a cluster activates a release that has the requirement.
+  if (opened === undefined) setup.checkEnvironment?.();
   const { name = 'default', prefix = '', timeoutMs = 30_000, onError = setup.onError } = options;
   checkName('name', name);
   if (prefix !== '') checkName('prefix', prefix);

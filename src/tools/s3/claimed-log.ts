@@ -3,6 +3,8 @@ import { resolve } from 'node:path';
 import type { LogPlan } from '../../log/byte-log.js';
 import { OPEN_CLAIMED, type ClaimedPlan } from '../../log/claimed-plan.js';
 import { FILE_LOG_OPTIONS, fileLog, fileLogSettings, type FileLogOptions } from '../../log/file/file-log.js';
+import { privacySwitch } from '../../log/file/host/private-disk.js';
+import { MAKE_PRIVATE, type PrivatePlan } from '../../log/private-folders.js';
 import { ClaimedFolder, type LogOrigin, type OpenedFolder } from '../../log/s3/claims/claimed-folder.js';
 import type { ObjectStore } from '../../log/s3/object-store.js';
 import { parseS3Url, S3Store } from '../../log/s3/s3-store.js';
@@ -84,7 +86,8 @@ export function claimedLogIn(connect: () => ObjectStore & { close(): void }, opt
   const settings = { log, host: log.host, dir, retainMs, keepHistory, signal, takeoverMs, ...scheduleOf(options) };
   const refuse = () => Promise.reject(new MemoirError('OptionInvalid', 'a claimed log must be opened by openStore'));
   let opened: OpenedFolder | undefined;
-  const plan: ClaimedLog & ClaimedPlan = {
+  const plan: ClaimedLog & ClaimedPlan & PrivatePlan = {
+    [MAKE_PRIVATE]: privacySwitch(log.host, options.privateFolders),
     url: parseS3Url(options.url).url,
     codec,
     ...(keep !== undefined && { keep }),

@@ -2,10 +2,11 @@ import { checkRestoreOptions, type RestoreBackupOptions } from '../../log/file/b
 import { refuseMissedReleases } from '../../log/file/backup/missed-releases.js';
 import { fileLog } from '../../log/file/file-log.js';
 import { nodeHost } from '../../log/file/host/node-host.js';
+import { hostFor } from '../../log/file/host/private-disk.js';
 import { downloadBackup, hasData, restoreThroughFolder } from '../../log/s3/download.js';
 import { S3Store } from '../../log/s3/s3-store.js';
 import { SerialQueue } from '../../platform/async/serial-queue.js';
-import { MemoirError } from '../../platform/errors.js';
+import { checkFlag, MemoirError } from '../../platform/errors.js';
 import { fileLogs } from '../../tenants/folders/file-logs.js';
 import { adoptReleases } from '../../tenants/restored-releases.js';
 import { BUCKET_OPTIONS, checkS3Options, folderOf, type BucketOptions, type FolderOptions } from './s3-options.js';
@@ -16,6 +17,8 @@ export interface DownloadOptions extends BucketOptions, FolderOptions, RestoreBa
   readonly ifEmpty?: boolean | undefined;
   /** An earlier generation, as `memoir info` lists them. Default: the current one. */
   readonly generation?: number | undefined;
+  /** Gives new folders the mode 700, so that only this user can open them. Default: false. */
+  readonly privateFolders?: boolean;
 }
 
 /** What `restoreBackup` has restored. */
@@ -26,7 +29,17 @@ export interface RestoredBackup {
   readonly staleProjections: readonly string[];
 }
 
-const OPTIONS = [...BUCKET_OPTIONS, 'dir', 'store', 'ifEmpty', 'generation', 'at', 'laterReleases', 'onWarning'];
+const OPTIONS = [
+  ...BUCKET_OPTIONS,
+  'dir',
+  'store',
+  'ifEmpty',
+  'generation',
+  'at',
+  'laterReleases',
+  'onWarning',
+  'privateFolders',
+];
 
 /**
  * Restores a backup into an empty folder, or as one of many stores while their program is stopped. The log gets a new
@@ -61,14 +74,16 @@ type Restored = Pick<RestoredBackup, 'head'> & Partial<RestoredBackup>;
 
 async function download(bucket: S3Store, options: DownloadOptions): Promise<Restored | undefined> {
   const { dir, store, generation, at, laterReleases, onWarning } = options;
+  const privateFolders = checkFlag('privateFolders', options.privateFolders);
   const onMissedReleases = store === undefined && laterReleases !== 'forget' ? refuseMissedReleases : undefined;
   const choice = { generation, isMinimal: true, onMissedReleases };
-  if (at === undefined && store === undefined) return (await downloadBackup(nodeHost(), bucket, dir, choice))?.report;
+  if (at === undefined && store === undefined)
+    return (await downloadBackup(hostFor(privateFolders), bucket, dir, choice))?.report;
   const moment = { at, laterReleases, onWarning };
   return restoreThroughFolder(bucket, choice, async (copy): Promise<Restored & { readonly dir: string }> => {
-    if (store === undefined) return fileLog({ dir }).restore(copy, moment);
+    if (store === undefined) return fileLog({ dir, privateFolders }).restore(copy, moment);
     return imports.run(async () => {
-      const catalog = await fileLogs({ dir }).open();
+      const catalog = await fileLogs({ dir, privateFolders }).open();
       try {
         await adoptReleases(catalog.releases, copy, moment);
         return { ...(await catalog.copies.import(store, copy, moment)), dir: folderOf(options) };

@@ -5,7 +5,7 @@ import { checkRuleTable, type PersonalRule } from '../../../codecs/definitions/p
 import { equalPlain } from '../../../codecs/values/equality.js';
 import { getOwn } from '../../../codecs/values/plain-data.js';
 import type { AnyEvent, Meta } from '../../../log/batch.js';
-import { MemoirError } from '../../../platform/errors.js';
+import { invalidDefinition, MemoirError } from '../../../platform/errors.js';
 import type { EventOrigin } from '../../../codecs/evolution/migration-steps.js';
 import type { StoredEventType } from '../older-schemas/stored-names.js';
 import type { FieldValue, RowPatch } from './erasure-plan.js';
@@ -29,6 +29,15 @@ export function allRules({ events, personalMeta = [] }: Declarations): readonly 
  */
 export function checkRules({ settings, engine }: ErasureParts): void {
   for (const rule of allRules(settings)) checkRuleTable(rule, engine.tables.get(rule.table)?.definition);
+  if (!settings.requirePersonal) return;
+  const undeclared = [...settings.events].flatMap(([type, { personal }]) => (personal === undefined ? [type] : []));
+  if (undeclared.length === 0) return;
+  throw invalidDefinition(
+    `events.${undeclared[0]}.personal`,
+    `is required, since erase would search the events ${undeclared.join(', ')} and could alter unrelated ones. ` +
+      'Nothing was erased. Define each with `event(schema, { personal })`, where `[]` says that no field is personal. ' +
+      '`requirePersonal: false` turns this check off',
+  );
 }
 
 /** Replaces the fields of events and `meta` that are declared as personal, if they belong to an erased row. */

@@ -6,8 +6,8 @@
  * an error that has Node's `code`: `ENOENT`, `EEXIST`, `ENOSPC`, `EIO`.
  */
 export interface Disk {
-  /** Creates a folder and its parents, durably. Does nothing if it exists. */
-  makeDir(path: string): Promise<void>;
+  /** Creates a folder and its parents, durably. Does nothing if it exists. @param mode as in mkdir(2) */
+  makeDir(path: string, mode?: number): Promise<void>;
   /** The names in a folder, in any order. */
   list(path: string): Promise<readonly string[]>;
   /**
@@ -112,7 +112,7 @@ export async function listIfExists(disk: Disk, dir: string): Promise<readonly st
 /** A plain object with the methods of a disk, for a wrapper to spread and override. */
 export function forwardingDisk(disk: Disk): Disk {
   return {
-    makeDir: (path) => disk.makeDir(path),
+    makeDir: (path, ...mode) => disk.makeDir(path, ...mode),
     list: (path) => disk.list(path),
     open: (path, ...how) => disk.open(path, ...how),
     rename: (from, to) => disk.rename(from, to),

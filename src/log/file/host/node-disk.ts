@@ -24,8 +24,8 @@ const READ_MAX = 2 ** 30;
 
 export const nodeDisk: Disk = {
   blocking: nodeSyncDisk,
-  async makeDir(path) {
-    const first = await mkdir(path, { recursive: true });
+  async makeDir(path, mode) {
+    const first = await mkdir(path, { recursive: true, mode });
     if (first === undefined) return;
     // Each new folder is an entry of its parent. Windows returns `first` with the prefix `\\?\`.
     const top = toNamespacedPath(resolve(first));

@@ -18,6 +18,7 @@ import { warnOfMissedReleases } from '../../file/backup/missed-releases.js';
 import { logUntil, momentReached, type LogUntil, type MomentReached } from '../../file/backup/moment.js';
 import { updateBackup, type BackupUpdate } from '../../file/backup/update-backup.js';
 import { writeFolder, type FolderCopySettings } from '../../file/backup/write-folder.js';
+import type { Host } from '../../file/host/host.js';
 import { nodeHost } from '../../file/host/node-host.js';
 import type { LogReport } from '../../file/repair/verify.js';
 import { copyContents, type FrozenLog, type OnRead } from '../../file/backup/copy-contents.js';
@@ -90,7 +91,7 @@ export class LogMaintenance {
 
   /** Copies the log to a new folder. @throws (rejects) `LogNotEmpty`, `Damaged`, `LogRefused` */
   backup(dir: string, onRead: OnRead): Promise<LogReport> {
-    return this.#read((_, store) => backUpLog(store, dir, onRead));
+    return this.#read((_, store) => backUpLog(store, dir, nodeHost(), onRead));
   }
 
   /** As `updateBackup` of a `fileLog`. */
@@ -128,17 +129,22 @@ export class LogMaintenance {
 }
 
 /** Copies a log to a new folder, within a transaction that has begun with `BEGIN_READING`. */
-export async function backUpLog(store: TransactionStore, dir: string, onRead: OnRead = () => {}): Promise<LogReport> {
+export async function backUpLog(
+  store: TransactionStore,
+  dir: string,
+  host: Host,
+  onRead: OnRead = () => {},
+): Promise<LogReport> {
   const log = await frozen(await openLog(store), store);
-  return writeFolder(copySettings(onRead), { ...log, movesConsumers: true }, dir, 'backup');
+  return writeFolder(copySettings(onRead, host), { ...log, movesConsumers: true }, dir, 'backup');
 }
 
 /** Like `backUpLog`, for a log that no program has opened yet. */
-export function backUpEmptyLog(dir: string): Promise<LogReport> {
+export function backUpEmptyLog(dir: string, host: Host): Promise<LogReport> {
   const shelf = { list: () => Promise.resolve([]), open: () => Promise.reject(new Error('it has no snapshots')) };
   const log = { lineage: platform.lineage(), floor: 1, head: 0, erasure: 0, shelf, async *read() {} };
   return writeFolder(
-    copySettings(() => {}),
+    copySettings(() => {}, host),
     { log, positions: [] },
     dir,
     'backup',
@@ -166,8 +172,8 @@ export async function restoreLog(
   });
 }
 
-function copySettings(onRead: OnRead): FolderCopySettings {
-  return { host: nodeHost(), codecs: [avro, json], onRead };
+function copySettings(onRead: OnRead, host = nodeHost()): FolderCopySettings {
+  return { host, codecs: [avro, json], onRead };
 }
 
 async function frozen(log: ByteLog & FrozenLog['log'], store: TransactionStore): Promise<FrozenLog> {
