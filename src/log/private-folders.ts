@@ -10,7 +10,7 @@ export interface PrivatePlan {
   readonly [MAKE_PRIVATE]?: () => void;
 }
 
-/** Makes the folders private that a plan creates from now on, also its backups, unless its own option says otherwise. */
+/** Makes a plan create private folders from now on, also for backups, unless its own option says otherwise. */
 export function usePrivateFolders(plan: LogPlan): void {
   (plan as PrivatePlan)[MAKE_PRIVATE]?.();
 }

@@ -5,6 +5,7 @@ import { clock } from './features/clock.js';
 import { compaction } from './features/compaction.js';
 import { consumers, namedConsumers } from './features/consumers.js';
 import { dryRuns } from './features/dry-runs.js';
+import { edition } from './features/edition.js';
 import { effects } from './features/effects.js';
 import { erasure } from './features/erasure.js';
 import { events } from './features/events.js';
@@ -102,5 +103,6 @@ export const features = [
   backups,
   personalFields,
   mirrors,
+  edition,
   modifyingCaller,
 ];

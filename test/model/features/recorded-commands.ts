@@ -25,6 +25,7 @@ const visit = commandOn({})(
     if (input.isRejected) throw new Rejection('Planned', 'as planned');
   },
   {
+    allow: true,
     omit: ['pin'],
     personal: { table: 'people', key: 'person', fields: { miles: 0, age: 0 }, from: { miles: 'city' } },
   },

@@ -68,7 +68,7 @@ export const servedCommands = feature({
           return plan.note;
         },
         // The batch of a refused undo shows which command the server has chosen. 'undo' checks how rows are restored.
-        { canUndo: () => false },
+        { allow: true, canUndo: () => false },
       ),
     };
 

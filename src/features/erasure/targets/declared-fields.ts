@@ -35,8 +35,8 @@ export function checkRules({ settings, engine }: ErasureParts): void {
   throw invalidDefinition(
     `events.${undeclared[0]}.personal`,
     `is required, since erase would search the events ${undeclared.join(', ')} and could alter unrelated ones. ` +
-      'Nothing was erased. Define each with `event(schema, { personal })`, where `[]` says that no field is personal. ' +
-      '`requirePersonal: false` turns this check off',
+      'Nothing was erased. Define each with `event(schema, { personal })`, where `[]` says that no field is ' +
+      'personal. `requirePersonal: false` turns this check off',
   );
 }
 

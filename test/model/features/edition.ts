@@ -1,0 +1,56 @@
+// The edition. Other features run as they do without it; those that leave out a required option turn off that rule.
+import { feature } from '../harness/feature.js';
+import { WRITABLE } from '../harness/kinds.js';
+import { expectMatch, expectTrue } from '../harness/match.js';
+import { step } from '../harness/part.js';
+import { drawKey } from './rows.js';
+
+export const edition = feature({
+  name: 'edition',
+  kinds: WRITABLE,
+  start(world, tookEffect) {
+    const { transactions, features } = world;
+    let empties = 0;
+    return {
+      options: () => ({
+        edition: 2027,
+        requireRetain: false,
+        requireEnvironment: false,
+        requirePersonal: features.has('personal fields'),
+      }),
+      steps: {
+        'patch with undefined': step({
+          overlaps: true,
+          draw: (random) => drawKey(random, world, 'people'),
+          run(key) {
+            transactions.track(
+              () => world.deployment.transact((tx) => tx['people']!.update(key, { mail: undefined }), {}),
+              (outcome) => {
+                if (outcome.code === 'RowNotFound') return;
+                expectMatch('the refusal of a patch', outcome.reason, 'UndefinedInPatch');
+                tookEffect();
+              },
+            );
+          },
+        }),
+        'write nothing with an id': step({
+          overlaps: true,
+          run() {
+            const id = `empty${empties++}`;
+            transactions.send({ calls: [] }, { id }, (outcome, prediction) => {
+              expectTrue('an empty transaction is not recorded', outcome.value?.appended !== false, outcome);
+              transactions.expectCommit(outcome, { ...prediction, id });
+              tookEffect();
+            });
+          },
+        }),
+      },
+      checkView(db) {
+        // That feature sets `freezeRows` itself.
+        if (features.has('a modifying caller')) return;
+        const rows = Object.keys(world.tables).flatMap((table) => [...db[table]!.scan()]);
+        expectTrue('a row is not frozen', rows.every(Object.isFrozen), rows);
+      },
+    };
+  },
+});
