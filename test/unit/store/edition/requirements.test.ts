@@ -112,10 +112,10 @@ it('requires an environment for the mirror of a stored log, also of a reader, bu
   await using reader = await openStore({ ...safe, log, readOnly: true });
   await using named = await openStore({ ...safe, log, readOnly: true, environment: 'test' });
   using fork = await store.fork();
-  const start = (source: object) => async () => await mirror(source as never, { tables: ['users'] } as never);
-  for (const source of [store, reader]) await expect(start(source)).rejects.toMatchObject({ path: 'environment' });
+  const start = (source: object) => () => mirror(source as never, { tables: ['users'] });
+  for (const source of [store, reader]) expect(start(source)).toThrow('environment: is required for a mirror');
   // These get as far as the next check.
-  for (const source of [named, fork]) await expect(start(source)).rejects.toThrow('give either `postgres` or `sqlite`');
+  for (const source of [named, fork]) expect(start(source)).toThrow('give either `postgres` or `sqlite`');
 });
 
 describe('requirePersonal', () => {
