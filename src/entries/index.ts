@@ -127,6 +127,7 @@ export type {
   StoreOptions,
   SyncOptions,
 } from '../store/types/options.js';
+export type { StandbyOptions, StandbyState } from '../store/standby/standby-options.js';
 export type {
   AsyncTransaction,
   AsyncTransactionTools,

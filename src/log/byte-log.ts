@@ -290,7 +290,7 @@ export interface LogPlan {
    * @param onError gets problems for which no call rejects, such as a database that does not answer
    */
   follow?(onError?: (error: unknown) => void): Promise<FollowedLog>;
-  /** Like `follow`, for a process that waits to open the log. Without it, that process loads nothing while it waits. */
+  /** Like `follow`, for a process that waits to open the log. The option `standby` needs it. */
   standBy?(): Promise<StandbyLog>;
   /**
    * Whether another writer has the log open. It changes nothing, never rejects, and is cheap enough to call many times

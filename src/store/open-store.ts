@@ -21,6 +21,9 @@ import { openExclusiveStore } from './opening/open-exclusive-store.js';
 import { checkRequiredOptions } from './opening/required-options.js';
 import { openReader } from './opening/open-reader.js';
 import { closeOnError } from './opening/phases.js';
+import type { FullSettings } from './full-settings.js';
+import { standbyOptions } from './standby/standby-options.js';
+import { takeOver, type Takeover } from './standby/standby.js';
 
 /**
  * Opens a store whose log several processes share, such as `etcdLog({ endpoints, name })` from `memoir/log/etcd`. Every
@@ -150,7 +153,7 @@ export async function openStore(given: object): Promise<unknown> {
 }
 
 async function openToWrite(options: OpenOptions<Tables> | SyncOptions<Tables>): Promise<AnyStore<Tables, Events>> {
-  const { log: plan, pendingBytesMax, waitForLock, readOnly: _, sync = false, ...rest } = options;
+  const { log: plan, pendingBytesMax, waitForLock, standby: given, readOnly: _, sync = false, ...rest } = options;
   checkPlan(plan);
   if (typeof sync !== 'boolean') throw invalid('sync', `must be true or false, got ${show(sync)}`);
   if (typeof rest.tables === 'object') refuseStoredTables(rest.tables);
@@ -159,13 +162,20 @@ async function openToWrite(options: OpenOptions<Tables> | SyncOptions<Tables>): 
   const settings = settingsWith(plan, rest);
   checkRequiredOptions(settings, plan, rest.retain);
   limitOrDefault('pendingBytesMax', pendingBytesMax, 0);
+  const standby = standbyOptions(given, plan, rest.snapshot !== undefined);
   if (sync && 'join' in plan) throw notSyncError();
   if ('join' in plan) return openSharedStore(settings, plan as LogPlan as SharedLogPlan, pendingBytesMax);
+  const waitMs = limitOrDefault('waitForLock', waitForLock, standby === undefined ? 0 : Infinity);
+  const createSettings = (): FullSettings => settingsWith(plan, rest);
   const openOn = async (source: Pick<LogPlan, 'open'>) => {
-    const log = await openLog(source, limitOrDefault('waitForLock', waitForLock, 0));
+    const { log, warm }: Takeover =
+      standby === undefined
+        ? { log: await openLog(source, waitMs) }
+        : await takeOver({ ...standby, plan, source, createSettings, onError: settings.onError, waitMs });
     return closeOnError(log, () => {
       if (sync && log.appendSync === undefined) throw notSyncError();
-      return openExclusiveStore(settings, log, { plan, pendingBytesMax, sync });
+      const closesQuickly = standby !== undefined;
+      return openExclusiveStore(warm?.settings ?? settings, log, { plan, pendingBytesMax, sync, warm, closesQuickly });
     });
   };
   return OPEN_CLAIMED in plan ? openClaimedStore(settings, plan as ClaimedPlan, openOn) : openOn(plan);
@@ -183,6 +193,7 @@ export const WRITE_OPTIONS = [
   'lineage',
   'pendingBytesMax',
   'waitForLock',
+  'standby',
   'rebuild',
   'limits',
   'rowBytesMax',

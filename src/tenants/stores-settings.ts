@@ -38,7 +38,7 @@ export interface CheckedOptions {
   readonly warn: Warn;
 }
 
-const OF_ONE_LOG = ['log', 'snapshot', 'lineage', 'waitForLock', 'sync'];
+const OF_ONE_LOG = ['log', 'snapshot', 'lineage', 'waitForLock', 'standby', 'sync'];
 
 /** @throws `DefinitionInvalid` */
 export function storesSettings(options: AnyStoresOptions): CheckedOptions {

@@ -6,7 +6,7 @@ import type { StoreLogs } from './catalog.js';
 import type { ForEachOptions, ForEachResult, ImportedStore, ImportStoreOptions } from './fleet/fleet-types.js';
 
 /** The options of `openStore` that describe one log, and so do not apply to many. */
-type OfOneLog = 'log' | 'snapshot' | 'lineage' | 'readOnly' | 'waitForLock';
+type OfOneLog = 'log' | 'snapshot' | 'lineage' | 'readOnly' | 'waitForLock' | 'standby';
 
 /** Options of `openStores`. The options of `openStore`, such as `tables` and `limits`, apply to each store. */
 export interface StoresOptions<S extends Tables, E extends Events, IsShared extends boolean = boolean> extends Omit<

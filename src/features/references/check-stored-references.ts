@@ -51,9 +51,9 @@ export function* checkStoredReferences(
 /** Runs `checkStoredReferences` in time slices. @throws (rejects) `RowInvalid` */
 export async function checkReferencesInSlices(
   { tables }: Engine,
-  { references, onError }: { readonly references: References; readonly onError: (error: unknown) => void },
+  options: { readonly references: Pick<References, 'all'>; readonly onError: (error: unknown) => void },
 ): Promise<void> {
-  const check = checkStoredReferences(tables, references, onError);
+  const check = checkStoredReferences(tables, options.references, options.onError);
   for await (const _ of inSlices(check, SLICE_MS, platform));
 }
 

@@ -8,7 +8,7 @@ import type { RetentionRecorder } from '../../log/retention-record.js';
 import { isNarrower, type Keep } from '../../log/retention-options.js';
 import type { FullSettings } from '../full-settings.js';
 
-type RecordingLog = ByteLog & RetentionRecorder;
+type RecordingLog = Pick<ByteLog, 'floor' | 'head' | 'history'> & RetentionRecorder;
 
 /** The command line sets `recordsRetention` to false: its options are not those of the program. */
 type RecordingPlan = LogPlan & { readonly recordsRetention?: false };
@@ -35,7 +35,7 @@ export function recordSavedRetention(log: RecordingLog, { keep }: LogPlan): void
 }
 
 /** The retention to assume for a log that has recorded none; undefined if it cannot be inferred. */
-function firstRecord({ floor, head, history }: ByteLog, hasKeep: boolean): string | undefined {
+function firstRecord({ floor, head, history }: RecordingLog, hasKeep: boolean): string | undefined {
   // If the log still has its first batch, assume that it was meant to retain everything.
   if (hasKeep) return floor === 1 && head > 0 ? 'all' : WINDOW;
   if (history === 'all') return 'all';

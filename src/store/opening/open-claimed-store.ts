@@ -1,5 +1,5 @@
 import type { OutboxProcessor } from '../../features/effects/outbox-processor.js';
-import type { ByteLog } from '../../log/byte-log.js';
+import type { LogPlan } from '../../log/byte-log.js';
 import { OPEN_CLAIMED, type ClaimedPlan } from '../../log/claimed-plan.js';
 import type { FullSettings } from '../full-settings.js';
 import { STORE_PARTS } from '../store-reader.js';
@@ -13,7 +13,7 @@ interface StoppableStore {
 export async function openClaimedStore<S extends object>(
   { environment, onError, retain }: FullSettings,
   plan: ClaimedPlan,
-  openOn: (source: { open(): Promise<ByteLog> }) => Promise<S>,
+  openOn: (source: Pick<LogPlan, 'open'>) => Promise<S>,
 ): Promise<S> {
   const state: { store?: S; failure?: Error } = {};
   const stop = (cause: Error): void => {
@@ -21,7 +21,9 @@ export async function openClaimedStore<S extends object>(
     if (state.store !== undefined) void stopStore(state.store as StoppableStore);
   };
   const retainedBytes = typeof retain === 'object' ? retain.bytes : undefined;
-  state.store = await openOn({ open: () => plan[OPEN_CLAIMED]({ environment, retainedBytes, onError, stop }) });
+  state.store = await openOn({
+    open: (standby) => plan[OPEN_CLAIMED]({ standby, environment, retainedBytes, onError, stop }),
+  });
   if (state.failure === undefined) return state.store;
   await stopStore(state.store as StoppableStore);
   throw state.failure;

@@ -95,7 +95,8 @@ export async function planRelease<const S extends Tables = NoTables, E extends E
   if (typeof options !== 'object' || (options as unknown) === null)
     throw invalid('options', `must be an object such as { tables, log }, got ${show(options)}`);
   const { skipBackfill, ...ofStore } = options;
-  const { log: plan, pendingBytesMax: _, waitForLock: __, ...given } = ofStore as unknown as OpenOptions<Tables>;
+  const all = ofStore as unknown as OpenOptions<Tables>;
+  const { log: plan, pendingBytesMax: _, waitForLock: __, standby: ___, ...given } = all;
   checkPlan(plan);
   if (plan.follow === undefined) throw invalid('log', 'cannot be read without opening it for writing');
   if (given.snapshot !== undefined) throw invalid('snapshot', 'is not an option of planRelease: leave it out');

@@ -1,9 +1,12 @@
 import type { StoreWriter } from '../../core/store-writer.js';
 import { keptRowsCause } from '../../log/system-catalog/projection-dependencies.js';
 import { isCurrentIn, markMissed } from '../../log/system-catalog/projection-versions.js';
+import { assert } from '../../platform/assert.js';
+import { SLICE_MS } from '../../platform/scheduling/time-slices.js';
+import { ProjectionGaps } from '../../projections/building/projection-gaps.js';
 import { withReaders } from '../../projections/building/projection-versions.js';
 import type { ProjectionDefinition } from '../../projections/definition/projection.js';
-import { canBuild } from '../../projections/new-build.js';
+import { canBuild, emptyGroup, newBuild } from '../../projections/new-build.js';
 import { ProjectionRebuilder } from '../../projections/projection-rebuilder.js';
 import type { OpenTransaction } from '../../txn/transaction.js';
 import type { FullParts } from '../full-parts.js';
@@ -38,4 +41,19 @@ export async function rebuildOrDefer(
   for (const { name } of stale) projector.resume(name);
   guard.update(log.head);
   parts.rebuilds.defer(affected);
+}
+
+/** Throws as `rebuildOrDefer` would if the log lacks what a stale projection needs. Changes and reports nothing. */
+export async function checkRebuilds(parts: FullParts, older: Pick<StoreWriter, 'readOlder'>): Promise<void> {
+  const settings = { ...parts.settings, onError: () => undefined };
+  const gaps = new ProjectionGaps(settings.projections);
+  const writer = { readOlder: (last: number) => older.readOlder(last), commit: refuseCommit };
+  for (const one of new ProjectionRebuilder({ ...parts, settings, gaps }, writer).suspendStale()) {
+    if (canBuild(parts, older, one)) continue;
+    await newBuild(parts, older, emptyGroup(parts, [one], false), { sliceMs: SLICE_MS }).begin();
+  }
+}
+
+function refuseCommit(): never {
+  assert(false, 'a check commits nothing');
 }

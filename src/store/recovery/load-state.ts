@@ -17,9 +17,11 @@ export interface LoadOptions {
   readonly schedule?: SnapshotSchedule;
   /** The rows of the newest snapshot, if they are still in memory. */
   readonly tables?: LoadedTables | undefined;
-  /** The state at the head of the log, if a standby has it. Nothing is loaded then, and `schedule` counts nothing. */
+  /** The state at the head of the log, if a standby has it. Nothing is loaded or counted then. */
   readonly state?: RecoveredState | undefined;
   readonly reading?: SnapshotReading;
+  /** Called before each entry is decoded. It throws to cancel recovery. */
+  readonly beforeEntry?: () => void;
 }
 
 /** A state, and the history window that is still to be replayed. The state is at least that before the window. */
@@ -52,6 +54,7 @@ export async function loadState(settings: FullSettings, log: ArchivedLog, option
     await addOlderGaps({ gaps: state.gaps, engine: state.engine, settings }, log, firstRead);
   const count = schedule?.startAfter(state.head, state.snapshot?.bytes ?? 0);
   const read = (entry: LogEntry): StoredBatch => {
+    options.beforeEntry?.();
     count?.(entry);
     return state.read(entry);
   };

@@ -40,6 +40,8 @@ export class RecoveredState {
   readonly #reading: LogReadOptions;
   /** The newest batch that `gaps` and `schemas` know. */
   #noted = 0;
+  #entries = 0;
+  #entryBytes = 0;
 
   constructor(settings: FullSettings, log: ReadableLog) {
     const current = currentSchema(settings);
@@ -48,11 +50,21 @@ export class RecoveredState {
     this.gaps = new ProjectionGaps(settings.projections);
     this.schemas = new StoredSchemas(current);
     this.#reading = logReadOptions(settings, log, current, this.metadata);
-    this.read = entryReader({
+    const read = entryReader({
       ...this.#reading,
       currentRow: (table, row) => this.engine.currentRow(table, row),
       onSchema: (written, from) => this.#noteSchema(written, from),
     });
+    this.read = (entry) => {
+      this.#entries++;
+      this.#entryBytes += entry.body.length;
+      return read(entry);
+    };
+  }
+
+  /** The mean size of the entries that were read; 0 without any. */
+  get meanEntryBytes(): number {
+    return this.#entryBytes / Math.max(1, this.#entries);
   }
 
   /** Loads the newest snapshot, if there is one. Call it first. @param tables its rows, if they are still in memory */

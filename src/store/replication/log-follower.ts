@@ -53,7 +53,7 @@ export async function attemptRead<A>(
   }
 }
 
-function hasMoved(error: unknown): boolean {
+export function hasMoved(error: unknown): boolean {
   return error instanceof MemoirError && MOVED.includes(error.code);
 }
 

@@ -1,4 +1,4 @@
-import { effects, openStore, table, type MemoirError } from 'memoir';
+import { effects, openStore, table, type MemoirError, type StandbyOptions } from 'memoir';
 import type { ClaimedLogOptions } from 'memoir/s3';
 import { z } from 'zod';
 
@@ -19,6 +19,8 @@ export class ClaimingProgram {
   store!: Awaited<ReturnType<ClaimingProgram['openStore']>>;
   /** The store's `retain`, for the next `open`. */
   retain: { readonly bytes: number } | undefined;
+  /** The store's `standby`, for the next `open`. */
+  standby: boolean | StandbyOptions = false;
   ending: MemoirError | undefined;
   /** Takes the place of each pause. */
   onPause: () => unknown = () => undefined;
@@ -65,8 +67,9 @@ export class ClaimingProgram {
       },
     });
     const onError = (error: unknown) => void this.errors.push(error as MemoirError);
-    const { log, retain } = this;
-    return openStore({ tables, events, effects: [emails], log, environment, onError, ...(retain && { retain }) });
+    const { log, retain, standby } = this;
+    const options = { log, environment, onError, standby, ...(retain && { retain }) };
+    return openStore({ tables, events, effects: [emails], ...options });
   }
 
   /** Also waits for the first round. */

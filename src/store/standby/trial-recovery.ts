@@ -1,0 +1,65 @@
+import { loadHistory } from '../../features/encoding/log-history.js';
+import { pendingUpgrades } from '../../features/upgrades/pending-upgrades.js';
+import type { LogPlan, StandbyLog } from '../../log/byte-log.js';
+import { MemoirError } from '../../platform/errors.js';
+import { platform } from '../../platform/platform.js';
+import { recordRetention } from '../archive/recorded-retention.js';
+import { commitToMemory } from '../full-parts.js';
+import type { FullSettings } from '../full-settings.js';
+import { checkDefinitions, checkFolds } from '../opening/phases.js';
+import { checkRebuilds } from '../rebuilds/rebuild-or-defer.js';
+import { defaultWindow } from '../recovery/history-window.js';
+import { recoverStore } from '../recovery/recover-store.js';
+import type { RecoveredState } from '../recovery/recovered-state.js';
+
+/** The checks of opening that a standby has run. Rows cannot be checked before pending upgrades have changed them. */
+export type Checked = 'nothing' | 'definitions' | 'rows';
+
+export interface TrialControl {
+  /** Throws if the state is no longer wanted. */
+  readonly checkWanted: () => void;
+  /** True if this process has the lock by now, and so runs the checks when it opens the store. */
+  readonly hasLock: () => boolean;
+}
+
+/**
+ * Recovers a store from a log that another process writes, checks it as opening does, and closes it again. References
+ * are left to the caller. The store never starts, so it runs no effect, timer or upgrade.
+ *
+ * @throws (rejects) the errors of opening
+ */
+export async function recoverOnTrial(
+  given: FullSettings,
+  source: StandbyLog,
+  plan: LogPlan,
+  { checkWanted, hasLock }: TrialControl,
+): Promise<{ readonly state: RecoveredState; readonly checked: Checked }> {
+  // The record changes only in the memory of the source.
+  const settings = recordRetention(given, source, plan);
+  const pause = (): Promise<void> => platform.pause().then(checkWanted);
+  const onError = (error: unknown): void => {
+    // Only the owner of the lock can set a damaged snapshot aside, so that it does not count as a fallback.
+    if (error instanceof MemoirError && error.code === 'Damaged') throw error;
+    settings.onError(error);
+  };
+  await loadHistory(settings.releases, source);
+  const recovery = await recoverStore(settings, source, {
+    history: defaultWindow(settings, source),
+    createCommitter: commitToMemory,
+    reading: { scheduler: { elapsed: platform.elapsed, pause }, onError },
+    beforeEntry: checkWanted,
+  });
+  const { parts, archive, state } = recovery;
+  try {
+    if (hasLock()) return { state, checked: 'nothing' };
+    await checkFolds(recovery);
+    await checkDefinitions(parts, source);
+    await checkRebuilds(parts, archive);
+    if (pendingUpgrades(parts).length > 0) return { state, checked: 'definitions' };
+    await settings.codecCheck.checkAllRows(parts);
+    return { state, checked: 'rows' };
+  } finally {
+    parts.streams.close();
+    parts.log.close();
+  }
+}
