@@ -24,23 +24,29 @@ const perTable = <A>(make: (name: Name) => A) =>
 /** A served store with few keys, so that they are often used again, and with random references and rules. */
 export class PastScene {
   readonly store: Store<Tables>;
-  readonly access: Record<Name, { read: object }>;
+  readonly access: Record<Name, { read: object; past?: true }>;
   readonly #random: TestRandom;
   readonly #relations: Relation[] = [];
   readonly #rules: Record<Name, Rule>;
   readonly #erasures: ModelErasure[] = [];
   readonly #tablesWithSetNull = new Set<Name>();
+  readonly #tablesWithPast: ReadonlySet<Name>;
   readonly #handler: ServerHandler;
   readonly #caller: ReturnType<typeof callerOf>;
   #texts = 0;
 
-  constructor(seed: number) {
+  /** @param statesPast whether most rules have `past: true` */
+  constructor(seed: number, statesPast = false) {
     this.#random = new TestRandom(seed);
     const history = this.#random.bool(0.3) ? { history: { batches: 3 } } : {};
     const mode = this.#random.bool(0.5) ? 'production' : 'development';
     this.store = createStore({ tables: this.#drawTables(), mode, ...history });
     this.#rules = perTable((name) => this.#drawRule(name, 3));
-    this.access = perTable((name) => ({ read: whereOf(this.#rules[name]) }));
+    this.#tablesWithPast = new Set(NAMES.filter(() => statesPast && this.#random.bool(0.8)));
+    this.access = perTable((name) => ({
+      read: whereOf(this.#rules[name]),
+      ...(this.#tablesWithPast.has(name) && { past: true }),
+    }));
     const relations = perTable((name) => {
       const own = this.#relations.filter(({ source }) => source === name);
       return Object.fromEntries(own.map((one) => [one.name, { table: one.table, on: { [one.from]: one.to } }]));
@@ -104,7 +110,13 @@ export class PastScene {
   /** What `served` must have returned. */
   modelled() {
     const offsets = Array.from({ length: this.store.head + 1 }, (_, offset) => offset);
-    const model = new PastModel(offsets.map(this.#rowsAt), this.#erasures, this.#rules, this.#tablesWithSetNull);
+    const model = new PastModel(
+      offsets.map(this.#rowsAt),
+      this.#erasures,
+      this.#rules,
+      this.#tablesWithSetNull,
+      this.#tablesWithPast,
+    );
     const states = offsets.map((at) => perTable((name) => IDS.flatMap((id) => model.visibleAt(name, id, at) ?? [])));
     const changes: string[] = [];
     const historyOf = (name: Name, id: number) =>
@@ -112,8 +124,8 @@ export class PastScene {
         const both = [offset - 1, offset];
         if (new Set(both.map((at) => JSON.stringify(model.rowAt(name, id, at)))).size === 1) return [];
         const [before, after] = both.map((at) => model.visibleAt(name, id, at));
-        const hasLeft = model.meetsAt(name, id, offset - 1) && !model.meetsAt(name, id, offset);
-        if (before || after || hasLeft) changes.push(JSON.stringify([offset, name, id, before?.text, after?.text]));
+        if (before || after || model.hasLeft(name, id, offset))
+          changes.push(JSON.stringify([offset, name, id, before?.text, after?.text]));
         return before || after ? [[offset, before, after]] : [];
       });
     const histories = NAMES.flatMap((name) => IDS.map((id) => historyOf(name, id)));

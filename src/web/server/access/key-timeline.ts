@@ -10,10 +10,10 @@ export interface Removal {
 /** What has happened to one primary key, as far as access rules depend on it. Entries can be added in any order. */
 export class KeyTimeline {
   /** The lists are ordered by offset. */
-  #inserts: { readonly offset: number }[] | undefined;
+  #inserts: Dated[] | undefined;
   #deletes: Removal[] | undefined;
-  /** By field: the offset of the last update that has changed it. */
-  #updatedAt: Map<string, number> | undefined;
+  /** By field: the updates that have changed it. */
+  #updates: Map<string, Dated[]> | undefined;
 
   addInsert(offset: number): void {
     addInOrder((this.#inserts ??= []), { offset });
@@ -24,13 +24,17 @@ export class KeyTimeline {
   }
 
   addUpdate(offset: number, fields: readonly string[]): void {
-    this.#updatedAt ??= new Map();
-    for (const field of fields) this.#updatedAt.set(field, Math.max(offset, this.#updatedAt.get(field) ?? 0));
+    this.#updates ??= new Map();
+    for (const field of fields) {
+      if (!this.#updates.has(field)) this.#updates.set(field, []);
+      addInOrder(this.#updates.get(field)!, { offset });
+    }
   }
 
-  /** When the key was last inserted, or one of some fields was last changed; 0 if that is not recorded. */
-  lastSet(fields: readonly string[] = []): number {
-    return Math.max(this.#inserts?.at(-1)?.offset ?? 0, ...fields.map((field) => this.#updatedAt?.get(field) ?? 0));
+  /** When the key was last inserted, or one of some fields last changed, up to an offset; 0 if that is not recorded. */
+  lastSet(fields: readonly string[], upTo: number): number {
+    const lists = [this.#inserts, ...fields.map((field) => this.#updates?.get(field))];
+    return Math.max(...lists.map((list = []) => list[indexAfter(list, upTo) - 1]?.offset ?? 0));
   }
 
   /** The delete that ends the row which had the key at an offset; undefined if that row still exists. */
@@ -47,7 +51,7 @@ export class KeyTimeline {
   }
 }
 
-interface Dated {
+export interface Dated {
   readonly offset: number;
 }
 

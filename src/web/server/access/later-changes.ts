@@ -12,6 +12,7 @@ import type { ReadParts } from '../reads/read-parts.js';
 import { RowVersions } from '../reads/row-versions.js';
 import type { Charge } from '../resources/memory-account.js';
 import type { Requester } from '../resources/state-reader.js';
+import { keyIn, type LinkedKey } from './link-keys.js';
 import { erasureIn, type Erasure } from './past-erasures.js';
 import { TableNeeds, TableTimeline } from './table-timeline.js';
 
@@ -97,6 +98,17 @@ export class LaterChanges {
     const { found } = reading;
     yield* this.#extend(reading, after, (from, to) => this.#readHistory(found, table, key, { from, to }));
     return found;
+  }
+
+  /** A timeline that has all later changes of the rows that a link may lead to. @param target as in `LinkKeys` */
+  *ofLink(
+    table: string,
+    target: LinkedKey | undefined,
+    values: readonly unknown[],
+    after: number,
+  ): Steps<TableTimeline> {
+    if (target !== undefined) return yield* this.ofKey(table, keyIn(values, target), after);
+    return (yield* this.ofAll(after)).tables.get(table)!;
   }
 
   /** All changes after an offset. */

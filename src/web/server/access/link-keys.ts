@@ -40,6 +40,11 @@ export function linkKeys({ allTables }: Policy, source: string, link: Link): Lin
   };
 }
 
+/** The key that is among the values of a link. */
+export function keyIn(values: readonly unknown[], { indexes }: LinkedKey): unknown[] {
+  return indexes.map((index) => values[index]);
+}
+
 /** Finds the name of a table by the identity of its `primaryKey` array, which derived definitions share. */
 function nameOf(tables: Policy['allTables'], target: unknown): string | undefined {
   return [...tables].find(

@@ -1,6 +1,7 @@
 // Decides which past versions of rows a user may see. A version is visible if it meets the user's present rule, and so
 // does the last version of the same row: the present one, or the one that was deleted. `past-rule.ts` says how related
-// rows count.
+// rows count. If the table's rule states `past`, both versions of a deleted row must also have met the rule just before
+// the deletion, and the related rows of the same batch grant (ADR 107).
 //
 // Invariants:
 // - Routes get old versions only through this class, which refuses a table whose past the user may not read.
@@ -8,13 +9,25 @@
 // - In the present state, the visible rows are those that meet the rule.
 
 import { equalPlain, type Steps, type Tables, type View } from '../../../core/facade.js';
-import { ALWAYS, compileTest, retried, Run, type Condition, type RunMeter } from '../../../query/facade.js';
+import {
+  ALWAYS,
+  compileCondition,
+  compileTest,
+  retried,
+  Run,
+  type Condition,
+  type RunMeter,
+} from '../../../query/facade.js';
 import type { ReadParts } from '../reads/read-parts.js';
 import type { Requester } from '../resources/state-reader.js';
+import { compileEarlierRule, type EarlierTest } from './earlier-rule.js';
+import type { Removal } from './key-timeline.js';
 import { LaterChanges } from './later-changes.js';
-import { ownParts, PastRuleCompiler, type PastTest } from './past-rule.js';
+import { PastRuleCompiler, type PastTest } from './past-rule.js';
 import type { Row } from './policy.js';
+import { tablesIn } from './restrict.js';
 import { without, type Rights } from './rights.js';
+import { ownParts } from './rule-tests.js';
 import { SuspendingTests } from './suspending-tests.js';
 import type { Versions } from './table-timeline.js';
 
@@ -28,18 +41,31 @@ interface Rule {
   readonly plain: ReturnType<typeof compileTest>;
   /** Undefined if the rule allows all rows. */
   readonly past: PastTest | undefined;
+  /** Tests the conditions that read no related rows. */
+  readonly own: (row: Row) => boolean;
+  /** The tables that the rule reads through relations. */
+  readonly related: readonly string[];
+  /** True if a deleted row is tested with the related rows of the time of its deletion. */
+  readonly testsDeletions: boolean;
+  /** Compiled on first use, since it makes `LaterChanges` keep more. */
+  earlier?: EarlierTest;
 }
 
 export class PastRights {
+  readonly #parts: ReadParts;
   readonly #rights: Rights;
   readonly #later: LaterChanges;
   readonly #compiler: PastRuleCompiler;
   readonly #rules = new Map<string, Rule>();
   readonly #tests = new SuspendingTests();
+  /** The head when the request began. */
+  readonly #firstHead: number;
   #run: Run | undefined;
 
   constructor(parts: ReadParts, request: Requester, rights: Rights) {
+    this.#parts = parts;
     this.#rights = rights;
+    this.#firstHead = parts.store.head;
     this.#later = new LaterChanges(parts, request);
     this.#compiler = new PastRuleCompiler(parts, this.#later);
   }
@@ -69,8 +95,31 @@ export class PastRights {
 
   /** True if the row no longer meets the rule after the change. Subscribers need its key to drop it. */
   *hasLeft(table: string, { before, after }: Versions, offset: number): Steps<boolean> {
-    if (before === undefined || !(yield* this.#meets(table, before, offset - 1))) return false;
-    return after === undefined || !(yield* this.#meets(table, after, offset));
+    if (before === undefined) return false;
+    const deletedAt = (yield* this.#testedDeletion(table, before, offset - 1))?.offset;
+    if (deletedAt !== undefined && !(yield* this.#metAt(table, before, offset - 1))) return false;
+    if (!(yield* this.#meets(table, before, offset - 1, deletedAt))) return false;
+    return after === undefined || !(yield* this.#meets(table, after, offset, deletedAt));
+  }
+
+  /**
+   * True if the row was visible just before its batch deleted related rows, and has gone with them. `hasLeft` misses
+   * that, because deleted rows grant nothing. A batch from before the request also needs the user's current rights.
+   *
+   * @param deletedFrom the tables from which the batch deletes rows
+   */
+  *hasLeftByCascade(
+    table: string,
+    { before, after }: Versions,
+    offset: number,
+    deletedFrom: ReadonlySet<string>,
+  ): Steps<boolean> {
+    const { own, related } = this.#rule(table);
+    if (before === undefined || !related.some((name) => deletedFrom.has(name)) || !own(before)) return false;
+    if (!(yield* this.#metAt(table, before, offset - 1))) return false;
+    if (offset <= this.#firstHead && !(yield* this.#meets(table, before, offset - 1, offset))) return false;
+    if (after === undefined) return true;
+    return !(yield* this.#metAt(table, after, offset)) && !(yield* this.#isVisible(table, after, offset));
   }
 
   /** Drops what is not needed for the batches after an offset. Call `judgeBy` before the next use. */
@@ -90,6 +139,8 @@ export class PastRights {
 
   *#isVisible(table: string, version: Row, offset: number): Steps<boolean> {
     if (this.#rule(table).past === undefined) return true;
+    const deletion = yield* this.#testedDeletion(table, version, offset);
+    if (deletion !== undefined) return yield* this.#isVisibleAfter(deletion, table, version, offset);
     if (!(yield* this.#meets(table, version, offset))) return false;
     const key = this.#rights.keyOf(table, version);
     const { bare } = this.#rights.policy.tables.get(table)!;
@@ -101,14 +152,58 @@ export class PastRights {
     return now !== undefined && (yield* this.#meets(table, now, this.#present.offset));
   }
 
-  /** True if a row version meets the access rule. @param offset the offset of a state that has this version */
-  *#meets(table: string, version: Row, offset: number): Steps<boolean> {
+  /** The deletion of a row after the state at an offset. Undefined if there is none, or if the rule ignores its time. */
+  *#testedDeletion(table: string, version: Row, offset: number): Steps<Removal | undefined> {
+    const { testsDeletions, own } = this.#rule(table);
+    if (!testsDeletions || offset === this.#present.offset || !own(version)) return undefined;
+    const key = this.#rights.keyOf(table, version);
+    return (yield* this.#later.ofKey(table, key, offset)).of(key).deleteAfter(offset);
+  }
+
+  /** True if a version of a deleted row and its last one meet the rule, both just before the deletion and now. */
+  *#isVisibleAfter(
+    { row: last, offset: deletedAt }: Removal,
+    table: string,
+    version: Row,
+    offset: number,
+  ): Steps<boolean> {
+    return (
+      (yield* this.#metAt(table, last, deletedAt - 1)) &&
+      (yield* this.#metAt(table, version, deletedAt - 1)) &&
+      (yield* this.#meets(table, version, offset, deletedAt)) &&
+      (yield* this.#meets(table, last, deletedAt - 1, deletedAt))
+    );
+  }
+
+  /**
+   * True if a row version meets the access rule now.
+   *
+   * @param offset the offset of a state that has this version
+   * @param deletedAt the offset of a batch whose deleted rows also grant; call `#metAt` for the table first
+   */
+  *#meets(table: string, version: Row, offset: number, deletedAt?: number): Steps<boolean> {
     const { plain, past } = this.#rule(table);
     const run = this.#run!;
-    // Try the cheap test first, to avoid reading the log for rows that the user cannot see anyway.
-    if (!(yield* retried(() => plain(version, run)))) return false;
-    if (past === undefined || offset === this.#present.offset) return true;
-    return yield* past(version, { run, offset, isPresentRow: false });
+    if (deletedAt === undefined) {
+      // Try the cheap test first, to avoid reading the log for rows that the user cannot see anyway.
+      if (!(yield* retried(() => plain(version, run)))) return false;
+      if (offset === this.#present.offset) return true;
+    }
+    return past === undefined || (yield* past(version, { run, offset, rowOffset: offset, deletedAt }));
+  }
+
+  /** True if a row version meets the access rule with the related rows of the state at an offset. */
+  #metAt(table: string, version: Row, offset: number): Steps<boolean> {
+    const rule = this.#rule(table);
+    if (rule.earlier === undefined) {
+      rule.earlier = this.#compileEarlier(table);
+      this.#later.update(this.#present.offset);
+    }
+    return rule.earlier(version, { run: this.#run!, offset });
+  }
+
+  #compileEarlier(table: string): EarlierTest {
+    return compileEarlierRule(this.#parts.policy, this.#later, table, this.#rights.of(table).where);
   }
 
   #rule(table: string): Rule {
@@ -117,8 +212,16 @@ export class PastRights {
     this.#rights.checkPast([table], 'table');
     const { where } = this.#rights.of(table);
     const allowsAll = where.kind === 'and' && where.of.length === 0;
-    const past = allowsAll ? undefined : this.#compiler.compile(table, where);
-    const rule = { plain: compileTest(where), past };
+    const related = tablesIn(where);
+    const rule: Rule = {
+      plain: compileTest(where),
+      past: allowsAll ? undefined : this.#compiler.compile(table, where),
+      own: compileCondition({ kind: 'and', of: ownParts(where) }),
+      related,
+      testsDeletions: related.length > 0 && this.#rights.policy.statesPast(table),
+    };
+    // Compile it now, or the later changes would be read twice.
+    if (rule.testsDeletions) rule.earlier = this.#compileEarlier(table);
     this.#rules.set(table, rule);
     this.#later.update(this.#present.offset);
     return rule;

@@ -6,42 +6,35 @@
 //   version, as they last were. If an erasure may have removed such a row or the link to it, it counts as found.
 //
 // Both exceptions only hide rows: a version that fails the plain rule fails here too, and no delete makes one pass.
+//
+// With `deletedAt`, the rows that were deleted in that batch also grant, as they last were. That needs the old versions
+// which `compileEarlierRule` registers for the same rule.
 
 import type { Steps, Tables, View } from '../../../core/facade.js';
-import {
-  compileCondition,
-  compileSteps,
-  idBytes,
-  idOfAll,
-  type Condition,
-  type Link,
-  type Run,
-} from '../../../query/facade.js';
+import { compileSteps, type Condition, type Link } from '../../../query/facade.js';
 import type { ReadParts } from '../reads/read-parts.js';
 import type { KeyTimeline } from './key-timeline.js';
 import type { LaterChanges } from './later-changes.js';
-import { linkKeys, type LinkedKey, type LinkKeys } from './link-keys.js';
+import { keyIn, linkKeys, type LinkKeys } from './link-keys.js';
 import type { Erasure } from './past-erasures.js';
 import type { Row } from './policy.js';
 import { linksIn } from './restrict.js';
+import { compileRule, fieldsIn, linkCache, ownParts, someRow, type RowTest, type TestContext } from './rule-tests.js';
 import { linkValues } from './table-timeline.js';
 
-interface TestContext {
-  /** Reads the current state. */
-  readonly run: Run;
-  /** The offset of the row version that is tested. */
-  readonly offset: number;
-  /** True if the tested row comes from the current state. */
-  readonly isPresentRow: boolean;
+interface PastContext extends TestContext {
+  /** The offset of the state that the tested row comes from: `offset`, a later one, or `PRESENT`. */
+  readonly rowOffset: number;
+  /** If set, the related rows that the batch at this offset has deleted grant access, too. */
+  readonly deletedAt: number | undefined;
 }
 
-export type PastTest = (row: Row, context: TestContext) => Steps<boolean>;
+export type PastTest = RowTest<PastContext>;
 
 /** Tests whether a link leads to a row. @param since when the link was made, or `context.offset` if later */
-type LinkTest = (values: readonly unknown[], since: number, context: TestContext) => Steps<boolean>;
+type LinkTest = (values: readonly unknown[], since: number, context: PastContext) => Steps<boolean>;
 
-/** The estimated memory for one cached result of a link test, in bytes. */
-const RESULT_BYTES = 100;
+const PRESENT = Infinity;
 
 export class PastRuleCompiler {
   readonly #parts: ReadParts;
@@ -56,11 +49,7 @@ export class PastRuleCompiler {
   compile(table: string, where: Condition, isDenying = false): PastTest {
     const { fields } = this.#later.needsOf(table);
     for (const field of fieldsIn(where)) fields.add(field);
-    if (where.kind === 'has') return this.#has(table, where.link, isDenying);
-    if (where.kind === 'not') return negated(this.compile(table, where.of, !isDenying));
-    if (!('of' in where) || linksIn(where).length === 0) return asSteps(compileCondition(where));
-    const tests = where.of.map((inner) => this.compile(table, inner, isDenying));
-    return where.kind === 'or' ? anyOf(tests) : negated(anyOf(tests.map(negated)));
+    return compileRule(where, (link, denies) => this.#has(table, link, denies), isDenying);
   }
 
   #has(source: string, link: Link, isDenying: boolean): PastTest {
@@ -70,45 +59,57 @@ export class PastRuleCompiler {
     const leadsToRow = isDenying ? this.#denying(source, link, keys) : this.#granting(link, keys);
     const wasUnlinked = isDenying ? this.#mayBeUnlinked(source, link) : undefined;
     const timelineOf = (row: Row, offset: number) => this.#timelineOf(source, row, offset);
-    const newResults = () => ({ offset: NaN, bytes: 0, byId: new Map<unknown, boolean>() });
+    const cached = linkCache();
     return function* (row, context) {
-      const { run, offset, isPresentRow } = context;
+      const { offset, rowOffset, deletedAt = 0 } = context;
       const values = linkValues(row, link.from);
       if (values === undefined) return wasUnlinked !== undefined && (yield* wasUnlinked(offset));
-      const since = isPresentRow ? Math.max(offset, (yield* timelineOf(row, offset)).lastSet(link.from)) : offset;
-      const results = run.once(newResults, newResults);
-      if (results.offset !== offset) {
-        run.meter.allocate(-results.bytes);
-        Object.assign(results, { offset, bytes: 0, byId: new Map() });
-      }
-      const id = idOfAll([since, ...values]);
-      if (!results.byId.has(id)) {
-        results.byId.set(id, yield* leadsToRow(values, since, context));
-        results.bytes += RESULT_BYTES + idBytes(id);
-        run.meter.allocate(RESULT_BYTES + idBytes(id));
-      }
-      return results.byId.get(id)!;
+      const linkedAt = rowOffset === offset ? 0 : (yield* timelineOf(row, offset)).lastSet(link.from, rowOffset);
+      const since = Math.max(offset, linkedAt);
+      return yield* cached(context, [since, deletedAt, ...values], () => leadsToRow(values, since, context));
     };
   }
 
-  #granting(link: Link, { keys, isUnique }: LinkKeys): LinkTest {
+  #granting(link: Link, { keys, isUnique, target }: LinkKeys): LinkTest {
     const later = this.#later;
     for (const { table } of keys) this.#needLink(table, this.#primaryKey(table));
     const read = compileSteps({ ...link, limit: linksIn(link.where).length === 0 ? 1 : Infinity });
+    // A row that grants only through a deleted one fails the nested links of `read`.
+    const readMore = compileSteps({ ...link, where: { kind: 'and', of: ownParts(link.where) }, limit: Infinity });
     const test = this.compile(link.table, link.where, false);
     const timelineOf = (row: Row, offset: number) => this.#timelineOf(link.table, row, offset);
-    return function* (values, since, { run, offset }) {
-      const rows = yield* read(run, values as never);
+
+    function* grants(
+      rows: readonly Row[],
+      values: readonly unknown[],
+      since: number,
+      context: PastContext,
+    ): Steps<boolean> {
+      const { run, offset, rowOffset } = context;
       for (const linked of rows.length > 0 ? keys : []) {
         const key = keyIn(values, linked);
-        if ((yield* later.ofKey(linked.table, key, offset)).of(key).lastSet() > since) return false;
+        if ((yield* later.ofKey(linked.table, key, offset)).of(key).lastSet([], rowOffset) > since) return false;
       }
       for (const row of rows) {
         if (run.meter.isDue()) yield;
-        if (isUnique && (yield* timelineOf(row, offset)).lastSet(link.key) > since) continue;
-        if (yield* test(row, { run, offset, isPresentRow: true })) return true;
+        if (isUnique && (yield* timelineOf(row, offset)).lastSet(link.key, rowOffset) > since) continue;
+        if (yield* test(row, context)) return true;
       }
       return false;
+    }
+
+    return function* (values, since, context) {
+      const { run, deletedAt } = context;
+      const current = yield* (deletedAt === undefined ? read : readMore)(run, values as never);
+      if (yield* grants(current, values, since, { ...context, rowOffset: PRESENT })) return true;
+      if (deletedAt === undefined) return false;
+      const rowOffset = deletedAt - 1;
+      const { oldVersions } = yield* later.ofLink(link.table, target, values, rowOffset);
+      const versions = oldVersions.at(rowOffset, link.key, values);
+      const deleted = versions
+        .filter(({ offset, isDeleted }) => isDeleted && offset === deletedAt)
+        .map(({ row }) => row);
+      return yield* grants(deleted, values, since, { ...context, rowOffset });
     };
   }
 
@@ -124,19 +125,9 @@ export class PastRuleCompiler {
     const mayBeErased = this.#mayBeErased(source, link, keys);
     return function* (values, since, context) {
       const { run, offset } = context;
-      const hasMatch = function* (rows: Iterable<Row>, isPresentRow: boolean): Steps<boolean> {
-        for (const row of rows) {
-          if (run.meter.isDue()) yield;
-          if (yield* test(row, { run, offset, isPresentRow })) return true;
-        }
-        return false;
-      };
-      if (yield* hasMatch(yield* read(run, values as never), true)) return true;
-      const timeline =
-        target === undefined
-          ? (yield* later.ofAll(offset)).tables.get(link.table)!
-          : yield* later.ofKey(link.table, keyIn(values, target), offset);
-      if (yield* hasMatch(timeline.removedAfter(offset, link.key, values), false)) return true;
+      if (yield* someRow(yield* read(run, values as never), test, { ...context, rowOffset: PRESENT })) return true;
+      const removed = (yield* later.ofLink(link.table, target, values, offset)).removedAfter(offset, link.key, values);
+      if (yield* someRow(removed, test, { ...context, rowOffset: offset })) return true;
       return yield* mayBeErased(values, since, context);
     };
   }
@@ -186,40 +177,4 @@ export class PastRuleCompiler {
   #primaryKey(table: string): readonly string[] {
     return this.#parts.policy.allTables.get(table)!.primaryKey;
   }
-}
-
-/** The parts of a condition that must all hold, and that read no other row. */
-export function ownParts(where: Condition): readonly Condition[] {
-  if (where.kind === 'and') return where.of.flatMap(ownParts);
-  return linksIn(where).length === 0 ? [where] : [];
-}
-
-/** The fields of its own row that a condition compares. */
-function fieldsIn(where: Condition): readonly string[] {
-  if ('path' in where) return where.path.slice(0, 1);
-  return 'of' in where ? [where.of].flat().flatMap(fieldsIn) : [];
-}
-
-function keyIn(values: readonly unknown[], { indexes }: LinkedKey): unknown[] {
-  return indexes.map((index) => values[index]);
-}
-
-function asSteps(test: (row: Row) => boolean): PastTest {
-  // oxlint-disable-next-line require-yield -- a test of the row alone needs no pause
-  return function* (row) {
-    return test(row);
-  };
-}
-
-function negated(test: PastTest): PastTest {
-  return function* (row, context) {
-    return !(yield* test(row, context));
-  };
-}
-
-function anyOf(tests: readonly PastTest[]): PastTest {
-  return function* (row, context) {
-    for (const test of tests) if (yield* test(row, context)) return true;
-    return false;
-  };
 }

@@ -148,6 +148,11 @@ export class Policy {
     });
   }
 
+  /** True if the rule of a table has `past`, so that its deleted rows must also have met it before their deletion. */
+  statesPast(table: string): boolean {
+    return this.#options.access![table]!.past !== undefined;
+  }
+
   /** The fields that are hidden from a user, in all tables. @throws as `grant` */
   hiddenFields(user: User): readonly HiddenField[] {
     return Object.entries(this.#options.access ?? {}).flatMap(([table, rule]) =>

@@ -1,6 +1,7 @@
 import { equalPlain, sizeOf, type AnyBatch, type TableDefinition } from '../../../core/facade.js';
 import { idBytes, idOfAll } from '../../../query/facade.js';
 import { addInOrder, indexAfter, KeyTimeline, type Removal } from './key-timeline.js';
+import { OldVersions } from './old-versions.js';
 import type { Row } from './policy.js';
 
 /** What the rules of a user need to know about a table. */
@@ -13,19 +14,23 @@ export class TableNeeds {
   readonly lookups = new Map<string, readonly string[]>();
   /** The fields of those `lookups` that are unique keys. A row whose unique key changes counts as removed, too. */
   readonly naming = new Set<string>();
+  /** The field lists by which the rules look up the rows of earlier states, keyed by their JSON. */
+  readonly versionLookups = new Map<string, readonly string[]>();
   /** The fields that become null when the row that they refer to is deleted. */
   readonly unlinkable: readonly string[];
   /** The field that says when a row expires. */
   readonly expires: string | undefined;
+  readonly primaryKey: readonly string[];
 
-  constructor({ references, expires }: TableDefinition) {
+  constructor({ references, expires, primaryKey }: TableDefinition) {
+    this.primaryKey = primaryKey;
     this.expires = expires;
     this.unlinkable = references.flatMap(({ fields, onDelete }) => (onDelete === 'setNull' ? fields : []));
   }
 
   /** Grows with each addition. */
   get size(): number {
-    return this.fields.size + this.linked.size + this.lookups.size + this.naming.size;
+    return this.fields.size + this.linked.size + this.lookups.size + this.naming.size + this.versionLookups.size;
   }
 }
 
@@ -41,6 +46,8 @@ const UNCHANGED = new KeyTimeline();
 
 /** The inserts, deletes and changes of links that have been found in a table. Each change must be added only once. */
 export class TableTimeline {
+  /** Empty unless the table has `versionLookups`. */
+  readonly oldVersions = new OldVersions();
   readonly #needs: TableNeeds;
   readonly #keys = new Map<unknown, KeyTimeline>();
   /** By the name of a lookup, and the id of its values. */
@@ -57,9 +64,8 @@ export class TableTimeline {
     const { expires } = this.#needs;
     // A transaction first deletes expired rows. If it then uses one of their keys, its batch has an update.
     const isReplaced = expires !== undefined && after !== undefined && Number(before?.[expires] ?? Infinity) <= at;
-    const bytes = isReplaced
-      ? this.#add(offset, key, { before, after: undefined }) + this.#add(offset, key, { before: undefined, after })
-      : this.#add(offset, key, versions);
+    const add = (one: Versions): number => this.#add(offset, key, one) + this.#addOldVersion(offset, [key].flat(), one);
+    const bytes = isReplaced ? add({ before, after: undefined }) + add({ before: undefined, after }) : add(versions);
     return bytes && bytes + idBytes(idOfAll([key].flat()));
   }
 
@@ -82,6 +88,23 @@ export class TableTimeline {
     if (isUnlinked || changed.some((field) => naming.has(field)))
       return ENTRY_BYTES + (1 + lookups.size) * sizeOf(this.#addRemoval(offset, before));
     return changed.length > 0 ? ENTRY_BYTES : 0;
+  }
+
+  #addOldVersion(offset: number, key: readonly unknown[], { before, after }: Versions): number {
+    const { fields, primaryKey, versionLookups } = this.#needs;
+    if (versionLookups.size === 0) return 0;
+    if (before === undefined) {
+      this.oldVersions.addInsert(key, offset);
+      return ENTRY_BYTES;
+    }
+    if (after !== undefined && [...fields].every((field) => equalPlain(before[field], after[field]))) return 0;
+    const row = Object.fromEntries([...primaryKey, ...fields].map((field) => [field, before[field]]));
+    const lookups = [...versionLookups].flatMap(([name, lookup]) => {
+      const values = linkValues(row, lookup);
+      return values === undefined ? [] : [[name, values] as const];
+    });
+    this.oldVersions.add({ offset, key, row, isDeleted: after === undefined }, lookups);
+    return ENTRY_BYTES + (1 + lookups.length) * sizeOf(row);
   }
 
   of(key: readonly unknown[]): KeyTimeline {

@@ -91,13 +91,18 @@ export class ChangeWriter implements BatchWriter {
     const { offset } = batch;
     const erased = erasesOf(batch) && (this.#erased.get(offset)?.rows ?? []);
     const message = new BatchMessage(output, this.#selected, batch, 'changes', erased);
+    const deletedFrom = new Set<string>();
+    for (const { table, kind } of batch.changes) if (kind === 'delete') deletedFrom.add(table);
     for (const change of batch.changes) {
       if (this.#parts.scheduler.isDue()) yield;
       const { table } = change;
       if (!this.#selected.names.has(table)) continue;
       const visible = yield* this.#past.changeOf(table, change, offset);
-      if (visible !== undefined || (yield* this.#past.hasLeft(table, change, offset)))
-        message.add({ table, key: this.#keyOf(table, change), ...(visible ?? { kind: 'delete' }) });
+      const isSent =
+        visible !== undefined ||
+        (yield* this.#past.hasLeft(table, change, offset)) ||
+        (yield* this.#past.hasLeftByCascade(table, change, offset, deletedFrom));
+      if (isSent) message.add({ table, key: this.#keyOf(table, change), ...(visible ?? { kind: 'delete' }) });
     }
     message.end();
   }

@@ -164,9 +164,9 @@ describe('access to the past', () => {
     // The speed of the clock decides where work pauses, and whether rules read histories or scan batches.
     let stepMs = 0;
     useSteppingClock(() => stepMs);
-    const property = fc.asyncProperty(seeds, async (seed) => {
+    const property = fc.asyncProperty(seeds, fc.boolean(), async (seed, statesPast) => {
       stepMs = [0, 0.002, 0.1, 0.9][seed % 4]!;
-      using past = new PastScene(seed);
+      using past = new PastScene(seed, statesPast);
       for (let round = 0; round < 2; round++) {
         for (let i = 0; i < 20; i++) past.write();
         if (seed % 3 === 0) await past.erase();
@@ -177,8 +177,8 @@ describe('access to the past', () => {
   });
 
   it('reveals no hidden past rows when rows are deleted, or when their keys are reused', async () => {
-    const property = fc.asyncProperty(seeds, async (seed) => {
-      using past = new PastScene(seed);
+    const property = fc.asyncProperty(seeds, fc.boolean(), async (seed, statesPast) => {
+      using past = new PastScene(seed, statesPast);
       for (let i = 0; i < 20; i++) past.write();
       const { head } = past.store;
       const visibleNow = async () => new Set((await past.versions(past.store.head)).values());

@@ -1,0 +1,143 @@
+import * as t from 'io-ts';
+import { describe, expect, it, onTestFinished } from 'vitest';
+
+import { createStore, table } from '../../../../../src/entries/index.js';
+import { serve } from '../../../../../src/entries/server.js';
+import { authenticate } from '../../../../support/servers/served-bank.js';
+import { callerOf } from '../../../../support/servers/served-desk.js';
+
+const boards = table(t.strict({ id: t.string }), { primaryKey: 'id' });
+const members = table(t.strict({ board: t.string, user: t.string }), {
+  primaryKey: ['board', 'user'],
+  references: { ofBoard: { fields: ['board'], to: () => boards, onDelete: 'cascade' } },
+});
+const cards = table(t.strict({ id: t.string, board: t.string }), {
+  primaryKey: 'id',
+  references: { ofBoard: { fields: ['board'], to: () => boards, onDelete: 'cascade' } },
+});
+const comments = table(t.strict({ id: t.string, card: t.string }), {
+  primaryKey: 'id',
+  references: { ofCard: { fields: ['card'], to: () => cards, onDelete: 'cascade' } },
+});
+
+const ofMember = ({ id }: { id: string }) => ({ $has: { ofBoard: { $has: { members: { user: id } } } } });
+const COMMENT = { id: 'c', card: 'plan' };
+const NOTHING = { rows: [], history: [], stream: [] };
+const ALL = { rows: [COMMENT], history: ['insert', 'delete'], stream: ['insert', 'delete'] };
+
+/** Bob is a member of the board `shared`. Batch 1 adds the card `plan` with a comment. */
+function kanban(past: true | undefined, board = 'shared') {
+  const store = createStore({ tables: { boards, members, cards, comments } });
+  const handler = serve(store, {
+    authenticate,
+    access: {
+      boards: { read: true },
+      cards: { read: ofMember, ...(past && { past }) },
+      comments: { read: (user) => ({ $has: { ofCard: ofMember(user) } }), ...(past && { past }) },
+    },
+  });
+  onTestFinished(() => handler.close());
+  store.transact((tx) => {
+    for (const id of ['shared', 'private']) tx.boards.insert({ id });
+    tx.members.insert({ board: 'shared', user: 'bob' });
+    tx.cards.insert({ id: 'plan', board });
+    tx.comments.insert(COMMENT);
+  });
+
+  /** The changes of comments that a stream has not delivered yet. */
+  async function rest(lines: Awaited<ReturnType<ReturnType<typeof callerOf>['follow']>>) {
+    const { offset } = store.transact((tx) => tx.boards.insert({ id: `end ${store.head}` }));
+    const changes: { table: string; kind: string; before?: object; after?: object }[] = [];
+    for (
+      let line = await lines.next();
+      line.type !== 'batch' || line.position.offset < offset;
+      line = await lines.next()
+    )
+      changes.push(...(line.changes ?? []));
+    await lines.close();
+    return changes
+      .filter((one) => one.table === 'comments')
+      .map((one) => ((one.before ?? one.after) ? one.kind : 'key'));
+  }
+
+  /** What each route tells a user about the comment. */
+  async function pastOf(user: string) {
+    const { ask, read, follow } = callerOf(handler, user);
+    return {
+      rows: (await ask({ from: 'comments' }, 1)).result,
+      history: (await read('tables/comments/history?key=c')).changes.map(({ kind }: never) => kind),
+      stream: await rest(await follow('changes?from=1')),
+    };
+  }
+  return { store, pastOf, rest, bob: callerOf(handler, 'bob') };
+}
+
+describe('a deleted row of a table whose rule states past', () => {
+  it.each([
+    [true, NOTHING],
+    [undefined, ALL],
+  ] as const)('stays hidden if it was deleted while its card was private (past: %s)', async (past, expected) => {
+    const { store, pastOf } = kanban(past, 'private');
+    store.transact((tx) => tx.comments.delete('c'));
+    store.transact((tx) => tx.cards.update('plan', { board: 'shared' }));
+    expect(await pastOf('bob')).toEqual(expected);
+  });
+
+  it('stays hidden if the batch that deletes it shares its card', async () => {
+    const { store, pastOf } = kanban(true, 'private');
+    store.transact((tx) => [tx.comments.delete('c'), tx.cards.update('plan', { board: 'shared' })]);
+    expect(await pastOf('bob')).toEqual(NOTHING);
+  });
+
+  it('stays in past states when its card is deleted, and when that is undone', async () => {
+    const { store, pastOf, bob } = kanban(true);
+    const { offset } = store.transact((tx) => tx.cards.delete('plan'));
+    expect(await pastOf('bob')).toEqual(ALL);
+    store.undo(offset);
+    const { result } = await bob.ask({ from: 'cards', with: { comments: true } }, 1);
+    expect(result).toEqual([{ id: 'plan', board: 'shared', comments: [COMMENT] }]);
+  });
+
+  it('stays visible to the members of a board that is deleted, but not to those of a new one with its key', async () => {
+    const { store, pastOf } = kanban(true);
+    store.transact((tx) => tx.boards.delete('shared'));
+    store.transact((tx) => [tx.boards.insert({ id: 'shared' }), tx.members.insert({ board: 'shared', user: 'eve' })]);
+    expect([await pastOf('bob'), await pastOf('eve')]).toEqual([ALL, NOTHING]);
+  });
+
+  it('is hidden from a member who joins after the deletion', async () => {
+    const { store, pastOf } = kanban(true);
+    store.transact((tx) => tx.members.insert({ board: 'shared', user: 'ada' }));
+    store.transact((tx) => tx.cards.delete('plan'));
+    store.transact((tx) => tx.members.insert({ board: 'shared', user: 'eve' }));
+    expect([await pastOf('ada'), await pastOf('eve')]).toEqual([ALL, NOTHING]);
+  });
+});
+
+describe.each([true, undefined] as const)('with past: %s', (past) => {
+  it.each(['before', 'after'])('a member who is removed %s a deletion gets nothing', async (when) => {
+    const { store, pastOf } = kanban(past);
+    if (when === 'after') store.transact((tx) => tx.cards.delete('plan'));
+    store.transact((tx) => tx.members.delete(['shared', 'bob']));
+    expect(await pastOf('bob')).toEqual(NOTHING);
+    store.transact((tx) => tx.boards.delete('shared'));
+    expect(await pastOf('bob')).toEqual(NOTHING);
+  });
+
+  it.each([
+    ['shared', ['key']],
+    ['private', []],
+  ])('a lagging stream gets the key of a cascade only if the row was visible (%s)', async (board, expected) => {
+    const { store, rest, bob } = kanban(past, board);
+    const lines = await bob.follow('changes');
+    store.transact((tx) => tx.cards.delete('plan'));
+    store.transact((tx) => tx.boards.delete('shared'));
+    expect(await rest(lines)).toEqual(expected);
+  });
+});
+
+it('without past, a stream that resumes gets only the key of a row that a cascade has deleted', async () => {
+  const { store, pastOf } = kanban(undefined);
+  store.transact((tx) => tx.cards.delete('plan'));
+  expect([await pastOf('bob'), await pastOf('eve')]).toEqual([{ ...NOTHING, stream: ['key'] }, NOTHING]);
+});
