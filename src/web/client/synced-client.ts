@@ -136,8 +136,9 @@ export class SyncedClient {
     const replica = this.#replica;
     return liveHistory({
       row: this.live(row),
+      watch: () => this.#receiver.watchHistory(table),
       statuses: this.statusChanges(),
-      version: () => [replica.local.serverRow({ table, key }), this.peek(row).isLoading],
+      version: () => [replica.local.serverRow({ table, key }), this.peek(row).isLoading, replica.state!.revokedAt],
       epoch: () => [replica.wholeStates, replica.state!.lastErasure],
       read: (signal) => this.#reads.history({ table, key, limit: options.limit }, signal),
       onError: this.#onError,

@@ -34,6 +34,8 @@ export interface SyncRequest {
    * they also report the user's other queues: at first those that have advanced lately, and then any that advances.
    */
   readonly clients?: readonly string[];
+  /** The tables whose histories the client shows. Updates report `revokedAt` for those that a subscription reads. */
+  readonly histories?: readonly string[];
   /** The id of the user whose data the client holds. If a different user is logged in, the response is 409. */
   readonly user?: string | number;
   /** The client's table definitions, by name. Queries and responses then use the client's names. */
@@ -87,6 +89,8 @@ export interface SyncUpdate {
    * `start` has all of them, and others have those that changed, even if none of the client's rows changed.
    */
   readonly applied?: Readonly<Record<string, number>>;
+  /** The offset of this update, if the user may have lost access to a part of the request's `histories`. */
+  readonly revokedAt?: number;
 }
 
 /** Information about a sync stream and its subscriptions. */

@@ -10,18 +10,23 @@ import { rowsOf, type State } from '../harness/model.js';
 import { until } from '../harness/outcome.js';
 import { step } from '../harness/part.js';
 import type { Tables } from '../harness/store-types.js';
+import { drawKey } from './rows.js';
+import { checkServedPast, type PastGrant } from './served-past.js';
+
+const PAST = { granted: () => true, denied: false, absent: undefined };
 
 /** The user sees the people outside Rom without their addresses, and the orders of these people. */
-const options = {
+const optionsWith = (grant: PastGrant) => ({
   authenticate: () => ({ user: { id: 'ada' } }),
   secret: 'the same in each process that serves this store',
   relations: { orders: { buyer: { table: 'people', on: { person: 'id' }, one: true } } },
   access: {
     people: { read: () => ({ city: { ne: 'Rom' } }), hide: ['mail'] },
-    orders: { read: () => ({ $has: { buyer: { city: { ne: 'Rom' } } } }) },
+    orders: { read: () => ({ $has: { buyer: { city: { ne: 'Rom' } } } }), past: PAST[grant] },
   },
+  defaultPast: grant === 'absent',
   limits: { requestsPerSecond: Infinity, msPerQuery: Infinity },
-};
+});
 
 function visibleIn(state: State) {
   const people = rowsOf(state, 'people').filter(({ city }) => city !== 'Rom');
@@ -31,7 +36,8 @@ function visibleIn(state: State) {
 
 export const syncedClients = feature({
   name: 'synced clients',
-  start(world, tookEffect) {
+  settings: (random) => ({ past: random.pick<PastGrant>(['granted', 'denied', 'absent']) }),
+  start(world, tookEffect, { past }) {
     let handler: ServedHandler | undefined;
     let running:
       | {
@@ -87,10 +93,15 @@ export const syncedClients = feature({
             running.extra = running.client.live(query).subscribe({ error: onError });
           },
         }),
+        'read the past as a user': step({
+          weight: 3,
+          draw: (random) => ({ key: drawKey(random, world, 'orders'), moment: random.below(11) / 10 }),
+          run: ({ key, moment }) => checkServedPast(world, handler!, past, key, moment),
+        }),
       },
       // The client outlives the store, and resumes at the next one.
       onOpened() {
-        handler = serve(world.reader as never, { ...options, onError } as never);
+        handler = serve(world.reader as never, { ...optionsWith(past), onError } as never);
         if (running?.isOnline === true) running.client.reconnect();
       },
       // A state machine keeps its lineage when it is restored, so a client takes it for a node that lags, and waits.

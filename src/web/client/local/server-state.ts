@@ -19,6 +19,8 @@ export interface ServerState extends SyncStart {
   readonly token: string;
   readonly position: Position;
   readonly lastErasure?: number | undefined;
+  /** Changes when the user may have lost access to a part of an open history. */
+  readonly revokedAt?: number | undefined;
   readonly results: Readonly<Record<number, unknown>>;
   /** By tab, the last command that the state includes. */
   readonly applied: Readonly<Record<string, number>>;
@@ -31,7 +33,7 @@ export interface ServerState extends SyncStart {
  */
 export function stateAfter(
   before: ServerState | undefined,
-  { start, token, position, lastErasure, results, applied }: SyncUpdate,
+  { start, token, position, lastErasure, revokedAt, results, applied }: SyncUpdate,
   subscriptions: readonly Subscribed[],
   failed: ReadonlyMap<number, unknown>,
 ): ServerState {
@@ -41,6 +43,7 @@ export function stateAfter(
     token,
     position,
     lastErasure,
+    revokedAt: revokedAt ?? before?.revokedAt,
     served: failed.size === 0 ? kept.served : kept.served.map((served, i) => (failed.has(i) ? 'failed' : served)),
     results: { ...kept.results, ...results },
     applied: { ...before?.applied, ...applied },

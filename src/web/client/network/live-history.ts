@@ -10,8 +10,10 @@ import { needOf, ServerError } from './transport.js';
 export interface HistoryParts {
   /** Keeps the row synced while it has a subscriber. */
   readonly row: Observable<unknown>;
+  /** Starts the server's reports of revocations, and returns the function that stops them. */
+  readonly watch: () => () => void;
   readonly statuses: Observable<ClientStatus>;
-  /** Plain data that changes when a batch may have added to the history. */
+  /** Plain data that changes when a batch may have added to the history, or hidden a part of it. */
   readonly version: () => unknown;
   /** A value that changes when existing history may have changed, as after an erasure or new access rights. */
   readonly epoch: () => unknown;
@@ -55,6 +57,7 @@ export function liveHistory(parts: HistoryParts): Observable<SyncedHistory<unkno
       else loop.restart();
     });
     subscription.add(() => loop.stop());
+    subscription.add(parts.watch());
     subscription.add(
       parts.row.subscribe({ error: (error: unknown) => sink.error(error), complete: () => sink.complete() }),
     );

@@ -43,6 +43,10 @@ export class Receiver {
   #stream: SyncStream | undefined;
   /** The keys of the queries that the stream has, or will have after the last change; undefined if not known. */
   #keys: Set<string> | undefined;
+  /** The table of each open history. */
+  readonly #histories: string[] = [];
+  /** The `histories` of the last request. */
+  #watched: readonly string[] = [];
   #revision = 0;
   #isOnline = false;
   /** False if the resume data, which repeat the queries of the last stream, have made a request too large. */
@@ -83,6 +87,13 @@ export class Receiver {
     const isDue =
       this.#stream !== undefined || queue.all.some((one) => queue.isOwn(one) && one.acceptedAt !== undefined);
     if (isDue && !this.#knowsTabs()) this.loop.wake();
+  }
+
+  /** Asks the server to report revocations for the histories of a table, until the returned function is called. */
+  watchHistory(table: string): () => void {
+    this.#histories.push(table);
+    this.loop.wake();
+    return () => void this.#histories.splice(this.#histories.indexOf(table), 1);
   }
 
   /** Sends a sync request, unless the open stream is up to date. Returns true if another is needed at once. */
@@ -131,6 +142,7 @@ export class Receiver {
 
   #fits(wanted: readonly Subscribed[]): boolean {
     const keys = this.#keys;
+    if (this.#histories.some((table) => !this.#watched.includes(table))) return false;
     return this.#knowsTabs() && wanted.length === keys?.size && wanted.every(({ key }) => keys.has(key));
   }
 
@@ -154,11 +166,13 @@ export class Receiver {
     const id = this.#stream?.state?.stream;
     const revision = ++this.#revision;
     if (id !== undefined) this.#stream!.expect(revision, wanted);
+    const histories = (this.#watched = [...new Set(this.#histories)]);
     const request: SyncRequest = {
       subscriptions: wanted.map(({ data }) => data),
       ...(resume && { resume }),
       ...(id !== undefined && { replaces: { stream: id, revision } }),
       clients: this.#clients(),
+      ...(histories.length > 0 && { histories }),
     };
     try {
       await stream.open(request, wanted);

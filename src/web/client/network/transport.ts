@@ -81,7 +81,7 @@ export function storeIn({ headers }: Response): string | undefined {
 }
 
 /** Servers with earlier versions of memoir refuse these members of some requests, which also work without them. */
-const OPTIONAL_MEMBERS = ['definitions', 'lineage', 'replaces', 'user'];
+const OPTIONAL_MEMBERS = ['definitions', 'histories', 'lineage', 'replaces', 'user'];
 
 /**
  * @param onError gets the errors of the function `headers`

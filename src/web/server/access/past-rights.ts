@@ -152,7 +152,7 @@ export class PastRights {
     return now !== undefined && (yield* this.#meets(table, now, this.#present.offset));
   }
 
-  /** The deletion of a row after the state at an offset. Undefined if there is none, or if the rule ignores its time. */
+  /** The deletion of a row after the state at an offset. Undefined if there is none, or without `testsDeletions`. */
   *#testedDeletion(table: string, version: Row, offset: number): Steps<Removal | undefined> {
     const { testsDeletions, own } = this.#rule(table);
     if (!testsDeletions || offset === this.#present.offset || !own(version)) return undefined;

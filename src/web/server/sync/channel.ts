@@ -137,7 +137,7 @@ export class Channel {
     const reporting = this.#reporting;
     this.#reporting = new Set();
     this.#needsUpdate = false;
-    for (const connection of reporting) if (this.connections.has(connection)) connection.readApplied(view);
+    for (const connection of reporting) if (this.connections.has(connection)) connection.readReport(view);
     const found = (yield* Subscription.versionsOf(this.subscriptions))?.values();
     if (found !== undefined) {
       const to = {
@@ -162,8 +162,8 @@ export class Channel {
     const connections = [...receivers].filter((connection) => this.connections.has(connection));
     let shared: Message | undefined;
     for (const connection of connections) {
-      const applied = connection.takeApplied();
-      if (applied !== '') connection.add(this.#messageOf(chunks, `${rest}${applied}}\n`));
+      const report = connection.takeReport();
+      if (report !== '') connection.add(this.#messageOf(chunks, `${rest}${report}}\n`));
       else connection.add((shared ??= this.#messageOf(chunks, `${rest}}\n`)));
     }
     yield* wake(connections);

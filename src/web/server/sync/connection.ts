@@ -5,7 +5,7 @@ import { host } from '../host.js';
 import { erasedError, limitExceeded } from '../http/problems.js';
 import type { RequestContext } from '../request-context.js';
 import type { Charge } from '../resources/memory-account.js';
-import type { HistoryStamp } from '../../../core/facade.js';
+import type { HistoryStamp, Tables, View } from '../../../core/facade.js';
 
 /** One or more lines of a stream. Connections can share it. */
 export interface Message {
@@ -23,10 +23,14 @@ export class Connection implements AsyncIterableIterator<Uint8Array> {
   revision: number | undefined;
   /** The ids of the command queues whose progress this stream reports. */
   #clients: ReadonlySet<string> = new Set();
-  /** The queues that have advanced since `readApplied`. */
+  /** The queues that have advanced since `readReport`. */
   readonly #advanced = new Set<string>();
   /** The sequences for the next update, by queue. */
   readonly #applied = new Map<string, number>();
+  /** True if open histories may have lost changes since `readReport`. */
+  #isRevoked = false;
+  /** The member `revokedAt` of the next update. */
+  #revokedAt: number | undefined;
   readonly #queue: Message[] = [];
   /** The number of chunks of the first message that the client has taken. */
   #taken = 0;
@@ -57,18 +61,27 @@ export class Connection implements AsyncIterableIterator<Uint8Array> {
     return isReported;
   }
 
+  /** Call if the user may have lost access to a part of an open history. */
+  noteRevocation(): void {
+    this.#isRevoked = true;
+  }
+
   /** Call with the state of the next update. */
-  readApplied(view: object): void {
+  readReport(view: View<Tables>): void {
+    if (this.#isRevoked) this.#revokedAt = view.offset;
+    this.#isRevoked = false;
     for (const client of this.#advanced) this.#applied.set(client, appliedSequence(view, this.context.user, client));
     this.#advanced.clear();
   }
 
-  /** The member `applied` of the next update, with a leading comma; empty if no queue has advanced. */
-  takeApplied(): string {
-    if (this.#applied.size === 0) return '';
+  /** The members `revokedAt` and `applied` of the next update, each with a leading comma; empty if it has neither. */
+  takeReport(): string {
+    const revoked = this.#revokedAt === undefined ? '' : `,"revokedAt":${this.#revokedAt}`;
+    this.#revokedAt = undefined;
+    if (this.#applied.size === 0) return revoked;
     const applied = Object.fromEntries(this.#applied);
     this.#applied.clear();
-    return `,"applied":${JSON.stringify(toWire(applied))}`;
+    return `${revoked},"applied":${JSON.stringify(toWire(applied))}`;
   }
 
   /** Queues a message for `wake`. If the backlog exceeds its limit, the stream ends, and the client must resume. */

@@ -11,6 +11,7 @@
 // - A subscription runs as long as a request holds it: a stream, or one that is about to change a stream.
 
 import { equalPlain, SESSIONS, startTimer, type Steps } from '../../../core/facade.js';
+import type { Condition } from '../../../query/facade.js';
 import type { Problem } from '../../protocol/problem.js';
 import type { SyncReplaces, SyncStart } from '../../protocol/sync.js';
 import { heartbeatMs } from '../heartbeat.js';
@@ -23,6 +24,7 @@ import { Channel, type ChannelParts, type Slot } from './channel.js';
 import type { Connection } from './connection.js';
 import { Feed, type FeedListener } from './feed.js';
 import type { Version } from './live-query.js';
+import { RevocationWatch } from './revocation-watch.js';
 import { RowEncoder } from './row-encoder.js';
 import { SetMap } from './set-map.js';
 import type { Subscription } from './subscription.js';
@@ -34,6 +36,8 @@ import type { Tokens } from './tokens.js';
 export interface Interest {
   readonly slots: readonly Slot[];
   readonly clients: readonly string[];
+  /** The rules that can hide the client's open histories, by table. */
+  readonly histories: ReadonlyMap<string, Condition>;
   readonly versions: SyncStart['versions'];
 }
 
@@ -52,6 +56,7 @@ export class Hub implements FeedListener {
   readonly #connectionsOf = new SetMap<string, Connection>();
   /** Connections that report every new position, because their clients wait for the position of a replaced stream. */
   readonly #catchingUp = new Set<Connection>();
+  readonly #watches = new Map<Connection, RevocationWatch>();
   #store: { unsubscribe(): void } | undefined;
   #cancelHeartbeat: (() => void) | undefined;
 
@@ -90,6 +95,7 @@ export class Hub implements FeedListener {
     signal.addEventListener('abort', () => {
       this.#connectionsOf.delete(userId, connection);
       this.#catchingUp.delete(connection);
+      this.#watches.delete(connection);
       this.#detach(connection);
       connection.close();
     });
@@ -127,7 +133,9 @@ export class Hub implements FeedListener {
     if (channel.state!.position.offset < this.feed.newest.position.offset) channel.markStale(connection);
   }
 
-  onStep({ changes }: Step, hasErased: boolean): void {
+  onStep(step: Step, hasErased: boolean): void {
+    const { changes } = step;
+    for (const watch of this.#watches.values()) watch.noteStep(step);
     for (const subscription of this.feed.lagging) this.onLost(subscription);
     for (const { key } of changes.get(SESSIONS) ?? []) {
       const [user, client] = key as readonly [string, string];
@@ -143,6 +151,7 @@ export class Hub implements FeedListener {
     for (const subscription of this.subscriptions.all) subscription.forget();
     for (const connection of this.#channelOf.keys()) {
       connection.advanceAll(this.feed.newest.view);
+      if (this.#watches.has(connection)) connection.noteRevocation();
       this.#forceUpdate(connection);
     }
     this.encoder.forget();
@@ -160,14 +169,27 @@ export class Hub implements FeedListener {
     this.#channelOf.get(connection)!.markStale(connection);
   }
 
-  *#start(connection: Connection, { slots, clients, versions }: Interest, held: () => readonly Version[] | undefined) {
+  *#start(connection: Connection, interest: Interest, held: () => readonly Version[] | undefined) {
+    const { slots, clients, histories, versions } = interest;
     const channel = new Channel(slots, this.#parts);
     this.#channels.add(channel);
     for (const subscription of channel.subscriptions) this.#channelsOf.add(subscription, channel);
     this.#attach(connection, channel);
     connection.reportOn(clients, this.feed.newest.view);
+    this.#watchHistories(connection, histories);
     this.subscriptions.holdOnly(channel.subscriptions, connection.context);
     yield* channel.start(connection, versions, held);
+  }
+
+  #watchHistories(connection: Connection, rules: Interest['histories']): void {
+    if (rules.size === 0) return void this.#watches.delete(connection);
+    const onRevoked = (): void => {
+      connection.noteRevocation();
+      this.#channelOf.get(connection)?.markStale(connection);
+    };
+    const watch = this.#watches.get(connection) ?? new RevocationWatch(this.#parts, connection.context, onRevoked);
+    this.#watches.set(connection, watch);
+    if (watch.watch(rules)) connection.noteRevocation();
   }
 
   #merge(channel: Channel): void {

@@ -1,5 +1,7 @@
 import type { Steps } from '../../../core/facade.js';
+import type { Condition } from '../../../query/facade.js';
 import type { SyncRequest } from '../../protocol/sync.js';
+import { linksIn } from '../access/restrict.js';
 import { Rights } from '../access/rights.js';
 import { UserQuery } from '../access/user-query.js';
 import type { Reply } from '../http/exchange.js';
@@ -76,7 +78,20 @@ export class SyncOpening {
     } finally {
       this.#releaseCharges();
     }
-    return { slots, clients, versions: this.#client?.versions };
+    return { slots, clients, histories: this.#rulesOfHistories(slots), versions: this.#client?.versions };
+  }
+
+  /** The rules that read related rows, of the subscribed tables whose histories the client shows. */
+  #rulesOfHistories(slots: readonly Slot[]): Map<string, Condition> {
+    const names = new Set(this.#request.histories);
+    const rules = new Map<string, Condition>();
+    for (const { query } of slots.filter((slot) => slot instanceof Subscription)) {
+      for (const table of query.tables) {
+        const { where } = this.#rights.of(table);
+        if (names.has(query.translationOf(table)?.name ?? table) && linksIn(where).length > 0) rules.set(table, where);
+      }
+    }
+    return rules;
   }
 
   /** Reads a subscription, and reserves its part of the first message. If that is too large, only this slot fails. */

@@ -47,7 +47,8 @@ function operationOf({ policy }: ReadParts, schemas: Schemas): JsonObject {
   const user = { type: ['string', 'number'] };
   const revision = { type: 'integer' };
   const replaces = objectOf({ stream: TEXT, revision });
-  const request = { subscriptions, resume, replaces, clients: listOf(TEXT), user, definitions: DEFINITIONS };
+  const texts = listOf(TEXT);
+  const request = { subscriptions, resume, replaces, clients: texts, histories: texts, user, definitions: DEFINITIONS };
   const served = listOf({ enum: ['rows', 'result', 'failed'] });
   const start = { stream: TEXT, revision, owner: TEXT, served, hidden: mapOf(listOf(TEXT)), versions: VERSIONS };
   const message = {
@@ -60,6 +61,7 @@ function operationOf({ policy }: ReadParts, schemas: Schemas): JsonObject {
     delete: mapOf(listOf(listOf({}))),
     results: OBJECT,
     applied: mapOf({ type: 'integer' }),
+    revokedAt: { type: 'integer' },
     subscription: { type: 'integer' },
     problem: refTo('Problem'),
   };

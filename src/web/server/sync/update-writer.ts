@@ -20,7 +20,7 @@ export interface ClientState {
   readonly versions: readonly Version[];
 }
 
-/** Writes the messages for one list of subscriptions. Each lacks only `applied` and the closing brace. */
+/** Writes the messages for one list of subscriptions. Each lacks only `applied`, `revokedAt` and the closing brace. */
 export class UpdateWriter {
   readonly #scheduler: Scheduler;
   readonly #tokens: Tokens;

@@ -141,6 +141,28 @@ describe('the history of a row', () => {
     await expect.poll(() => seen.last().value[0]!.after).not.toHaveProperty('note');
   });
 
+  it('becomes empty when the user loses access to its deleted row', async () => {
+    const access = { comments: { read: { $has: { ticket: { team: 'red' } } }, past: true } };
+    const { store, clientOf } = servedDesk({ access });
+    store.transact((tx) => tx.comments.insert({ id: 'c', ticketId: 't1' }));
+    store.transact((tx) => tx.comments.delete('c'));
+    const client = clientOf();
+    const row = watch(client.live(query('comments', { where: { id: 'c' } })));
+    await expect.poll(() => row.last().isLoading).toBe(false);
+    const seen = watch(client.history('comments', 'c'));
+    await expect.poll(() => seen.last().value.length).toBe(2);
+    store.transact((tx) => tx.tickets.update('t1', { team: 'private' }));
+    await expect.poll(() => seen.last().value).toEqual([]);
+  });
+
+  it('fails where the past is denied, while live queries go on', async () => {
+    const client = servedDesk({ defaultPast: false }).clientOf();
+    const [seen, live] = [watch(client.history('tickets', 't1')), watch(client.live(query('tickets')))];
+    await expect.poll(() => seen.error).toMatchObject({ problem: { status: 403, reason: 'PastDenied' } });
+    await client.run('vote', 't1');
+    await expect.poll(() => live.last().value[0]?.votes).toBe(1);
+  });
+
   it('loses erased values', async () => {
     const { store, clientOf } = servedDesk();
     const client = clientOf();

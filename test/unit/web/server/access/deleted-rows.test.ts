@@ -98,7 +98,7 @@ describe('a deleted row of a table whose rule states past', () => {
     expect(result).toEqual([{ id: 'plan', board: 'shared', comments: [COMMENT] }]);
   });
 
-  it('stays visible to the members of a board that is deleted, but not to those of a new one with its key', async () => {
+  it('stays visible to the members of a deleted board, but not to those of a new one with its key', async () => {
     const { store, pastOf } = kanban(true);
     store.transact((tx) => tx.boards.delete('shared'));
     store.transact((tx) => [tx.boards.insert({ id: 'shared' }), tx.members.insert({ board: 'shared', user: 'eve' })]);
