@@ -1,7 +1,15 @@
 import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
-import { createStore, openReplica, projection, table, type Batch, type Tables } from '../../../../src/entries/index.js';
+import {
+  createStore,
+  effects,
+  openReplica,
+  projection,
+  table,
+  type Batch,
+  type Tables,
+} from '../../../../src/entries/index.js';
 import { editionOf } from '../../../../src/core/edition.js';
 
 const User = t.intersection([t.type({ id: t.string }), t.partial({ mail: t.string })]);
@@ -35,6 +43,18 @@ describe('undefined in a patch', () => {
     const store = storeWithAda();
     await store.erase(target, { fields: { mail: undefined } });
     expect(store.now().users.get('ada')).toStrictEqual({ id: 'ada' });
+  });
+
+  it('is not refused when memoir retries a parked delivery', async () => {
+    const events = { Joined: t.strict({}) };
+    let attempts = 0;
+    const send = () => (++attempts === 1 ? Promise.reject(new Error('down')) : Promise.resolve());
+    const mails = effects({ name: 'mails', events, on: { Joined: send }, retry: { times: 0 } });
+    using store = createStore({ edition: 2027, events, effects: [mails], onError: () => undefined });
+    store.transact((tx) => tx.emit('Joined', {}));
+    await expect.poll(() => store.effects.parked()).toHaveLength(1);
+    await store.effects.retry(store.effects.parked()[0]!.key);
+    await expect.poll(() => attempts).toBe(2);
   });
 
   it('clears a field in a fold, also in a rebuild and in the background', async () => {

@@ -42,6 +42,8 @@ it.each([false, true])('adopts and removes the edition with releases (folders: %
   await expect(node.run('clear', 'b')).rejects.toThrow("undefinedInPatch is 'refuse'");
   expect([await names(), editionOf(node.store)]).toEqual([[undefined, 'web'], 2027]);
   if (hasFolders) expect(node.store.retainedFrom).toBe(1);
+  using fork = await node.store.fork({ tables });
+  expect(editionOf(fork)).toBe(2027);
   await node.close();
 
   node = await open('n1', { ...v1, release: 3, previous: v2, activation: 'manual' });
