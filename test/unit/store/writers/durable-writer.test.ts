@@ -90,3 +90,61 @@ describe('closing a store', () => {
     expect([await snapshots(), errors]).toEqual([[], []]);
   });
 });
+
+describe('closing a store that was opened with standby', () => {
+  const openWithStandby = (options: Partial<FileLogOptions> = {}) =>
+    openStore({ tables, log: host.plan(disk, options), standby: true, onError: (error) => errors.push(error) });
+  const filesOf = async (kind: string) => (await disk.list('log')).filter((name) => name.startsWith(kind));
+
+  it('saves neither a snapshot nor an index, and loses nothing', async () => {
+    const store = await openWithStandby({ segmentBytes: 2 ** 26 });
+    await write(store, 1024);
+    const last = store.transact((tx) => tx.notes.put({ id: 'b', text: 'pending' }));
+    await store.close();
+    expect([await snapshots(), await filesOf('index-'), await filesOf('clean')]).toEqual([[], [], ['clean']]);
+    const again = await open({ segmentBytes: 2 ** 26 });
+    expect([again.head, again.now().notes.size]).toEqual([(await last).offset, 2]);
+    await write(again, 32);
+    await again.close();
+    expect([(await snapshots()).length, (await filesOf('index-')).length, errors]).toEqual([1, 1, []]);
+  });
+
+  it.each(['open', 'write'])('abandons a scheduled snapshot at its first %s, without an error', async (method) => {
+    const store = await openWithStandby({ snapshotEvery: { batches: 1 } });
+    const closed = new Promise<void>((resolve) => {
+      disk.faults = (_, name, path) => {
+        if (name === method && path.includes('snapshot-')) resolve(store.close());
+        return undefined;
+      };
+    });
+    await store.transact((tx) => {
+      for (let i = 0; i < 100; i++) tx.notes.put({ id: `${i}`, text: `${i}`.padEnd(2 ** 14) });
+    });
+    await closed;
+    expect([await snapshots(), errors]).toEqual([[], []]);
+    disk.faults = () => undefined;
+    const again = await open();
+    expect(again.now().notes.size).toBe(100);
+    await again.close();
+  });
+
+  it('waits for a snapshot that the program has asked for', async () => {
+    const store = await openWithStandby();
+    await write(store, 64);
+    const saved = store.saveSnapshot();
+    await store.close();
+    expect([await saved, (await snapshots()).length]).toEqual([store.head, 1]);
+  });
+
+  it('still deletes the batches that compact has dropped', async () => {
+    const store = await openWithStandby();
+    await write(store, 128);
+    await store.saveSnapshot();
+    await write(store, 32);
+    store.compact(store.head);
+    await store.close();
+    const again = await open();
+    expect(again.floor).toBeGreaterThan(1);
+    await again.close();
+  });
+});
