@@ -6,7 +6,7 @@ export type { FileSummary, LogSummary, LogWriter } from '../log/file/log-summary
 export { writeSnapshot } from '../log/file/snapshots/write-snapshot.js';
 export type { Disk, DiskFile } from '../log/file/host/disk.js';
 export type { Host, Owner } from '../log/file/host/host.js';
-export type { FollowedLog } from '../log/byte-log.js';
+export type { FollowedLog, StandbyLog } from '../log/byte-log.js';
 export type { LogRepair, RepairOptions } from '../log/file/repair/repair.js';
 export type { CompactedLog, CompactOptions } from '../log/file/compaction/compact-folder.js';
 export type { FileReport } from '../log/file/repair/file-report.js';
