@@ -50,10 +50,10 @@ export async function recoverLog(
   const names = await disk.list(dir);
   const found = segmentsIn(names);
   const indexes = await FolderIndexes.read(disk, dir, names);
-  const isUsable = verified !== undefined && verified.erasure === (await newestErasure(disk, dir, names));
+  const isSameErasure = verified !== undefined && verified.erasure === (await newestErasure(disk, dir, names));
   const skipped = isCopy
     ? undefined
-    : new SkippedBlocks(indexes, host.digest, isUsable ? verified.segments : undefined);
+    : new SkippedBlocks(indexes, host.digest, isSameErasure ? verified.segments : undefined);
   for (const [i, [base, name]] of found.entries()) {
     const last = i === found.length - 1;
     const previous = segments.at(-1)?.last ?? start;
