@@ -87,7 +87,7 @@ export class UniqueKeyMap {
   }
 
   #insert(hash: number, ref: number): boolean {
-    if (this.#used >= (this.#mask + 1) * FILL_MAX) this.#rehash();
+    if (this.#used >= (this.#mask + 1) * FILL_MAX) this.reserve(2 * this.#size);
     let at = hash & this.#mask;
     let mayBeDuplicate = false;
     for (; this.#pairs[2 * at + 1]! > 0; at = (at + 1) & this.#mask)
@@ -101,11 +101,16 @@ export class UniqueKeyMap {
     return mayBeDuplicate;
   }
 
-  /** Doubles the capacity if needed, and removes tombstones. */
-  #rehash(): void {
+  /** Prefetches the place of a hash. The result is meaningless. */
+  prefetch(hash: number): number {
+    return this.#pairs[2 * (hash & this.#mask)]!;
+  }
+
+  /** Makes room for `count` entries, and removes tombstones. */
+  reserve(count: number): void {
     const old = this.#pairs;
     let capacity = 16;
-    while (this.#size >= capacity * FILL_MAX * 0.5) capacity *= 2;
+    while (count >= capacity * FILL_MAX) capacity *= 2;
     this.#pairs = new Int32Array(capacity * 2);
     this.#mask = capacity - 1;
     this.#used = this.#size = 0;

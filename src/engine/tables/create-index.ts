@@ -3,7 +3,8 @@ import type { IndexDefinition, Row } from '../../codecs/definitions/index-defini
 import type { TableDefinition } from '../../codecs/definitions/table.js';
 import type { Key } from '../../codecs/keys/key.js';
 import { ExpressionIndex } from '../indexes/expression-index.js';
-import { FieldIndex, type Slots } from '../indexes/field-index.js';
+import { FieldIndex } from '../indexes/field-index.js';
+import type { Slots } from '../indexes/tree/bulk-load.js';
 import type { TableIndex } from '../indexes/table-index.js';
 import { primaryIndex } from './primary-key.js';
 

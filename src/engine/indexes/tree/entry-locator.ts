@@ -6,7 +6,12 @@ const DEFERRED = 1 - 2 ** 31;
 /** Maps a ref to its entry's location: a leaf cell, or an index among the pending entries. Both are below 2 ** 30. */
 export class EntryLocator {
   /** By ref: the cell plus one, −1 minus the index of a pending entry, `DEFERRED`, or 0 if there is no entry. */
-  #cells = NO_INTS;
+  #cells: Int32Array;
+
+  /** @param refs `setCell` accepts the refs below this one */
+  constructor(refs = 0) {
+    this.#cells = refs === 0 ? NO_INTS : new Int32Array(refs);
+  }
 
   get bytes(): number {
     return this.#cells.byteLength;
@@ -15,6 +20,11 @@ export class EntryLocator {
   /** The number of entries in cells, minus the pending ones. */
   get balance(): number {
     return this.#cells.reduce((sum, cell) => sum + Math.sign(cell), 0);
+  }
+
+  /** Takes over the content of another locator. */
+  adopt(other: EntryLocator): void {
+    this.#cells = other.#cells;
   }
 
   /** The cell of an entry; negative if it is in none. */
@@ -45,8 +55,9 @@ export class EntryLocator {
     return this.#cells[ref] === DEFERRED;
   }
 
+  /** The index of an entry that is not deferred among the pending ones; negative if it is not pending. */
   pendingOf(ref: number): number {
-    return -1 - this.#cells[ref]!;
+    return -1 - (this.#cells[ref] ?? 0);
   }
 
   #reserve(ref: number): void {

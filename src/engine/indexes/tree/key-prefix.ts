@@ -36,11 +36,16 @@ const view = new DataView(bytes.buffer);
  * @param skip bytes of the key to skip, at most `SKIP_MAX`, for keys with equal beginnings
  */
 export function encodePrefix(parts: Key, cut: boolean, padding: Padding, into: Float64Array, skip = 0): void {
-  const end = skip + PREFIX_BYTES;
+  encodeBytes(parts, cut, padding, skip + PREFIX_BYTES);
+  for (let i = 0; i < 3; i++) readSixBytes(skip + 6 * i, into, i);
+}
+
+/** Encodes a key up to byte `end`, at most `SKIP_MAX + PREFIX_BYTES`. The next call overwrites the result. */
+export function encodeBytes(parts: Key, cut: boolean, padding: Padding, end: number): Uint8Array {
   let at = 0;
   for (let i = 0; i < parts.length && at < end; i++) at = writePart(parts[i]!, at, end, cut && i === parts.length - 1);
   for (; at < end; at++) bytes[at] = padding;
-  for (let i = 0; i < 3; i++) readSixBytes(skip + 6 * i, into, i);
+  return bytes;
 }
 
 /** Writes six bytes as a number to an array, since returning it would allocate. */

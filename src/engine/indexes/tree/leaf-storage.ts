@@ -5,7 +5,7 @@ export const LEAF_SIZE = 1 << LEAF_BITS;
 
 /** Leaves per chunk, which takes 144 KiB. */
 export const CHUNK_BITS = 5;
-const CHUNK_LEAVES = 1 << CHUNK_BITS;
+export const CHUNK_LEAVES = 1 << CHUNK_BITS;
 
 /** The position of an entry: the leaf's index in the directory, and the entry's index in the order of the leaf. */
 export interface EntryPosition {

@@ -194,6 +194,17 @@ export class Leaves {
     return refs[at]! + numbers[at << ENTRY_BITS]!;
   }
 
+  /** The directory index of the leaf with a cell. Takes linear time, but needs no key. */
+  indexOfCell(cell: number): number {
+    return this.#directory.indexOf(cell >> LEAF_BITS);
+  }
+
+  /** The version at which the entry in a cell was added. */
+  addedIn(cell: number): number {
+    const leaf = cell >> LEAF_BITS;
+    return this.#storage.chunkOf(leaf).addedAt(this.#storage.startOf(leaf) + (cell & (LEAF_SIZE - 1)));
+  }
+
   isInLeaf(cell: number, index: number): boolean {
     return this.#directory[index] === cell >> LEAF_BITS;
   }

@@ -10,11 +10,11 @@ const ROWS = 5000;
 const tickets = table(t.strict({ id: t.number, rank: t.number }), { primaryKey: 'id', indexes: { byRank: ['rank'] } });
 
 it.each([
-  { query: { orderBy: { rank: 'asc' }, limit: 1 }, result: [{ id: ROWS - 1, rank: 1 }], slices: 3 },
-  { query: { where: { rank: 2 } }, result: [{ id: ROWS - 2, rank: 2 }], slices: 3 },
-  { query: { measures: { top: { max: 'rank' } } }, result: { top: ROWS }, slices: 3 },
-  { query: { where: { id: 0 } }, result: [{ id: 0, rank: ROWS }], slices: 0 },
-])('a served query completes only its own deferred index, in slices: $query', async ({ query, result, slices }) => {
+  { query: { orderBy: { rank: 'asc' }, limit: 1 }, result: [{ id: ROWS - 1, rank: 1 }], indexes: 1 },
+  { query: { where: { rank: 2 } }, result: [{ id: ROWS - 2, rank: 2 }], indexes: 1 },
+  { query: { measures: { top: { max: 'rank' } } }, result: { top: ROWS }, indexes: 1 },
+  { query: { where: { id: 0 } }, result: [{ id: 0, rank: ROWS }], indexes: 0 },
+])('a served query completes only its own deferred index, in slices: $query', async ({ query, result, indexes }) => {
   // No work in the background.
   const isBehind = vi.spyOn(Engine.prototype, 'isBehind', 'get').mockReturnValue(false);
   const catchUp = vi.spyOn(OrderedTree.prototype, 'catchUp');
@@ -28,5 +28,6 @@ it.each([
   const headers = { 'content-type': 'application/json' };
   const response = await handler(new Request('http://127.0.0.1/query', { method: 'POST', headers, body }));
   expect(await response.json()).toMatchObject({ result });
-  expect(catchUp).toHaveBeenCalledTimes(slices);
+  expect(new Set(catchUp.mock.contexts).size).toBe(indexes);
+  expect(catchUp.mock.calls.length).toBeGreaterThanOrEqual(3 * indexes);
 });
