@@ -3,7 +3,7 @@ import { ValueError } from '../bytes/value-error.js';
 import { toSmallInteger } from '../values/plain-data.js';
 import { plainToJson, plainFromJson } from '../values/plain-json.js';
 import { truncated, types, type Tap } from './avsc-internals.js';
-import { readSharedText } from './shared-text.js';
+import { readShortText } from './short-text.js';
 
 /** avsc encodes longs correctly only up to here: beyond, negative ones get the wrong sign, and reading is inexact. */
 const NATIVE_MAX = 2 ** 52;
@@ -21,7 +21,7 @@ export class TextType extends types.StringType {
 
 export function readText(tap: Tap): string {
   const from = tap.pos;
-  const shared = readSharedText(tap.buf, from, tap.buf.length);
+  const shared = readShortText(tap.buf, from, tap.buf.length);
   if (shared !== undefined) {
     tap.pos = from + 1 + shared.length;
     return shared;

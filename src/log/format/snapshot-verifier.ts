@@ -96,6 +96,10 @@ class HashingSink implements SnapshotSink {
     this.#next?.row(row, reading);
   }
 
+  endRows(): Iterable<undefined> {
+    return this.#next?.endRows?.() ?? [];
+  }
+
   newestBatch(batch: AnyBatch): void {
     this.#next?.newestBatch?.(batch);
   }

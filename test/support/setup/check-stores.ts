@@ -16,7 +16,8 @@ beforeEach(({ onTestFailed }) => {
 
 // Checks the consistency of the tables, indexes and history of each store that the test has written.
 afterEach(({ task }) => {
-  const engines = [...used];
+  // An engine whose load has failed is incomplete, and has been discarded.
+  const engines = [...used].filter(({ isIntact }) => isIntact);
   for (const engine of engines.slice(task.file.name.includes('.property.') ? -CHECKED_PER_PROPERTY : 0))
     checkEngine(engine);
   if (task.result?.state !== 'fail') used.clear();

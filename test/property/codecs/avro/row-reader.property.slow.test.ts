@@ -79,3 +79,15 @@ it('leaves to avsc an integer beyond 2^53, and a list of several blocks', () => 
   expect(read(encodeRow(avro, own, { int: 2 ** 60, list: [] }))).toEqual({ int: 2 ** 60, list: [] });
   expect(read(Uint8Array.of(2, 2, 2, 0x61, 2, 2, 0x62, 0))).toEqual({ int: 1, list: ['a', 'b'] });
 });
+
+it('reads rows without optional fields, and treats the names of fields as text', () => {
+  const types = { ...typesOf('": 1, `${a}`\\\n'), 7: { codec: t.string, values: strings } };
+  const own = t.strict(pick(types, 'codec'));
+  const ownShape = shapeOf(own) as RecordShape;
+  const read = rowReader(ownShape, [])!;
+  const property = fc.property(fc.record(pick(types, 'values')), (given) => {
+    for (const row of normalizeRows(own, [given]))
+      expectEqualRows(read(new ByteReader(encodeRow(avro, ownShape, row))), row);
+  });
+  fc.assert(property, { numRuns: runs(200) });
+});
