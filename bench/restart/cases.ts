@@ -10,6 +10,9 @@ export const REPLAYS = {
   changes: 'fold `changes` from the first batch',
 };
 
+/** The peer that opens without a store, as a baseline. */
+export const JSON_LINES = 'json-lines';
+
 export interface Sizes {
   readonly rows: number;
   readonly events: number;
@@ -24,6 +27,8 @@ export interface RestartOrder extends Order, Sizes {
 
 export interface Result {
   readonly ms: number;
+  /** For memoir: the longest first read of an index, right after the opening. It is part of `ms`. */
+  readonly stallMs?: number;
   /** Must be the same for all peers. */
   readonly answer: readonly unknown[];
 }

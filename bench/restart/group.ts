@@ -1,5 +1,6 @@
 import { spawnSync } from 'node:child_process';
-import { cpSync, rmSync } from 'node:fs';
+import { closeSync, cpSync, fsyncSync, openSync, readdirSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
 
 import type { Figures } from '../harness/figures.js';
 import type { Group } from '../harness/group.js';
@@ -8,12 +9,14 @@ import { TIMEOUT } from '../harness/lockstep.js';
 import { count, digits, table } from '../harness/markdown.js';
 import { MEMOIRS, peerTitle, SQLITE } from '../harness/peer-titles.js';
 import { prepareSqlite } from '../peers/prepare.js';
-import { FULL, OPENINGS, REPLAYS, SMOKE, type RestartOrder, type Result, type Sizes } from './cases.js';
+import { FULL, JSON_LINES, OPENINGS, REPLAYS, SMOKE, type RestartOrder, type Result, type Sizes } from './cases.js';
 import { pathOf, readLines } from './data.js';
 
 /** About Node's default on a large machine, in MiB. */
 const HEAP = 4096;
 const PEERS = [...MEMOIRS, SQLITE];
+
+type OrderResult = Result & { readonly order: RestartOrder };
 
 export const restart: Group = {
   prepare: prepareSqlite,
@@ -30,6 +33,7 @@ export const restart: Group = {
     ]);
     return [
       table([`ms to open ${count(rows)} rows`, ...PEERS.map(peerTitle)], openings),
+      ...(figures.values('ms', { peer: JSON_LINES }).length > 0 ? [ratioTable(figures, MEMOIRS[0]!)] : []),
       `The kill comes ${digits(figures.median('updates'))} updates after the snapshot.`,
       table([`events per second, of ${count(events)}`, ...PEERS.map(peerTitle)], replays),
     ].join('\n\n');
@@ -41,52 +45,91 @@ export function replayRate(figures: Figures, part: string, peer: string): number
   return figures.median('perSecond', { part: peer === SQLITE ? 'scan' : part, peer });
 }
 
+/** Compares the opening of memoir in one mode with JSON lines. */
+export function ratioTable(figures: Figures, peer: string): string {
+  const rows = Object.entries(OPENINGS).map(([part, title]) => {
+    const own = figures.median('ms', { part, peer });
+    const baseline = figures.median('ms', { part, peer: JSON_LINES });
+    const stall = figures.median('stallMs', { part, peer });
+    return [title, digits(own), digits(baseline), (own / baseline).toFixed(2), digits(stall)];
+  });
+  return table(['ms until every index answers', peerTitle(peer), 'JSON lines', 'ratio', 'longest first read'], rows);
+}
+
 /** Measures one round. The first one writes the folders for all. */
 function measureRestarts(sizes: Sizes, round: number): readonly Sample[] {
-  const ordersOf = (part: string, peers: readonly string[]) =>
-    peers.map((peer) => ({ part, ...sizes, heap: HEAP, peer }));
-  if (round === 1) for (const order of ordersOf('write', ['memoir', SQLITE])) write(order);
+  if (round === 1) for (const peer of ['memoir', SQLITE]) write(sizes, peer);
+  const openings = measureOpenings(sizes, [...PEERS, JSON_LINES], round);
+  const orders = [
+    orderOf('scan', sizes, SQLITE),
+    ...Object.keys(REPLAYS).flatMap((part) => MEMOIRS.map((peer) => orderOf(part, sizes, peer))),
+  ];
+  const replays = runAll(orders, round).map(({ order, ms }) => {
+    return { order, round, figures: { perSecond: (1000 * order.events) / ms } };
+  });
+  return [...openings, ...replays];
+}
+
+export function measureOpenings(sizes: Sizes, peers: readonly string[], round: number): readonly Sample[] {
   let updates = 0;
   readLines('updates', () => updates++);
-
-  const openings = Object.keys(OPENINGS).map((part) => ordersOf(part, PEERS));
-  const replays = [...ordersOf('scan', [SQLITE]), ...Object.keys(REPLAYS).flatMap((part) => ordersOf(part, MEMOIRS))];
-  return [...openings, replays].flatMap((orders) => {
-    const results = rotated(orders, round).map((order) => ({ order, ...runOnCopy(order) }));
-    checkAnswers(results);
-    return results.map(({ order, ms }) => ({
+  return Object.keys(OPENINGS).flatMap((part) => {
+    const orders = peers.map((peer) => orderOf(part, sizes, peer));
+    return runAll(orders, round).map(({ order, ms, stallMs }) => ({
       order,
       round,
-      figures:
-        order.part in OPENINGS
-          ? { ms, ...(order.part === 'killed' && { updates }) }
-          : { perSecond: (1000 * order.events) / ms },
+      figures: { ms, ...(stallMs !== undefined && { stallMs }), ...(part === 'killed' && { updates }) },
     }));
   });
 }
 
-/** Throws unless all peers give the answer of SQLite. */
-export function checkAnswers(results: readonly (Result & { readonly order: RestartOrder })[]): void {
-  const expected = results.find(({ order }) => order.peer === SQLITE)!.answer.join();
+function orderOf(part: string, sizes: Sizes, peer: string): RestartOrder {
+  return { part, ...sizes, heap: HEAP, peer };
+}
+
+function runAll(orders: readonly RestartOrder[], round: number): readonly OrderResult[] {
+  const results = rotated(orders, round).map((order) => ({ order, ...run(order) }));
+  checkAnswers(results);
+  return results;
+}
+
+/** Throws unless all peers give the answer of SQLite, or without SQLite, that of JSON lines. */
+export function checkAnswers(results: readonly OrderResult[]): void {
+  const resultOf = (peer: string) => results.find(({ order }) => order.peer === peer);
+  const reference = resultOf(SQLITE) ?? resultOf(JSON_LINES)!;
+  const expected = reference.answer.join();
   for (const { order, answer } of results) {
-    if (answer.join() !== expected)
-      throw new Error(`${order.part}: ${order.peer} answers ${answer.join()}, but SQLite answers ${expected}`);
+    if (answer.join() === expected) continue;
+    const other = `${peerTitle(reference.order.peer)} answers ${expected}`;
+    throw new Error(`${order.part}: ${order.peer} answers ${answer.join()}, but ${other}`);
   }
 }
 
-function write(order: RestartOrder): void {
-  const { program, args } = driverCommand('restart', order);
+/** Writes the folders of a peer. */
+export function write(sizes: Sizes, peer: string): void {
+  const { program, args } = driverCommand('restart', orderOf('write', sizes, peer));
   const { status, signal } = spawnSync(program, args, { cwd: ROOT, stdio: ['ignore', 2, 2], timeout: TIMEOUT });
-  if (signal !== 'SIGKILL') throw new Error(`the writer of ${order.peer} exited with ${status ?? signal}`);
+  if (signal !== 'SIGKILL') throw new Error(`the writer of ${peer} exited with ${status ?? signal}`);
 }
 
-/** Opening recovers a folder, and a build saves its result, so each process gets a new copy. */
-function runOnCopy(order: RestartOrder): Result {
+/** Opening recovers a folder, and a build saves its result, so each process with a store gets a new copy. */
+function run(order: RestartOrder): Result {
   const { part, peer } = order;
   const folder = `${peer === SQLITE ? 'sqlite' : 'memoir'}-${part in OPENINGS ? part : 'events'}`;
-  cpSync(pathOf(folder), pathOf('copy'), { recursive: true });
+  if (peer !== JSON_LINES) copyAndSync(pathOf(folder), pathOf('copy'));
   const result = runCommand(driverCommand('restart', order), TIMEOUT) as Result;
   rmSync(pathOf('copy'), { recursive: true, force: true });
   console.error(`${part}, ${peer}: ${result.ms.toFixed(0)} ms`);
   return result;
+}
+
+/** Without the sync, a store that syncs a file as it opens would wait for all of its copied bytes. */
+function copyAndSync(from: string, to: string): void {
+  cpSync(from, to, { recursive: true });
+  for (const entry of readdirSync(to, { withFileTypes: true })) {
+    if (!entry.isFile()) continue;
+    const file = openSync(join(to, entry.name), 'r+');
+    fsyncSync(file);
+    closeSync(file);
+  }
 }

@@ -40,6 +40,8 @@ const tables = {
     indexes: { byName: { on: ['namespace', 'name'], unique: true }, byStatus: ['status'], byPriority: ['priority'] },
   }),
 };
+/** Undefined stands for the primary key. */
+const INDEXES = [undefined, 'byName', 'byStatus', 'byPriority'] as const;
 const events = { Paid: z.object({ user: z.string(), sum: z.number() }) };
 const fold = { name: 'totals', version: 1, events, tables: { totals: table(events.Paid, { primaryKey: 'user' }) } };
 
@@ -61,7 +63,9 @@ const asPipeline = pipeline({
 });
 
 function optionsOf(folder: string, { peer }: RestartOrder) {
-  return { log: fileLog({ dir: pathOf(folder) }), mode: peer === 'memoir' ? 'production' : 'development' } as const;
+  // A restart opens the original folder. In a copy, memoir would verify the whole log.
+  const log = fileLog({ dir: pathOf(folder), isCopy: false });
+  return { log, mode: peer === 'memoir' ? 'production' : 'development' } as const;
 }
 
 function* groups<A>(count: number, itemOf: (i: number) => A): Iterable<readonly A[]> {
@@ -112,9 +116,13 @@ export const memoir: Peer = {
     const begin = performance.now();
     const store = await openStore({ tables, ...optionsOf('copy', order) });
     const { tasks } = store.now();
-    const firsts = [tasks.first(), tasks.first('byName'), tasks.first('byStatus'), tasks.first('byPriority')];
+    const firsts = INDEXES.map((index) => {
+      const start = performance.now();
+      return { id: (index === undefined ? tasks.first() : tasks.first(index))?.id, ms: performance.now() - start };
+    });
     const ms = performance.now() - begin;
-    return { ms, answer: [...firsts.map((row) => row?.id), checksumOfTasks(tasks.scan())] };
+    const stallMs = Math.max(...firsts.map((first) => first.ms));
+    return { ms, stallMs, answer: [...firsts.map(({ id }) => id), checksumOfTasks(tasks.scan())] };
   },
   async replay(order) {
     const store = await openStore({ events, ...optionsOf('copy', order) });
