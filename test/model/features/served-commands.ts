@@ -210,6 +210,10 @@ export const servedCommands = feature({
       transactions.expectCommit({ value: { offset } }, { ...prediction, body: () => undefined });
     }
 
+    /** Numbers new commands of a queue, beginning after the sequence `last`. */
+    const queueOf = (queue: Identity, last: number, drawn: readonly Plan[]): Sent[] =>
+      drawn.map((plan, i) => ({ identity: { ...queue, sequence: last + 1 + i }, input: plans.push(plan) - 1 }));
+
     const drawRequest = (random: TestRandom) => ({
       user: random.pick(USERS),
       toOther: random.bool(0.5),
@@ -252,11 +256,7 @@ export const servedCommands = feature({
           }),
           run({ user, toOther, plans: drawn, client, lost, confirms }) {
             const answered = Math.max(0, sessionOf(model, user, client).sequence - lost);
-            const sent = drawn.map((plan, i) => ({
-              identity: { user, client, sequence: answered + 1 + i, confirmed: confirms ? answered : 0 },
-              input: plans.push(plan) - 1,
-            }));
-            return send(sent, toOther);
+            return send(queueOf({ user, client, confirmed: confirms ? answered : 0 }, answered, drawn), toOther);
           },
         }),
         'confirm the outcomes of a queue': step({
@@ -274,8 +274,12 @@ export const servedCommands = feature({
         }),
         'undo a command of a queue': step({
           weight: 2,
-          draw: (random) => ({ user: random.pick(USERS), back: random.below(3) }),
-          run: ({ user, back }) => undoNamed(user, 'c1', back),
+          draw: (random) => ({ ...drawRequest(random), back: random.below(3) }),
+          async run({ user, toOther, plans: drawn, back }) {
+            const confirmed = sessionOf(model, user, 'c1').sequence;
+            await send(queueOf({ user, client: 'c1', confirmed }, confirmed, drawn), toOther);
+            await undoNamed(user, 'c1', back);
+          },
         }),
       },
       onClosing() {
