@@ -42,6 +42,7 @@ import { retention } from './features/retention.js';
 import { rows } from './features/rows.js';
 import { servedCommands } from './features/served-commands.js';
 import { standardSchemas } from './features/standard-schemas.js';
+import { standby } from './features/standby.js';
 import { streamsAsState } from './features/streams-as-state.js';
 import { stuckRows } from './features/stuck-rows.js';
 import { subscriptions } from './features/subscriptions.js';
@@ -105,4 +106,5 @@ export const features = [
   mirrors,
   edition,
   modifyingCaller,
+  standby,
 ];

@@ -11,6 +11,7 @@ import { Crossings } from './harness/crossings.js';
 import { printProgram, runProgram, runSeed, type Failure, type Program } from './harness/program.js';
 import { shrink } from './harness/shrink.js';
 import { onlineRebuilds } from './features/online-rebuilds.js';
+import { standby } from './features/standby.js';
 
 const { MEMOIR_PROGRAMS = 24, MEMOIR_PROGRAM } = process.env;
 
@@ -35,7 +36,7 @@ it('a whole store does what the model does, in programs that cross all pairs of 
     if (failure !== undefined) throw report(failure, '');
     return;
   }
-  const crossed = features.filter((one) => one !== onlineRebuilds);
+  const crossed = features.filter((one) => one !== onlineRebuilds && one !== standby);
   const crossings = new Crossings(crossed);
   const count = Number(MEMOIR_PROGRAMS);
   let done = 0;
@@ -51,8 +52,17 @@ it('a whole store does what the model does, in programs that cross all pairs of 
 
 // An online build races with writes. Above, one program decides the next, so a race would change them all.
 it.skipIf(MEMOIR_PROGRAM !== undefined)('a store with online rebuilds agrees with the model', async () => {
+  const used = features.filter((one) => one !== standby);
   for (let seed = randomSeed; seed < randomSeed + Number(MEMOIR_PROGRAMS) / 2; seed++) {
-    const failure = await runSeed(features, seed, undefined, [onlineRebuilds.name]);
+    const failure = await runSeed(used, seed, undefined, [onlineRebuilds.name]);
+    if (failure !== undefined) throw await shrunkReport(failure, seed);
+  }
+});
+
+// A standby races with writes, too.
+it.skipIf(MEMOIR_PROGRAM !== undefined)('a store that a standby takes over agrees with the model', async () => {
+  for (let seed = randomSeed; seed < randomSeed + Number(MEMOIR_PROGRAMS) / 4; seed++) {
+    const failure = await runSeed(features, seed, undefined, [standby.name]);
     if (failure !== undefined) throw await shrunkReport(failure, seed);
   }
 });

@@ -4,7 +4,7 @@ import * as t from 'io-ts';
 import { commandOn } from '../../../src/entries/commands.js';
 import { createFsm } from '../../../src/entries/fsm.js';
 import { createStore, openReplica, openStore, readSnapshot } from '../../../src/entries/index.js';
-import { fileLog } from '../../../src/entries/log-file.js';
+import { fileLog, type FileLogPlan } from '../../../src/entries/log-file.js';
 import { sharedLog } from '../../../src/entries/log-shared.js';
 import { fastDisk } from '../../support/logs/fast-disk.js';
 import type { BlockMedium } from '../../support/logs/memory-block-store.js';
@@ -42,7 +42,7 @@ export interface Deployment {
 /** @param snapshot the state to begin with, for kinds without a log */
 type Open = (site: Site, snapshot?: Uint8Array) => Promise<Deployment>;
 
-function deploymentOf(...opened: readonly unknown[]): Deployment {
+export function deploymentOf(...opened: readonly unknown[]): Deployment {
   const stores = opened.slice() as Store[];
   return {
     stores,
@@ -63,8 +63,12 @@ const inMemory: Open = async (site, bytes) => {
   return { ...deploymentOf(store), restore: (other) => store.restore(other, { projections: 'build' }) };
 };
 
-function openFolder(site: Site, options: object, host: object = { disk: fastDisk }): Promise<unknown> {
-  const log = fileLog({ dir: site.dir(), fsync: 'never', segmentBytes: 1500, host, ...site.logOptions() });
+export function folderLog(site: Site, host: object = { disk: fastDisk }): FileLogPlan {
+  return fileLog({ dir: site.dir(), fsync: 'never', segmentBytes: 1500, host, ...site.logOptions() });
+}
+
+function openFolder(site: Site, options: object, host?: object): Promise<unknown> {
+  const log = folderLog(site, host);
   return openStore(Object.assign(options, { log }) as never);
 }
 

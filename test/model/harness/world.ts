@@ -138,7 +138,11 @@ export class World implements Site {
   }
 
   async open(snapshot?: Uint8Array): Promise<void> {
-    this.deployment = await kinds[this.kind](this, snapshot);
+    await this.#use(await kinds[this.kind](this, snapshot));
+  }
+
+  async #use(deployment: Deployment): Promise<void> {
+    this.deployment = deployment;
     this.#isOpen = true;
     this.isAltered = false;
     this.share(this.#passed.splice(0), 'argument');
@@ -157,17 +161,27 @@ export class World implements Site {
     const hasLog = this.is(ON_A_LOG);
     if (!hasLog) await this.settle();
     const snapshot = hasLog ? undefined : await this.deployment.snapshot();
-    await this.#close();
-    await this.transactions.verify();
-    this.transactions.adoptUpTo(Math.max(...this.stores.map((store) => store.head)));
-    if (!hasLog) this.model.keptFrom = this.model.head + 1;
-    for (const part of this.parts) await part.onClosed?.();
+    await this.#closeAndVerify();
     redefine?.();
     await meanwhile?.();
     await this.open(snapshot);
     if (redefine === undefined) return;
     this.redefinitions++;
     this.derivedFrom = this.writer.head;
+  }
+
+  /** Closes the stores, and continues with those of a process that was started earlier. */
+  async handOver(takeOver: () => Promise<Deployment>): Promise<void> {
+    await this.#closeAndVerify();
+    await this.#use(await takeOver());
+  }
+
+  async #closeAndVerify(): Promise<void> {
+    await this.#close();
+    await this.transactions.verify();
+    this.transactions.adoptUpTo(Math.max(...this.stores.map((store) => store.head)));
+    if (!this.is(ON_A_LOG)) this.model.keptFrom = this.model.head + 1;
+    for (const part of this.parts) await part.onClosed?.();
   }
 
   /** Waits until all stores have the same batches. */
