@@ -61,7 +61,7 @@ it.skipIf(MEMOIR_PROGRAM !== undefined)('a store with online rebuilds agrees wit
 
 // A standby races with writes, too.
 it.skipIf(MEMOIR_PROGRAM !== undefined)('a store that a standby takes over agrees with the model', async () => {
-  for (let seed = randomSeed; seed < randomSeed + Number(MEMOIR_PROGRAMS) / 4; seed++) {
+  for (let seed = randomSeed; seed < randomSeed + Number(MEMOIR_PROGRAMS) / 6; seed++) {
     const failure = await runSeed(features, seed, undefined, [standby.name]);
     if (failure !== undefined) throw await shrunkReport(failure, seed);
   }

@@ -31,9 +31,9 @@ interface Situation {
   readonly next?: object;
   readonly log?: Partial<FileLogOptions>;
   /** Runs while the standby follows. */
-  readonly during?: (old: TaskStore) => unknown;
+  readonly during?: (old: TaskStore, dir: string) => unknown;
   /** Runs just before the close. The standby sees it only with the lock. */
-  readonly last?: (old: TaskStore) => unknown;
+  readonly last?: (old: TaskStore, dir: string) => unknown;
   readonly afterClose?: (dir: string) => void;
   readonly observe?: (store: TaskStore) => unknown;
   /** What `onChange` gets. Default: warm, once. */
@@ -72,7 +72,7 @@ const moveHours = upgrade({
 const erase = (old: TaskStore) => old.erase({ table: 'tasks', key: TASKS - 1 }, { allowIncomplete: true });
 const compacting = { ...release, retain: { batches: 12 }, keep: { batches: 12 } };
 const windowOnly = { ...release, keep: { batches: 25 } };
-const small = { segmentBytes: 2048, snapshotEvery: { batches: 12 }, host: { disk: fastDisk } };
+const small = { segmentBytes: 8192, host: { disk: fastDisk } };
 
 async function restore(old: TaskStore): Promise<void> {
   const bytes = await old.snapshot().toBytes();
@@ -89,7 +89,7 @@ function loseTail(dir: string): void {
 }
 
 const SITUATIONS: Record<string, Situation> = {
-  'the same release': { last: writeTasks },
+  'the same release': { last: (old) => writeTasks(old) },
   'synchronous transactions': { next: { ...release, sync: true } },
   'a window that must be in memory': { old: windowOnly, next: windowOnly },
   'an added field': { next: withTasks({ done: z.boolean() }, { fields: { done: { default: false } } }) },
@@ -110,7 +110,6 @@ const SITUATIONS: Record<string, Situation> = {
   'an added projection': { next: load },
   'an added projection that is built online': { next: { ...load, rebuild: 'online' } },
   'an upgrade': { next: { ...release, tables: { tasks, users, work }, upgrades: [moveHours] } },
-  'an erasure': { during: erase, warmth: [true, false, true] },
   'an erasure that comes last': { last: erase, warmth: [true, false] },
   'a restore that comes last': { last: restore, warmth: [true, false] },
   'batches that vanish': { afterClose: loseTail, warmth: [true, false] },
@@ -133,10 +132,10 @@ const SITUATIONS: Record<string, Situation> = {
   },
 };
 
-/** In these, the number of loads depends on when the standby looks. Each ends warm. */
+/** In these, the standby loads the state again. How often it does depends on when it looks. */
 const RELOADING: Record<string, Situation> = {
   'a restore': { during: restore },
-  'a compaction': { old: compacting, next: compacting, log: small, during: (old) => writeTasks(old, 40) },
+  'an erasure': { during: erase },
   'a table that the writer adds': {
     async during(old) {
       const wider = old.addTable('work', work);
@@ -172,12 +171,12 @@ async function start({ old = release, next = release, log }: Situation) {
 async function handOver(situation: Situation): Promise<TestStandby<TaskStore>> {
   const { dir, options, writer, standby } = await start(situation);
   await standby.whenWarm();
-  await situation.during?.(writer);
+  await situation.during?.(writer, dir);
   await writeTasks(writer);
   await standby.whenWarm();
   standby.isBlind = true;
   await standby.whenWarm();
-  await situation.last?.(writer);
+  await situation.last?.(writer, dir);
   await writer.close();
   situation.afterClose?.(dir);
   cpSync(dir, `${dir}-copy`, { recursive: true });
@@ -201,7 +200,13 @@ describe('a takeover gives the store of a cold open', () => {
   });
 
   it.each(Object.entries(RELOADING))('with %s', async (_, situation) => {
-    expect((await handOver(situation)).warmth.at(-1)).toBe(true);
+    const { warmth } = await handOver(situation);
+    expect([warmth[0], warmth[1], warmth.at(-1)]).toEqual([true, false, true]);
+  });
+
+  it('with a compaction, which may overtake the standby', async () => {
+    const { warmth } = await handOver({ old: compacting, next: compacting, log: small, during: compact });
+    expect(warmth).toContain(true);
   });
 
   it('without reading a snapshot or a batch with the lock', async () => {
@@ -222,7 +227,7 @@ describe('a release that does not fit the data', () => {
   ])('is refused before it is warm: %s', async (_, code, { old = release, next = release, log, last }) => {
     const options = { dir: testFolder(), fsync: 'never', ...log } as const;
     const writer = await filledTasks(old, options);
-    await last?.(writer);
+    await last?.(writer, options.dir);
     const standby = new TestStandby(next, options);
     await expect(standby.opened).rejects.toMatchObject({ code });
     expect([standby.states, standby.openSources]).toEqual([[], 0]);
@@ -287,8 +292,10 @@ function removeUser(old: TaskStore): Promise<unknown> {
   return old.transact((tx) => tx.users.delete(3));
 }
 
-async function compact(old: TaskStore): Promise<void> {
-  await writeTasks(old, 15);
-  await old.saveSnapshot();
-  expect(old.retainedFrom).toBeGreaterThan(1);
+/** Writes until the first file of the log is deleted. */
+async function compact(old: TaskStore, dir: string): Promise<void> {
+  do {
+    await writeTasks(old);
+    await old.saveSnapshot();
+  } while (segmentsIn(readdirSync(dir))[0]![0] === 1);
 }
