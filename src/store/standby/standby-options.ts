@@ -12,10 +12,13 @@ export type StandbyState = { readonly isWarm: true } | { readonly isWarm: false;
 export interface StandbyOptions {
   /**
    * Called when the standby is warm, so that the old process can be stopped, and when it is not warm for a new reason,
-   * such as an erasure after which it loads the state again. Not called if the folder is free.
+   * such as an erasure after which it loads the state again. Not called if the folder is free. Default: none.
    */
   readonly onChange?: ((state: StandbyState) => unknown) | undefined;
-  /** Ends the wait: `openStore` rejects with `WaitAborted`. It has no effect once the store has begun to open. */
+  /**
+   * Ends the wait: `openStore` rejects with `WaitAborted`. It has no effect once the store has begun to open. Default:
+   * none.
+   */
   readonly signal?: Abort | undefined;
 }
 

@@ -22,6 +22,7 @@ const TABLES: Readonly<Record<string, readonly Declared[]>> = {
   openStore: [
     ['store/types/options.ts', 'LogOptions'],
     ['store/types/options.ts', 'OpenOptions'],
+    ['store/standby/standby-options.ts', 'StandbyOptions', 'standby'],
   ],
   fileLog: [['log/file/file-log.ts', 'FileLogOptions']],
   'Every shared log': [['log/blocks/shared-log.ts', 'SharedLogOptions']],

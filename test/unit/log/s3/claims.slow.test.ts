@@ -8,9 +8,7 @@ import { describe, expect, it, vi } from 'vitest';
 import { z } from 'zod';
 
 import { readBackup } from '../../../../src/log/s3/head.js';
-import { nodeHost } from '../../../../src/log/file/host/node-host.js';
 import { deferred } from '../../../../src/platform/async/promises.js';
-import { eventually } from '../../../support/async/eventually.js';
 import { ClaimingProgram as Program } from '../../../support/logs/claiming-program.js';
 import { Machine, MemoryBucket, REQUEST_FAULTS } from '../../../support/logs/memory-bucket.js';
 
@@ -347,21 +345,6 @@ describe('the holder of the claim', () => {
     };
     await expect(update(() => program.renew())).rejects.toMatchObject({ code: 'LogLocked', reason: 'BackupClaimed' });
     expect(await update(() => Promise.resolve())).toMatchObject({ generation: 2 });
-  });
-
-  it('passes to a warm standby on the same folder', async () => {
-    await using old = await running();
-    const next = new Program(old.bucket, old.machine, { host: { ...old.machine.host, isAlive: nodeHost().isAlive } });
-    const onChange = vi.fn<(state: unknown) => void>();
-    next.standby = { onChange };
-    const opening = next.open();
-    await eventually(() => expect(onChange).toHaveBeenCalled());
-    await old.add(77);
-    await old.store.close();
-    await using opened = await opening;
-    await opened.add(78);
-    expect([opened.ids, opened.sent]).toEqual([[...old.ids, 78], [78]]);
-    expect(onChange.mock.calls).toEqual([[{ isWarm: true }]]);
   });
 
   it('stops its writes and its running handlers when it was replaced, and keeps its folder', async () => {

@@ -7,12 +7,17 @@ import { sharedLog } from 'memoir/log/shared';
 import { fileLogs, openStores } from 'memoir/stores';
 import { beforeEach, describe, expect, it } from 'vitest';
 
+import { snapshotsIn } from '../../../../src/log/file/files/file-names.js';
+import { nodeHost } from '../../../../src/log/file/host/node-host.js';
+import { deferred } from '../../../../src/platform/async/promises.js';
 import { settingsWith } from '../../../../src/store/opening/open-log.js';
 import { WarmState } from '../../../../src/store/standby/warm-state.js';
 import { eventually } from '../../../support/async/eventually.js';
 import { trackTimers } from '../../../support/async/running-timers.js';
 import { testFolder } from '../../../support/folders/temporary-folders.js';
+import { ClaimingProgram } from '../../../support/logs/claiming-program.js';
 import { BlockMedium } from '../../../support/logs/memory-block-store.js';
+import { MemoryBucket } from '../../../support/logs/memory-bucket.js';
 import { TestStandby, useFastPolling } from '../../../support/stores/handover.js';
 import {
   events,
@@ -24,11 +29,6 @@ import {
 } from '../../../support/stores/standby-tasks.js';
 
 const folder = () => ({ dir: testFolder(), fsync: 'never' }) as const;
-
-function gate(): { readonly promise: Promise<void>; readonly open: () => void } {
-  let open!: () => void;
-  return { promise: new Promise((resolve) => (open = resolve)), open };
-}
 
 beforeEach(useFastPolling);
 
@@ -43,8 +43,8 @@ describe('a standby', () => {
   it('takes over when the writer closes, without a limit on the wait', async () => {
     const log = folder();
     const old = await filledTasks(release, log);
-    const warm = gate();
-    const opening = openTasks({ ...release, standby: { onChange: warm.open } }, log);
+    const warm = deferred();
+    const opening = openTasks({ ...release, standby: { onChange: warm.resolve } }, log);
     await warm.promise;
     await writeTasks(old);
     await old.close();
@@ -55,9 +55,9 @@ describe('a standby', () => {
     const log = folder();
     const old = await filledTasks(release, log);
     const standby = new TestStandby<TaskStore>(release, log);
-    const loading = gate();
+    const loading = deferred();
     standby.beforeLoad = async () => {
-      loading.open();
+      loading.resolve();
       await eventually(() => expect(standby.states).toHaveLength(1));
     };
     await loading.promise;
@@ -90,6 +90,35 @@ describe('a standby', () => {
     expect([contents(), delivered]).toEqual([before, []]);
     await standby.takeOver();
     await eventually(() => expect(delivered).toEqual([-1]));
+  });
+
+  it('saves its first snapshot when the previous writer would have', async () => {
+    const log = { ...folder(), snapshotEvery: { batches: 15 } };
+    const old = await filledTasks(release, log);
+    const standby = new TestStandby<TaskStore>(release, log);
+    await standby.whenWarm();
+    const saved = await old.saveSnapshot();
+    await writeTasks(old, 10);
+    await old.close();
+    await writeTasks(await standby.takeOver(), 5);
+    const offsets = () => snapshotsIn(readdirSync(log.dir)).map(([offset]) => offset);
+    await eventually(() => expect(offsets().filter((offset) => offset > saved)).toEqual([saved + 15]));
+  });
+
+  it('takes over a claimed log on the same folder', async () => {
+    await using old = await new ClaimingProgram(new MemoryBucket()).open();
+    await old.add(1);
+    const host = { ...old.machine.host, isAlive: nodeHost().isAlive };
+    const next = new ClaimingProgram(old.bucket, old.machine, { host });
+    const states: unknown[] = [];
+    next.standby = { onChange: (state) => states.push(state) };
+    const opening = next.open();
+    await eventually(() => expect(states).toHaveLength(1));
+    await old.add(2);
+    await old.store.close();
+    await using opened = await opening;
+    await opened.add(3);
+    expect([opened.ids, opened.sent, states]).toEqual([[1, 2, 3], [3], [{ isWarm: true }]]);
   });
 
   it('rejects with LogLocked after waitForLock', async () => {
