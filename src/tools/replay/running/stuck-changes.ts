@@ -16,9 +16,15 @@ export function changesAfterExpiry(parts: FullParts, batch: AnyBatch): readonly 
   );
   const written = new Set(ofBody.map(idOf));
   // The store's expiry has cleared a reference, so it succeeded there, and fails only in the fork.
-  if (untouched.some((one) => one.after !== undefined && !written.has(idOf(one)))) return ofBody;
+  const hasCleared = untouched.some((one) => one.after !== undefined && !written.has(idOf(one)));
+  if (hasCleared && !expiresAgain(batch)) return ofBody;
   const taken = new Set(untouched.map(idOf));
   return [...untouched, ...ofBody.filter((one) => !taken.has(idOf(one)))];
+}
+
+/** A merge and an undo delete expired rows again after their writes, which may have removed the obstacle. */
+function expiresAgain({ meta }: AnyBatch): boolean {
+  return meta['merges'] !== undefined || meta['undoes'] !== undefined;
 }
 
 function idOf({ table, key }: AnyChange): string {

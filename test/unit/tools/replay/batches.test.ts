@@ -77,7 +77,8 @@ describe('replayed batches that are not commands', () => {
     expect((await replayed(store)).report).toMatchObject({ differences: [], rows: [] });
   });
 
-  it("delete an expired row whose deletion was blocked until the transaction's own writes", async () => {
+  /** Two expired holds. Only the first can be deleted, because only one seat may be without a hold. */
+  function withBlockedHold() {
     const seats = table(t.strict({ id: t.string, hold: t.union([t.string, t.null]) }), {
       primaryKey: 'id',
       indexes: { byHold: { on: ['hold'], unique: true } },
@@ -85,14 +86,30 @@ describe('replayed batches that are not commands', () => {
     });
     let now = 1000;
     const options = { events, expiry: 'transactions', clock: () => now, onError: () => undefined } as const;
-    using store = createStore({ ...options, tables: { ...tables, seats } });
+    const store = createStore({ ...options, tables: { ...tables, seats } });
     for (const id of ['b', 'a'])
       store.transact((tx) => [tx.holds.insert({ id, until: 1010 }), tx.seats.insert({ id, hold: id })]);
     now = 2000;
+    return store;
+  }
+
+  it("delete an expired row whose deletion was blocked until the transaction's own writes", async () => {
+    using store = withBlockedHold();
     store.undo(1);
     const { report, onto } = await replayed(store);
     expect(report).toMatchObject({ differences: [], rows: [] });
     expect(onto.now().holds.size).toBe(0);
+  });
+
+  it('delete an expired row whose deletion a merge has unblocked', async () => {
+    using store = withBlockedHold();
+    store.transact((tx) => tx.accounts.insert({ id: 'a', owner: 'ada', balance: 0 }));
+    await using fork = await store.fork();
+    fork.transact((tx) => tx.seats.delete('a'));
+    await store.merge(fork);
+    const { report, onto } = await replayed(store);
+    expect(report).toMatchObject({ differences: [], rows: [] });
+    expect([...onto.now().seats.scan()]).toEqual([{ id: 'b', hold: null }]);
   });
 
   it('expire no rows if the original batch only parked a timer', async () => {
