@@ -38,7 +38,14 @@ export const revenue = pipeline({
 // An ordinary table, because a transaction checks the new balance. Projections run only after its body.
 const balances = table(t.strict({ user: t.string, cents: t.number }), { primaryKey: 'user' });
 
-const options = { tables: { balances }, events, projections: [revenue], codec: avro, keep: 'all' } as const;
+const options = {
+  edition: 2027,
+  tables: { balances },
+  events,
+  projections: [revenue],
+  codec: avro,
+  keep: 'all',
+} as const;
 
 export const createWallet = (clock: () => number = Date.now) => createStore({ ...options, clock });
 

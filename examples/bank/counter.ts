@@ -11,21 +11,32 @@ const Fee = t.readonly(t.strict({ no: t.Int, account: t.string, withdrawn: t.Int
 export const tables = { fees: table(Fee, { primaryKey: 'no' }) };
 
 const command = commandOn({ ...tables, ...accounts.tables }, events).forUser<{ readonly id: string }>();
+const forCustomers = { allow: true } as const;
 
 /** What customers can do with their own accounts. */
 export function commandsWith({ feePercent }: { readonly feePercent: number }) {
   return {
-    open: command(t.Int, (tx, cents, { user }) => {
-      runCommand(tx, user.id, { do: 'open', owner: user.id });
-      runCommand(tx, user.id, { do: 'deposit', cents });
-    }),
-    deposit: command(t.Int, (tx, cents, { user }) => {
-      runCommand(tx, user.id, { do: 'deposit', cents });
-    }),
-    withdraw: command(t.Int, (tx, withdrawn, { user }) => {
-      const fee = Math.ceil((withdrawn * feePercent) / 100);
-      runCommand(tx, user.id, { do: 'withdraw', cents: withdrawn + fee });
-      tx.fees.insert({ no: tx.nextId('fees'), account: user.id, withdrawn, cents: fee });
-    }),
+    open: command(
+      t.Int,
+      (tx, cents, { user }) => {
+        runCommand(tx, user.id, { do: 'open', owner: user.id });
+        runCommand(tx, user.id, { do: 'deposit', cents });
+      },
+      forCustomers,
+    ),
+    deposit: command(
+      t.Int,
+      (tx, cents, { user }) => void runCommand(tx, user.id, { do: 'deposit', cents }),
+      forCustomers,
+    ),
+    withdraw: command(
+      t.Int,
+      (tx, withdrawn, { user }) => {
+        const fee = Math.ceil((withdrawn * feePercent) / 100);
+        runCommand(tx, user.id, { do: 'withdraw', cents: withdrawn + fee });
+        tx.fees.insert({ no: tx.nextId('fees'), account: user.id, withdrawn, cents: fee });
+      },
+      forCustomers,
+    ),
   };
 }

@@ -15,7 +15,8 @@ import { commandsWith, tables } from './counter.js';
 const right = commandsWith({ feePercent: 1 });
 const wrong = commandsWith({ feePercent: 10 });
 
-const createBank = () => createStore({ tables: { ...tables, ...sessionTables() }, events, projections: [accounts] });
+const createBank = () =>
+  createStore({ edition: 2027, tables: { ...tables, ...sessionTables() }, events, projections: [accounts] });
 type Bank = ReturnType<typeof createBank>;
 
 /** Runs the demo; `say` receives each line of output. */
@@ -67,7 +68,7 @@ type Visit = readonly [customer: string, command: keyof typeof right, cents: num
 
 /** Runs the commands of customers in a release that records them. */
 async function visit(bank: Bank, commands: typeof right, ...visits: readonly Visit[]): Promise<void> {
-  const handler = serve(bank, { commands, record: true, hideInResults: true, authenticate: () => undefined });
+  const handler = serve(bank, { commands, record: true, authenticate: () => undefined });
   for (const [id, name, cents] of visits) await handler.run(name, cents as Int, { user: { id } });
   handler.close();
 }

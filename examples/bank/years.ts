@@ -19,7 +19,8 @@ const COUNTERS = 250;
 
 /** Opens the bank in a folder, which retains all its events. */
 function openBank(dir: string) {
-  return openStore({ tables: {}, events, projections: [accounts], log: fileLog({ dir }), mode: 'production' });
+  const log = fileLog({ dir });
+  return openStore({ edition: 2027, tables: {}, events, projections: [accounts], log, mode: 'production' });
 }
 
 /** Runs the demo; `say` receives each line of output. */

@@ -55,5 +55,12 @@ export type Tx = Transaction<typeof tables>;
 /** Creates an empty store. It will have one batch per commit, and keep all of them. */
 export function createHistory(): History {
   // No limits, because subjects in git can have any length.
-  return createStore({ tables, keep: 'all', mode: 'production', rowBytesMax: Infinity, batchBytesMax: Infinity });
+  return createStore({
+    edition: 2027,
+    tables,
+    keep: 'all',
+    mode: 'production',
+    rowBytesMax: Infinity,
+    batchBytesMax: Infinity,
+  });
 }

@@ -7,18 +7,32 @@ import { events, tables, type Tx } from './tables.js';
 
 const command = commandOn(tables, events).forUser<{ id: string }>();
 const OnTicket = t.strict({ ticket: t.number });
+/** The server admits only the agents of a company to its helpdesk, and each of them may run every command. */
+const forAgents = { allow: true } as const;
 
 export const commands = {
-  take: command(OnTicket, (tx, { ticket }, { user }) => take(tx, ticket, user.id)),
-  answer: command(t.strict({ ticket: t.number, text: t.string }), (tx, { ticket, text }, { user }) => {
-    take(tx, ticket, user.id);
-    addAnswer(tx, ticket, user.id, text);
-  }),
-  close: command(OnTicket, (tx, { ticket }, { user }) => {
-    take(tx, ticket, user.id);
-    tx.tickets.update(ticket, { status: 'closed' });
-  }),
-  reopen: command(OnTicket, (tx, { ticket }) => void tx.tickets.update(ticket, { status: 'open', agent: null })),
+  take: command(OnTicket, (tx, { ticket }, { user }) => take(tx, ticket, user.id), forAgents),
+  answer: command(
+    t.strict({ ticket: t.number, text: t.string }),
+    (tx, { ticket, text }, { user }) => {
+      take(tx, ticket, user.id);
+      addAnswer(tx, ticket, user.id, text);
+    },
+    forAgents,
+  ),
+  close: command(
+    OnTicket,
+    (tx, { ticket }, { user }) => {
+      take(tx, ticket, user.id);
+      tx.tickets.update(ticket, { status: 'closed' });
+    },
+    forAgents,
+  ),
+  reopen: command(
+    OnTicket,
+    (tx, { ticket }) => void tx.tickets.update(ticket, { status: 'open', agent: null }),
+    forAgents,
+  ),
 };
 
 /** A ticket belongs to the first agent who works on it. */

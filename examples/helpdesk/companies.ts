@@ -7,7 +7,7 @@ import { effects, openStore, table } from 'memoir';
 import { fileLog } from 'memoir/log/file';
 import { fileLogs, openStores } from 'memoir/stores';
 
-import { helpdeskOptions, type Helpdesk, type SendMail } from './helpdesk.js';
+import { environment, helpdeskOptions, type Helpdesk, type SendMail } from './helpdesk.js';
 
 const users = table(t.strict({ id: t.string }), { primaryKey: 'id' });
 const memberships = table(t.strict({ user: t.string, company: t.string }), {
@@ -26,14 +26,20 @@ export async function openCompanies(dir: string, send: SendMail) {
     events,
     on: {
       async Hired({ data: { user, company, topics } }, { key }) {
-        const add = (desk: Helpdesk) =>
-          desk.transact((tx) => tx.agents.put({ id: user, topics }), { id: key, evenEmpty: true });
+        const add = (desk: Helpdesk) => desk.transact((tx) => tx.agents.put({ id: user, topics }), { id: key });
         await desks.use(company, add, { create: true });
       },
     },
   });
   const log = fileLog({ dir: join(dir, 'directory') });
-  const directory = await openStore({ tables: { users, memberships }, events, effects: [agents], log });
+  const directory = await openStore({
+    edition: 2027,
+    environment,
+    tables: { users, memberships },
+    events,
+    effects: [agents],
+    log,
+  });
 
   return { desks, directory };
 }

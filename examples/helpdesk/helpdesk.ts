@@ -16,6 +16,9 @@ export interface Mail {
 /** Sends a mail. The `key` is the same in each attempt: a provider that knows it does not send the mail again. */
 export type SendMail = (mail: Mail, key: string) => Promise<void>;
 
+/** Where the program runs. A copy of the data that is opened under another name sends no mails. */
+export const environment = process.env['ENVIRONMENT'] ?? 'development';
+
 /** What the store of each helpdesk is opened with. */
 export function helpdeskOptions(send: SendMail) {
   const mails = effects({
@@ -29,7 +32,14 @@ export function helpdeskOptions(send: SendMail) {
     },
   });
   // In the session tables, the server records which commands have run.
-  return { tables: { ...tables, ...sessionTables() }, events, upgrades, effects: [mails] };
+  return {
+    edition: 2027,
+    environment,
+    tables: { ...tables, ...sessionTables() },
+    events,
+    upgrades,
+    effects: [mails],
+  } as const;
 }
 
 /** Opens a single helpdesk whose data are in a folder; an empty one is a new helpdesk. For many, see companies.ts. */

@@ -36,9 +36,12 @@ export async function startHelpdesk(dir: string, port: number, send: SendMail) {
     },
     // A client can ask for any company, so the directory decides.
     storeOf: ({ store = '' }, user) => directory.now().memberships.get([user.id, store])?.company,
-    // The other tables, and the events, are hidden.
-    access: { tickets: { read: true }, messages: { read: true }, customers: { read: true } },
-    hideInResults: true,
+    // The page's slider shows the past of these tables. The other tables, and the events, are hidden.
+    access: {
+      tickets: { read: true, past: true },
+      messages: { read: true, past: true },
+      customers: { read: true, past: true },
+    },
   });
   const api = nodeHandler(handler);
   const server = createServer((request, response) => {

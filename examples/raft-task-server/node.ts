@@ -15,6 +15,8 @@ const [id, dir, port] = process.argv.slice(2) as [keyof typeof bootstrap, string
 
 const timeOut = async (task: string): Promise<void> => void (await node.run('timeOut', task));
 const node = await openNode({
+  edition: 2027,
+  environment: process.env['ENVIRONMENT'] ?? 'development',
   tables,
   events,
   commands,
@@ -26,7 +28,7 @@ const node = await openNode({
 const api = nodeHandler(
   serve(node, {
     commands: { start: commands.start, finish: commands.finish },
-    access: { tasks: { read: true } },
+    access: { tasks: { read: true, past: true } },
     authenticate: () => ({ user: { id: 'guest' } }),
   }),
 );

@@ -3,7 +3,7 @@ import { randomUUID } from 'node:crypto';
 import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { effects, openStore, table } from 'memoir';
+import { effects, event, openStore, table } from 'memoir';
 import { fileLog } from 'memoir/log/file';
 import { commandOn, Rejection, type InputOf } from 'memoir/commands';
 import { queryOn } from 'memoir/query';
@@ -22,26 +22,42 @@ const tables = {
   uploads: table(Upload, { primaryKey: 'id', expires: 'expires' }),
   attachments: table(Description.extend({ team: z.string(), size: z.int() }), { primaryKey: 'id' }),
 };
-const events = { Detached: z.object({ id: z.string() }) };
+const events = { Detached: event(z.object({ id: z.string() }), { personal: [] }) };
 const command = commandOn(tables, events).forUser<{ id: string; team: string }>();
+// Every user may call these. Their handlers check whose file it is.
 const commands = {
-  attach: command(Description, (tx, { id, name, type }, { user }) => {
-    const file = tx.uploads.get(id);
-    if (file?.user !== user.id) throw new Rejection('NoSuchUpload', 'upload the file first');
-    tx.uploads.delete(id);
-    tx.attachments.insert({ id, name, type, team: user.team, size: file.size });
-  }),
-  detach: command(z.string(), (tx, id, { user }) => {
-    if (tx.attachments.get(id)?.team !== user.team) throw new Rejection('NoSuchAttachment', 'not of this team');
-    tx.attachments.delete(id);
-    tx.emit('Detached', { id });
-  }),
+  attach: command(
+    Description,
+    (tx, { id, name, type }, { user }) => {
+      const file = tx.uploads.get(id);
+      if (file?.user !== user.id) throw new Rejection('NoSuchUpload', 'upload the file first');
+      tx.uploads.delete(id);
+      tx.attachments.insert({ id, name, type, team: user.team, size: file.size });
+    },
+    { allow: true },
+  ),
+  detach: command(
+    z.string(),
+    (tx, id, { user }) => {
+      if (tx.attachments.get(id)?.team !== user.team) throw new Rejection('NoSuchAttachment', 'not of this team');
+      tx.attachments.delete(id);
+      tx.emit('Detached', { id });
+    },
+    { allow: true },
+  ),
 };
 
 const remove = (id: string) => rm(join(dir, id), { force: true }); // harmless if it is repeated
 const cleanUp = effects({ name: 'cleanUp', events, on: { Detached: ({ data }) => remove(data.id) } });
 const log = fileLog({ dir: join(home, 'data') });
-const store = await openStore({ tables: { ...tables, ...sessionTables() }, events, effects: [cleanUp], log });
+const store = await openStore({
+  edition: 2027,
+  environment: process.env['ENVIRONMENT'] ?? 'development',
+  tables: { ...tables, ...sessionTables() },
+  events,
+  effects: [cleanUp],
+  log,
+});
 await writeFile(`${dir}.owner`, store.lineage); // only when you set up the folder, never at each start
 
 // Replace this with your login.

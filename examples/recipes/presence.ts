@@ -25,7 +25,7 @@ const whoIsOnline = queryOn(tables)('online', { select: ['user'] });
 
 // The main store, which a real program opens from a log.
 const users = table(z.object({ id: z.string(), team: z.string() }), { primaryKey: 'id' });
-const main = createStore({ tables: { users } });
+const main = createStore({ edition: 2027, tables: { users } });
 const authenticate = ({ headers }: RequestHead) => {
   const user = main.now().users.get(headers.get('x-demo-user') ?? ''); // replace this with your login
   return user && { user };
@@ -35,6 +35,7 @@ const api = serve(main, { prefix: '/api', authenticate, access: { users: { read:
 // The presence store, which stays in memory.
 let skippedMs = 0;
 const presence = createStore({
+  edition: 2027,
   tables: { ...tables, ...sessionTables() },
   keep: { batches: 100 },
   clock: () => Date.now() + skippedMs, // only for the demonstration below
@@ -44,7 +45,6 @@ const presenceApi = serve(presence, {
   authenticate,
   commands,
   access: { online: { read: ({ team }) => ({ team }), hide: ['until'] } },
-  hideInResults: true,
   retention: { sessionMs: 600_000, idMs: 60_000 },
 });
 
@@ -53,6 +53,7 @@ const app = (request: Request) => (new URL(request.url).pathname.startsWith('/pr
 // In the browser.
 function join(user: { id: string; team: string }) {
   const client = connect({
+    edition: 2027,
     url: 'http://localhost/presence',
     tables,
     commands,

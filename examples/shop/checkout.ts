@@ -71,12 +71,12 @@ function cancel(tx: Tx, order: string): void {
 /** Opens the store, which continues all sagas where its log has left them. */
 export function openCheckout(
   payments: Payments,
-  options: Pick<OpenOptions<typeof tables>, 'log' | 'clock' | 'timers'>,
+  options: Pick<OpenOptions<typeof tables>, 'log' | 'environment' | 'clock' | 'timers'>,
 ): Promise<Checkout> {
   // After a crash, a handler runs again with the same key. As the id, the key makes its transaction run once.
   const once = async (key: string, body: (tx: Tx) => unknown): Promise<void> => {
     const store = await opening;
-    await store.transact(body, { id: key, evenEmpty: true });
+    await store.transact(body, { id: key });
   };
   const provider = effects({
     name: 'provider',
@@ -98,6 +98,12 @@ export function openCheckout(
     events,
     on: { PaymentOverdue: ({ data }, { key }) => once(key, (tx) => cancel(tx, data.order)) },
   });
-  const opening: Promise<Checkout> = openStore({ ...options, tables, events, effects: [provider, timeouts] });
+  const opening: Promise<Checkout> = openStore({
+    ...options,
+    edition: 2027,
+    tables,
+    events,
+    effects: [provider, timeouts],
+  });
   return opening;
 }

@@ -6,7 +6,16 @@ import { tables } from '../tables.js';
 /** Each agent has a client of their own, as on two computers. Rows and waiting commands survive a reload. */
 export function connectAs(id: string, company: string) {
   const headers = { 'x-agent': id };
-  return connect({ url: '/api', store: company, tables, commands, user: { id }, headers, storage: 'helpdesk' });
+  return connect({
+    edition: 2027,
+    url: '/api',
+    store: company,
+    tables,
+    commands,
+    user: { id },
+    headers,
+    storage: 'helpdesk',
+  });
 }
 export type DeskClient = ReturnType<typeof connectAs>;
 

@@ -13,7 +13,6 @@ export async function getHandler(): Promise<ServedHandler> {
       prefix: '/api',
       commands,
       access: { tasks: { read: true } },
-      hideInResults: true,
       authenticate: () => ({ user: guest }),
     });
     // Next.js ends only when all responses have ended, and the streams of clients do not end by themselves.

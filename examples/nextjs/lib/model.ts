@@ -13,11 +13,15 @@ export const tables = {
 const command = commandOn(tables).forUser();
 
 export const commands = {
-  add: command(z.string().min(1), (tx, title, { at, newId }) => {
-    if (tx.tasks.count('byTitle', { prefix: [title] }) > 0) throw new Rejection('TitleTaken', 'the title is taken');
-    tx.tasks.insert({ id: newId(), title, addedAt: at });
-  }),
-  remove: command(z.string(), (tx, id) => void tx.tasks.delete(id)),
+  add: command(
+    z.string().min(1),
+    (tx, title, { at, idFor }) => {
+      if (tx.tasks.count('byTitle', { prefix: [title] }) > 0) throw new Rejection('TitleTaken', 'the title is taken');
+      tx.tasks.insert({ id: idFor('task'), title, addedAt: at });
+    },
+    { allow: true },
+  ),
+  remove: command(z.string(), (tx, id) => void tx.tasks.delete(id), { allow: true }),
 };
 
 const query = queryOn(tables);

@@ -41,7 +41,12 @@ const payments: Payments = {
   refund: (order, key) => Promise.resolve(act(`refund ${order}`, key)),
 };
 
-const opening = openCheckout(payments, { log: fileLog({ dir }), clock: () => now, timers: 'manual' });
+const opening = openCheckout(payments, {
+  log: fileLog({ dir }),
+  environment: 'test',
+  clock: () => now,
+  timers: 'manual',
+});
 const store = await opening;
 store.changes().subscribe(passPoint);
 await store.transact((tx) => tx.stock.insert({ item: 'lamp', count: 5 }), { id: 'stock' });
