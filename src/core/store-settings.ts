@@ -8,10 +8,13 @@ import { platform } from '../platform/platform.js';
 import { ignoreRejection, isThenable } from '../platform/async/promises.js';
 import { warnOnce, type Warnings } from '../platform/warnings.js';
 import type { HistorySettings } from '../engine/history/retention.js';
+import type { Edition } from './edition.js';
 import type { CoreOptions } from './store-options.js';
 
 /** The checked options that every store has, with defaults filled in. */
-export interface StoreSettings extends Required<Omit<CoreOptions<Tables>, 'tables' | 'mode' | 'strict'>>, Warnings {
+export interface StoreSettings
+  extends Required<Omit<CoreOptions<Tables>, 'tables' | 'edition' | 'mode' | 'strict'>>, Warnings {
+  readonly edition: Edition | undefined;
   readonly definitions: ReadonlyMap<string, TableDefinition>;
   /** The tables that only the store writes, for example those of projections. Transactions can read them. */
   readonly derivedTables: ReadonlySet<string>;
