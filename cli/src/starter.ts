@@ -45,7 +45,10 @@ export function serverStarter(folder: string): Starter {
   return {
     files: readTemplates(TEMPLATES, folder).filter(({ path }) => !path.startsWith(CLUSTER + sep)),
     packages: STARTER_PACKAGES,
-    scripts: { dev: `tsx watch ${folder}/main.ts --dev`, ...scriptsOf(folder, ['seed', 'reset', 'plan', 'resume']) },
+    scripts: {
+      dev: `tsx watch ${folder}/main.ts --dev`,
+      ...scriptsOf(folder, ['seed', 'reset', 'plan', 'resume', 'supervise', 'deploy']),
+    },
     nextSteps: ['npm install', 'npm run test', 'npm run seed', 'npm run dev'],
   };
 }

@@ -1,4 +1,4 @@
-import { MemoirError, openStore, type LogPlan, type StoreStats } from 'memoir';
+import { MemoirError, openStore, type LogPlan, type StandbyOptions, type StoreStats } from 'memoir';
 import { fileLog } from 'memoir/log/file';
 import { serve } from 'memoir/server';
 
@@ -33,14 +33,19 @@ export function onError(error: unknown): void {
   console.error(error);
 }
 
-export async function openApp({ dir, mode, environment, secret, tokens }: Config, log: LogPlan = fileLog({ dir })) {
+export async function openApp(
+  { dir, mode, environment, secret, tokens }: Config,
+  log: LogPlan = fileLog({ dir }),
+  standby: StandbyOptions | false = false,
+) {
   const store = await openStore({
     ...schema,
     log,
     mode,
     environment, // if you add effects, such as emails, a staging copy of this log does not send them
     retain: 'all', // the whole history stays on disk
-    waitForLock: mode === 'production' ? 30_000 : 0, // during a deploy, the old process may still be closing
+    // During a deploy, the old process still has the folder.
+    ...(standby ? { standby } : { waitForLock: mode === 'production' ? 30_000 : 0 }),
     onError,
   });
   try {

@@ -9,6 +9,7 @@ import { nodeHandler } from 'memoir/server/node';
 import { areSubscriptionsRunning, openApp } from './app.js';
 import { describeStart, isBackedUp, logWithBackup } from './backup.js';
 import { deployedConfig, developmentConfig } from './config.js';
+import { isSupervised, reportFailedStart, standby, stopWithSupervisor, tellSupervisor } from './deploy/child.js';
 import './stop-early.mjs';
 
 process.umask(0o077); // only this user can read the data
@@ -16,11 +17,13 @@ const config = process.argv.includes('--dev') ? developmentConfig() : deployedCo
 const stopping = new AbortController();
 const stopRequested = once(stopping.signal, 'abort');
 const handleSignals = () => process.on('SIGINT', () => stopping.abort()).on('SIGTERM', () => stopping.abort());
+if (isSupervised) stopWithSupervisor();
 
 const log = logWithBackup(config, stopping);
 if (log) handleSignals(); // a server that has the claim must close its store, even if it is stopped while it starts
-const { store, handler } = await openApp(config, log).catch((error: unknown) => {
+const { store, handler } = await openApp(config, log, isSupervised && standby).catch(async (error: unknown) => {
   if (error instanceof MemoirError && error.code === 'WaitAborted') process.exit();
+  await reportFailedStart(error);
   throw error;
 });
 if (!log) handleSignals();
@@ -44,16 +47,24 @@ const server = createServer((request, response) => {
   else if (request.url === '/health/subscriptions') answer(areSubscriptionsRunning(store.stats()));
   else api(request, response);
 });
+if (isSupervised) {
+  server.keepAliveTimeout = 0; // closing an idle connection could reset the supervisor's next request
+  process.on('message', () => handler.close()); // it sends SIGTERM when all requests have an answer
+}
 try {
   console.log(describeStart(log, store.head));
   const control = log && (await openControlSocket(store, { dir: config.dir })); // for `npm run resume`
   await once(server.listen(config.port, config.host), 'listening');
-  console.log(`Listening on http://${config.host}:${(server.address() as AddressInfo).port} (${config.environment})`);
+  const { port } = server.address() as AddressInfo;
+  if (isSupervised) await tellSupervisor({ kind: 'listening', port });
+  else console.log(`Listening on http://${config.host}:${port} (${config.environment})`);
 
   await stopRequested;
   handler.close(); // ends HTTP streams, and answers further requests with 503
   setTimeout(() => server.closeAllConnections(), 5000).unref(); // for stalled clients
-  await new Promise((resolve) => server.close(resolve));
+  // The supervisor closes its connections itself, when it has read the answers. The next release need not wait for that.
+  if (isSupervised) server.unref();
+  else await new Promise((resolve) => server.close(resolve));
   await control?.close();
 } finally {
   // Also after a failed start, so that the next server continues without a wait or paused effects.

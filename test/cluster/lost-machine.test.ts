@@ -3,7 +3,7 @@
 import { execFile, execFileSync, spawn } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
-import { appendFileSync, cpSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { appendFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer, type AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -12,11 +12,11 @@ import { gunzipSync } from 'node:zlib';
 
 import { GetObjectCommand } from '@aws-sdk/client-s3';
 import { buildSync } from 'esbuild';
-import { afterAll, beforeAll, expect, inject, it, onTestFinished, vi } from 'vitest';
+import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
 
 import { S3Server } from '../support/databases/s3-server.js';
 import { folderIn, suiteFolder } from '../support/folders/temporary-folders.js';
-import { root } from '../support/repository/repository.js';
+import { createStarter } from './deploys/releases.js';
 
 const TOKEN = randomUUID();
 const PATIENCE = { timeout: 90_000, interval: 100 };
@@ -48,11 +48,7 @@ const command = join(project, 'node_modules/memoir/dist/cli/memoir.js');
 let s3: S3Server;
 
 beforeAll(async () => {
-  cpSync(join(inject('installed'), 'node_modules/memoir'), join(project, 'node_modules/memoir'), { recursive: true });
-  for (const name of ['@aws-sdk', 'fp-ts', 'io-ts', 'rxjs', 'tsx', 'zod'])
-    symlinkSync(join(root, 'node_modules', name), join(project, 'node_modules', name));
-  writeFileSync(join(project, 'package.json'), '{"dependencies":{"memoir":"*"}}');
-  execFileSync(process.execPath, [command, 'init'], { cwd: project });
+  createStarter(project);
   appendFileSync(join(project, 'server/schema.ts'), EFFECT);
   const app = join(project, 'server/app.ts');
   writeFileSync(app, readFileSync(app, 'utf8').replace('  try {', `${SUBSCRIPTION}$&`));

@@ -1,0 +1,37 @@
+// The server's side of a deploy. The supervisor starts main.ts with `--supervised`, and with a channel for messages.
+import { MemoirError } from 'memoir';
+
+export type ChildMessage =
+  | { readonly kind: 'warm' }
+  | { readonly kind: 'notWarm'; readonly reason: string }
+  | { readonly kind: 'listening'; readonly port: number }
+  | { readonly kind: 'tooOld' };
+
+const ORPHAN_MS_MAX = 10_000;
+
+export const isSupervised = process.argv.includes('--supervised');
+
+/** Does nothing without a supervisor. */
+export async function tellSupervisor(message: ChildMessage): Promise<void> {
+  if (isSupervised) await new Promise((resolve) => process.send!(message, resolve));
+}
+
+/** The option `standby` of `openStore`: loads the data while the old release still has the folder. */
+export const standby = {
+  onChange: (state: { isWarm: true } | { isWarm: false; reason: string }) =>
+    void tellSupervisor(state.isWarm ? { kind: 'warm' } : { kind: 'notWarm', reason: state.reason }),
+};
+
+export async function reportFailedStart(error: unknown): Promise<void> {
+  if (error instanceof MemoirError && error.reason === 'ReleaseTooOld') await tellSupervisor({ kind: 'tooOld' });
+}
+
+/** Stops this process if the supervisor is killed, so that the next supervisor finds the folder free. */
+export function stopWithSupervisor(): void {
+  if (!process.connected) process.exit(1);
+  process.on('disconnect', () => {
+    process.kill(process.pid, 'SIGTERM');
+    setTimeout(() => process.exit(1), ORPHAN_MS_MAX).unref();
+  });
+  process.channel!.unref();
+}

@@ -1,0 +1,104 @@
+import { spawn, type ChildProcess } from 'node:child_process';
+import { setMaxListeners } from 'node:events';
+import { Agent, request, type IncomingMessage, type RequestOptions } from 'node:http';
+import { join } from 'node:path';
+import { createInterface } from 'node:readline';
+import { setTimeout as sleep } from 'node:timers/promises';
+
+import type { ChildMessage } from './child.js';
+
+/** How long a route of your own may delay a deploy. memoir's routes answer immediately when the handler closes. */
+const DRAIN_MS_MAX = 5000;
+const STOP_MS_MAX = 30_000;
+
+export type Report = (line: string) => void;
+
+/** A child process that runs the server of a release, on a port of the loopback interface. */
+export class ReleaseProcess {
+  /** The release's folder, which has package.json. */
+  readonly release: string;
+  /** True when the process is ready to take over the folder, or has opened it. False if it exits first. */
+  readonly warm: Promise<boolean>;
+  /** True when the process takes requests. False if it exits first. */
+  readonly listening: Promise<boolean>;
+  readonly exited: Promise<void>;
+  /** Whether the process has failed because a newer release has migrated the data. */
+  isTooOld = false;
+  readonly #child: ChildProcess;
+  readonly #agent = new Agent({ keepAlive: true });
+  readonly #unanswered = new Set<Promise<unknown>>();
+  readonly #stopping = new AbortController();
+  #port: number | undefined;
+
+  /** @param report gets the errors and the progress of the process until it listens */
+  constructor(release: string, dataDir: string, report: Report) {
+    this.release = release;
+    const child = spawn(process.execPath, ['--import', 'tsx', join('__folder__', 'main.ts'), '--supervised'], {
+      cwd: release,
+      env: { ...process.env, DATA_DIR: dataDir, HOST: '127.0.0.1', PORT: '0' },
+      stdio: ['ignore', 'inherit', 'pipe', 'ipc'],
+    });
+    this.#child = child;
+    setMaxListeners(0, this.stopping); // each open answer listens
+    const print = (line: string) => (this.#port === undefined ? report(line) : console.error(line));
+    createInterface(child.stderr!).on('line', print);
+    child.on('error', (error) => print(`${release}: ${error.message}`));
+    child.on('message', (message: ChildMessage) => {
+      if (message.kind === 'notWarm') print(`The standby is not warm: ${message.reason}`);
+      if (message.kind === 'listening') this.#port = message.port;
+      if (message.kind === 'tooOld') this.isTooOld = true;
+    });
+    this.exited = new Promise((resolve) => {
+      child.on('close', () => resolve());
+      // `close` also waits for the last output, but never comes while a process that the server started has its pipes.
+      child.on('exit', () => setTimeout(resolve, 1000).unref());
+    });
+    this.listening = this.#reports('listening');
+    this.warm = Promise.race([this.#reports('warm'), this.listening]);
+  }
+
+  get pid(): number | undefined {
+    return this.#child.pid;
+  }
+
+  get isServing(): boolean {
+    return this.#child.connected && this.#port !== undefined && !this.stopping.aborted;
+  }
+
+  get stopping(): AbortSignal {
+    return this.#stopping.signal;
+  }
+
+  /** Resolves when the head of the answer has arrived. */
+  send(options: RequestOptions, body: Buffer): Promise<IncomingMessage> {
+    const answer = new Promise<IncomingMessage>((resolve, reject) => {
+      const target = { host: '127.0.0.1', port: this.#port, agent: this.#agent };
+      request({ ...options, ...target }, resolve)
+        .on('error', reject)
+        .end(body);
+    });
+    this.#unanswered.add(answer);
+    return answer.finally(() => this.#unanswered.delete(answer));
+  }
+
+  /** Sends SIGTERM only when every request has an answer, since the process then closes its store. */
+  async stop(): Promise<void> {
+    this.#stopping.abort();
+    // An idle connection would delay the exit.
+    this.#agent.maxFreeSockets = 0;
+    for (const socket of Object.values(this.#agent.freeSockets).flat()) socket?.destroy();
+    this.#child.send('drain', () => {}); // this fails if the process has exited
+    await Promise.race([Promise.allSettled(this.#unanswered), sleep(DRAIN_MS_MAX, undefined, { ref: false })]);
+    this.#child.kill('SIGTERM');
+    await Promise.race([this.exited, sleep(STOP_MS_MAX, undefined, { ref: false })]);
+    this.#child.kill('SIGKILL');
+    await this.exited;
+  }
+
+  #reports(kind: ChildMessage['kind']): Promise<boolean> {
+    return new Promise((resolve) => {
+      this.#child.on('message', (message: ChildMessage) => message.kind === kind && resolve(true));
+      void this.exited.then(() => resolve(false));
+    });
+  }
+}

@@ -1,0 +1,14 @@
+import { spawnSync } from 'node:child_process';
+import { createRequire } from 'node:module';
+import { dirname, join } from 'node:path';
+
+/** Runs `memoir plan` with tsx, which lets it load the schema from TypeScript on every platform. Returns its exit code. */
+export function runPlan(dir: string, flags: readonly string[]): number {
+  const require = createRequire(import.meta.url);
+  const manifest = require.resolve('memoir/package.json');
+  const memoir = join(dirname(manifest), (require(manifest) as { bin: { memoir: string } }).bin.memoir);
+  const schema = join(import.meta.dirname, '../schema.ts');
+  console.error(`Checking the schema against ${dir}`);
+  const args = ['--import', 'tsx', memoir, 'plan', dir, '--definitions', schema, ...flags];
+  return spawnSync(process.execPath, args, { stdio: 'inherit' }).status ?? 1;
+}

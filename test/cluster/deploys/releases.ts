@@ -1,0 +1,125 @@
+// Releases of the starter, as folders that share one node_modules.
+import { execFileSync } from 'node:child_process';
+import { appendFileSync, cpSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+
+import { inject } from 'vitest';
+
+import { root } from '../../support/repository/repository.js';
+import { edit } from '../starter/project.js';
+
+export const LARGE_BYTES = 2 ** 24; // more than the buffers of two sockets hold
+
+/** Changes the files in a release's folder `server`. */
+export type Change = (server: string) => void;
+
+/** Runs `memoir init` in a new project. */
+export function createStarter(project: string): void {
+  cpSync(join(inject('installed'), 'node_modules/memoir'), join(project, 'node_modules/memoir'), { recursive: true });
+  for (const name of ['@aws-sdk', 'fp-ts', 'io-ts', 'rxjs', 'tsx', 'zod'])
+    symlinkSync(join(root, 'node_modules', name), join(project, 'node_modules', name));
+  writeFileSync(join(project, 'package.json'), '{"dependencies":{"memoir":"*"}}');
+  execFileSync(process.execPath, ['node_modules/memoir/dist/cli/memoir.js', 'init'], { cwd: project });
+}
+
+export function createRelease(project: string, release: string, changes: readonly Change[]): void {
+  mkdirSync(release);
+  for (const name of ['package.json', 'server']) cpSync(join(project, name), join(release, name), { recursive: true });
+  symlinkSync(join(project, 'node_modules'), join(release, 'node_modules'));
+  for (const change of [testRoutes, ...changes]) change(join(release, 'server'));
+}
+
+function replace(file: string, from: string, to: string): Change {
+  return (server) => void edit(join(server, file), from, to);
+}
+
+function before(file: string, text: string, code: string): Change {
+  return replace(file, text, `${code}\n${text}`);
+}
+
+function define(code: string): Change {
+  return (server) => appendFileSync(join(server, 'schema.ts'), code);
+}
+
+function all(...changes: readonly Change[]): Change {
+  return (server) => changes.forEach((change) => change(server));
+}
+
+function route(path: string, code: string): Change {
+  return before('main.ts', '  else api(', `else if (request.url === '${path}') ${code};`);
+}
+
+const testRoutes = all(
+  route('/process', 'response.end(JSON.stringify({ pid: process.pid, release: process.cwd() }))'),
+  route('/large', `response.end(Buffer.alloc(${LARGE_BYTES}))`),
+);
+
+/** A request that waits until the handler closes, as a query for a future position does. */
+export const waitingRoute = route('/waiting', "process.once('message', () => answer(false))");
+export const answeringRoute = route('/waiting', 'answer(true)');
+
+const STEPS = { warmUp: 'const log = ', listening: 'const api = ' };
+
+/** Runs code in the server before one of its steps. */
+export function runBefore(step: keyof typeof STEPS, code: string): Change {
+  return before('main.ts', STEPS[step], code);
+}
+
+/** Prints "paused" before a step, and waits until the release's folder has the file `continue`. */
+export function pauseBefore(step: keyof typeof STEPS): Change {
+  const wait =
+    "while (!process.getBuiltinModule('fs').existsSync('continue')) await new Promise((r) => setTimeout(r, 20));";
+  return runBefore(step, `console.error('paused'); ${wait}`);
+}
+
+export const optionalField = replace('schema.ts', 'done: z.boolean()', 'done: z.boolean(), tag: z.string().optional()');
+
+/** Changes the type of the titles to a list, in as many versions of the table as there are steps. */
+export function migration(steps: 1 | 2): Change {
+  const second = steps === 2 ? '3: (task) => task' : '';
+  return all(
+    replace('schema.ts', 'title: z.string()', 'title: z.array(z.string())'),
+    replace('commands.ts', 'user.id, title,', 'user.id, title: [title],'),
+    define(`export const migrate = { tasks: { 2: (task) => ({ ...task, title: [task.title] }), ${second} } };`),
+  );
+}
+
+const FOLDS = {
+  points: 'tx.points.put({ id: 1, sum: (tx.points.get(1)?.sum ?? 0) + 1 })',
+  points2: 'tx.points2.put({ id: 1, sum: (tx.points2.get(1)?.sum ?? 0) + 10 })',
+  broken: "throw new Error('the fold is broken')",
+};
+
+/** Projections of the completed tasks. `/points` answers from the first one that is not stale. */
+export function projections(...names: readonly (keyof typeof FOLDS)[]): Change {
+  const definitions = names.map(
+    (name) => `projection({
+      name: '${name}',
+      events,
+      tables: { ${name}: table(z.object({ id: z.number(), sum: z.number() }), { primaryKey: 'id' }) },
+      on: { TaskCompleted(tx) { ${FOLDS[name]}; } },
+    })`,
+  );
+  const read = `for (const name of ${JSON.stringify(names)}) {
+    try {
+      return response.end(JSON.stringify({ name, sum: store.read((db) => db[name].get(1)?.sum) }));
+    } catch (error) {
+      if (error.code !== 'ProjectionStale') throw error;
+    }
+  }`;
+  return all(
+    define(`import { projection } from 'memoir'; export const projections = [${definitions.join()}];`),
+    route('/points', `(() => { ${read} answer(false); })()`),
+  );
+}
+
+export const onlineRebuild = define("export const rebuild = 'online';");
+
+/** It passes the plan, as an upgrade does that fails on a row which is written later. */
+export const throwingUpgrade = define(`
+  import { upgrade } from 'memoir';
+  const run = () => {
+    if (process.argv.includes('--supervised')) throw new Error('the upgrade is broken');
+  };
+  export const upgrades = [upgrade({ name: 'broken', from: { tasks: tables.tasks }, migrate, to: tables, run })];
+`);
