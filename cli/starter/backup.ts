@@ -1,4 +1,4 @@
-import { claimedLog, type ClaimedLog } from 'memoir/s3';
+import type { ClaimedLog } from 'memoir/s3';
 
 import type { Config } from './config.js';
 
@@ -9,9 +9,10 @@ const LATE_MS = 20_000;
  *
  * @param stopping ends the wait. It is also aborted if another server takes over
  */
-export function logWithBackup({ mode, dir }: Config, stopping: AbortController): ClaimedLog | undefined {
+export async function logWithBackup({ mode, dir }: Config, stopping: AbortController): Promise<ClaimedLog | undefined> {
   const { BACKUP_URL: url, BACKUP_TAKEOVER_MS } = process.env;
   if (mode !== 'production' || !url) return undefined;
+  const { claimedLog } = await import('memoir/s3'); // the AWS client would slow down every start
   const takeoverMs = BACKUP_TAKEOVER_MS ? Number(BACKUP_TAKEOVER_MS) : undefined;
   return claimedLog({ dir, url, takeoverMs, signal: stopping.signal, onEnd: () => stopping.abort() });
 }

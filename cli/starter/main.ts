@@ -19,7 +19,7 @@ const stopRequested = once(stopping.signal, 'abort');
 const handleSignals = () => process.on('SIGINT', () => stopping.abort()).on('SIGTERM', () => stopping.abort());
 if (isSupervised) stopWithSupervisor();
 
-const log = logWithBackup(config, stopping);
+const log = await logWithBackup(config, stopping);
 if (log) handleSignals(); // a server that has the claim must close its store, even if it is stopped while it starts
 const { store, handler } = await openApp(config, log, isSupervised && standby).catch(async (error: unknown) => {
   if (error instanceof MemoirError && error.code === 'WaitAborted') process.exit();

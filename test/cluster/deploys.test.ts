@@ -15,13 +15,14 @@ import {
   answeringRoute,
   createRelease,
   createStarter,
+  failureAfterWrite,
   LARGE_BYTES,
   migration,
   onlineRebuild,
   optionalField,
   pauseBefore,
   projections,
-  runBefore,
+  readablePast,
   throwingUpgrade,
   waitingRoute,
   type Change,
@@ -102,7 +103,7 @@ async function get(path: string, agent: Agent | false = false) {
 beforeAll(async () => {
   createStarter(project);
   mkdirSync(folderOf('data'));
-  createRelease(project, folderOf('first'), [projections('points'), waitingRoute]);
+  createRelease(project, folderOf('first'), [projections('points'), waitingRoute, readablePast]);
   url = `http://127.0.0.1:${(await freePorts(1))[0]}`;
   clients = new Clients(url);
   supervisor = supervise();
@@ -141,7 +142,7 @@ it('keeps idle connections, waiting requests and stalled clients through a deplo
 });
 
 it('permits one supervisor and one deploy at a time, and only to its own user', async () => {
-  const deploying = deploy('tags', [projections('points'), optionalField, pauseBefore('warmUp')]);
+  const deploying = deploy('tags', [projections('points'), optionalField, pauseBefore('warmUp')], '--skip-plan');
   await deploying.prints('paused');
   await expectFailed(runScript('first', 'deploy'), 1, 'Another deploy is running');
   await expectFailed(supervise(), 1, 'Another supervisor');
@@ -169,7 +170,7 @@ it('migrates, and answers more waiting requests than a user may have open', asyn
 it('keeps a projection readable while two deploys replace it', async () => {
   await expectDeployed('both', deploy('both', [migration(1), projections('points2', 'points'), onlineRebuild]));
   await expect.poll(points, PATIENCE).toMatchObject({ name: 'points2' });
-  await expectDeployed('later', deploy('later', LATER));
+  await expectDeployed('later', deploy('later', LATER, '--skip-plan'));
 });
 
 it('keeps the old process if a fold throws in the plan', async () => {
@@ -223,8 +224,7 @@ it('restarts the current release after a kill of the server, and of the supervis
 });
 
 it('says that a migration forbids the old release, and continues with the new one after a restart', async () => {
-  const failsOnce = runBefore('listening', "process.getBuiltinModule('fs').accessSync('continue');");
-  const deploying = deploy('failing', [migration(2), projections('points2'), failsOnce], '--skip-plan');
+  const deploying = deploy('failing', [migration(2), projections('points2'), failureAfterWrite], '--skip-plan');
   await expectFailed(deploying, 1, 'NO RELEASE IS SERVING', 'the data have been migrated');
   supervisor.child.kill('SIGKILL');
   await supervisor.ended;

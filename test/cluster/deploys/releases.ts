@@ -61,7 +61,7 @@ export const answeringRoute = route('/waiting', 'answer(true)');
 const STEPS = { warmUp: 'const log = ', listening: 'const api = ' };
 
 /** Runs code in the server before one of its steps. */
-export function runBefore(step: keyof typeof STEPS, code: string): Change {
+function runBefore(step: keyof typeof STEPS, code: string): Change {
   return before('main.ts', STEPS[step], code);
 }
 
@@ -71,6 +71,16 @@ export function pauseBefore(step: keyof typeof STEPS): Change {
     "while (!process.getBuiltinModule('fs').existsSync('continue')) await new Promise((r) => setTimeout(r, 20));";
   return runBefore(step, `console.error('paused'); ${wait}`);
 }
+
+/** Writes a row, which records the release's migration, and then throws unless the file `continue` exists. */
+export const failureAfterWrite = runBefore(
+  'listening',
+  `await store.transact((tx) => tx.tasks.put({ id: 'own', owner: 'bob', title: [], done: false }));
+  process.getBuiltinModule('fs').accessSync('continue');`,
+);
+
+/** Opens `/changes` to the users. */
+export const readablePast = replace('app.ts', 'tasks: { read:', 'tasks: { past: true, read:');
 
 export const optionalField = replace('schema.ts', 'done: z.boolean()', 'done: z.boolean(), tag: z.string().optional()');
 
