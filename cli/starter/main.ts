@@ -9,7 +9,7 @@ import { nodeHandler } from 'memoir/server/node';
 import { areSubscriptionsRunning, openApp } from './app.js';
 import { describeStart, isBackedUp, logWithBackup } from './backup.js';
 import { deployedConfig, developmentConfig } from './config.js';
-import { isSupervised, reportFailedStart, standby, stopWithSupervisor, tellSupervisor } from './deploy/child.js';
+import { isSupervised, reportFailedStart, standbyOptions, stopWithSupervisor, tellSupervisor } from './deploy/child.js';
 import './stop-early.mjs';
 
 process.umask(0o077); // only this user can read the data
@@ -21,7 +21,7 @@ if (isSupervised) stopWithSupervisor();
 
 const log = await logWithBackup(config, stopping);
 if (log) handleSignals(); // a server that has the claim must close its store, even if it is stopped while it starts
-const { store, handler } = await openApp(config, log, isSupervised && standby).catch(async (error: unknown) => {
+const { store, handler } = await openApp(config, log, standbyOptions(stopping.signal)).catch(async (error: unknown) => {
   if (error instanceof MemoirError && error.code === 'WaitAborted') process.exit();
   await reportFailedStart(error);
   throw error;
@@ -62,7 +62,7 @@ try {
   await stopRequested;
   handler.close(); // ends HTTP streams, and answers further requests with 503
   setTimeout(() => server.closeAllConnections(), 5000).unref(); // for stalled clients
-  // The supervisor closes its connections itself, when it has read the answers. The next release need not wait for that.
+  // A supervisor closes its connections when it has read the answers. The next release need not wait for that.
   if (isSupervised) server.unref();
   else await new Promise((resolve) => server.close(resolve));
   await control?.close();

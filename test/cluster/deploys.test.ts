@@ -9,6 +9,7 @@ import { buffer, text } from 'node:stream/consumers';
 import { afterAll, afterEach, beforeAll, expect, it, vi } from 'vitest';
 
 import { freePorts } from '../support/databases/database-cluster.js';
+import { S3Server } from '../support/databases/s3-server.js';
 import { suiteFolder } from '../support/folders/temporary-folders.js';
 import { Clients, HEADERS, PATIENCE, TOKEN } from './deploys/clients.js';
 import {
@@ -33,6 +34,7 @@ const project = join(scratch, 'project');
 const running = new Set<ChildProcess>();
 let url: string;
 let clients: Clients;
+let s3: S3Server | undefined;
 let supervisor: ReturnType<typeof runScript>;
 
 const folderOf = (name: string) => join(realpathSync(scratch), name);
@@ -64,10 +66,10 @@ function runScript(release: string, script: string, flags: readonly string[] = [
   return { child, ended, prints, output: () => output };
 }
 
-function supervise() {
+function supervise(variables: object = {}) {
   const settings = { APP_ENV: 'production', DATA_DIR: folderOf('data'), MEMOIR_SECRET: TOKEN };
   const address = { HOST: '127.0.0.1', PORT: new URL(url).port };
-  return runScript('first', 'supervise', [], { ...settings, ...address, API_TOKENS: `ada:${TOKEN}` });
+  return runScript('first', 'supervise', [], { ...settings, ...address, ...variables, API_TOKENS: `ada:${TOKEN}` });
 }
 
 function deploy(name: string, changes: readonly Change[], ...flags: string[]) {
@@ -121,6 +123,7 @@ afterAll(async () => {
   const closed = [...running].map((child) => once(child, 'close'));
   for (const child of running) child.kill('SIGKILL');
   await Promise.all([...closed, clients.stop()]);
+  await s3?.stop();
 });
 
 it('keeps idle connections, waiting requests and stalled clients through a deploy, and ends streams', async () => {
@@ -232,6 +235,18 @@ it('says that a migration forbids the old release, and continues with the new on
   supervisor = supervise();
   expect(await serving()).toMatchObject({ release: folderOf('failing') });
   await allowRetries();
+});
+
+it("passes on the claim of a backup, and the command line's socket", async () => {
+  s3 = await S3Server.start();
+  supervisor.child.kill('SIGTERM');
+  await supervisor.ended;
+  supervisor = supervise({ ...s3.env, BACKUP_URL: s3.url('tasks') });
+  await allowRetries();
+  await expectDeployed('backup', deploy('backup', [migration(2), projections('points2')]));
+  await expect.poll(async () => (await fetch(`${url}/health/backup`)).status, PATIENCE).toBe(200);
+  const resuming = runScript('backup', 'resume', ['latest'], { DATA_DIR: folderOf('data') });
+  expect(await resuming.ended).toEqual({ code: 0, output: 'No effect is paused.\n' });
 });
 
 it('has run every acknowledged command once, and stops on SIGTERM', async () => {

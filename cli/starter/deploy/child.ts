@@ -1,5 +1,5 @@
 // The server's side of a deploy. The supervisor starts main.ts with `--supervised`, and with a channel for messages.
-import { MemoirError } from 'memoir';
+import { MemoirError, type StandbyOptions } from 'memoir';
 
 export type ChildMessage =
   | { readonly kind: 'warm' }
@@ -17,10 +17,11 @@ export async function tellSupervisor(message: ChildMessage): Promise<void> {
 }
 
 /** The option `standby` of `openStore`: loads the data while the old release still has the folder. */
-export const standby = {
-  onChange: (state: { isWarm: true } | { isWarm: false; reason: string }) =>
-    void tellSupervisor(state.isWarm ? { kind: 'warm' } : { kind: 'notWarm', reason: state.reason }),
-};
+export function standbyOptions(signal: AbortSignal): StandbyOptions | false {
+  const onChange: StandbyOptions['onChange'] = (state) =>
+    void tellSupervisor(state.isWarm ? { kind: 'warm' } : { kind: 'notWarm', reason: state.reason });
+  return isSupervised && { onChange, signal };
+}
 
 export async function reportFailedStart(error: unknown): Promise<void> {
   if (error instanceof MemoirError && error.reason === 'ReleaseTooOld') await tellSupervisor({ kind: 'tooOld' });
