@@ -43,7 +43,6 @@ export async function openApp(
     log,
     mode,
     environment, // if you add effects, such as emails, a staging copy of this log does not send them
-    retain: 'all', // the whole history stays on disk
     // During a deploy, the old process still has the folder.
     ...(standby ? { standby } : { waitForLock: mode === 'production' ? 30_000 : 0 }),
     onError,
@@ -53,9 +52,8 @@ export async function openApp(
       commands,
       ...outcomeOptions,
       authenticate: tokenLogin(tokens),
-      access: { tasks: { read: (user) => ({ owner: user.id }) } }, // a table without a rule is hidden
-      hideInResults: true, // fields that a rule hides are also removed from the results of commands
-      reconnectMs: 60_000, // open streams must authenticate again every minute
+      // A table without a rule is hidden. Its history and `changes` are too, unless the rule has `past`.
+      access: { tasks: { read: (user) => ({ owner: user.id }) } },
       secret, // clients resume after a restart, instead of downloading their rows again
       onError,
     });

@@ -6,7 +6,7 @@ import { events, tables } from './schema.js';
 
 const command = commandOn(tables, events).forUser<User>();
 
-// Give every command an `allow`. Access rules apply only to reads, so without it any user can run the command.
+// Access rules apply only to reads. `allow` says who may run a command.
 export const commands = {
   add: command(
     z.object({ title: z.string().min(1).max(200) }),

@@ -47,7 +47,6 @@ export async function openApp<K extends Consensus>(config: Config, releases: Rel
     ...(previous && { previous: { ...previous.definitions, effects: previousEffects } }),
     consensus,
     log: fileLog({ dir: join(config.dir, 'state') }),
-    retain: 'all', // the whole history stays on disk
     mode: config.mode,
     environment: config.environment,
     onError,
@@ -58,8 +57,6 @@ export async function openApp<K extends Consensus>(config: Config, releases: Rel
     ...(previous && { previous: previous.served }),
     ...outcomeOptions,
     authenticate: tokenLogin(config.tokens),
-    hideInResults: true, // a command's result omits the fields that a rule hides
-    reconnectMs: 60_000, // how often an open stream must authenticate again
     secret: config.secret, // lets a client resume on another node
     onError,
   });

@@ -7,18 +7,13 @@ const tasks = [
   { id: 't2', owner: 'bob', title: 'Add a table', done: false },
 ];
 
-process.umask(0o077);
 const config = developmentConfig();
 await exitIfInUse(config.dir);
 const { store, handler } = await openApp(config);
 try {
-  // `id` makes a second run do nothing, and `evenEmpty` records that id even if no row changes.
+  // `id` makes a second run do nothing.
   // `input` makes a run with different tasks fail instead of being skipped: reset first.
-  await store.transact((tx) => tasks.forEach((task) => tx.tasks.put(task)), {
-    id: 'seed',
-    input: tasks,
-    evenEmpty: true,
-  });
+  await store.transact((tx) => tasks.forEach((task) => tx.tasks.put(task)), { id: 'seed', input: tasks });
   console.log(`The development store has ${store.now().tasks.size} tasks.`);
 } finally {
   handler.close();

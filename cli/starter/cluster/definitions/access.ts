@@ -6,7 +6,8 @@ export interface User {
   readonly id: string;
 }
 
-// A table without a rule is hidden. These rules apply only to reads, so give every command an `allow`.
+// A table without a rule is hidden. Its history and `changes` are too, unless the rule has `past`.
+// These rules apply only to reads. A command's `allow` says who may run it.
 export const access: AccessRules<typeof tables, User> = {
   tasks: { read: (user) => ({ owner: user.id }) },
 };
