@@ -10,7 +10,7 @@ const command = commandOn(tables, events).forUser<User>();
 export const commands = {
   add: command(
     z.object({ title: z.string().min(1).max(200) }),
-    (tx, { title }, { user, newId }) => tx.tasks.insert({ id: newId(), owner: user.id, title, done: false }).id,
+    (tx, { title }, { user, idFor }) => tx.tasks.insert({ id: idFor('task'), owner: user.id, title, done: false }).id,
     { allow: true },
   ),
   complete: command(

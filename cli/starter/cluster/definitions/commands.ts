@@ -6,11 +6,11 @@ import { tables } from './schema.js';
 
 const command = commandOn(tables).forUser<User>();
 
-// Every node runs every command, and must get the same result. Use `tx.at` and `newId`, not the clock or randomness.
+// Every node runs every command, and must get the same result. Use `tx.at` and `idFor`, not the clock or randomness.
 export const commands = {
   add: command(
     z.object({ title: z.string().min(1).max(200) }),
-    (tx, { title }, { user, newId }) => tx.tasks.insert({ id: newId(), owner: user.id, title, done: false }),
+    (tx, { title }, { user, idFor }) => tx.tasks.insert({ id: idFor('task'), owner: user.id, title, done: false }),
     { allow: true },
   ),
   complete: command(z.object({ id: z.string() }), (tx, { id }) => void tx.tasks.update(id, { done: true }), {
