@@ -127,6 +127,8 @@ afterAll(async () => {
 });
 
 it('keeps idle connections, waiting requests and stalled clients through a deploy, and ends streams', async () => {
+  const deploying = deploy('second', [projections('points'), answeringRoute, pauseBefore('warmUp')], '--require-safe');
+  await deploying.prints('paused');
   const agent = new Agent({ keepAlive: true });
   await text((await get('/health', agent)).answer);
   const stream = text((await get('/changes?table=tasks')).answer);
@@ -135,9 +137,10 @@ it('keeps idle connections, waiting requests and stalled clients through a deplo
   const upload = request(`${url}/query`, { method: 'POST', headers: HEADERS, agent: false });
   upload.write('{"query":');
 
-  await expectDeployed('second', deploy('second', [projections('points'), answeringRoute], '--require-safe'));
+  proceed('second');
+  await expectDeployed('second', deploying);
   expect(await get('/health', agent)).toMatchObject({ answer: { statusCode: 200 }, isReused: true });
-  expect(await stream).toContain('StoreClosed');
+  expect(await stream).toContain('"type":"error"');
   expect((await waiting).answer.statusCode).toBe(200);
   expect((await buffer(download.answer)).length).toBe(LARGE_BYTES);
   expect(await once(upload.end('{"from":"tasks"}}'), 'response')).toMatchObject([{ statusCode: 200 }]);

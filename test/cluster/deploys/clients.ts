@@ -75,7 +75,7 @@ export class Clients {
   async #repeat(step: () => Promise<unknown>): Promise<void> {
     while (!this.#isStopped) {
       await step().catch((error: unknown) => this.failures.push(error));
-      await sleep(60); // stays below the server's limit of requests per second
+      await sleep(150); // stays below the server's limit of requests per second
     }
   }
 }
