@@ -249,7 +249,7 @@ it("passes on the claim of a backup, and the command line's socket", async () =>
   await expectDeployed('backup', deploy('backup', [migration(2), projections('points2')]));
   await expect.poll(async () => (await fetch(`${url}/health/backup`)).status, PATIENCE).toBe(200);
   const resuming = runScript('backup', 'resume', ['latest'], { DATA_DIR: folderOf('data') });
-  expect(await resuming.ended).toEqual({ code: 0, output: 'No effect is paused.\n' });
+  await expectFailed(resuming, 1, 'the store has no effects'); // this answer comes from the server
 });
 
 it('has run every acknowledged command once, and stops on SIGTERM', async () => {

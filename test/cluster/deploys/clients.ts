@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 
 import { expect, vi } from 'vitest';
 
-export const PATIENCE = { timeout: 180_000, interval: 20 };
+export const PATIENCE = { timeout: 180_000, interval: 100 };
 export const TOKEN = randomUUID();
 export const HEADERS = { authorization: `Bearer ${TOKEN}`, 'content-type': 'application/json' };
 
