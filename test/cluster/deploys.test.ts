@@ -1,4 +1,4 @@
-// The starter's supervisor deploys releases on one folder, under load. Each test continues where the previous one ended.
+// The starter's supervisor deploys releases on one folder, under load. Each test continues after the previous one.
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, readFileSync, realpathSync, statSync, writeFileSync } from 'node:fs';

@@ -2,7 +2,7 @@ import { spawnSync } from 'node:child_process';
 import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
 
-/** Runs `memoir plan` with tsx, which lets it load the schema from TypeScript on every platform. Returns its exit code. */
+/** Returns the exit code of `memoir plan`. It runs with tsx, which loads the schema on every platform. */
 export function runPlan(dir: string, flags: readonly string[]): number {
   const require = createRequire(import.meta.url);
   const manifest = require.resolve('memoir/package.json');
