@@ -28,7 +28,9 @@ function visibleOrder(model: Model, grant: PastGrant, key: string, offset: numbe
     if (grant === 'absent' || last === model.head) return isOpenNow;
     return isOpen(person, last) && (isOpenNow || lastOfPerson === last);
   };
-  return passes(offset) && passes(last) ? rowAt('orders', key, offset) : undefined;
+  const newest = [...model.entries.keys()].findLast((at) => rowAt('orders', key, at) !== undefined)!;
+  const isSuccessorHidden = grant === 'granted' && newest > last && !visibleOrder(model, grant, key, newest);
+  return passes(offset) && passes(last) && !isSuccessorHidden ? rowAt('orders', key, offset) : undefined;
 }
 
 /** Compares the orders of a past state, and the history of one. @param moment from 0 for the oldest state to 1 */

@@ -61,6 +61,14 @@ export class PastModel {
 
   /** The row with this key in a state, if it is visible. */
   visibleAt(table: Name, id: number, offset: number): ModelRow | undefined {
+    const newest = this.states.findLastIndex((_, at) => this.rowAt(table, id, at) !== undefined);
+    const isSuccessorHidden =
+      this.tablesWithPast.has(table) && newest > offset && this.#visibleRow(table, id, newest) === undefined;
+    return isSuccessorHidden ? undefined : this.#visibleRow(table, id, offset);
+  }
+
+  /** As `visibleAt`, without regard to later rows with the same key. */
+  #visibleRow(table: Name, id: number, offset: number): ModelRow | undefined {
     const row = this.rowAt(table, id, offset);
     if (row === undefined) return undefined;
     const last = this.#lastWith(table, id, offset);

@@ -42,6 +42,10 @@ export class KeyTimeline {
     return firstAfter(this.#deletes, offset);
   }
 
+  get lastDelete(): Removal | undefined {
+    return this.#deletes?.at(-1);
+  }
+
   /** True if a row had the key at an offset. */
   existedAt(offset: number, existsNow: boolean): boolean {
     const inserted = firstAfter(this.#inserts, offset)?.offset ?? Infinity;

@@ -1,7 +1,8 @@
 // Decides which past versions of rows a user may see. A version is visible if it meets the user's present rule, and so
 // does the last version of the same row: the present one, or the one that was deleted. `past-rule.ts` says how related
 // rows count. If the table's rule states `past`, both versions of a deleted row must also have met the rule just before
-// the deletion, and the related rows of the same batch grant (ADR 107).
+// the deletion, and the related rows of the same batch grant. If the key was inserted again, as by an undo, its newest
+// row must be visible, too (ADR 107).
 //
 // Invariants:
 // - Routes get old versions only through this class, which refuses a table whose past the user may not read.
@@ -103,8 +104,8 @@ export class PastRights {
   }
 
   /**
-   * True if the row was visible just before its batch deleted related rows, and has gone with them. `hasLeft` misses
-   * that, because deleted rows grant nothing. A batch from before the request also needs the user's current rights.
+   * True if the row was visible just before its batch, and has gone with related rows. `hasLeft` misses that, because
+   * deleted rows grant nothing. A batch from before the request also needs the user's current rights.
    *
    * @param deletedFrom the tables from which the batch deletes rows
    */
@@ -115,7 +116,10 @@ export class PastRights {
     deletedFrom: ReadonlySet<string>,
   ): Steps<boolean> {
     const { own, related } = this.#rule(table);
-    if (before === undefined || !related.some((name) => deletedFrom.has(name)) || !own(before)) return false;
+    // An open stream may read a delete only after later batches have deleted the related rows.
+    const isLateDelete = after === undefined && offset > this.#firstHead && offset < this.#present.offset;
+    if (before === undefined || !related.some((name) => isLateDelete || deletedFrom.has(name))) return false;
+    if (!own(before)) return false;
     if (!(yield* this.#metAt(table, before, offset - 1))) return false;
     if (offset <= this.#firstHead && !(yield* this.#meets(table, before, offset - 1, offset))) return false;
     if (after === undefined) return true;
@@ -139,12 +143,34 @@ export class PastRights {
 
   *#isVisible(table: string, version: Row, offset: number): Steps<boolean> {
     if (this.#rule(table).past === undefined) return true;
+    if (!(yield* this.#isRowVisible(table, version, offset))) return false;
+    if (offset === this.#present.offset || !this.#rights.policy.statesPast(table)) return true;
+    return yield* this.#isSuccessorVisible(table, this.#rights.keyOf(table, version), offset);
+  }
+
+  /** False if the row that had a key at an offset was deleted, and the newest row with that key is hidden. */
+  *#isSuccessorVisible(table: string, key: readonly unknown[], offset: number): Steps<boolean> {
+    const timeline = (yield* this.#later.ofKey(table, key, offset)).of(key);
+    const deletion = timeline.deleteAfter(offset);
+    if (deletion === undefined) return true;
+    const now = this.#presentRow(table, key);
+    if (now !== undefined) return yield* this.#meets(table, now, this.#present.offset);
+    const last = timeline.lastDelete!;
+    return last === deletion || (yield* this.#isRowVisible(table, last.row, last.offset - 1));
+  }
+
+  #presentRow(table: string, key: readonly unknown[]): Row | undefined {
+    const { bare } = this.#rights.policy.tables.get(table)!;
+    return this.#present[table]!.get(bare ? key[0] : key) as Row | undefined;
+  }
+
+  /** Tests a version and the last one of the same row, whatever has become of its key since. */
+  *#isRowVisible(table: string, version: Row, offset: number): Steps<boolean> {
     const deletion = yield* this.#testedDeletion(table, version, offset);
     if (deletion !== undefined) return yield* this.#isVisibleAfter(deletion, table, version, offset);
     if (!(yield* this.#meets(table, version, offset))) return false;
     const key = this.#rights.keyOf(table, version);
-    const { bare } = this.#rights.policy.tables.get(table)!;
-    const now = this.#present[table]!.get(bare ? key[0] : key) as Row | undefined;
+    const now = this.#presentRow(table, key);
     if (now === version || offset === this.#present.offset) return true;
     const deleted = (yield* this.#later.ofKey(table, key, offset)).of(key).deleteAfter(offset);
     if (deleted !== undefined) return yield* this.#meets(table, deleted.row, deleted.offset - 1);

@@ -1,7 +1,7 @@
 import * as t from 'io-ts';
 import { describe, expect, it, onTestFinished } from 'vitest';
 
-import { createStore, table } from '../../../../../src/entries/index.js';
+import { createStore, table, type Transaction } from '../../../../../src/entries/index.js';
 import { serve } from '../../../../../src/entries/server.js';
 import { authenticate } from '../../../../support/servers/served-bank.js';
 import { callerOf } from '../../../../support/servers/served-desk.js';
@@ -19,6 +19,8 @@ const comments = table(t.strict({ id: t.string, card: t.string }), {
   primaryKey: 'id',
   references: { ofCard: { fields: ['card'], to: () => cards, onDelete: 'cascade' } },
 });
+
+type Body = (tx: Transaction<{ members: typeof members; cards: typeof cards }>) => unknown;
 
 const ofMember = ({ id }: { id: string }) => ({ $has: { ofBoard: { $has: { members: { user: id } } } } });
 const COMMENT = { id: 'c', card: 'plan' };
@@ -98,6 +100,19 @@ describe('a deleted row of a table whose rule states past', () => {
     expect(result).toEqual([{ id: 'plan', board: 'shared', comments: [COMMENT] }]);
   });
 
+  it.each([
+    ['its member is removed', (tx) => tx.members.delete(['shared', 'bob'])],
+    ['its card is made private', (tx) => tx.cards.update('plan', { board: 'private' })],
+  ] satisfies [string, Body][])('is hidden if its deletion is undone, and then %s', async (_, revoke) => {
+    const { store, pastOf } = kanban(true);
+    store.undo(store.transact((tx) => tx.boards.delete('shared')).offset);
+    store.transact((tx) => void revoke(tx));
+    const hidden = { ...NOTHING, stream: ['key'] };
+    expect(await pastOf('bob')).toEqual(hidden);
+    store.transact((tx) => tx.cards.delete('plan'));
+    expect(await pastOf('bob')).toEqual(hidden);
+  });
+
   it('stays visible to the members of a deleted board, but not to those of a new one with its key', async () => {
     const { store, pastOf } = kanban(true);
     store.transact((tx) => tx.boards.delete('shared'));
@@ -133,6 +148,14 @@ describe.each([true, undefined] as const)('with past: %s', (past) => {
     store.transact((tx) => tx.cards.delete('plan'));
     store.transact((tx) => tx.boards.delete('shared'));
     expect(await rest(lines)).toEqual(expected);
+  });
+
+  it('a lagging stream gets the key of a deleted row whose card a later batch has deleted', async () => {
+    const { store, rest, bob } = kanban(past);
+    const lines = await bob.follow('changes');
+    store.transact((tx) => tx.comments.delete('c'));
+    store.transact((tx) => tx.cards.delete('plan'));
+    expect(await rest(lines)).toEqual(['key']);
   });
 });
 
