@@ -17,7 +17,7 @@ export interface Mail {
 export type SendMail = (mail: Mail, key: string) => Promise<void>;
 
 /** Where the program runs. A copy of the data that is opened under another name sends no mails. */
-export const environment = process.env['ENVIRONMENT'] ?? 'development';
+export const environment = process.env['APP_ENV'] ?? 'development';
 
 /** What the store of each helpdesk is opened with. */
 export function helpdeskOptions(send: SendMail) {

@@ -16,7 +16,7 @@ const [id, dir, port] = process.argv.slice(2) as [keyof typeof bootstrap, string
 const timeOut = async (task: string): Promise<void> => void (await node.run('timeOut', task));
 const node = await openNode({
   edition: 2027,
-  environment: process.env['ENVIRONMENT'] ?? 'development',
+  environment: process.env['APP_ENV'] ?? 'development',
   tables,
   events,
   commands,

@@ -52,7 +52,7 @@ const cleanUp = effects({ name: 'cleanUp', events, on: { Detached: ({ data }) =>
 const log = fileLog({ dir: join(home, 'data') });
 const store = await openStore({
   edition: 2027,
-  environment: process.env['ENVIRONMENT'] ?? 'development',
+  environment: process.env['APP_ENV'] ?? 'development',
   tables: { ...tables, ...sessionTables() },
   events,
   effects: [cleanUp],
