@@ -3,8 +3,11 @@
 
 import { invalidDefinition, show } from '../platform/errors.js';
 
-/** The year of a set of safe defaults. */
-export type Edition = 2027;
+/**
+ * The year of a set of safe defaults. The only one is 2027. The type is not that literal, which TypeScript would widen
+ * in an object of shared definitions.
+ */
+export type Edition = number;
 
 const CORE_2027 = { freezeRows: true, undefinedInPatch: 'refuse', evenEmpty: true, erasures: 'handled' };
 
@@ -23,7 +26,7 @@ const EDITIONS = {
     serve: { requireAllow: true, hideInResults: true, reconnectMs: 60_000, defaultPast: false },
     client: { freezeRows: true, undefinedInPatch: 'refuse' },
   },
-} satisfies Record<Edition, object>;
+};
 
 /** The key of a property of stores. It comes from `Symbol.for`, since a server can belong to another copy of memoir. */
 export const EDITION = Symbol.for('memoir.edition');
@@ -32,13 +35,13 @@ export function editionOf(store: object): Edition | undefined {
   return (store as { readonly [EDITION]?: Edition })[EDITION];
 }
 
-export function isEdition(value: unknown): value is Edition {
+export function isEdition(value: unknown): value is keyof typeof EDITIONS {
   return typeof value === 'number' && value in EDITIONS;
 }
 
 /** Returns the options, with the edition's defaults for those that are undefined. @throws `DefinitionInvalid` */
 export function withEdition<O extends object>(
-  section: keyof (typeof EDITIONS)[Edition],
+  section: keyof (typeof EDITIONS)[keyof typeof EDITIONS],
   edition: unknown,
   options: O,
 ): O {

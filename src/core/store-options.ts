@@ -74,8 +74,8 @@ export interface CoreOptions<S extends Tables> extends Partial<Limits> {
    */
   readonly evenEmpty?: boolean;
   /**
-   * What a stream without the option `erasures` does. `handled`: it gets no erased values. `warn`: a stream of whole
-   * tables gets them, and a reader that copies them or misses erased rows causes a warning. Default: `warn`.
+   * What a stream without the option `erasures` does. `handled`: it gets no `meta.erases.old`. `warn`: a stream of
+   * whole tables gets that, and a reader that copies it or misses erased rows causes a warning. Default: `warn`.
    */
   readonly erasures?: 'handled' | 'warn';
   /** Returns milliseconds since 1970. Default: `Date.now`. Commit times never go back, even if the clock does. */

@@ -14,7 +14,7 @@ type Limits = Pick<LogPlan, 'keep' | 'hasDefaultLimit'>;
 export function checkRequiredOptions(settings: FullSettings, log: Limits, retain: unknown): void {
   if (settings.outbox !== undefined) requireEnvironmentFor('effects', settings);
   if (!settings.requireRetain || retain !== undefined) return;
-  if (settings.options.keep !== undefined || log.keep !== undefined)
+  if ((settings.options.keep ?? log.keep ?? 'all') !== 'all')
     throw retainMissing('with `keep`, which can otherwise delete history from the log, and not only from memory');
   if (log.hasDefaultLimit === true) throw defaultLimitError();
 }

@@ -57,6 +57,7 @@ describe.each([
   });
 
   it.each([
+    { keep: 'all' },
     { keep, retain: 'all', events, effects: mails, environment: 'test', drop: ['notes'] },
     {
       keep,
