@@ -104,12 +104,12 @@ describe('replayed batches that are not commands', () => {
   it('delete an expired row whose deletion a merge has unblocked', async () => {
     using store = withBlockedHold();
     store.transact((tx) => tx.accounts.insert({ id: 'a', owner: 'ada', balance: 0 }));
-    await using fork = await store.fork();
+    using fork = await store.fork();
     fork.transact((tx) => tx.seats.delete('a'));
     await store.merge(fork);
     const { report, onto } = await replayed(store);
     expect(report).toMatchObject({ differences: [], rows: [] });
-    expect([...onto.now().seats.scan()]).toEqual([{ id: 'b', hold: null }]);
+    expect(onto.now().holds.size).toBe(0);
   });
 
   it('expire no rows if the original batch only parked a timer', async () => {
