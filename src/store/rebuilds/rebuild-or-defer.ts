@@ -43,15 +43,21 @@ export async function rebuildOrDefer(
   parts.rebuilds.defer(affected);
 }
 
-/** Throws as `rebuildOrDefer` would if the log lacks what a stale projection needs. Changes and reports nothing. */
-export async function checkRebuilds(parts: FullParts, older: Pick<StoreWriter, 'readOlder'>): Promise<void> {
+/**
+ * Throws as `rebuildOrDefer` would if the log lacks what a stale projection needs. Changes and reports nothing.
+ *
+ * @returns whether any projection is stale
+ */
+export async function checkRebuilds(parts: FullParts, older: Pick<StoreWriter, 'readOlder'>): Promise<boolean> {
   const settings = { ...parts.settings, onError: () => undefined };
   const gaps = new ProjectionGaps(settings.projections);
   const writer = { readOlder: (last: number) => older.readOlder(last), commit: refuseCommit };
-  for (const one of new ProjectionRebuilder({ ...parts, settings, gaps }, writer).suspendStale()) {
+  const stale = new ProjectionRebuilder({ ...parts, settings, gaps }, writer).suspendStale();
+  for (const one of stale) {
     if (canBuild(parts, older, one)) continue;
     await newBuild(parts, older, emptyGroup(parts, [one], false), { sliceMs: SLICE_MS }).begin();
   }
+  return stale.length > 0;
 }
 
 function refuseCommit(): never {

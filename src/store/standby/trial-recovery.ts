@@ -15,6 +15,13 @@ import type { RecoveredState } from '../recovery/recovered-state.js';
 /** The checks of opening that a standby has run. Rows cannot be checked before pending upgrades have changed them. */
 export type Checked = 'nothing' | 'definitions' | 'rows';
 
+export interface Trial {
+  readonly state: RecoveredState;
+  readonly checked: Checked;
+  /** True if a projection must be built, and the checks have passed while the log still had its first batch. */
+  readonly mayNeedWholeLog: boolean;
+}
+
 export interface TrialControl {
   /** Throws if the state is no longer wanted. */
   readonly checkWanted: () => void;
@@ -33,7 +40,7 @@ export async function recoverOnTrial(
   source: StandbyLog,
   plan: LogPlan,
   { checkWanted, hasLock }: TrialControl,
-): Promise<{ readonly state: RecoveredState; readonly checked: Checked }> {
+): Promise<Trial> {
   // The record changes only in the memory of the source.
   const settings = recordRetention(given, source, plan);
   const pause = (): Promise<void> => platform.pause().then(checkWanted);
@@ -51,13 +58,14 @@ export async function recoverOnTrial(
   });
   const { parts, archive, state } = recovery;
   try {
-    if (hasLock()) return { state, checked: 'nothing' };
+    if (hasLock()) return { state, checked: 'nothing', mayNeedWholeLog: false };
     await checkFolds(recovery);
     await checkDefinitions(parts, source);
-    await checkRebuilds(parts, archive);
-    if (pendingUpgrades(parts).length > 0) return { state, checked: 'definitions' };
+    const isWhole = source.floor === 1;
+    const mayNeedWholeLog = (await checkRebuilds(parts, archive)) && isWhole;
+    if (pendingUpgrades(parts).length > 0) return { state, checked: 'definitions', mayNeedWholeLog };
     await settings.codecCheck.checkAllRows(parts);
-    return { state, checked: 'rows' };
+    return { state, checked: 'rows', mayNeedWholeLog };
   } finally {
     parts.streams.close();
     parts.log.close();

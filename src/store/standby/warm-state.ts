@@ -5,7 +5,7 @@ import type { ByteLog, LogPlan, StandbyLog } from '../../log/byte-log.js';
 import { MemoirError } from '../../platform/errors.js';
 import type { FullSettings } from '../full-settings.js';
 import type { RecoveredState } from '../recovery/recovered-state.js';
-import { recoverOnTrial, type Checked, type TrialControl } from './trial-recovery.js';
+import { recoverOnTrial, type Checked, type Trial, type TrialControl } from './trial-recovery.js';
 
 /** Old row versions are dropped after this many batches. */
 const BATCHES_PER_TRIM = 1024;
@@ -19,16 +19,18 @@ export class WarmState {
   readonly source: StandbyLog;
   readonly state: RecoveredState;
   readonly checked: Checked;
+  readonly #mayNeedWholeLog: boolean;
   readonly #origin: Origin;
   readonly #control: TrialControl;
   readonly #references: ReferenceWatch | undefined;
 
-  private constructor(parts: Pick<WarmState, 'settings' | 'state' | 'checked'>, origin: Origin, control: TrialControl) {
-    const { settings, state, checked } = parts;
+  private constructor(settings: FullSettings, trial: Trial, origin: Origin, control: TrialControl) {
+    const { state, checked } = trial;
     this.settings = settings;
     this.source = origin.source;
     this.state = state;
     this.checked = checked;
+    this.#mayNeedWholeLog = trial.mayNeedWholeLog;
     this.#origin = origin;
     this.#control = control;
     if (checked === 'rows') this.#references = new ReferenceWatch(state.engine, settings.references, settings.onError);
@@ -49,7 +51,7 @@ export class WarmState {
       const trial = await unlessOutdated(origin, () => recoverOnTrial(settings, source, plan, control));
       // A store completes its indexes in the background, which is better than a longer pause.
       if (!control.hasLock()) trial.state.engine.completeIndexes();
-      return new WarmState({ ...trial, settings }, origin, control);
+      return new WarmState(settings, trial, origin, control);
     } catch (error) {
       await source.close();
       throw error;
@@ -61,6 +63,8 @@ export class WarmState {
     const { state } = this;
     const first = state.head + 1;
     const head = await currentHead(this.#origin);
+    if (this.#mayNeedWholeLog && this.source.floor > 1)
+      throw new StateOutdated('the writer has deleted batches that the build of a projection may need');
     await unlessOutdated(this.#origin, async () => {
       if (first <= head) await this.#apply(first, head);
       this.#trim();

@@ -234,6 +234,23 @@ describe('a release that does not fit the data', () => {
     await writeTasks(writer, 1);
   });
 
+  it('is refused once the writer deletes the batches that a new projection needs', async () => {
+    const options = { dir: testFolder(), fsync: 'never', ...small } as const;
+    const writer = await filledTasks(compacting, options);
+    const standby = new TestStandby(sums(1), options);
+    await standby.whenWarm();
+    // The standby reads each batch before it is deleted, so nothing else makes it load the state again.
+    while (standby.sources[0]!.floor === 1) {
+      await writeTasks(writer);
+      await standby.whenWarm();
+      await writer.saveSnapshot();
+      await standby.sources[0]!.look().catch(() => undefined);
+    }
+    await expect(standby.opened).rejects.toMatchObject({ code: 'OffsetCompacted' });
+    expect(standby.warmth.lastIndexOf(true)).toBe(0);
+    await writeTasks(writer, 1);
+  });
+
   const duplicate = (old: TaskStore) =>
     old.transact((tx) => tx.tasks.put({ id: -1, owner: 0, name: `task ${TASKS - 1}`, hours: 0 }));
   const orphan = (old: TaskStore) => old.transact((tx) => tx.tasks.put({ id: -1, owner: 99, name: '', hours: 0 }));
