@@ -156,7 +156,11 @@ export class PastRights {
     const now = this.#presentRow(table, key);
     if (now !== undefined) return yield* this.#meets(table, now, this.#present.offset);
     const last = timeline.lastDelete!;
-    return last === deletion || (yield* this.#isRowVisible(table, last.row, last.offset - 1));
+    if (last === deletion) return true;
+    // A deleted row has only the fields that the rule reads.
+    const { primaryKey } = this.#rights.policy.tables.get(table)!;
+    const keyFields = Object.fromEntries(primaryKey.map((field, i) => [field, key[i]]));
+    return yield* this.#isRowVisible(table, { ...keyFields, ...last.row }, last.offset - 1);
   }
 
   #presentRow(table: string, key: readonly unknown[]): Row | undefined {

@@ -113,6 +113,13 @@ describe('a deleted row of a table whose rule states past', () => {
     expect(await pastOf('bob')).toEqual(hidden);
   });
 
+  it('stays visible if its deletion is undone and redone', async () => {
+    const { store, pastOf } = kanban(true);
+    store.undo(store.undo(store.transact((tx) => tx.comments.delete('c')).offset).offset);
+    const twice = ['insert', 'delete', 'insert', 'delete'];
+    expect(await pastOf('bob')).toEqual({ rows: [COMMENT], history: twice, stream: twice });
+  });
+
   it('stays visible to the members of a deleted board, but not to those of a new one with its key', async () => {
     const { store, pastOf } = kanban(true);
     store.transact((tx) => tx.boards.delete('shared'));
