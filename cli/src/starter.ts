@@ -47,7 +47,10 @@ export function serverStarter(folder: string): Starter {
     packages: STARTER_PACKAGES,
     scripts: {
       dev: `tsx watch ${folder}/main.ts --dev`,
-      ...scriptsOf(folder, ['seed', 'reset', 'plan', 'resume', 'supervise', 'deploy']),
+      ...scriptsOf(folder, ['seed', 'reset', 'plan', 'resume']),
+      // npm passes SIGTERM only to its shell, and dash does not pass it on. These two never run on Windows.
+      supervise: `exec node --import tsx ${folder}/scripts/supervise.ts`,
+      deploy: `exec node --import tsx ${folder}/scripts/deploy.ts`,
     },
     nextSteps: ['npm install', 'npm run test', 'npm run seed', 'npm run dev'],
   };

@@ -45,7 +45,7 @@ const proceed = (name: string) => writeFileSync(join(folderOf(name), 'continue')
 /** What the releases have in common after the migration and the change of the projection. */
 const LATER = [migration(1), projections('points2')];
 
-/** Runs a script of package.json without npm, so that signals reach it. */
+/** Runs a script of package.json without npm and its shell, so that SIGKILL reaches it. */
 function runScript(release: string, script: string, flags: readonly string[] = [], variables: object = {}) {
   const cwd = folderOf(release);
   const { scripts } = JSON.parse(readFileSync(join(cwd, 'package.json'), 'utf8')) as {
@@ -53,7 +53,8 @@ function runScript(release: string, script: string, flags: readonly string[] = [
   };
   const NODE_COMPILE_CACHE = process.env['NODE_COMPILE_CACHE'] ?? join(scratch, 'compiled');
   const env = { NODE_COMPILE_CACHE, DEPLOY_DIR: scratch, ...variables };
-  const child = spawn(process.execPath, [...scripts[script]!.split(' ').slice(1), ...flags], { cwd, env });
+  const words = scripts[script]!.split(' ');
+  const child = spawn(process.execPath, [...words.slice(words.indexOf('node') + 1), ...flags], { cwd, env });
   running.add(child);
   let output = '';
   for (const stream of [child.stdout, child.stderr]) stream.on('data', (chunk) => (output += chunk));
