@@ -111,7 +111,11 @@ it('goes through a handler fix, a new field and a rollback under load, with no f
   const image = await buildImage(project, 'server');
   for (const name of ['.env', 'tls', 'data']) expect(readdirSync(join(image.cwd, 'server'))).not.toContain(name);
 
-  const removeProjection = edit(file('definitions/schema.ts'), 'export const', `${WITHOUT_SKIP_BACKFILL}export const`);
+  const removeProjection = edit(
+    file('definitions/schema.ts'),
+    'export const tables',
+    `${WITHOUT_SKIP_BACKFILL}export const tables`,
+  );
   await expect(run('npm run freeze && npm test')).rejects.toThrow('skipBackfill');
   removeProjection();
   edit(file('definitions/commands.ts'), 'title, done', 'title: title.trim(), done');
