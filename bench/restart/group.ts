@@ -33,7 +33,7 @@ export const restart: Group = {
     ]);
     return [
       table([`ms to open ${count(rows)} rows`, ...PEERS.map(peerTitle)], openings),
-      ...(figures.values('ms', { peer: JSON_LINES }).length > 0 ? [ratioTable(figures, MEMOIRS[0]!)] : []),
+      ratioTable(figures, MEMOIRS[0]!),
       `The kill comes ${digits(figures.median('updates'))} updates after the snapshot.`,
       table([`events per second, of ${count(events)}`, ...PEERS.map(peerTitle)], replays),
     ].join('\n\n');
@@ -46,7 +46,7 @@ export function replayRate(figures: Figures, part: string, peer: string): number
 }
 
 /** Compares the opening of memoir in one mode with JSON lines. */
-export function ratioTable(figures: Figures, peer: string): string {
+function ratioTable(figures: Figures, peer: string): string {
   const rows = Object.entries(OPENINGS).map(([part, title]) => {
     const own = figures.median('ms', { part, peer });
     const baseline = figures.median('ms', { part, peer: JSON_LINES });
@@ -59,7 +59,7 @@ export function ratioTable(figures: Figures, peer: string): string {
 /** Measures one round. The first one writes the folders for all. */
 function measureRestarts(sizes: Sizes, round: number): readonly Sample[] {
   if (round === 1) for (const peer of ['memoir', SQLITE]) write(sizes, peer);
-  const openings = measureOpenings(sizes, [...PEERS, JSON_LINES], round);
+  const openings = measureOpenings(sizes, round);
   const orders = [
     orderOf('scan', sizes, SQLITE),
     ...Object.keys(REPLAYS).flatMap((part) => MEMOIRS.map((peer) => orderOf(part, sizes, peer))),
@@ -70,11 +70,11 @@ function measureRestarts(sizes: Sizes, round: number): readonly Sample[] {
   return [...openings, ...replays];
 }
 
-export function measureOpenings(sizes: Sizes, peers: readonly string[], round: number): readonly Sample[] {
+function measureOpenings(sizes: Sizes, round: number): readonly Sample[] {
   let updates = 0;
   readLines('updates', () => updates++);
   return Object.keys(OPENINGS).flatMap((part) => {
-    const orders = peers.map((peer) => orderOf(part, sizes, peer));
+    const orders = [...PEERS, JSON_LINES].map((peer) => orderOf(part, sizes, peer));
     return runAll(orders, round).map(({ order, ms, stallMs }) => ({
       order,
       round,
@@ -93,20 +93,17 @@ function runAll(orders: readonly RestartOrder[], round: number): readonly OrderR
   return results;
 }
 
-/** Throws unless all peers give the answer of SQLite, or without SQLite, that of JSON lines. */
+/** Throws unless all peers give the answer of SQLite. */
 export function checkAnswers(results: readonly OrderResult[]): void {
-  const resultOf = (peer: string) => results.find(({ order }) => order.peer === peer);
-  const reference = resultOf(SQLITE) ?? resultOf(JSON_LINES)!;
-  const expected = reference.answer.join();
+  const expected = results.find(({ order }) => order.peer === SQLITE)!.answer.join();
   for (const { order, answer } of results) {
     if (answer.join() === expected) continue;
-    const other = `${peerTitle(reference.order.peer)} answers ${expected}`;
-    throw new Error(`${order.part}: ${order.peer} answers ${answer.join()}, but ${other}`);
+    throw new Error(`${order.part}: ${order.peer} answers ${answer.join()}, but SQLite answers ${expected}`);
   }
 }
 
 /** Writes the folders of a peer. */
-export function write(sizes: Sizes, peer: string): void {
+function write(sizes: Sizes, peer: string): void {
   const { program, args } = driverCommand('restart', orderOf('write', sizes, peer));
   const { status, signal } = spawnSync(program, args, { cwd: ROOT, stdio: ['ignore', 2, 2], timeout: TIMEOUT });
   if (signal !== 'SIGKILL') throw new Error(`the writer of ${peer} exited with ${status ?? signal}`);

@@ -1,4 +1,5 @@
 import { commits } from '../durable/group.js';
+import { freezing } from '../freezing/group.js';
 import { fsm } from '../fsm/group.js';
 import type { Group } from '../harness/group.js';
 import { history } from '../history/group.js';
@@ -8,16 +9,20 @@ import { memdb } from '../peers/group.js';
 import { raft } from '../raft/group.js';
 import { clusterRebuilds, rebuilds } from '../rebuilds/group.js';
 import { restart } from '../restart/group.js';
+import { snapshots } from '../snapshots/group.js';
+import { standby } from '../standby/group.js';
 import { streams } from '../streams/group.js';
 import { tpcc } from '../tpcc/group.js';
 
 /** In the order in which they run. */
 export const GROUPS: Readonly<Record<string, Group>> = {
+  standby,
+  snapshots,
+  restart,
   memdb,
   commits,
   streams,
   live,
-  restart,
   history,
   fsm,
   raft,
@@ -25,4 +30,5 @@ export const GROUPS: Readonly<Record<string, Group>> = {
   rebuilds,
   clusterRebuilds,
   tpcc,
+  freezing,
 };
