@@ -16,7 +16,7 @@ export interface Mail {
 /** Sends a mail. The `key` is the same in each attempt: a provider that knows it does not send the mail again. */
 export type SendMail = (mail: Mail, key: string) => Promise<void>;
 
-/** Where the program runs. A copy of the data that is opened under another name sends no mails. */
+/** The name of this deployment. A copy of the data that is opened under another name sends no email. */
 export const environment = process.env['APP_ENV'] ?? 'development';
 
 /** What the store of each helpdesk is opened with. */

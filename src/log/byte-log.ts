@@ -112,7 +112,7 @@ export interface FollowedLog extends ReadableLog {
  */
 export interface StandbyLog extends FollowedLog {
   /**
-   * True for good once the entries that were read may not belong to the log's history, as after a reset. `look` does
+   * Stays true once the entries that were read may not belong to the log's history, as after a reset. `look` does
    * not throw in all of these cases.
    */
   readonly hasDiverged: boolean;

@@ -16,7 +16,7 @@ const WAIT_MS_MAX = 1000;
 export class SnapshotPace {
   /** The bytes by which the log may still grow; negative while the snapshot is overdue. */
   #credit = HEAD_START_BYTES;
-  /** False from a wait that has timed out until the next chunk, so that a snapshot that hangs does not stop writers. */
+  /** False after a wait times out, until the next chunk arrives. This keeps a hung snapshot from blocking writers. */
   #isAdvancing = true;
   #waiting: Promise<void> | undefined;
   #release: (() => void) | undefined;

@@ -22,7 +22,7 @@ export function verifiedBy(standby: StandbyLog | undefined): VerifiedSegments | 
 
 /**
  * Unless it has diverged, all entries that it has read form one hash chain. So the digest of the last one identifies
- * them all, and an entry that was removed is told from another one at the same offset.
+ * them all, and distinguishes a removed entry from a new one at the same offset.
  */
 class StandbyFollower extends FileFollower implements StandbyLog {
   hasDiverged = false;

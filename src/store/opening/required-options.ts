@@ -19,7 +19,7 @@ export function checkRequiredOptions(settings: FullSettings, log: Limits, retain
   if (log.hasDefaultLimit === true) throw defaultLimitError();
 }
 
-/** The refusal of a log that deletes old batches unless it is told otherwise. */
+/** The error for a log that deletes old batches by default. */
 export function defaultLimitError(): MemoirError {
   return retainMissing(`for this log, which otherwise retains only the last ${DEFAULT_KEEP.batches} batches`);
 }

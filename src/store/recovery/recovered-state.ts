@@ -19,7 +19,7 @@ import { settleVersions } from '../../projections/building/projection-versions.j
 import type { FullSettings } from '../full-settings.js';
 import { StoredSchemas } from './stored-schemas.js';
 
-/** Replaces how a snapshot is read: the scheduler of its time slices, and who is told of a damaged one. */
+/** Overrides for loading a snapshot: the scheduler for its time slices, and the error handler for a damaged one. */
 export type SnapshotReading = Partial<Pick<LogReadOptions, 'scheduler' | 'onError'>>;
 
 /** The rows and the metadata of a log at an offset, without a store around them. */

@@ -15,11 +15,11 @@ import { StateOutdated, WarmState } from './warm-state.js';
 /** The time between two tries of the lock, in ms. */
 const LOCK_POLL_MS = 20;
 
-/** The time until the next look at the log, after one that has found batches and after one that has not, in ms. */
+/** How long to wait before polling the log again, in ms: after a poll that found batches, and after an empty one. */
 const BUSY_POLL_MS = 20;
 const IDLE_POLL_MS = 100;
 
-/** A standby has caught up when one look finds at most this many batches. */
+/** A standby has caught up when one poll finds at most this many batches. */
 const BEHIND_MAX = 1024;
 
 /** The delay before the state is loaded again, if the last load did not get warm. */
@@ -104,7 +104,7 @@ class Standby {
     }
   }
 
-  /** Call with the lock. A load that is running is finished, since that is sooner than starting over. */
+  /** Call with the lock. Waits for a load that is in progress, which is faster than starting over. */
   async #finish(log: ByteLog, following: Promise<void> | undefined): Promise<WarmState | undefined> {
     if (following !== undefined && this.#reported === undefined && this.#failure === undefined)
       this.#report({ isWarm: false, reason: 'the lock was released before the standby was warm' });

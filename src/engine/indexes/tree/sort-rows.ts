@@ -9,7 +9,7 @@ import { encodeBytes, SKIP_MAX } from './key-prefix.js';
 /** The most values that are sorted by comparing them, which is one step. */
 const COMPARED_MAX = 4096;
 
-/** The digits of an encoded value that are sorted by at a time. Each has two bytes. */
+/** How many two-byte digits of an encoded value one round sorts by. */
 const DIGITS = 6;
 
 type ValueAt = (i: number) => KeyPart;

@@ -17,7 +17,7 @@ export type RowTest<C> = (row: Row, context: C) => Steps<boolean>;
 /** The estimated memory for one cached result of a link test, in bytes. */
 const RESULT_BYTES = 100;
 
-/** @param compileLink is told whether the link is under an odd number of negations */
+/** @param compileLink also receives whether the link is under an odd number of negations */
 export function compileRule<C>(
   where: Condition,
   compileLink: (link: Link, isDenying: boolean) => RowTest<C>,

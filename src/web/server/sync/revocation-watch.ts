@@ -14,7 +14,7 @@ import type { RequestContext } from '../request-context.js';
 import type { ServerParts } from '../route.js';
 import type { Step } from './timeline.js';
 
-/** Beyond this many changes, the client is told without a test. That bounds the work and memory for a connection. */
+/** Beyond this many changes, the client is notified without testing them. That bounds the work per connection. */
 const TESTED_MAX = 256;
 
 /** A relation that a rule follows, at any depth. */
