@@ -47,7 +47,7 @@ const isolated = [
 const reloading = [
   'test/integration/fsm/raft/close.test.ts',
   'test/integration/two-copies.test.ts',
-  'test/integration/log/file/blocking-writes.test.ts',
+  'test/integration/storage/file/blocking-writes.test.ts',
 ];
 
 /** Integration tests of what differs between Chromium, Firefox and WebKit. */

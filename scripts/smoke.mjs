@@ -118,7 +118,7 @@ export async function main() {
   try {
     fileLog({});
   } catch (error) {
-    console.log(error instanceof MemoirError, error.constructor.name, error.stack.includes('src/log/file/'));
+    console.log(error instanceof MemoirError, error.constructor.name, error.stack.includes('src/storage/file/'));
   }
 }
 `;

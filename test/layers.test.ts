@@ -8,7 +8,8 @@ import { filesIn, root } from './support/repository/repository.js';
 const page = readFileSync(join(root, 'docs/internals/architecture.md'), 'utf8');
 const FEATURES = [...page.matchAll(/^\| `(features\/[\w-]+)`/gm)].map((row) => row[1]!);
 
-const INNER = ['platform', 'codecs', 'log', 'engine', 'txn', 'core', 'query', 'projections', ...FEATURES, 'store'];
+const IN_MEMORY = ['platform', 'codecs', 'log', 'engine', 'txn', 'core', 'query', 'projections'];
+const INNER = [...IN_MEMORY, 'storage', ...FEATURES, 'store'];
 
 /** A folder of `src` imports only from itself and those before it. */
 const LAYERS = [
@@ -30,7 +31,7 @@ const FACADES = [
   'store/facade',
   'features/sessions',
   'features/timers/timer-statements',
-  'log/file/file-log', // only for those that RESTRICTED lists
+  'storage/file/file-log', // only for those that RESTRICTED lists
 ];
 
 /** These extend the codecs, or work on the parts of a store. */
@@ -57,18 +58,18 @@ const RESTRICTED: Record<string, string[]> = {
   avsc: ['codecs/avro'],
   'fp-ts': ['tools/fp'],
   'fast-check': ['tools/testing'],
-  '@nats-io': ['log/jetstream'],
-  '@aws-sdk': ['log/s3'],
-  pg: ['log/postgres', 'tenants/postgres'],
+  '@nats-io': ['storage/jetstream'],
+  '@aws-sdk': ['storage/s3'],
+  pg: ['storage/postgres', 'tenants/postgres'],
   react: ['web/react'],
-  'codecs/avro': ['log/file', 'log/postgres/maintenance', 'log/s3', 'tenants'],
-  'log/file': ['log/postgres/maintenance', 'log/s3', 'tenants', 'tools/control', 'tools/s3'],
-  'log/postgres': ['tenants/postgres'],
+  'codecs/avro': ['storage/file', 'storage/postgres/maintenance', 'storage/s3', 'tenants'],
+  'storage/file': ['storage/postgres/maintenance', 'storage/s3', 'tenants', 'tools/control', 'tools/s3'],
+  'storage/postgres': ['tenants/postgres'],
   'fsm/raft': [],
-  'log/s3': ['tools/s3'],
+  'storage/s3': ['tools/s3'],
   'tools/s3': [],
-  'log/etcd': [],
-  'log/jetstream': [],
+  'storage/etcd': [],
+  'storage/jetstream': [],
 };
 
 const isIn = (path: string, folders: readonly string[]) => folders.some((one) => `${path}/`.startsWith(`${one}/`));
@@ -81,6 +82,7 @@ function problemOf(from: string, to: string): string | undefined {
   if (to.endsWith('/facade') && isIn(from, WITHOUT_FACADES)) return 'not the declaring file';
   for (const [folder, excluded] of Object.entries(EXCLUDED))
     if (isIn(from, [folder]) && (isIn(to, excluded) || to.startsWith('node:'))) return 'not for browsers';
+  if (isIn(from, ['storage']) && isIn(to, IN_MEMORY) && rankOf(to) > rankOf('log')) return 'not for a backend';
   for (const [name, importers] of Object.entries(RESTRICTED))
     if (isIn(to, [name]) && !isIn(from, [name, ...importers, 'entries'])) return 'restricted';
   return undefined;
@@ -112,6 +114,9 @@ it('every import of src keeps to the layers', () => {
 
 it.each([
   ['log/a', 'txn/a', 'a later layer'],
+  ['txn/a', 'storage/blocks/a', 'a later layer'],
+  ['core/facade', 'storage/blocks/a', 'a later layer'],
+  ['storage/file/a', 'engine/a', 'not for a backend'],
   ['core/a', 'features/timers/a', 'a later layer'],
   ['features/timers/a', 'features/erasure/a', 'a later layer'],
   ['features/undo/a', 'web/protocol/a', 'a later layer'],
@@ -122,7 +127,7 @@ it.each([
   ['web/react/a', 'store/facade', 'not for browsers'],
   ['web/client/a', 'node:fs', 'not for browsers'],
   ['log/a', 'avsc', 'restricted'],
-  ['store/a', 'log/file/a', 'restricted'],
+  ['store/a', 'storage/file/a', 'restricted'],
 ])('%s must not import %s: %s', (from, to, problem) => {
   expect(problemOf(from, to)).toBe(problem);
 });

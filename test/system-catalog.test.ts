@@ -36,7 +36,7 @@ it('only the system catalog spells the names of reserved sequences', () => {
   expect(found).toEqual([
     'src/codecs/schema/table-roles.ts: timers',
     'src/features/merge/merge-types.ts: timers',
-    'src/log/file/segments/segment-header.ts: erasure',
+    'src/storage/file/segments/segment-header.ts: erasure',
     'src/tools/metrics/projection-definitions.ts: projection',
   ]);
 });

@@ -3,7 +3,7 @@ import type { Observable } from 'rxjs';
 import type { Events } from '../codecs/definitions/event-types.js';
 import type { Tables } from '../codecs/definitions/table-types.js';
 import type { AnyBatch, Batch, Change } from '../log/batch.js';
-import { handOutBatch } from '../log/hand-out.js';
+import { handOutBatch } from '../log/batches/hand-out.js';
 import { offsetOf, type Bound, type Position } from '../log/position.js';
 import type { AnyStreamOptions } from '../log/streams/streams.js';
 import { checkOptions, MemoirError, show } from '../platform/errors.js';

@@ -1,4 +1,4 @@
-import { handOutChanges, handOutHistory } from '../log/hand-out.js';
+import { handOutChanges, handOutHistory } from '../log/batches/hand-out.js';
 import { startOffset, type Bound } from '../log/position.js';
 import type { AnyChange } from '../log/batch.js';
 import { MemoirError, show } from '../platform/errors.js';

@@ -1,9 +1,9 @@
 // Converts the bounds of a read to offsets. A Date that selects a state means the state at that time. As the start of a
 // range, it means the first batch at or after it; as the end, the last batch at or before it.
 
-import type { OffsetRange } from '../log/archive.js';
+import type { OffsetRange } from '../log/history/archive.js';
 import { offsetOf, timeOfBound, type Bound } from '../log/position.js';
-import type { RetainedLog } from '../log/retained-log.js';
+import type { RetainedLog } from '../log/history/retained-log.js';
 import type { Steps } from '../platform/async/steps.js';
 import type { Pacer } from '../platform/scheduling/pacer.js';
 import type { ViewFactory } from '../engine/views/view-factory.js';

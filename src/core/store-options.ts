@@ -1,5 +1,5 @@
 import type { Tables } from '../codecs/definitions/table-types.js';
-import type { Keep } from '../log/retention-options.js';
+import type { Keep } from '../log/retention/retention-options.js';
 import type { Limits } from '../txn/writes/write-context.js';
 import type { Edition } from './edition.js';
 

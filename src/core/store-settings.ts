@@ -1,7 +1,7 @@
 import { checkTableName } from '../codecs/definitions/check-table-name.js';
 import type { Tables } from '../codecs/definitions/table-types.js';
 import { definitionOf, type TableDefinition } from '../codecs/definitions/table.js';
-import { DEFAULT_KEEP, keepOptionError, type Keep } from '../log/retention-options.js';
+import { DEFAULT_KEEP, keepOptionError, type Keep } from '../log/retention/retention-options.js';
 import { detached } from '../platform/async/async-context.js';
 import { invalidDefinition as invalid, refuseUnknownOptions, show } from '../platform/errors.js';
 import { platform } from '../platform/platform.js';

@@ -1,6 +1,6 @@
 import type { AnyBody, AnyTransactOptions } from '../txn/transaction-runner.js';
 import type { HeadConfirmation } from '../txn/commit/log-sharing.js';
-import type { BatchSequence } from '../log/batch-sequence.js';
+import type { BatchSequence } from '../log/history/batch-sequence.js';
 
 /** How a store commits: in memory at once, or to a log outside the process. */
 export interface StoreWriter {

@@ -20,7 +20,7 @@ export type {
 } from '../codecs/definitions/table-types.js';
 export type { Batch, Change, ChangeKind, Meta } from '../log/batch.js';
 export type { Position } from '../log/position.js';
-export type { Keep } from '../log/retention-options.js';
+export type { Keep } from '../log/retention/retention-options.js';
 export type { Marker } from '../log/streams/cursor.js';
 export type { Holder } from '../engine/history/pins.js';
 export type { Bound, Explanation } from '../engine/views/explain.js';

@@ -48,8 +48,8 @@ export type { Batch, Change, ChangeKind, Meta } from '../log/batch.js';
 export type { ConsumerPosition, ConsumerStatus, LogPlan, SnapshotEvery } from '../log/byte-log.js';
 export type { Consumption } from '../features/consumers/consumer.js';
 export type { Marker } from '../log/streams/cursor.js';
-export type { EventStream, StreamEvent, StreamRange } from '../log/event-stream-types.js';
-export type { Keep } from '../log/retention-options.js';
+export type { EventStream, StreamEvent, StreamRange } from '../log/events/event-stream-types.js';
+export type { Keep } from '../log/retention/retention-options.js';
 export type { Block, Gap, Policy } from '../features/consumers/backpressure.js';
 export type { Position } from '../log/position.js';
 export type { Abort } from '../platform/async/abort.js';
@@ -151,7 +151,7 @@ export type {
   WritableEventStream,
 } from '../txn/transaction-types.js';
 export type { Parked } from '../projections/building/parked-batches.js';
-export type { Skipped } from '../log/skipped.js';
+export type { Skipped } from '../log/history/skipped.js';
 export type {
   CheckableStore,
   CheckOptions,

@@ -1,2 +1,2 @@
-export { indexedDbLog, type IndexedDbLogOptions } from '../log/indexeddb/indexeddb-log.js';
-export type { SharedLogOptions, SharedLogPlan, Writers } from '../log/blocks/shared-log.js';
+export { indexedDbLog, type IndexedDbLogOptions } from '../storage/indexeddb/indexeddb-log.js';
+export type { SharedLogOptions, SharedLogPlan, Writers } from '../storage/blocks/shared-log.js';

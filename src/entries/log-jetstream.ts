@@ -1,4 +1,4 @@
-export { jetstreamLog, type JetStreamLogOptions } from '../log/jetstream/jetstream-log.js';
-export type { JetStreamOptions } from '../log/jetstream/jetstream-options.js';
-export type { NatsOptions } from '../log/jetstream/nats-client.js';
-export type { SharedLogOptions, SharedLogPlan, Writers } from '../log/blocks/shared-log.js';
+export { jetstreamLog, type JetStreamLogOptions } from '../storage/jetstream/jetstream-log.js';
+export type { JetStreamOptions } from '../storage/jetstream/jetstream-options.js';
+export type { NatsOptions } from '../storage/jetstream/nats-client.js';
+export type { SharedLogOptions, SharedLogPlan, Writers } from '../storage/blocks/shared-log.js';

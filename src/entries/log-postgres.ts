@@ -1,3 +1,3 @@
-export { postgresLog, type PostgresLogOptions } from '../log/postgres/postgres-log.js';
-export type { PostgresOptions, PostgresPool } from '../log/postgres/postgres-options.js';
-export type { SharedLogOptions, SharedLogPlan, Writers } from '../log/blocks/shared-log.js';
+export { postgresLog, type PostgresLogOptions } from '../storage/postgres/postgres-log.js';
+export type { PostgresOptions, PostgresPool } from '../storage/postgres/postgres-options.js';
+export type { SharedLogOptions, SharedLogPlan, Writers } from '../storage/blocks/shared-log.js';

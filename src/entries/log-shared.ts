@@ -1,4 +1,4 @@
-export { sharedLog, type SharedLogOptions, type SharedLogPlan, type Writers } from '../log/blocks/shared-log.js';
+export { sharedLog, type SharedLogOptions, type SharedLogPlan, type Writers } from '../storage/blocks/shared-log.js';
 export type {
   BlockRange,
   BlockStore,
@@ -6,4 +6,4 @@ export type {
   ExpectedBlock,
   IdleCall,
   Slice,
-} from '../log/blocks/block-store.js';
+} from '../storage/blocks/block-store.js';

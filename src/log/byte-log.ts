@@ -1,7 +1,7 @@
 import type { DurationHistogram } from '../platform/collections/duration-histogram.js';
 import type { ByteCodec } from '../codecs/schema/byte-codec.js';
 import type { MemoirError } from '../platform/errors.js';
-import type { Keep } from './retention-options.js';
+import type { Keep } from './retention/retention-options.js';
 
 /**
  * How batches are encoded, as the header of a file describes it to memoir and to Avro tools. All batches of a file have

@@ -1,5 +1,5 @@
 import type { AnyBatch } from './batch.js';
-import type { HistoryStamp } from './history-stamp.js';
+import type { HistoryStamp } from './history/history-stamp.js';
 
 /** Batches at offsets 1, 2, 3 … without gaps. */
 export interface ReadOnlyLog {

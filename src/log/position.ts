@@ -1,6 +1,6 @@
 import { MemoirError, show } from '../platform/errors.js';
 import { errorWithHint } from '../platform/hints.js';
-import type { Archive } from './archive.js';
+import type { Archive } from './history/archive.js';
 import type { ReadOnlyLog } from './log.js';
 
 /**

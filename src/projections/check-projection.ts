@@ -1,7 +1,7 @@
 import type { Row } from '../codecs/definitions/index-definition.js';
 import type { AnyBatch } from '../log/batch.js';
-import type { RetainedLog } from '../log/retained-log.js';
-import type { Skipped } from '../log/skipped.js';
+import type { RetainedLog } from '../log/history/retained-log.js';
+import type { Skipped } from '../log/history/skipped.js';
 import { erasureOffset } from '../log/system-catalog/erasures.js';
 import { keptRowsCause, lacksBackfill } from '../log/system-catalog/projection-dependencies.js';
 import { MemoirError, show } from '../platform/errors.js';

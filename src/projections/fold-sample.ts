@@ -4,7 +4,7 @@ import { allPositions, type Position } from '../codecs/schema-history/position.j
 import type { Kind } from '../codecs/schema-history/schema-history.js';
 import type { RowSchema } from '../codecs/schema/store-schema.js';
 import type { AnyBatch } from '../log/batch.js';
-import { erasesOf } from '../log/erasure-batch.js';
+import { erasesOf } from '../log/erasure/erasure-batch.js';
 import { recordsProjection } from '../log/system-catalog/kinds.js';
 import type { AnyFold, ProjectionDefinition } from './definition/projection.js';
 

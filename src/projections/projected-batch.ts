@@ -1,5 +1,5 @@
 import { createBatch, type AnyBatch, type AnyChange } from '../log/batch.js';
-import { withoutRecording } from '../log/command-record.js';
+import { withoutRecording } from '../log/batches/command-record.js';
 import { NO_EVENTS } from '../log/format/batch-coder.js';
 
 /** A background projection's batch: the source batch's offset, time, id and `meta`, its own changes, and no events. */

@@ -5,7 +5,7 @@ import type { Abort } from '../platform/async/abort.js';
 import { checkOptions, MemoirError, show } from '../platform/errors.js';
 import { ignoreRejection, isThenable } from '../platform/async/promises.js';
 import type { AnyBatch, AnyChange } from '../log/batch.js';
-import { handOutChanges } from '../log/hand-out.js';
+import { handOutChanges } from '../log/batches/hand-out.js';
 import { SLICE_MS } from '../platform/scheduling/time-slices.js';
 import { definitionsOf } from '../engine/tables/engine-definitions.js';
 import { checkIndexes, checkSources, sortByDependency, checkSameTables } from './definition/projection-dependencies.js';

@@ -1,6 +1,6 @@
 import type { StoreParts } from '../core/store-parts.js';
 import type { AnyBatch } from '../log/batch.js';
-import type { HistoryStamp } from '../log/history-stamp.js';
+import type { HistoryStamp } from '../log/history/history-stamp.js';
 import type { Listener } from '../log/memory/feed.js';
 import { onAbort, type Abort } from '../platform/async/abort.js';
 import { deferred } from '../platform/async/promises.js';

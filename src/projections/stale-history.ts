@@ -1,6 +1,6 @@
 import { MemoirError, show } from '../platform/errors.js';
 import type { ProjectionParts } from './projections-feature.js';
-import type { OffsetRange } from '../log/archive.js';
+import type { OffsetRange } from '../log/history/archive.js';
 import type { Steps } from '../platform/async/steps.js';
 import type { Pacer } from '../platform/scheduling/pacer.js';
 import type { AnyRowChange } from '../engine/history/row-history.js';

@@ -35,7 +35,7 @@ import { withSortedMaps } from '../features/snapshots/sorted-maps.js';
 import { machineOf, type MachineSettings } from '../features/state-machines/machine-settings.js';
 import { upgradesOf } from '../features/upgrades/upgrade.js';
 import type { UpgradeSettings } from '../features/upgrades/upgrades-feature.js';
-import { DEFAULT_KEEP, type Keep } from '../log/retention-options.js';
+import { DEFAULT_KEEP, type Keep } from '../log/retention/retention-options.js';
 import { invalidDefinition as invalid, show } from '../platform/errors.js';
 import {
   checkOptionNames,

@@ -3,9 +3,9 @@ import { invalidDefinition as invalid, MemoirError, show } from '../platform/err
 import { refuseStoredTables } from '../features/events/stored-definitions.js';
 import type { Events, NoEvents } from '../codecs/definitions/event-types.js';
 import type { Tables } from '../codecs/definitions/table-types.js';
-import type { SharedLogPlan } from '../log/blocks/shared-log.js';
+import type { SharedLogPlan } from '../storage/blocks/shared-log.js';
 import type { LogPlan } from '../log/byte-log.js';
-import { OPEN_CLAIMED, type ClaimedPlan } from '../log/claimed-plan.js';
+import { OPEN_CLAIMED, type ClaimedPlan } from '../log/stored/claimed-plan.js';
 import { limitOrDefault } from '../core/store-settings.js';
 import type { ReadableStore } from './types/readable-store.js';
 import { checkPlan, openLog, settingsWith } from './opening/open-log.js';

@@ -12,7 +12,7 @@ import { sliceMsOf } from '../features/snapshots/snapshot.js';
 import { VerifiedSnapshotFile, type VerifiedSnapshot } from '../features/snapshots/verified-snapshot.js';
 import type { AnyBatch } from '../log/batch.js';
 import { isCopiedLog, isSameLog, lineageOfCopy } from '../log/lineage.js';
-import type { HistoryStamp } from '../log/history-stamp.js';
+import type { HistoryStamp } from '../log/history/history-stamp.js';
 import type { Position } from '../log/position.js';
 import { platform } from '../platform/platform.js';
 import { FOREIGN_ERASURE } from '../features/erasure/targets/erasure-plan.js';

@@ -1,5 +1,5 @@
 import type { LogPlan } from '../log/byte-log.js';
-import type { Keep } from '../log/retention-options.js';
+import type { Keep } from '../log/retention/retention-options.js';
 import type { JobRecords, StoreCopies } from './fleet/fleet-types.js';
 
 /** Where many stores are kept: the result of `fileLogs` or `postgresLogs`. */

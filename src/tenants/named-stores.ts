@@ -1,5 +1,5 @@
 import { createStore } from '../store/create-store.js';
-import type { LogReport } from '../log/file/repair/verify.js';
+import type { LogReport } from '../storage/file/repair/verify.js';
 import { checkOptions, MemoirError, show } from '../platform/errors.js';
 import { platform } from '../platform/platform.js';
 import { backoffMs } from '../platform/scheduling/backoff.js';

@@ -1,10 +1,10 @@
 // A tenant that was closed during some releases can catch up only in a catalog that lists them. See ADR 062.
 import { digestsOf, type ListedRelease } from '../codecs/schema-history/listed-release.js';
-import type { RestoreBackupOptions } from '../log/file/backup/folder-backups.js';
-import { contentsFolder } from '../log/file/backup/contents-id.js';
-import { missedInFolder, recordsOf } from '../log/file/backup/missed-releases.js';
-import { readSetReleases } from '../log/file/backup/set-releases.js';
-import { nodeHost } from '../log/file/host/node-host.js';
+import type { RestoreBackupOptions } from '../storage/file/backup/folder-backups.js';
+import { contentsFolder } from '../storage/file/backup/contents-id.js';
+import { missedInFolder, recordsOf } from '../storage/file/backup/missed-releases.js';
+import { readSetReleases } from '../storage/file/backup/set-releases.js';
+import { nodeHost } from '../storage/file/host/node-host.js';
 import { MemoirError } from '../platform/errors.js';
 import { createWarning } from '../platform/warnings.js';
 import type { ReleaseRecords } from './catalog.js';

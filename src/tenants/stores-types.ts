@@ -1,7 +1,7 @@
 import type { Events } from '../codecs/definitions/event-types.js';
 import type { Tables } from '../codecs/definitions/table-types.js';
 import type { LogOptions } from '../store/types/options.js';
-import type { LogReport } from '../log/file/repair/verify.js';
+import type { LogReport } from '../storage/file/repair/verify.js';
 import type { StoreLogs } from './catalog.js';
 import type { ForEachOptions, ForEachResult, ImportedStore, ImportStoreOptions } from './fleet/fleet-types.js';
 

@@ -1,7 +1,7 @@
 import { compareBounds, type KeyInterval } from '../codecs/keys/key-range.js';
 import { compareKeys, type Key } from '../codecs/keys/key.js';
 import type { Log } from '../log/log.js';
-import type { HistoryStamp } from '../log/history-stamp.js';
+import type { HistoryStamp } from '../log/history/history-stamp.js';
 import { binarySearch } from '../platform/collections/binary-search.js';
 import { platform } from '../platform/platform.js';
 import { isStackFull } from '../platform/runtime/stack-guard.js';

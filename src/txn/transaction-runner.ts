@@ -1,11 +1,11 @@
-import type { RetainedLog } from '../log/retained-log.js';
+import type { RetainedLog } from '../log/history/retained-log.js';
 import { checkOptions, MemoirError, show, showOutline } from '../platform/errors.js';
 import { retainHiddenClass } from '../platform/runtime/v8-hidden-classes.js';
 import { toMemoirError } from '../codecs/bytes/value-error.js';
 import { copyPlain, freezePlain, isPlainObject } from '../codecs/values/plain-data.js';
 import { createBatch, NO_META, type AnyBatch, type AnyChange, type Meta } from '../log/batch.js';
 import { NO_EVENTS } from '../log/format/batch-coder.js';
-import { handOutBatch, handOutChanges, handOutEvent, handOutNewBatch } from '../log/hand-out.js';
+import { handOutBatch, handOutChanges, handOutEvent, handOutNewBatch } from '../log/batches/hand-out.js';
 import type { Log } from '../log/log.js';
 import type { Engine } from '../engine/tables/engine.js';
 import type { Retention } from '../engine/history/retention.js';

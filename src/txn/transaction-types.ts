@@ -1,4 +1,4 @@
-import type { EventStream } from '../log/event-stream-types.js';
+import type { EventStream } from '../log/events/event-stream-types.js';
 import type { MemoirError } from '../platform/errors.js';
 import type { DomainEvent, Events, NoEvents } from '../codecs/definitions/event-types.js';
 import type { Tables } from '../codecs/definitions/table-types.js';

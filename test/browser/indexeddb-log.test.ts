@@ -3,8 +3,8 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 
 import { openStore, table, type Projection } from '../../src/entries/index.js';
 import { indexedDbLog } from '../../src/entries/log-indexeddb.js';
-import { IndexedDbBlockStore } from '../../src/log/indexeddb/indexeddb-block-store.js';
-import type { LogContent } from '../../src/log/indexeddb/stored-blocks.js';
+import { IndexedDbBlockStore } from '../../src/storage/indexeddb/indexeddb-block-store.js';
+import type { LogContent } from '../../src/storage/indexeddb/stored-blocks.js';
 import { answerTo, IndexedDb } from '../../src/platform/browser/indexed-db.js';
 import { blockStoreContract, bytesOf } from '../support/logs/block-store-contract.js';
 import { sharedErasure } from '../support/sharing/shared-erasure.js';

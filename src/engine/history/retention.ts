@@ -1,6 +1,6 @@
 import type { AnyBatch } from '../../log/batch.js';
 import { MemoirError, show } from '../../platform/errors.js';
-import type { Keep } from '../../log/retention-options.js';
+import type { Keep } from '../../log/retention/retention-options.js';
 import type { Log } from '../../log/log.js';
 import type { PinnedState } from '../views/view.js';
 import type { Engine } from '../tables/engine.js';

@@ -1,7 +1,7 @@
-import type { BatchReader } from '../../log/archive.js';
+import type { BatchReader } from '../../log/history/archive.js';
 import { kindOf, type AnyChange } from '../../log/batch.js';
 import { NetChanges } from '../../log/streams/net-changes.js';
-import type { ResultLimit } from '../../log/result-limit.js';
+import type { ResultLimit } from '../../log/history/result-limit.js';
 import type { Steps } from '../../platform/async/steps.js';
 
 /** The net changes between two offsets, as `NetChanges` lists them; inverted and reversed if `to` is before `from`. */

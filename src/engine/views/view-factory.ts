@@ -1,4 +1,4 @@
-import type { RetainedLog } from '../../log/retained-log.js';
+import type { RetainedLog } from '../../log/history/retained-log.js';
 import type { Pacer } from '../../platform/scheduling/pacer.js';
 import type { Reclaimer } from '../../platform/platform.js';
 import type { Listener } from '../../log/memory/feed.js';

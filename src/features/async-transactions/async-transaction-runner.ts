@@ -1,12 +1,12 @@
-import type { ScannedStream } from '../../log/archive.js';
+import type { ScannedStream } from '../../log/history/archive.js';
 import { MemoirError, show } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
 import { ignoreRejection } from '../../platform/async/promises.js';
 import { TimeSlice } from '../../platform/scheduling/time-slices.js';
 import { backoffMs, type Backoff } from '../../platform/scheduling/backoff.js';
-import { LogMoved } from '../../log/blocks/block.js';
+import { LogMoved } from '../../log/stored/log-moved.js';
 import type { Position } from '../../log/position.js';
-import type { ErasuresSince } from '../../log/erasures.js';
+import type { ErasuresSince } from '../../log/erasure/erasures.js';
 import type { StoreWriter } from '../../core/store-writer.js';
 import type { HeadConfirmation } from '../../txn/commit/log-sharing.js';
 import type { BatchLabels } from '../../txn/transaction-runner.js';

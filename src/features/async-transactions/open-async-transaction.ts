@@ -1,4 +1,4 @@
-import type { ScannedStream } from '../../log/archive.js';
+import type { ScannedStream } from '../../log/history/archive.js';
 import { MemoirError, show } from '../../platform/errors.js';
 import type { Warn } from '../../platform/warnings.js';
 import { platform } from '../../platform/platform.js';

@@ -2,7 +2,7 @@ import { CANCEL } from '../../platform/async/callback-results.js';
 import { isThenable } from '../../platform/async/promises.js';
 import type { HangWatch } from '../../platform/scheduling/hang-watch.js';
 import type { AnyBatch } from '../../log/batch.js';
-import { erasesOf } from '../../log/erasure-batch.js';
+import { erasesOf } from '../../log/erasure/erasure-batch.js';
 import type { Cursor, Marker } from '../../log/streams/cursor.js';
 import type { Listener } from '../../log/memory/feed.js';
 import type { AnyCoalesced, Gap, PendingItem, PendingBatches } from './backpressure.js';

@@ -1,5 +1,5 @@
 import type { AnyBatch } from '../../log/batch.js';
-import type { HistoryStamp } from '../../log/history-stamp.js';
+import type { HistoryStamp } from '../../log/history/history-stamp.js';
 import { firstMissed, hasMissedMark, setFirstMissed } from '../../log/system-catalog/missed-events.js';
 import { detached } from '../../platform/async/async-context.js';
 import { MemoirError } from '../../platform/errors.js';

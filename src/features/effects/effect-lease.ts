@@ -1,5 +1,5 @@
-import type { BlockLog } from '../../log/blocks/block-log.js';
-import { SilenceDetector } from '../../log/blocks/silence-detector.js';
+import type { BlockLog } from '../../storage/blocks/block-log.js';
+import { SilenceDetector } from '../../storage/blocks/silence-detector.js';
 import { MemoirError } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
 import { EFFECTS_TABLE } from '../../codecs/schema/table-roles.js';

@@ -8,7 +8,7 @@ import { backoffMs } from '../../platform/scheduling/backoff.js';
 import type { AnyEvent } from '../../log/batch.js';
 import type { EffectDefinition } from './effect.js';
 import { LEFT_PREFIX, storedEvent } from '../events/stored-event.js';
-import type { Erasures, ErasuresSince } from '../../log/erasures.js';
+import type { Erasures, ErasuresSince } from '../../log/erasure/erasures.js';
 import type { DeliveryQueue, QueuedDelivery } from './delivery-queue.js';
 import type { DeliveryRecorder } from './delivery-recorder.js';
 import type { EffectHealth } from './effect-health.js';

@@ -1,4 +1,4 @@
-import type { Erasures } from '../../log/erasures.js';
+import type { Erasures } from '../../log/erasure/erasures.js';
 import type { StoreParts } from '../../core/store-parts.js';
 import type { StoredMetadata } from '../encoding/stored-metadata.js';
 import type { EnvironmentSettings } from './environment.js';

@@ -4,7 +4,7 @@ import { platform } from '../../platform/platform.js';
 import { settlesWithin } from '../../platform/async/settles-within.js';
 import type { AnyBatch } from '../../log/batch.js';
 import type { Listener } from '../../log/memory/feed.js';
-import { erasesOf } from '../../log/erasure-batch.js';
+import { erasesOf } from '../../log/erasure/erasure-batch.js';
 import { DeliveryRecorder } from './delivery-recorder.js';
 import { EffectCatchUp } from './effect-catch-up.js';
 import { EffectHealth } from './effect-health.js';

@@ -9,7 +9,7 @@ import type { OpenTransaction } from '../../txn/transaction.js';
 import { effectLineage } from './environment.js';
 import type { EffectDefinition } from './effect.js';
 import type { DeliveryRow, EffectRow } from './outbox-tables.js';
-import { withoutRecording } from '../../log/command-record.js';
+import { withoutRecording } from '../../log/batches/command-record.js';
 import { DELIVERIES_TABLE, EFFECTS_TABLE } from '../../codecs/schema/table-roles.js';
 
 /** Stands for the lineage of the log that a copy was made of. */

@@ -1,7 +1,7 @@
 import type { Observable } from 'rxjs';
 
-import type { BlockLog } from '../../log/blocks/block-log.js';
-import type { SharedLogPlan } from '../../log/blocks/shared-log.js';
+import type { BlockLog } from '../../storage/blocks/block-log.js';
+import type { SharedLogPlan } from '../../storage/blocks/shared-log.js';
 import type { StoreWriter } from '../../core/store-writer.js';
 import type { EffectParts } from './effects-feature.js';
 import { watchMissingEffects } from './missing-effects.js';

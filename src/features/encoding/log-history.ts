@@ -4,7 +4,7 @@ import type { StoreSchema } from '../../codecs/schema/store-schema.js';
 import type { ByteLog, ReadableLog, WrittenSchema } from '../../log/byte-log.js';
 import { SCHEMA_NOTE, schemaInNotes, WRITER_NOTE } from '../../log/format/schema-notes.js';
 import { newestSchema, snapshotSchema } from '../../log/format/stored-schemas.js';
-import type { IndexableLog, SchemaRange } from '../../log/indexed-log.js';
+import type { IndexableLog, SchemaRange } from '../../log/stored/indexed-log.js';
 
 type Log = ReadableLog & IndexableLog;
 

@@ -1,6 +1,6 @@
 import type { Row } from '../../codecs/definitions/index-definition.js';
 import type { UnknownTable } from '../../codecs/evolution/unknown-table.js';
-import { forgottenStreams } from '../../log/forgotten-streams.js';
+import { forgottenStreams } from '../../log/events/forgotten-streams.js';
 import { NO_EVENTS } from '../../log/format/batch-coder.js';
 import { omittedFrom } from '../../log/format/event-coder.js';
 import { tableLabel, type StateHash } from '../../codecs/values/state-hash.js';

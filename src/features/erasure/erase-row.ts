@@ -1,7 +1,7 @@
 import { cloneData } from '../../codecs/values/plain-data.js';
 import type { AnyBatch } from '../../log/batch.js';
 import type { LogRewrite, RewrittenFiles } from '../../log/byte-log.js';
-import { freezeChangedRows, handOutBatch } from '../../log/hand-out.js';
+import { freezeChangedRows, handOutBatch } from '../../log/batches/hand-out.js';
 import { MemoirError, show } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
 import type { ErasureParts } from './erasure-parts.js';

@@ -1,4 +1,4 @@
-import type { Erasures } from '../../log/erasures.js';
+import type { Erasures } from '../../log/erasure/erasures.js';
 import { MemoirError } from '../../platform/errors.js';
 import { tablesOf } from '../../engine/views/read-set.js';
 import type { StoreParts } from '../../core/store-parts.js';

@@ -2,7 +2,7 @@ import { equalPlain } from '../../codecs/values/equality.js';
 import { freezePlain } from '../../codecs/values/plain-data.js';
 import { SYSTEM_TABLES, systemTableOf } from '../../codecs/schema/table-roles.js';
 import { createBatch, type AnyBatch, type AnyChange, type Meta } from '../../log/batch.js';
-import type { Erases } from '../../log/erasure-batch.js';
+import type { Erases } from '../../log/erasure/erasure-batch.js';
 import { recordErasureOffset } from '../../log/system-catalog/erasures.js';
 import { deferredError } from '../references/check-references.js';
 import type { OpenTransaction } from '../../txn/transaction.js';

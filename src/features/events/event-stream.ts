@@ -1,13 +1,13 @@
-import type { AnyStreamEvent, StreamRange } from '../../log/event-stream-types.js';
+import type { AnyStreamEvent, StreamRange } from '../../log/events/event-stream-types.js';
 import { MemoirError, show } from '../../platform/errors.js';
 import { cloneData } from '../../codecs/values/plain-data.js';
-import type { ArchivedStream, EventLocation, ScannedStream } from '../../log/archive.js';
+import type { ArchivedStream, EventLocation, ScannedStream } from '../../log/history/archive.js';
 import type { AnyBatch, AnyEvent } from '../../log/batch.js';
 import { lineageChangedError } from '../../log/position.js';
-import type { RetainedLog } from '../../log/retained-log.js';
+import type { RetainedLog } from '../../log/history/retained-log.js';
 import { streamIndexOf } from './stream-index.js';
 import { oldestNeeded, spanOf, type Span } from './stream-span.js';
-import { withoutRecording } from '../../log/command-record.js';
+import { withoutRecording } from '../../log/batches/command-record.js';
 
 export interface StreamSource {
   readonly log: RetainedLog;

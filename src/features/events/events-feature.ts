@@ -1,4 +1,4 @@
-import type { Erasures } from '../../log/erasures.js';
+import type { Erasures } from '../../log/erasure/erasures.js';
 import type { EncodingParts } from '../encoding/encoding-feature.js';
 import { streamOpener, type OpenStream } from './emitted-events.js';
 import { PendingEvents } from './pending-events.js';

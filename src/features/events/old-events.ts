@@ -1,8 +1,8 @@
 // A synchronous transaction cannot await reads from a shared log. So its caller runs the transaction, loads any events
 // that were not in memory, and reruns it.
 
-import type { ScannedStream } from '../../log/archive.js';
-import type { HistoryStamp } from '../../log/history-stamp.js';
+import type { ScannedStream } from '../../log/history/archive.js';
+import type { HistoryStamp } from '../../log/history/history-stamp.js';
 import type { Abort } from '../../platform/async/abort.js';
 import type { Pacer } from '../../platform/scheduling/pacer.js';
 import type { Steps } from '../../platform/async/steps.js';

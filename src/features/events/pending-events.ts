@@ -1,4 +1,4 @@
-import type { AnyStreamEvent } from '../../log/event-stream-types.js';
+import type { AnyStreamEvent } from '../../log/events/event-stream-types.js';
 import { getOrInsert } from '../../platform/collections/maps.js';
 import { streamEvent } from './event-stream.js';
 import type { Committer } from '../../txn/commit/committer.js';

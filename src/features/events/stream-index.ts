@@ -1,4 +1,4 @@
-import type { EventLocation } from '../../log/archive.js';
+import type { EventLocation } from '../../log/history/archive.js';
 import type { AnyBatch } from '../../log/batch.js';
 import type { EventIndex, MemoryLog } from '../../log/memory/memory-log.js';
 import { assert } from '../../platform/assert.js';

@@ -1,5 +1,5 @@
 import type { Events } from '../../codecs/definitions/event-types.js';
-import type { EventStream } from '../../log/event-stream-types.js';
+import type { EventStream } from '../../log/events/event-stream-types.js';
 import { unlessAborted, type Abort } from '../../platform/async/abort.js';
 import type { ReadOptions } from '../past-states/past-types.js';
 import { readAbortedError, SlicedRead } from '../past-states/sliced-read.js';

@@ -4,7 +4,7 @@
 // - Each full GC that leaves the heap nearly full lowers the budget. It grows again while half of the heap is free.
 // - Each such GC also empties the caches of all stores, at the next check or read of the past. See ADR 092.
 
-import type { MemoryUsage } from '../../log/memory-usage.js';
+import type { MemoryUsage } from '../../log/retention/memory-usage.js';
 import { WeakMembers } from '../../platform/collections/weak-members.js';
 import { heap, HEAP_SHARE, type HeapReading } from '../../platform/runtime/heap.js';
 import { windowBytes } from './memory-estimate.js';

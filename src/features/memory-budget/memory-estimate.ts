@@ -3,7 +3,7 @@ import { heap } from '../../platform/runtime/heap.js';
 import type { Retention } from '../../engine/history/retention.js';
 import type { Engine } from '../../engine/tables/engine.js';
 import type { TableState } from '../../engine/tables/table-state.js';
-import type { RetainedLog } from '../../log/retained-log.js';
+import type { RetainedLog } from '../../log/history/retained-log.js';
 import type { StateReconstruction } from '../past-states/state-reconstruction.js';
 
 // V8's memory overhead in addition to the values, in bytes.

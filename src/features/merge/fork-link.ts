@@ -1,4 +1,4 @@
-import type { BatchReader } from '../../log/archive.js';
+import type { BatchReader } from '../../log/history/archive.js';
 import type { AnyBatch, AnyChange, AnyEvent } from '../../log/batch.js';
 import type { Abort } from '../../platform/async/abort.js';
 import type { Pacer } from '../../platform/scheduling/pacer.js';

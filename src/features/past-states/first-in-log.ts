@@ -1,5 +1,5 @@
 import type { AnyBatch } from '../../log/batch.js';
-import { handOutBatch } from '../../log/hand-out.js';
+import { handOutBatch } from '../../log/batches/hand-out.js';
 import { lineageChangedError } from '../../log/position.js';
 import { platform } from '../../platform/platform.js';
 import { TimeSlice } from '../../platform/scheduling/time-slices.js';

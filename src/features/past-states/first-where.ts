@@ -1,7 +1,7 @@
 import { warnOfMissingHistory } from '../../core/past-reads.js';
 import { offsetUntil } from '../../core/read-bounds.js';
 import type { AnyBatch } from '../../log/batch.js';
-import { handOutBatch } from '../../log/hand-out.js';
+import { handOutBatch } from '../../log/batches/hand-out.js';
 import type { Bound } from '../../log/position.js';
 import { MemoirError, show } from '../../platform/errors.js';
 import type { Pacer } from '../../platform/scheduling/pacer.js';

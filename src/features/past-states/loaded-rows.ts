@@ -1,7 +1,7 @@
 import type { Row } from '../../codecs/definitions/index-definition.js';
 import { equalRows } from '../../codecs/values/unknown-fields.js';
 import type { AnyChange } from '../../log/batch.js';
-import { ResultLimit } from '../../log/result-limit.js';
+import { ResultLimit } from '../../log/history/result-limit.js';
 import { heap, HEAP_SHARE } from '../../platform/runtime/heap.js';
 import type { Engine } from '../../engine/tables/engine.js';
 

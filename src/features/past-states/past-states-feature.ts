@@ -1,6 +1,6 @@
 import { currentSchema } from '../../codecs/evolution/current-schema.js';
 import { invalidDefinition as invalid, refuseUnknownOptions, show } from '../../platform/errors.js';
-import type { Erasures } from '../../log/erasures.js';
+import type { Erasures } from '../../log/erasure/erasures.js';
 import { platform } from '../../platform/platform.js';
 import type { HistorySettings } from '../../engine/history/retention.js';
 import { limitOrDefault } from '../../core/store-settings.js';

@@ -1,7 +1,7 @@
 import type { AnyBatch } from '../../log/batch.js';
 import { sizeOf } from '../../codecs/values/plain-data.js';
-import { handOutBatch } from '../../log/hand-out.js';
-import { ResultLimit } from '../../log/result-limit.js';
+import { handOutBatch } from '../../log/batches/hand-out.js';
+import { ResultLimit } from '../../log/history/result-limit.js';
 import type { PastStateParts } from './past-states-feature.js';
 import { SlicedRead } from './sliced-read.js';
 

@@ -1,4 +1,4 @@
-import type { BatchReader } from '../../log/archive.js';
+import type { BatchReader } from '../../log/history/archive.js';
 import type { AnyBatch } from '../../log/batch.js';
 import type { Steps } from '../../platform/async/steps.js';
 import { heap, HEAP_SHARE } from '../../platform/runtime/heap.js';

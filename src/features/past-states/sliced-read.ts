@@ -1,5 +1,5 @@
 import { isCompacted, lineageChangedError } from '../../log/position.js';
-import type { HistoryStamp } from '../../log/history-stamp.js';
+import type { HistoryStamp } from '../../log/history/history-stamp.js';
 import type { Abort } from '../../platform/async/abort.js';
 import { MemoirError, show } from '../../platform/errors.js';
 import type { Pacer } from '../../platform/scheduling/pacer.js';

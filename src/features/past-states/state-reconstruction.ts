@@ -1,4 +1,4 @@
-import type { BatchReader } from '../../log/archive.js';
+import type { BatchReader } from '../../log/history/archive.js';
 import type { Feed, Listener } from '../../log/memory/feed.js';
 import { MemoirError } from '../../platform/errors.js';
 import { SYNC, type Pacer } from '../../platform/scheduling/pacer.js';

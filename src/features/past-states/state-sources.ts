@@ -2,7 +2,7 @@ import { toMemoirError } from '../../codecs/bytes/value-error.js';
 import type { CurrentSchema } from '../../codecs/evolution/current-schema.js';
 import type { ByteCodec } from '../../codecs/schema/byte-codec.js';
 import type { SnapshotSink } from '../../log/format/snapshot-decoder.js';
-import type { RetainedLog } from '../../log/retained-log.js';
+import type { RetainedLog } from '../../log/history/retained-log.js';
 import { rebuildsIn } from '../../log/system-catalog/projection-dependencies.js';
 import { MemoirError } from '../../platform/errors.js';
 import type { Pacer } from '../../platform/scheduling/pacer.js';

@@ -1,9 +1,9 @@
 import { copyGraph } from '../../codecs/values/copy-graph.js';
 import { warnOfMissingHistory } from '../../core/past-reads.js';
 import { datedRange } from '../../core/read-bounds.js';
-import type { OffsetRange } from '../../log/archive.js';
+import type { OffsetRange } from '../../log/history/archive.js';
 import type { AnyBatch } from '../../log/batch.js';
-import { handOutBatch } from '../../log/hand-out.js';
+import { handOutBatch } from '../../log/batches/hand-out.js';
 import { lineageChangedError, offsetOf, type Bound } from '../../log/position.js';
 import type { Abort } from '../../platform/async/abort.js';
 import { checkOptions } from '../../platform/errors.js';

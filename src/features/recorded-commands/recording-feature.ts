@@ -1,4 +1,4 @@
-import { recordBytes } from '../../log/command-record.js';
+import { recordBytes } from '../../log/batches/command-record.js';
 import type { StoreParts } from '../../core/store-parts.js';
 import type { PublicTransaction } from '../../txn/transaction.js';
 import type { CommandRun } from './stored-record.js';

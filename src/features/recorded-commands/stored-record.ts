@@ -1,6 +1,6 @@
 import { isPlainObject } from '../../codecs/values/plain-data.js';
 import type { Meta } from '../../log/batch.js';
-import { RECORDING } from '../../log/command-record.js';
+import { RECORDING } from '../../log/batches/command-record.js';
 import type { User } from '../sessions/caller.js';
 
 /**

@@ -5,7 +5,7 @@ import type { AnyBatch, Meta } from '../../log/batch.js';
 import type { LogEntry, LogPlan } from '../../log/byte-log.js';
 import { BODY_BYTES_MAX } from '../../log/format/frame.js';
 import { schemaInNotes } from '../../log/format/schema-notes.js';
-import { usePrivateFolders } from '../../log/private-folders.js';
+import { usePrivateFolders } from '../../log/stored/private-folders.js';
 import { activeReleaseIn, type ActiveRelease, type Digests } from '../../log/system-catalog/active-release.js';
 import { deletedBeforeIn, deletedOffsetIn } from '../../log/system-catalog/deleted-history.js';
 import { isNamed, sequencesToName } from '../../log/system-catalog/environment.js';

@@ -1,6 +1,6 @@
 import type { IndexesOf, Tables } from '../../codecs/definitions/table-types.js';
 import type { Log } from '../../log/log.js';
-import type { RetainedLog } from '../../log/retained-log.js';
+import type { RetainedLog } from '../../log/history/retained-log.js';
 import type { DurationStats } from '../../platform/collections/duration-histogram.js';
 import type { Subscriber, Subscribers } from '../../log/streams/subscribers.js';
 import type { ConsumerStats } from '../consumers/consumer-types.js';

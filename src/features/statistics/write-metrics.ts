@@ -1,4 +1,4 @@
-import { LogMoved } from '../../log/blocks/block.js';
+import { LogMoved } from '../../log/stored/log-moved.js';
 import { DurationHistogram } from '../../platform/collections/duration-histogram.js';
 import { MemoirError } from '../../platform/errors.js';
 

@@ -1,6 +1,6 @@
 import { digestOf } from '../../codecs/schema-history/digests.js';
 import type { AnyBatch, AnyChange } from '../../log/batch.js';
-import { removesRowsOf, type Erases } from '../../log/erasure-batch.js';
+import { removesRowsOf, type Erases } from '../../log/erasure/erasure-batch.js';
 import type { BatchFilter } from '../../log/streams/change-filter.js';
 import { rebuiltBy } from '../../projections/building/projection-versions.js';
 import { codeOf } from '../../projections/definition/fold-indexes.js';

@@ -11,7 +11,7 @@ import type { Identity } from '../../codecs/schema-history/schema-history.js';
 import { equalPlain } from '../../codecs/values/equality.js';
 import type { StoreParts } from '../../core/store-parts.js';
 import { tupleOf, type AnyBatch, type AnyChange } from '../../log/batch.js';
-import { erasedTables } from '../../log/erasure-batch.js';
+import { erasedTables } from '../../log/erasure/erasure-batch.js';
 import { isCompacted, type Position } from '../../log/position.js';
 import { correctionOffset } from '../../log/system-catalog/erasures.js';
 import { getOrInsert } from '../../platform/collections/maps.js';

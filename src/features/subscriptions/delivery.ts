@@ -7,8 +7,8 @@
 // - Rows and batches are read in the same turn in which they are emitted, so an erasure cannot come in between.
 
 import type { AnyBatch } from '../../log/batch.js';
-import { handOutChanges } from '../../log/hand-out.js';
-import type { HistoryStamp } from '../../log/history-stamp.js';
+import { handOutChanges } from '../../log/batches/hand-out.js';
+import type { HistoryStamp } from '../../log/history/history-stamp.js';
 import { isCompacted } from '../../log/position.js';
 import { Cursor, streamFloor } from '../../log/streams/cursor.js';
 import { settled, type Steps } from '../../platform/async/steps.js';

@@ -7,7 +7,7 @@ import { platform } from '../../platform/platform.js';
 import { heap } from '../../platform/runtime/heap.js';
 import { HangWatch } from '../../platform/scheduling/hang-watch.js';
 import { TimeSlice } from '../../platform/scheduling/time-slices.js';
-import type { Erasures } from '../../log/erasures.js';
+import type { Erasures } from '../../log/erasure/erasures.js';
 import type { ConsumerTerm } from '../consumers/consumer-registry.js';
 import type { ProjectionParts } from '../../projections/projections-feature.js';
 import { approximateBytes } from '../encoding/stored-batches.js';

@@ -1,4 +1,4 @@
-import type { HistoryStamp } from '../../log/history-stamp.js';
+import type { HistoryStamp } from '../../log/history/history-stamp.js';
 import { isSameLog } from '../../log/lineage.js';
 import { streamFloor } from '../../log/streams/cursor.js';
 import type { Relay } from '../../log/streams/relay.js';

@@ -1,5 +1,5 @@
-import type { BlockReader } from '../../log/blocks/block-reader.js';
-import { BlockPositions, positionOf } from '../../log/blocks/block-positions.js';
+import type { BlockReader } from '../../storage/blocks/block-reader.js';
+import { BlockPositions, positionOf } from '../../storage/blocks/block-positions.js';
 import type { ConsumerPosition, PositionStore, ReadableLog } from '../../log/byte-log.js';
 import { entryAt, timeOf } from '../../log/format/stored-entries.js';
 import { platform } from '../../platform/platform.js';

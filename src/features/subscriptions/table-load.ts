@@ -1,5 +1,5 @@
 import type { AnyChange } from '../../log/batch.js';
-import type { HistoryStamp } from '../../log/history-stamp.js';
+import type { HistoryStamp } from '../../log/history/history-stamp.js';
 import { platform } from '../../platform/platform.js';
 import type { PinnedView } from '../../engine/views/view.js';
 import { changeOf } from '../../txn/writes/row-change.js';

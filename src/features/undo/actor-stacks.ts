@@ -1,7 +1,7 @@
 import type { AnyBatch } from '../../log/batch.js';
 import { isCompacted } from '../../log/position.js';
-import type { RetainedLog } from '../../log/retained-log.js';
-import type { HistoryStamp } from '../../log/history-stamp.js';
+import type { RetainedLog } from '../../log/history/retained-log.js';
+import type { HistoryStamp } from '../../log/history/history-stamp.js';
 import { MemoirError } from '../../platform/errors.js';
 import { getOrInsert } from '../../platform/collections/maps.js';
 import type { Pacer } from '../../platform/scheduling/pacer.js';

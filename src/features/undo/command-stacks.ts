@@ -8,9 +8,9 @@
 //    that the steps down to the chosen one are still the same, and is aborted otherwise.
 
 import { equalPlain } from '../../codecs/values/equality.js';
-import type { BatchToUndo } from '../../log/archive.js';
+import type { BatchToUndo } from '../../log/history/archive.js';
 import type { AnyBatch, AnyChange, Meta } from '../../log/batch.js';
-import { handOutChanges, handOutEvent } from '../../log/hand-out.js';
+import { handOutChanges, handOutEvent } from '../../log/batches/hand-out.js';
 import { MemoirError } from '../../platform/errors.js';
 import type { Pacer } from '../../platform/scheduling/pacer.js';
 import { SerialQueue } from '../../platform/async/serial-queue.js';

@@ -1,9 +1,9 @@
-import type { BatchToUndo } from '../../log/archive.js';
+import type { BatchToUndo } from '../../log/history/archive.js';
 import { sizeOf } from '../../codecs/values/plain-data.js';
 import type { AnyBatch } from '../../log/batch.js';
-import { erasesOf } from '../../log/erasure-batch.js';
+import { erasesOf } from '../../log/erasure/erasure-batch.js';
 import { offsetOf } from '../../log/position.js';
-import { ResultLimit } from '../../log/result-limit.js';
+import { ResultLimit } from '../../log/history/result-limit.js';
 import { checkOptions, MemoirError, show } from '../../platform/errors.js';
 import type { Pacer } from '../../platform/scheduling/pacer.js';
 import type { Steps } from '../../platform/async/steps.js';

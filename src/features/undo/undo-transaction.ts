@@ -1,9 +1,9 @@
 import { findIdentity } from '../../codecs/schema-history/schema-history.js';
 import { roleOf } from '../../codecs/schema/table-roles.js';
-import type { BatchToUndo } from '../../log/archive.js';
+import type { BatchToUndo } from '../../log/history/archive.js';
 import type { AnyBatch } from '../../log/batch.js';
 import { omittedFrom } from '../../log/format/event-coder.js';
-import { handOutBatch } from '../../log/hand-out.js';
+import { handOutBatch } from '../../log/batches/hand-out.js';
 import { compactedError, inFutureError } from '../../log/position.js';
 import { MemoirError, releaseTooOld, show } from '../../platform/errors.js';
 import { SYNC } from '../../platform/scheduling/pacer.js';

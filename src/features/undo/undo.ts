@@ -1,7 +1,7 @@
 import { isPlainObject } from '../../codecs/values/plain-data.js';
-import type { BatchToUndo } from '../../log/archive.js';
+import type { BatchToUndo } from '../../log/history/archive.js';
 import type { AnyBatch, Meta } from '../../log/batch.js';
-import { handOutBatch } from '../../log/hand-out.js';
+import { handOutBatch } from '../../log/batches/hand-out.js';
 import { lineageChangedError, offsetOf, type Position } from '../../log/position.js';
 import { checkOptions, MemoirError } from '../../platform/errors.js';
 import { SYNC, type Pacer } from '../../platform/scheduling/pacer.js';

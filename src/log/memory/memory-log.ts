@@ -4,7 +4,7 @@ import { MemoirError } from '../../platform/errors.js';
 import type { AnyBatch } from '../batch.js';
 import type { Log } from '../log.js';
 import { compactedError, inFutureError } from '../position.js';
-import { HistoryStamp, type HistoryChanges } from '../history-stamp.js';
+import { HistoryStamp, type HistoryChanges } from '../history/history-stamp.js';
 
 export const SEGMENT_BATCHES = 1024;
 

@@ -1,8 +1,8 @@
 import { protect } from '../../codecs/values/protect.js';
 import { NO_EVENTS } from '../format/batch-coder.js';
 import type { AnyBatch, AnyChange, ChangeKind } from '../batch.js';
-import { erasedTables } from '../erasure-batch.js';
-import { handOutBatch } from '../hand-out.js';
+import { erasedTables } from '../erasure/erasure-batch.js';
+import { handOutBatch } from '../batches/hand-out.js';
 import { MemoirError, show } from '../../platform/errors.js';
 import { refusePromise } from '../../platform/async/promises.js';
 

@@ -1,11 +1,11 @@
 import { MemoirError } from '../../platform/errors.js';
 import type { AnyBatch } from '../batch.js';
-import { erasesOf } from '../erasure-batch.js';
+import { erasesOf } from '../erasure/erasure-batch.js';
 import type { BatchFilter } from './change-filter.js';
 import type { Log } from '../log.js';
 import type { Feed } from '../memory/feed.js';
 import { lineageChangedError, startOffset, type Bound, type Position } from '../position.js';
-import type { HistoryStamp } from '../history-stamp.js';
+import type { HistoryStamp } from '../history/history-stamp.js';
 import type { Relay } from './relay.js';
 import { reachesSource, type SourceProgress } from './source-progress.js';
 

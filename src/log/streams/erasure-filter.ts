@@ -1,6 +1,6 @@
 import { MemoirError, show } from '../../platform/errors.js';
 import type { Warn } from '../../platform/warnings.js';
-import { erasedTables, erasesOf, removesRowsOf, type Erases } from '../erasure-batch.js';
+import { erasedTables, erasesOf, removesRowsOf, type Erases } from '../erasure/erasure-batch.js';
 import { isFiltered, selectsChanges, type AnyFilter, type BatchFilter } from './change-filter.js';
 
 export interface ErasureOptions extends AnyFilter {

@@ -7,7 +7,7 @@ import {
 import { MemoirError } from '../../platform/errors.js';
 import { groupBy } from '../../platform/collections/maps.js';
 import type { ProjectionDefinition } from '../definition/projection.js';
-import type { HistoryStamp } from '../../log/history-stamp.js';
+import type { HistoryStamp } from '../../log/history/history-stamp.js';
 
 /** Throws if a table cannot be read at an offset. */
 type CheckTable = (table: string, offset: number) => void;

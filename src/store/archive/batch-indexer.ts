@@ -1,6 +1,6 @@
 import { tupleOf, type AnyBatch } from '../../log/batch.js';
 import type { LogEntry } from '../../log/byte-log.js';
-import type { Indexer } from '../../log/indexed-log.js';
+import type { Indexer } from '../../log/stored/indexed-log.js';
 import { MemoirError } from '../../platform/errors.js';
 import type { FullParts } from '../full-parts.js';
 import type { EntryDecoders } from './entry-decoders.js';

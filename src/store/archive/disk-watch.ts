@@ -1,4 +1,4 @@
-import type { IndexableLog } from '../../log/indexed-log.js';
+import type { IndexableLog } from '../../log/stored/indexed-log.js';
 import { MemoirError } from '../../platform/errors.js';
 import type { LogArchive } from './log-archive.js';
 

@@ -1,5 +1,5 @@
 import type { LogEntry, ReadableLog } from '../../log/byte-log.js';
-import type { IndexedLog } from '../../log/indexed-log.js';
+import type { IndexedLog } from '../../log/stored/indexed-log.js';
 import { assert } from '../../platform/assert.js';
 import { MemoirError } from '../../platform/errors.js';
 import type { Pacer } from '../../platform/scheduling/pacer.js';

@@ -1,7 +1,7 @@
-import type { BatchReader, FoundBatches } from '../../log/archive.js';
+import type { BatchReader, FoundBatches } from '../../log/history/archive.js';
 import type { AnyBatch } from '../../log/batch.js';
 import type { LogEntry } from '../../log/byte-log.js';
-import type { FoundEntries } from '../../log/indexed-log.js';
+import type { FoundEntries } from '../../log/stored/indexed-log.js';
 import { settled } from '../../platform/async/steps.js';
 
 export interface FoundBatchesParts {

@@ -1,4 +1,4 @@
-import { eventsIn, type ArchivedStream, type FoundEvent } from '../../log/archive.js';
+import { eventsIn, type ArchivedStream, type FoundEvent } from '../../log/history/archive.js';
 import type { AnyBatch } from '../../log/batch.js';
 import { binarySearch } from '../../platform/collections/binary-search.js';
 import { EVENTS_PER_KEY, groupOf } from './index-keys.js';

@@ -2,7 +2,7 @@ import { asChunks } from '../../codecs/bytes/byte-arrays.js';
 import { STREAMS_TABLE } from '../../codecs/schema/table-roles.js';
 import { SNAPSHOTS_KEPT } from '../../features/snapshots/newest-snapshot.js';
 import type { ConsumerPosition } from '../../log/byte-log.js';
-import { DEFAULT_KEEP, isNarrower, type Keep } from '../../log/retention-options.js';
+import { DEFAULT_KEEP, isNarrower, type Keep } from '../../log/retention/retention-options.js';
 import { invalidDefinition } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
 import { runSteps } from '../../platform/async/steps.js';

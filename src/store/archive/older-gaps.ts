@@ -1,4 +1,4 @@
-import type { SchemaRange } from '../../log/indexed-log.js';
+import type { SchemaRange } from '../../log/stored/indexed-log.js';
 import { MemoirError } from '../../platform/errors.js';
 import type { FullParts } from '../full-parts.js';
 import { EntryDecoders } from './entry-decoders.js';

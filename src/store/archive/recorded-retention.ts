@@ -4,8 +4,8 @@
 // docs/adr/059-recorded-retention.md has the reasons.
 
 import type { ByteLog, LogPlan } from '../../log/byte-log.js';
-import type { RetentionRecorder } from '../../log/retention-record.js';
-import { isNarrower, type Keep } from '../../log/retention-options.js';
+import type { RetentionRecorder } from '../../log/retention/retention-record.js';
+import { isNarrower, type Keep } from '../../log/retention/retention-options.js';
 import type { FullSettings } from '../full-settings.js';
 
 type RecordingLog = Pick<ByteLog, 'floor' | 'head' | 'history'> & RetentionRecorder;

@@ -1,7 +1,7 @@
 import type { ByteLog, LogPlan } from '../../log/byte-log.js';
-import type { IndexableLog, IndexedLog } from '../../log/indexed-log.js';
+import type { IndexableLog, IndexedLog } from '../../log/stored/indexed-log.js';
 import { isCompacted } from '../../log/position.js';
-import type { Keep } from '../../log/retention-options.js';
+import type { Keep } from '../../log/retention/retention-options.js';
 import { binarySearch } from '../../platform/collections/binary-search.js';
 import type { Pacer } from '../../platform/scheduling/pacer.js';
 import type { Steps } from '../../platform/async/steps.js';

@@ -6,19 +6,19 @@ import {
   type FoundBatches,
   type FoundEvent,
   type ScannedStream,
-} from '../../log/archive.js';
+} from '../../log/history/archive.js';
 import type { AnyBatch } from '../../log/batch.js';
-import type { KeySearch } from '../../log/indexed-log.js';
+import type { KeySearch } from '../../log/stored/indexed-log.js';
 import type { MemoryLog } from '../../log/memory/memory-log.js';
 import { binarySearch } from '../../platform/collections/binary-search.js';
 import type { Pacer } from '../../platform/scheduling/pacer.js';
 import { settled, type Steps } from '../../platform/async/steps.js';
 import type { FullParts } from '../full-parts.js';
 import { groupOf, streamKey } from './index-keys.js';
-import { withoutRecording } from '../../log/command-record.js';
-import type { HistoryStamp } from '../../log/history-stamp.js';
+import { withoutRecording } from '../../log/batches/command-record.js';
+import type { HistoryStamp } from '../../log/history/history-stamp.js';
 import { heap, HEAP_SHARE } from '../../platform/runtime/heap.js';
-import { ResultLimit } from '../../log/result-limit.js';
+import { ResultLimit } from '../../log/history/result-limit.js';
 
 /** Streams stay in memory up to this size, so that the next load of one reads only its newer events. */
 const cachedBytesMax = (): number => Math.min(2 ** 25, HEAP_SHARE * heap.limit);

@@ -3,9 +3,9 @@ import type { Log } from '../../log/log.js';
 import type { Feed } from '../../log/memory/feed.js';
 import { compactedError } from '../../log/position.js';
 import type { StoredSource, StoredSourceReader } from '../../log/streams/cursor.js';
-import type { HistoryStamp } from '../../log/history-stamp.js';
+import type { HistoryStamp } from '../../log/history/history-stamp.js';
 import { MemoirError } from '../../platform/errors.js';
-import type { BatchSequence } from '../../log/batch-sequence.js';
+import type { BatchSequence } from '../../log/history/batch-sequence.js';
 
 /** The batches of a log outside the process. */
 export interface StoredBatches {

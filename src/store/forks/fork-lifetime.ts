@@ -1,5 +1,5 @@
 import type { AnyBatch } from '../../log/batch.js';
-import { erasesOf } from '../../log/erasure-batch.js';
+import { erasesOf } from '../../log/erasure/erasure-batch.js';
 import type { Feed, Listener } from '../../log/memory/feed.js';
 import { MemoirError } from '../../platform/errors.js';
 

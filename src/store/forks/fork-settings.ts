@@ -3,7 +3,7 @@ import type { Tables } from '../../codecs/definitions/table-types.js';
 import { SkippedEvents } from '../../features/encoding/skipped-events.js';
 import { MACHINE, type MachineSettings } from '../../features/state-machines/machine-settings.js';
 import { lineageOfCopy } from '../../log/lineage.js';
-import { DEFAULT_KEEP } from '../../log/retention-options.js';
+import { DEFAULT_KEEP } from '../../log/retention/retention-options.js';
 import { invalidDefinition as invalid, MemoirError } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
 import type { Warn } from '../../platform/warnings.js';

@@ -7,7 +7,7 @@ import { replaceState } from '../restore.js';
 import { MemoryWriter } from '../writers/memory-writer.js';
 import type { ForkLifetime } from './fork-lifetime.js';
 import type { ParentArchive } from './parent-archive.js';
-import type { BatchSequence } from '../../log/batch-sequence.js';
+import type { BatchSequence } from '../../log/history/batch-sequence.js';
 
 /** Commits to a fork. Closing it discards the data, since no erasure would reach them afterwards. */
 export class ForkWriter extends MemoryWriter {

@@ -10,10 +10,10 @@ import {
   type ScannedStream,
   type SearchRange,
   type StoredForm,
-} from '../../log/archive.js';
+} from '../../log/history/archive.js';
 import type { AnyBatch } from '../../log/batch.js';
 import type { LogEntry } from '../../log/byte-log.js';
-import type { HistoryStamp } from '../../log/history-stamp.js';
+import type { HistoryStamp } from '../../log/history/history-stamp.js';
 import type { MemoirError } from '../../platform/errors.js';
 import type { Pacer } from '../../platform/scheduling/pacer.js';
 import { TimeSlice } from '../../platform/scheduling/time-slices.js';
@@ -24,7 +24,7 @@ import { readUpTo, storedSource, type StoredBatches, type StoredCursor } from '.
 import type { FullParts } from '../full-parts.js';
 import { parentStream } from './parent-stream.js';
 import { batchToUndo } from './past-metadata.js';
-import type { BatchSequence } from '../../log/batch-sequence.js';
+import type { BatchSequence } from '../../log/history/batch-sequence.js';
 
 /** The history of a fork up to its origin, read from its parent. It pins none of the parent's batches. */
 export class ParentArchive implements Archive, StoredBatches {

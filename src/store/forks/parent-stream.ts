@@ -1,5 +1,5 @@
 import { streamIndexOf } from '../../features/events/stream-index.js';
-import type { ArchivedStream, EventLocation, FoundEvent } from '../../log/archive.js';
+import type { ArchivedStream, EventLocation, FoundEvent } from '../../log/history/archive.js';
 import type { AnyBatch } from '../../log/batch.js';
 import type { MemoryLog } from '../../log/memory/memory-log.js';
 import { MemoirError, show } from '../../platform/errors.js';

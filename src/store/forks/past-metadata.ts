@@ -1,7 +1,7 @@
 import type { MetadataContent } from '../../features/encoding/stored-metadata.js';
-import { offsetsIn, type BatchToUndo, type OffsetRange } from '../../log/archive.js';
+import { offsetsIn, type BatchToUndo, type OffsetRange } from '../../log/history/archive.js';
 import type { RememberedId } from '../../log/batch.js';
-import { revertStreams } from '../../log/forgotten-streams.js';
+import { revertStreams } from '../../log/events/forgotten-streams.js';
 import type { UnknownTables } from '../../log/format/unknown-tables.js';
 import { isCounter } from '../../log/system-catalog/timers.js';
 import { MemoirError } from '../../platform/errors.js';

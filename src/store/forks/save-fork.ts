@@ -1,10 +1,10 @@
 import { currentSchema } from '../../codecs/evolution/current-schema.js';
 import { batchFormatFor } from '../../features/encoding/encoding-feature.js';
 import { SlicedRead } from '../../features/past-states/sliced-read.js';
-import { offsetsIn, type OffsetRange } from '../../log/archive.js';
+import { offsetsIn, type OffsetRange } from '../../log/history/archive.js';
 import type { ByteLog, LogPlan } from '../../log/byte-log.js';
 import { lineageOfCopy } from '../../log/lineage.js';
-import { usePrivateFolders } from '../../log/private-folders.js';
+import { usePrivateFolders } from '../../log/stored/private-folders.js';
 import { usesTimers } from '../../log/system-catalog/timers.js';
 import { invalidDefinition as invalid, MemoirError } from '../../platform/errors.js';
 import type { Pacer } from '../../platform/scheduling/pacer.js';

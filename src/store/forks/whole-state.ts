@@ -8,7 +8,7 @@ import { readState } from '../../features/snapshots/read-state.js';
 import { Snapshot } from '../../features/snapshots/snapshot.js';
 import type { ReadableLog } from '../../log/byte-log.js';
 import { forgetVersion } from '../../log/system-catalog/projection-versions.js';
-import { ResultLimit } from '../../log/result-limit.js';
+import { ResultLimit } from '../../log/history/result-limit.js';
 import { MemoirError } from '../../platform/errors.js';
 import type { Pacer } from '../../platform/scheduling/pacer.js';
 import { platform } from '../../platform/platform.js';

@@ -1,5 +1,5 @@
 import type { LogEntry, LogPlan, ReadableLog } from '../../log/byte-log.js';
-import type { NodeFolder, StagedHistory } from '../../log/node-log.js';
+import type { NodeFolder, StagedHistory } from '../../log/stored/node-log.js';
 import { MemoirError } from '../../platform/errors.js';
 import { copyHistory, type HistoryCopy } from './copy-history.js';
 import { historySource } from './history-source.js';

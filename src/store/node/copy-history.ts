@@ -1,6 +1,6 @@
 import { concatBytes } from '../../codecs/bytes/byte-arrays.js';
 import { toMemoirError } from '../../codecs/bytes/value-error.js';
-import type { NodeFolder, StagedHistory } from '../../log/node-log.js';
+import type { NodeFolder, StagedHistory } from '../../log/stored/node-log.js';
 import type { Position } from '../../log/position.js';
 import { MemoirError } from '../../platform/errors.js';
 import { CHUNK_BYTES, decodePage, type HistoryPart, type HistorySource } from './history-source.js';

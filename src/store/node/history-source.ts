@@ -5,7 +5,7 @@ import { ByteReader } from '../../codecs/bytes/byte-reader.js';
 import { ByteWriter } from '../../codecs/bytes/byte-writer.js';
 import { crc32c } from '../../codecs/bytes/crc32c.js';
 import type { ReadableLog, WrittenSchema } from '../../log/byte-log.js';
-import type { NodeFolder } from '../../log/node-log.js';
+import type { NodeFolder } from '../../log/stored/node-log.js';
 import { MemoirError } from '../../platform/errors.js';
 
 /** The size of each chunk but the last. gRPC limits a message to 4 MiB by default. */

@@ -3,7 +3,7 @@ import type { NamedConsumers } from '../../features/consumers/named-consumers.js
 import { checkErasure } from '../../features/erasure/targets/plan-erasure.js';
 import { storeConsumerAdmin, type ConsumerAdmin } from '../../features/subscriptions/consumer-admin.js';
 import type { DurableSubscribers } from '../../features/subscriptions/durable-subscribers.js';
-import type { NodeFolder, NodeLog } from '../../log/node-log.js';
+import type { NodeFolder, NodeLog } from '../../log/stored/node-log.js';
 import type { FullParts } from '../full-parts.js';
 import type { DurableWriter } from '../writers/durable-writer.js';
 import { historySource, type HistorySource } from './history-source.js';

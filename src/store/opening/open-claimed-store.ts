@@ -1,6 +1,6 @@
 import type { OutboxProcessor } from '../../features/effects/outbox-processor.js';
 import type { LogPlan } from '../../log/byte-log.js';
-import { OPEN_CLAIMED, type ClaimedPlan } from '../../log/claimed-plan.js';
+import { OPEN_CLAIMED, type ClaimedPlan } from '../../log/stored/claimed-plan.js';
 import type { FullSettings } from '../full-settings.js';
 import { STORE_PARTS } from '../store-reader.js';
 

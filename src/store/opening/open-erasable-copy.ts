@@ -6,7 +6,7 @@ import { AppendedLog } from '../../features/erasure/storage/erasure-log.js';
 import { HostedState } from '../../features/state-machines/hosted-state.js';
 import { prepareForWrites } from '../../core/store-parts.js';
 import type { LogPlan } from '../../log/byte-log.js';
-import type { FolderCopy } from '../../log/node-log.js';
+import type { FolderCopy } from '../../log/stored/node-log.js';
 import { historySource, type HistorySource } from '../node/history-source.js';
 import { defaultWindow } from '../recovery/history-window.js';
 import { recoverStore } from '../recovery/recover-store.js';

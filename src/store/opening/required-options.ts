@@ -3,7 +3,7 @@
 
 import { requireEnvironmentFor } from '../../features/effects/environment.js';
 import type { LogPlan } from '../../log/byte-log.js';
-import { DEFAULT_KEEP } from '../../log/retention-options.js';
+import { DEFAULT_KEEP } from '../../log/retention/retention-options.js';
 import { invalidDefinition, type MemoirError } from '../../platform/errors.js';
 import type { FullSettings } from '../full-settings.js';
 

@@ -20,7 +20,7 @@ import {
 import { releaseWarnings } from '../../features/schema-changes/release-warnings.js';
 import { MACHINE } from '../../features/state-machines/machine-settings.js';
 import type { FollowedLog, LogPlan } from '../../log/byte-log.js';
-import { skippedBefore, skippedField, type Skipped } from '../../log/skipped.js';
+import { skippedBefore, skippedField, type Skipped } from '../../log/history/skipped.js';
 import { messageOf } from '../../platform/error-message.js';
 import { invalidDefinition as invalid, MemoirError, show, showOutline } from '../../platform/errors.js';
 import { isWarning } from '../../platform/warnings.js';

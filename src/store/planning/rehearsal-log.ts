@@ -8,7 +8,7 @@ import type {
   WrittenSchema,
 } from '../../log/byte-log.js';
 import { BODY_BYTES_MAX } from '../../log/format/frame.js';
-import type { IndexableLog, SchemaRange } from '../../log/indexed-log.js';
+import type { IndexableLog, SchemaRange } from '../../log/stored/indexed-log.js';
 import { MemoirError } from '../../platform/errors.js';
 
 const nothing = (): Promise<void> => Promise.resolve();

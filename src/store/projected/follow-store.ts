@@ -17,7 +17,7 @@ import { LoadedState } from '../../features/snapshots/snapshot-loader.js';
 import { BYTES_ADVICE, VerifiedSnapshotFile } from '../../features/snapshots/verified-snapshot.js';
 import { hashRows } from '../../features/state-hashes/rows-hash.js';
 import { compactedError, inFutureError } from '../../log/position.js';
-import type { Keep } from '../../log/retention-options.js';
+import type { Keep } from '../../log/retention/retention-options.js';
 import { onAbort } from '../../platform/async/abort.js';
 import { deferred } from '../../platform/async/promises.js';
 import { checkOptions, invalidDefinition, MemoirError, show } from '../../platform/errors.js';

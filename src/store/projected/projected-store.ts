@@ -9,7 +9,7 @@ import type { AnyBatch } from '../../log/batch.js';
 import type { Listener } from '../../log/memory/feed.js';
 import { compactedError, inFutureError, notKeptError, offsetOf, type Position } from '../../log/position.js';
 import { storeFailedError } from '../../log/streams/store-failure.js';
-import type { Skipped } from '../../log/skipped.js';
+import type { Skipped } from '../../log/history/skipped.js';
 import { checkReplacement } from '../../projections/definition/projection-dependencies.js';
 import type { ProjectionDefinition } from '../../projections/definition/projection.js';
 import { platform } from '../../platform/platform.js';

@@ -1,5 +1,5 @@
 import { crc32c } from '../../codecs/bytes/crc32c.js';
-import type { BlockLog } from '../../log/blocks/block-log.js';
+import type { BlockLog } from '../../storage/blocks/block-log.js';
 
 /** How many times heartbeats are sent and checked within `takeoverMs`. */
 const CHECKS = 6;

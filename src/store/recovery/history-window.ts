@@ -1,6 +1,6 @@
 import type { NamedConsumers } from '../../features/consumers/named-consumers.js';
 import type { StoredMetadata } from '../../features/encoding/stored-metadata.js';
-import { DEFAULT_KEEP } from '../../log/retention-options.js';
+import { DEFAULT_KEEP } from '../../log/retention/retention-options.js';
 import { platform } from '../../platform/platform.js';
 import type { ArchivedLog } from '../archive/log-archive.js';
 import { retentionOf, type LogDefaults } from '../archive/retention-limit.js';

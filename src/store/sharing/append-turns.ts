@@ -1,5 +1,5 @@
-import type { BlockLog } from '../../log/blocks/block-log.js';
-import type { Block } from '../../log/blocks/block.js';
+import type { BlockLog } from '../../storage/blocks/block-log.js';
+import type { Block } from '../../storage/blocks/block.js';
 import { Cancellation } from '../../platform/async/abort.js';
 import { platform } from '../../platform/platform.js';
 

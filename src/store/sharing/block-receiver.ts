@@ -1,11 +1,12 @@
 import { currentSchema } from '../../codecs/evolution/current-schema.js';
 import type { StoreSchema } from '../../codecs/schema/store-schema.js';
 import type { AnyBatch } from '../../log/batch.js';
-import { renewedError } from '../../log/blocks/block-chain.js';
-import type { BlockLog } from '../../log/blocks/block-log.js';
-import type { BlockReader } from '../../log/blocks/block-reader.js';
-import { continues, isMarker, LogMoved, type Block } from '../../log/blocks/block.js';
-import type { SharedLogPlan } from '../../log/blocks/shared-log.js';
+import { renewedError } from '../../storage/blocks/block-chain.js';
+import type { BlockLog } from '../../storage/blocks/block-log.js';
+import type { BlockReader } from '../../storage/blocks/block-reader.js';
+import { continues, isMarker, type Block } from '../../storage/blocks/block.js';
+import { LogMoved } from '../../log/stored/log-moved.js';
+import type { SharedLogPlan } from '../../storage/blocks/shared-log.js';
 import type { LogEntry } from '../../log/byte-log.js';
 import { storeFailedError } from '../../log/streams/store-failure.js';
 import { Cancellation, onAbort } from '../../platform/async/abort.js';

@@ -1,5 +1,5 @@
-import type { BlockLog } from '../../log/blocks/block-log.js';
-import { LogMoved } from '../../log/blocks/block.js';
+import type { BlockLog } from '../../storage/blocks/block-log.js';
+import { LogMoved } from '../../log/stored/log-moved.js';
 import { MemoirError } from '../../platform/errors.js';
 import type { ErasureLog } from '../../features/erasure/storage/erasure-log.js';
 import { isOutdatedRead, type BlockReceiver } from './block-receiver.js';

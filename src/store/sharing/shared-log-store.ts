@@ -7,7 +7,7 @@ import type { View } from '../../engine/views/view-types.js';
 import type { FiredTimers } from '../../features/timers/timer-types.js';
 import { isRange } from '../../features/undo/undo-range.js';
 import type { UndoRange } from '../../features/undo/undo-types.js';
-import type { EventStream } from '../../log/event-stream-types.js';
+import type { EventStream } from '../../log/events/event-stream-types.js';
 import type { Position } from '../../log/position.js';
 import type { AnyBody, AnyTransactOptions } from '../../txn/transaction-runner.js';
 import type { Appended, Body } from '../../txn/transaction-types.js';

@@ -1,4 +1,5 @@
-import { ANY_PROCESS, LogMoved } from '../../log/blocks/block.js';
+import { ANY_PROCESS } from '../../storage/blocks/block.js';
+import { LogMoved } from '../../log/stored/log-moved.js';
 import { MemoirError } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
 import { SerialQueue } from '../../platform/async/serial-queue.js';
@@ -20,7 +21,7 @@ import { CallOrder } from './call-order.js';
 import { HeadConfirmer } from './head-confirmer.js';
 import { sharedErasureLog } from './shared-erasure.js';
 import { recordRelease } from '../../features/encoding/log-history.js';
-import type { BatchSequence } from '../../log/batch-sequence.js';
+import type { BatchSequence } from '../../log/history/batch-sequence.js';
 
 export interface SharedWriterParts extends BlockReceiverParts {
   readonly writer: DurableWriter;

@@ -1,9 +1,10 @@
 import { BehaviorSubject, type Observable } from 'rxjs';
 
-import { ANY_PROCESS, LogMoved } from '../../log/blocks/block.js';
-import type { BlockLog } from '../../log/blocks/block-log.js';
-import type { SharedLogPlan } from '../../log/blocks/shared-log.js';
-import { SilenceDetector } from '../../log/blocks/silence-detector.js';
+import { ANY_PROCESS } from '../../storage/blocks/block.js';
+import { LogMoved } from '../../log/stored/log-moved.js';
+import type { BlockLog } from '../../storage/blocks/block-log.js';
+import type { SharedLogPlan } from '../../storage/blocks/shared-log.js';
+import { SilenceDetector } from '../../storage/blocks/silence-detector.js';
 import { detached } from '../../platform/async/async-context.js';
 import { messageOf } from '../../platform/error-message.js';
 import { MemoirError } from '../../platform/errors.js';

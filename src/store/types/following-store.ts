@@ -1,7 +1,7 @@
 import type { Events, NoEvents } from '../../codecs/definitions/event-types.js';
 import type { Tables } from '../../codecs/definitions/table-types.js';
 import type { LogPlan } from '../../log/byte-log.js';
-import type { Keep } from '../../log/retention-options.js';
+import type { Keep } from '../../log/retention/retention-options.js';
 import type { StoreOptions } from './options.js';
 import type { CheckableStore } from './readable-store.js';
 import type { ForkMethod } from './writable-store.js';

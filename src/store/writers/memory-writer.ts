@@ -8,7 +8,7 @@ import type { RestoreOptions } from '../types/options.js';
 import { ClockCheck } from '../../core/clock-check.js';
 import { memoryErasureLog, type ErasureLog } from '../../features/erasure/storage/erasure-log.js';
 import type { FullWriter } from './full-writer.js';
-import type { BatchSequence } from '../../log/batch-sequence.js';
+import type { BatchSequence } from '../../log/history/batch-sequence.js';
 
 /**
  * The sampling interval for timing transactions: two clock reads cost a tenth of a small transaction. It is prime, so

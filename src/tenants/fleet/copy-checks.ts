@@ -1,10 +1,10 @@
 import { json } from '../../codecs/json/json-codec.js';
 import type { ByteCodec } from '../../codecs/schema/byte-codec.js';
-import { contentsFolder } from '../../log/file/backup/contents-id.js';
-import { checkRestoreOptions } from '../../log/file/backup/folder-backups.js';
-import { toMemoirError } from '../../log/file/files/file-errors.js';
-import { nodeHost } from '../../log/file/host/node-host.js';
-import { summarizeLog } from '../../log/file/log-summary.js';
+import { contentsFolder } from '../../storage/file/backup/contents-id.js';
+import { checkRestoreOptions } from '../../storage/file/backup/folder-backups.js';
+import { toMemoirError } from '../../storage/file/files/file-errors.js';
+import { nodeHost } from '../../storage/file/host/node-host.js';
+import { summarizeLog } from '../../storage/file/log-summary.js';
 import { checkFlag, MemoirError, show } from '../../platform/errors.js';
 import type { ImportStoreOptions } from './fleet-types.js';
 

@@ -1,7 +1,7 @@
 import type { ByteCodec } from '../../codecs/schema/byte-codec.js';
-import type { RestoreBackupOptions } from '../../log/file/backup/folder-backups.js';
-import type { MomentReached } from '../../log/file/backup/moment.js';
-import type { LogReport } from '../../log/file/repair/verify.js';
+import type { RestoreBackupOptions } from '../../storage/file/backup/folder-backups.js';
+import type { MomentReached } from '../../storage/file/backup/moment.js';
+import type { LogReport } from '../../storage/file/repair/verify.js';
 
 /** Options of `Stores.forEach`. */
 export interface ForEachOptions {

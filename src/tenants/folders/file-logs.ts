@@ -1,5 +1,5 @@
 import { resolve } from 'node:path';
-import { fileLog, type FileLogOptions } from '../../log/file/file-log.js';
+import { fileLog, type FileLogOptions } from '../../storage/file/file-log.js';
 import { checkOptions } from '../../platform/errors.js';
 import type { StoreLogs } from '../catalog.js';
 import { FolderCatalog } from './folder-catalog.js';

@@ -12,12 +12,12 @@
 
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { toMemoirError } from '../../log/file/files/file-errors.js';
-import { segmentsIn } from '../../log/file/files/file-names.js';
-import { listIfExists, type Disk } from '../../log/file/host/disk.js';
-import { hostFor } from '../../log/file/host/private-disk.js';
-import { acquireWriterLock, type WriterLock } from '../../log/file/lock/writer-lock.js';
-import { PRIVATE_MODE } from '../../log/private-folders.js';
+import { toMemoirError } from '../../storage/file/files/file-errors.js';
+import { segmentsIn } from '../../storage/file/files/file-names.js';
+import { listIfExists, type Disk } from '../../storage/file/host/disk.js';
+import { hostFor } from '../../storage/file/host/private-disk.js';
+import { acquireWriterLock, type WriterLock } from '../../storage/file/lock/writer-lock.js';
+import { PRIVATE_MODE } from '../../log/stored/private-folders.js';
 import { MemoirError, show } from '../../platform/errors.js';
 import { getOrInsert } from '../../platform/collections/maps.js';
 import { SerialQueue } from '../../platform/async/serial-queue.js';

@@ -1,8 +1,8 @@
 import { join } from 'node:path';
 import type { ByteCodec } from '../../codecs/schema/byte-codec.js';
-import { checkOutside } from '../../log/file/backup/folders.js';
-import type { FileLogPlan } from '../../log/file/file-log.js';
-import type { LogReport } from '../../log/file/repair/verify.js';
+import { checkOutside } from '../../storage/file/backup/folders.js';
+import type { FileLogPlan } from '../../storage/file/file-log.js';
+import type { LogReport } from '../../storage/file/repair/verify.js';
 import { platform } from '../../platform/platform.js';
 import { existsError } from '../fleet/copy-checks.js';
 import type { ImportedStore, ImportStoreOptions, StoreCopies } from '../fleet/fleet-types.js';

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
-import { readIfExists, writeAtomically } from '../../log/file/files/atomic-write.js';
-import { toMemoirError } from '../../log/file/files/file-errors.js';
-import type { Disk } from '../../log/file/host/disk.js';
+import { readIfExists, writeAtomically } from '../../storage/file/files/atomic-write.js';
+import { toMemoirError } from '../../storage/file/files/file-errors.js';
+import type { Disk } from '../../storage/file/host/disk.js';
 import type { JobRecords } from '../fleet/fleet-types.js';
 import { toFileName } from './folder-names.js';
 

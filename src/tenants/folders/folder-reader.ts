@@ -1,9 +1,9 @@
 import { readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { FileLogPlan } from '../../log/file/file-log.js';
-import { toMemoirError } from '../../log/file/files/file-errors.js';
-import { hasCode } from '../../log/file/host/disk.js';
-import { nodeHost } from '../../log/file/host/node-host.js';
+import type { FileLogPlan } from '../../storage/file/file-log.js';
+import { toMemoirError } from '../../storage/file/files/file-errors.js';
+import { hasCode } from '../../storage/file/host/disk.js';
+import { nodeHost } from '../../storage/file/host/node-host.js';
 import { MemoirError, show } from '../../platform/errors.js';
 import type { CatalogReader } from '../catalog.js';
 import { FolderCopies } from './folder-copies.js';

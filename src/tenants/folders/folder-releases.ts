@@ -1,7 +1,7 @@
 import { join } from 'node:path';
-import { readIfExists, writeAtomically } from '../../log/file/files/atomic-write.js';
-import { toMemoirError } from '../../log/file/files/file-errors.js';
-import { listIfExists, type Disk } from '../../log/file/host/disk.js';
+import { readIfExists, writeAtomically } from '../../storage/file/files/atomic-write.js';
+import { toMemoirError } from '../../storage/file/files/file-errors.js';
+import { listIfExists, type Disk } from '../../storage/file/host/disk.js';
 import { SerialQueue } from '../../platform/async/serial-queue.js';
 import type { ReleaseRecords } from '../catalog.js';
 

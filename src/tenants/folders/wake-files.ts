@@ -1,7 +1,7 @@
 import { readdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { removeIfExists } from '../../log/file/files/atomic-write.js';
-import { hasCode, type Disk } from '../../log/file/host/disk.js';
+import { removeIfExists } from '../../storage/file/files/atomic-write.js';
+import { hasCode, type Disk } from '../../storage/file/host/disk.js';
 import { fromFileName, toFileName } from './folder-names.js';
 
 /** The wake-up times of stores, as empty files named `<store>.<time in base 36>`, so that one listing reads all. */

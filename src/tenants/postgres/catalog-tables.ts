@@ -1,5 +1,5 @@
 import pg from 'pg';
-import type { PostgresClient } from '../../log/postgres/postgres-client.js';
+import type { PostgresClient } from '../../storage/postgres/postgres-client.js';
 import {
   beginExclusive,
   defaultSchema,
@@ -7,8 +7,8 @@ import {
   openTables,
   tablesIn,
   type LogTables,
-} from '../../log/postgres/postgres-tables.js';
-import { checkTimeline } from '../../log/postgres/postgres-timeline.js';
+} from '../../storage/postgres/postgres-tables.js';
+import { checkTimeline } from '../../storage/postgres/postgres-timeline.js';
 import { MemoirError } from '../../platform/errors.js';
 
 /** The qualified and quoted names of the tables. */

@@ -1,5 +1,5 @@
 import type { LogPlan } from '../../log/byte-log.js';
-import type { Row } from '../../log/postgres/postgres-client.js';
+import type { Row } from '../../storage/postgres/postgres-client.js';
 import { platform } from '../../platform/platform.js';
 import type { Catalog, Claim, Elsewhere, Forwarding, PollRequest, PollResult, ReleaseRecords } from '../catalog.js';
 import type { JobRecords, StoreCopies } from '../fleet/fleet-types.js';

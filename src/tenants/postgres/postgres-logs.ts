@@ -1,7 +1,7 @@
-import type { SharedLogOptions } from '../../log/blocks/shared-log.js';
-import { PostgresClient } from '../../log/postgres/postgres-client.js';
-import { postgresLog } from '../../log/postgres/postgres-log.js';
-import { POSTGRES_OPTIONS, type PostgresOptions } from '../../log/postgres/postgres-options.js';
+import type { SharedLogOptions } from '../../storage/blocks/shared-log.js';
+import { PostgresClient } from '../../storage/postgres/postgres-client.js';
+import { postgresLog } from '../../storage/postgres/postgres-log.js';
+import { POSTGRES_OPTIONS, type PostgresOptions } from '../../storage/postgres/postgres-options.js';
 import { checkOptions, MemoirError, show } from '../../platform/errors.js';
 import type { StoreLogs } from '../catalog.js';
 import { checkStoreName } from '../store-names.js';

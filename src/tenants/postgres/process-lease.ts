@@ -6,7 +6,7 @@
 //   renewal, so it doubts its claims before that.
 // - It also ends with a restart of the server, which may have been a failover that lost claims.
 
-import type { PostgresCall, PostgresClient, Query, Row } from '../../log/postgres/postgres-client.js';
+import type { PostgresCall, PostgresClient, Query, Row } from '../../storage/postgres/postgres-client.js';
 import { platform } from '../../platform/platform.js';
 import type { CatalogTables } from './catalog-tables.js';
 

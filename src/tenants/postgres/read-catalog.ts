@@ -1,5 +1,5 @@
-import { withConnection } from '../../log/postgres/maintenance/single-connection.js';
-import type { Row } from '../../log/postgres/postgres-client.js';
+import { withConnection } from '../../storage/postgres/maintenance/single-connection.js';
+import type { Row } from '../../storage/postgres/postgres-client.js';
 import { catalogTablesIn } from './catalog-tables.js';
 
 /** The catalog of stores in a schema, for a tool that may only read. */

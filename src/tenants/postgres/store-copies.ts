@@ -1,15 +1,15 @@
 import type { ByteCodec } from '../../codecs/schema/byte-codec.js';
-import { hostFor } from '../../log/file/host/private-disk.js';
+import { hostFor } from '../../storage/file/host/private-disk.js';
 import {
   backUpEmptyLog,
   backUpLog,
   BEGIN_READING,
   restoreLog,
-} from '../../log/postgres/maintenance/log-maintenance.js';
-import { withPooledConnection } from '../../log/postgres/maintenance/single-connection.js';
-import { TransactionStore } from '../../log/postgres/maintenance/transaction-store.js';
-import type { Query } from '../../log/postgres/postgres-client.js';
-import { channelOf } from '../../log/postgres/postgres-tables.js';
+} from '../../storage/postgres/maintenance/log-maintenance.js';
+import { withPooledConnection } from '../../storage/postgres/maintenance/single-connection.js';
+import { TransactionStore } from '../../storage/postgres/maintenance/transaction-store.js';
+import type { Query } from '../../storage/postgres/postgres-client.js';
+import { channelOf } from '../../storage/postgres/postgres-tables.js';
 import { platform } from '../../platform/platform.js';
 import { SerialQueue } from '../../platform/async/serial-queue.js';
 import type { Catalog } from '../catalog.js';

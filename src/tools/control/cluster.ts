@@ -147,7 +147,7 @@ function checkLeader(node: ControlledNode, what: string): void {
 async function backupAt(path: string): Promise<Uint8Array | LogPlan> {
   if (!(await stat(path)).isDirectory()) return readFile(path);
   // Import lazily, so that programs with another kind of log do not load Avro.
-  const { fileLog } = await import('../../log/file/file-log.js');
+  const { fileLog } = await import('../../storage/file/file-log.js');
   return fileLog({ dir: path });
 }
 

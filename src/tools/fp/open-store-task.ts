@@ -9,12 +9,13 @@ import {
   type OpenOptions,
   type OptionalTables,
   type Projection,
+  type SharedLogPlan,
   type SharedStore,
   type SyncOptions,
   type SyncStore,
   type TablesOf,
 } from '../../store/facade.js';
-import type { EventSchemas, MemoirError, NoEvents, SharedLogPlan, Tables } from '../../core/facade.js';
+import type { EventSchemas, MemoirError, NoEvents, Tables } from '../../core/facade.js';
 import { taskOf } from './outcomes.js';
 
 /**

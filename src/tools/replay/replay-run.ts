@@ -14,7 +14,7 @@ import { findOverwrites } from './report/overwrites.js';
 import { Tally } from './report/tally.js';
 import { isProjectionTable, programChanges } from './running/program-changes.js';
 import type { ReplayTarget } from './running/replay-target.js';
-import { ResultLimit } from '../../log/result-limit.js';
+import { ResultLimit } from '../../log/history/result-limit.js';
 
 /** One call of `replay`: repeats the batches of the range in time slices, and makes the report. */
 export class ReplayRun {

@@ -1,6 +1,6 @@
 import type { Tables } from '../../codecs/definitions/table-types.js';
 import type { AnyBatch } from '../../log/batch.js';
-import { handOutBatch } from '../../log/hand-out.js';
+import { handOutBatch } from '../../log/batches/hand-out.js';
 import { refusePromise } from '../../platform/async/promises.js';
 import { settled, type Steps } from '../../platform/async/steps.js';
 import type { ReplaySettings } from './replay-settings.js';

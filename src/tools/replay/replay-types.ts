@@ -1,7 +1,7 @@
 import type { Commands } from '../../commands/command-types.js';
 import type { Abort } from '../../platform/async/abort.js';
 import type { Batch, Change, Meta } from '../../log/batch.js';
-import type { Skipped } from '../../log/skipped.js';
+import type { Skipped } from '../../log/history/skipped.js';
 import type { DomainEvent, Events as EventSchemas, NoEvents } from '../../codecs/definitions/event-types.js';
 import type { Fork } from '../../store/types/writable-store.js';
 import type { IncompleteReason } from '../../features/recorded-commands/stored-record.js';

@@ -1,15 +1,16 @@
-import { checkRestoreOptions, type RestoreBackupOptions } from '../../log/file/backup/folder-backups.js';
-import { refuseMissedReleases } from '../../log/file/backup/missed-releases.js';
-import { fileLog } from '../../log/file/file-log.js';
-import { nodeHost } from '../../log/file/host/node-host.js';
-import { hostFor } from '../../log/file/host/private-disk.js';
-import { downloadBackup, hasData, restoreThroughFolder } from '../../log/s3/download.js';
-import { S3Store } from '../../log/s3/s3-store.js';
+import { checkRestoreOptions, type RestoreBackupOptions } from '../../storage/file/backup/folder-backups.js';
+import { refuseMissedReleases } from '../../storage/file/backup/missed-releases.js';
+import { fileLog } from '../../storage/file/file-log.js';
+import { nodeHost } from '../../storage/file/host/node-host.js';
+import { hostFor } from '../../storage/file/host/private-disk.js';
+import { downloadBackup, hasData, restoreThroughFolder } from '../../storage/s3/download.js';
+import { S3Store } from '../../storage/s3/s3-store.js';
 import { SerialQueue } from '../../platform/async/serial-queue.js';
 import { checkFlag, MemoirError } from '../../platform/errors.js';
 import { fileLogs } from '../../tenants/folders/file-logs.js';
 import { adoptReleases } from '../../tenants/restored-releases.js';
-import { BUCKET_OPTIONS, checkS3Options, folderOf, type BucketOptions, type FolderOptions } from './s3-options.js';
+import { BUCKET_OPTIONS, checkS3Options, type BucketOptions } from '../../storage/s3/s3-options.js';
+import { folderOf, type FolderOptions } from './backup-options.js';
 
 /** Options of `restoreBackup`. */
 export interface DownloadOptions extends BucketOptions, FolderOptions, RestoreBackupOptions {

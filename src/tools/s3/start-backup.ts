@@ -1,32 +1,22 @@
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 
-import { nodeHost } from '../../log/file/host/node-host.js';
-import { BackupLoop, type BackupStatus } from '../../log/s3/backup-loop.js';
-import { BackupWriter, type BackupRound } from '../../log/s3/backup-writer.js';
-import { isFailedRequest, isTransient } from '../../log/s3/retries.js';
-import { S3Store } from '../../log/s3/s3-store.js';
+import { nodeHost } from '../../storage/file/host/node-host.js';
+import { BackupLoop, type ContinuousBackup } from '../../storage/s3/backup-loop.js';
+import { BackupWriter, type BackupRound } from '../../storage/s3/backup-writer.js';
+import { isFailedRequest, isTransient } from '../../storage/s3/retries.js';
+import { S3Store } from '../../storage/s3/s3-store.js';
 import { ignoreRejection } from '../../platform/async/promises.js';
 import { MemoirError } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
 import {
   BUCKET_OPTIONS,
   checkS3Options,
-  folderOf,
   RETENTION_OPTIONS,
   SCHEDULE_OPTIONS,
   scheduleOf,
-  type BackupOptions,
-  type UploadOptions,
-} from './s3-options.js';
-
-/** A backup that uploads in the background. `metrics` accepts it. */
-export interface ContinuousBackup {
-  readonly url: string;
-  status(): BackupStatus;
-  /** Runs a round now. Resolves when all earlier writes are in the bucket, and rejects if that round fails. */
-  flush(): Promise<void>;
-}
+} from '../../storage/s3/s3-options.js';
+import { folderOf, type BackupOptions, type UploadOptions } from './backup-options.js';
 
 /** The result of `startBackup`. */
 export interface RunningBackup extends ContinuousBackup, AsyncDisposable {

@@ -9,7 +9,7 @@
 // - At most one append or exclusive work runs at a time.
 // - Callers learn their outcomes in the order of their calls.
 
-import type { RetainedLog } from '../../log/retained-log.js';
+import type { RetainedLog } from '../../log/history/retained-log.js';
 import { detached } from '../../platform/async/async-context.js';
 import { Cancellation, type Abort } from '../../platform/async/abort.js';
 import { assert } from '../../platform/assert.js';
@@ -18,10 +18,10 @@ import { platform } from '../../platform/platform.js';
 import type { AnyBatch } from '../../log/batch.js';
 import type { BatchFormat } from '../../log/format/batch-schema.js';
 import type { ByteLog, WrittenSchema } from '../../log/byte-log.js';
-import { LogMoved } from '../../log/blocks/block.js';
+import { LogMoved } from '../../log/stored/log-moved.js';
 import type { Feed } from '../../log/memory/feed.js';
 import type { MemoryLog } from '../../log/memory/memory-log.js';
-import { timeLimitFor } from '../../log/time-limit.js';
+import { timeLimitFor } from '../../log/stored/time-limit.js';
 import type { Retention } from '../../engine/history/retention.js';
 import type { StoreMetadata } from '../metadata/store-metadata.js';
 import { withoutOldValues } from '../metadata/erases.js';

@@ -1,7 +1,7 @@
 import { toMemoirError } from '../../codecs/bytes/value-error.js';
 import type { AnyBatch } from '../../log/batch.js';
 import type { LogCaps } from '../../log/byte-log.js';
-import { erasesOf } from '../../log/erasure-batch.js';
+import { erasesOf } from '../../log/erasure/erasure-batch.js';
 import type { BatchFormat } from '../../log/format/batch-schema.js';
 import { projectionStatus } from '../../log/system-catalog/projection-versions.js';
 import { MemoirError } from '../../platform/errors.js';

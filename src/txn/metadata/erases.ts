@@ -1,5 +1,5 @@
 import { createBatch, type AnyBatch } from '../../log/batch.js';
-import { erasedTables, erasesOf } from '../../log/erasure-batch.js';
+import { erasedTables, erasesOf } from '../../log/erasure/erasure-batch.js';
 import { erasureOffset } from '../../log/system-catalog/erasures.js';
 import type { BatchSource } from './find-batch.js';
 

@@ -10,8 +10,8 @@ import { postgresLog } from 'memoir/log/postgres';
 import { expect, it, onTestFinished, vi } from 'vitest';
 
 import { golden, memoir, memoirIn, root, valuesIn } from '../../../cli/test/support/memoir.js';
-import { BlockSnapshots } from '../../../src/log/blocks/block-snapshots.js';
-import { TransactionStore } from '../../../src/log/postgres/maintenance/transaction-store.js';
+import { BlockSnapshots } from '../../../src/storage/blocks/block-snapshots.js';
+import { TransactionStore } from '../../../src/storage/postgres/maintenance/transaction-store.js';
 import { sql } from '../../support/databases/postgres-server.js';
 import { createDatabase } from '../../support/databases/shared-postgres.js';
 import { testFolder } from '../../support/folders/temporary-folders.js';

@@ -3,7 +3,7 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 
 import { openStore, type Projection } from '../../../src/entries/index.js';
 import { fileLog, type RestoredLog } from '../../../src/entries/log-file.js';
-import { segmentsIn } from '../../../src/log/file/files/file-names.js';
+import { segmentsIn } from '../../../src/storage/file/files/file-names.js';
 import { isSameLog } from '../../../src/log/lineage.js';
 import { feature } from '../harness/feature.js';
 import { IN_FILES } from '../harness/kinds.js';

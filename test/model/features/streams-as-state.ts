@@ -5,7 +5,7 @@ import { expectMatch } from '../harness/match.js';
 import { statement } from '../harness/part.js';
 import type { Event } from '../harness/store-types.js';
 import { eventTypes, expectEvents } from './events.js';
-import { withoutRecording } from '../../../src/log/command-record.js';
+import { withoutRecording } from '../../../src/log/batches/command-record.js';
 
 const STREAM = 'north-east';
 

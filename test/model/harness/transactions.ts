@@ -5,7 +5,7 @@ import { difference, sortBy, type Draft, type Entry, type Model } from './model.
 import { attempt, attemptAsync, inTime, Refusal, type Outcome } from './outcome.js';
 import { drawCall, type Call, type Part, type Shared, type Statement } from './part.js';
 import type { Batch, Change, Committed, Row, Store, Tables, Tx } from './store-types.js';
-import { withoutRecording } from '../../../src/log/command-record.js';
+import { withoutRecording } from '../../../src/log/batches/command-record.js';
 
 /** What transactions need of the `World`. */
 interface Context {

@@ -4,7 +4,7 @@ import { expect, it, onTestFinished, vi } from 'vitest';
 
 import { MemoirError, openStore, table, type Transaction } from '../../../src/entries/index.js';
 import { linearizable, type Operation, type SequentialModel } from '../../../src/entries/testing.js';
-import { sharedLog } from '../../../src/log/blocks/shared-log.js';
+import { sharedLog } from '../../../src/storage/blocks/shared-log.js';
 import { platform } from '../../../src/platform/platform.js';
 import { BlockMedium } from '../../support/logs/memory-block-store.js';
 import { TestRandom } from '../../support/random/test-random.js';

@@ -4,7 +4,7 @@ import * as t from 'io-ts';
 
 import { openStore, table } from '../../../src/entries/index.js';
 import { indexedDbLog } from '../../../src/entries/log-indexeddb.js';
-import type { LogContent } from '../../../src/log/indexeddb/stored-blocks.js';
+import type { LogContent } from '../../../src/storage/indexeddb/stored-blocks.js';
 import { answerTo, IndexedDb } from '../../../src/platform/browser/indexed-db.js';
 
 const window = globalThis as unknown as {

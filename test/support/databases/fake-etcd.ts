@@ -3,7 +3,7 @@ import type { AddressInfo } from 'node:net';
 
 import { onTestFinished } from 'vitest';
 
-import type { EtcdMethod } from '../../../src/log/etcd/etcd-api.js';
+import type { EtcdMethod } from '../../../src/storage/etcd/etcd-api.js';
 import { bytesOf } from '../logs/block-store-contract.js';
 
 /**

@@ -1,6 +1,6 @@
 import { expect, it, onTestFinished } from 'vitest';
 
-import type { BlockStore } from '../../../src/log/blocks/block-store.js';
+import type { BlockStore } from '../../../src/storage/blocks/block-store.js';
 import { blocksOf, bytesOf, fill, filled } from '../logs/block-store-contract.js';
 import type { DatabaseCluster } from './database-cluster.js';
 import { LossyProxy } from './lossy-proxy.js';

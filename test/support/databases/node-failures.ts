@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 
 import { expect, it } from 'vitest';
 
-import type { BlockStore } from '../../../src/log/blocks/block-store.js';
+import type { BlockStore } from '../../../src/storage/blocks/block-store.js';
 import { MemoirError } from '../../../src/platform/errors.js';
 import { blocksOf, bytesOf, textOf, type BlockDatabase } from '../logs/block-store-contract.js';
 import type { DatabaseCluster } from './database-cluster.js';

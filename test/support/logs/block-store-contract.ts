@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 
-import type { BlockStore, ExpectedBlock } from '../../../src/log/blocks/block-store.js';
-import { sliceBlocks, sliceValues } from '../../../src/log/blocks/slices.js';
+import type { BlockStore, ExpectedBlock } from '../../../src/storage/blocks/block-store.js';
+import { sliceBlocks, sliceValues } from '../../../src/storage/blocks/slices.js';
 
 /** A database where the blocks of a log can be opened again and again, as by several processes. */
 export interface BlockDatabase {

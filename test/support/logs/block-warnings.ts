@@ -1,6 +1,6 @@
 import { expect, onTestFinished } from 'vitest';
 
-import type { BlockStore } from '../../../src/log/blocks/block-store.js';
+import type { BlockStore } from '../../../src/storage/blocks/block-store.js';
 
 /** Closes a store after the test, and collects the messages of its warnings. */
 export function observed<S extends Required<Pick<BlockStore, 'onWarning' | 'close'>>>(store: S) {

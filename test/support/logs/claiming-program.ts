@@ -2,7 +2,7 @@ import { effects, openStore, table, type MemoirError, type StandbyOptions } from
 import type { ClaimedLogOptions } from 'memoir/s3';
 import { z } from 'zod';
 
-import { claimedLogIn } from '../../../src/tools/s3/claimed-log.js';
+import { claimedLogIn } from '../../../src/storage/s3/claims/claimed-log.js';
 import { Machine, type MemoryBucket } from './memory-bucket.js';
 
 const TAKEOVER_MS = 1500;

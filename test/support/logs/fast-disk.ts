@@ -1,5 +1,5 @@
 import type { Disk } from '../../../src/entries/log-file.js';
-import { systemDisk } from '../../../src/log/file/host/node-host.js';
+import { systemDisk } from '../../../src/storage/file/host/node-host.js';
 
 const disk = systemDisk();
 

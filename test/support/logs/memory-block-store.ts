@@ -3,7 +3,7 @@ import {
   type BlockRange,
   type BlockStore,
   type BlockTransaction,
-} from '../../../src/log/blocks/block-store.js';
+} from '../../../src/storage/blocks/block-store.js';
 import { onAbort } from '../../../src/platform/async/abort.js';
 import { MemoirError } from '../../../src/platform/errors.js';
 import { platform } from '../../../src/platform/platform.js';

@@ -1,12 +1,12 @@
 import { gunzipSync } from 'node:zlib';
 
 import { fileLog, type FileLogOptions, type Host } from '../../../src/entries/log-file.js';
-import { nodeHost } from '../../../src/log/file/host/node-host.js';
-import { BackupWriter, type BackupSettings } from '../../../src/log/s3/backup-writer.js';
-import { checksumOf } from '../../../src/log/s3/blobs.js';
-import { downloadBackup } from '../../../src/log/s3/download.js';
-import { keysOf, readBackup } from '../../../src/log/s3/head.js';
-import type { ObjectStore } from '../../../src/log/s3/object-store.js';
+import { nodeHost } from '../../../src/storage/file/host/node-host.js';
+import { BackupWriter, type BackupSettings } from '../../../src/storage/s3/backup-writer.js';
+import { checksumOf } from '../../../src/storage/s3/blobs.js';
+import { downloadBackup } from '../../../src/storage/s3/download.js';
+import { keysOf, readBackup } from '../../../src/storage/s3/head.js';
+import type { ObjectStore } from '../../../src/storage/s3/object-store.js';
 import { MemoirError } from '../../../src/platform/errors.js';
 import { SimulatedDisk } from './simulated-disk.js';
 

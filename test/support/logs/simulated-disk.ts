@@ -1,5 +1,5 @@
 import type { Disk, DiskFile } from '../../../src/entries/log-file.js';
-import type { FileIdentity, SyncDisk, SyncDiskFile } from '../../../src/log/file/host/disk.js';
+import type { FileIdentity, SyncDisk, SyncDiskFile } from '../../../src/storage/file/host/disk.js';
 import { bytesAfterCrash, newInode, sizeOf, write, type Inode } from './simulated-inode.js';
 import { denied, WindowsRules } from './windows-rules.js';
 

@@ -1,5 +1,5 @@
 import { fileLog, type Disk, type FileLogOptions, type FileLogPlan, type Host } from '../../../src/entries/log-file.js';
-import { windowsDisk, type Sleep } from '../../../src/log/file/host/windows-disk.js';
+import { windowsDisk, type Sleep } from '../../../src/storage/file/host/windows-disk.js';
 import type { SimulatedDisk } from './simulated-disk.js';
 
 const sleep: Sleep = { later: () => new Promise((resolve) => setTimeout(resolve)), now: () => undefined };

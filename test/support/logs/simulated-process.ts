@@ -1,5 +1,5 @@
 import { fileLog, type Disk, type FileLogOptions, type FileLogPlan, type Host } from '../../../src/entries/log-file.js';
-import { forwardingDisk } from '../../../src/log/file/host/disk.js';
+import { forwardingDisk } from '../../../src/storage/file/host/disk.js';
 import { MachineDown } from './simulated-disk.js';
 
 /** The disk of each running process, by its id. A copy of the disk is another machine, where it does not run. */

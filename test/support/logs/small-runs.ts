@@ -1,6 +1,6 @@
 import { onTestFinished } from 'vitest';
 
-import { RUN_SIZES } from '../../../src/log/blocks/block-indexes/run-sizes.js';
+import { RUN_SIZES } from '../../../src/storage/blocks/block-indexes/run-sizes.js';
 
 /** Gives the index of a short shared log several runs, levels, pages and chunks, until the test ends. */
 export function useSmallRuns(): void {

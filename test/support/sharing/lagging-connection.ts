@@ -1,4 +1,4 @@
-import type { BlockStore } from '../../../src/log/blocks/block-store.js';
+import type { BlockStore } from '../../../src/storage/blocks/block-store.js';
 import { MemoirError } from '../../../src/platform/errors.js';
 import { platform } from '../../../src/platform/platform.js';
 

@@ -3,8 +3,8 @@ import { expect, it, onTestFinished } from 'vitest';
 
 import { count, groupBy } from '../../../src/entries/folds.js';
 import { effects, openStore, table } from '../../../src/entries/index.js';
-import type { BlockStore } from '../../../src/log/blocks/block-store.js';
-import { sharedLog, type SharedLogOptions } from '../../../src/log/blocks/shared-log.js';
+import type { BlockStore } from '../../../src/storage/blocks/block-store.js';
+import { sharedLog, type SharedLogOptions } from '../../../src/storage/blocks/shared-log.js';
 import { platform } from '../../../src/platform/platform.js';
 
 /** A new, empty log. */

@@ -6,7 +6,7 @@ import { z } from 'zod';
 import { commandOn, Rejection, type Command } from '../../../src/entries/commands.js';
 import { openNode, type ClusterNode, type ConsensusPlan, type ReleaseMethods } from '../../../src/entries/fsm.js';
 import { table, type MemoirError } from '../../../src/entries/index.js';
-import { fileLog } from '../../../src/log/file/file-log.js';
+import { fileLog } from '../../../src/storage/file/file-log.js';
 import { REAL_RUNTIME, RUNTIME, type Runtime } from '../../../src/fsm/host/runtime.js';
 import { localCluster } from '../../../src/tools/testing/local-cluster.js';
 import { testFolder } from '../folders/temporary-folders.js';

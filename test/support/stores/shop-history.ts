@@ -2,7 +2,7 @@ import * as t from 'io-ts';
 import { onTestFinished } from 'vitest';
 
 import { createStore, openStore, table, type DurableStore, type View } from '../../../src/entries/index.js';
-import { sharedLog } from '../../../src/log/blocks/shared-log.js';
+import { sharedLog } from '../../../src/storage/blocks/shared-log.js';
 import { idle } from '../async/background-work.js';
 import { BlockMedium } from '../logs/memory-block-store.js';
 import { LedgerFolder } from './ledger.js';

@@ -1,7 +1,7 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
 
 import { createStore, openStore, type MemoirError, type View } from '../../../src/entries/index.js';
-import { sharedLog } from '../../../src/log/blocks/shared-log.js';
+import { sharedLog } from '../../../src/storage/blocks/shared-log.js';
 import { BlockMedium } from '../../support/logs/memory-block-store.js';
 import { fill, LedgerFolder, tables, type Ledger } from '../../support/stores/ledger.js';
 

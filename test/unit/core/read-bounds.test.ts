@@ -3,7 +3,7 @@ import { filter, firstValueFrom } from 'rxjs';
 import { describe, expect, it, onTestFinished } from 'vitest';
 
 import { createStore, openStore, readLog, table, type CheckableStore } from '../../../src/entries/index.js';
-import { sharedLog } from '../../../src/log/blocks/shared-log.js';
+import { sharedLog } from '../../../src/storage/blocks/shared-log.js';
 import { BlockMedium } from '../../support/logs/memory-block-store.js';
 
 const tables = { rows: table(t.strict({ id: t.string, n: t.number }), { primaryKey: 'id' }) };

@@ -9,7 +9,7 @@ import * as z from 'zod';
 import * as single from '../../../cli/starter/app.js';
 import * as cluster from '../../../cli/starter/cluster/app.js';
 import { developmentConfig } from '../../../cli/starter/config.js';
-import { readHead } from '../../../src/log/s3/head.js';
+import { readHead } from '../../../src/storage/s3/head.js';
 import { ClaimingProgram } from '../../support/logs/claiming-program.js';
 import { MemoryBucket } from '../../support/logs/memory-bucket.js';
 

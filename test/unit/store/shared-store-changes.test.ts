@@ -5,9 +5,9 @@ import * as t from 'io-ts';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 
 import { createStore, MemoirError, openStore, projection, readSnapshot, table } from '../../../src/entries/index.js';
-import type { BlockStore } from '../../../src/log/blocks/block-store.js';
+import type { BlockStore } from '../../../src/storage/blocks/block-store.js';
 import { BatchEncoder } from '../../../src/log/format/batch-coder.js';
-import { sharedLog, type SharedLogOptions } from '../../../src/log/blocks/shared-log.js';
+import { sharedLog, type SharedLogOptions } from '../../../src/storage/blocks/shared-log.js';
 import { BlockMedium } from '../../support/logs/memory-block-store.js';
 
 const accounts = table(t.strict({ id: t.string, balance: t.number }), { primaryKey: 'id' });

@@ -5,8 +5,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
 
 import { MemoirError, openStore, table } from '../../../src/entries/index.js';
-import type { BlockStore } from '../../../src/log/blocks/block-store.js';
-import { sharedLog } from '../../../src/log/blocks/shared-log.js';
+import type { BlockStore } from '../../../src/storage/blocks/block-store.js';
+import { sharedLog } from '../../../src/storage/blocks/shared-log.js';
 import { TestRandom } from '../../support/random/test-random.js';
 import { BlockMedium, type BlockFaults } from '../../support/logs/memory-block-store.js';
 

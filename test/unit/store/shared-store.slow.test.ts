@@ -2,8 +2,8 @@ import * as t from 'io-ts';
 import { describe, expect, it, onTestFinished } from 'vitest';
 
 import { MemoirError, openStore, table } from '../../../src/entries/index.js';
-import type { BlockStore } from '../../../src/log/blocks/block-store.js';
-import { sharedLog, type SharedLogOptions } from '../../../src/log/blocks/shared-log.js';
+import type { BlockStore } from '../../../src/storage/blocks/block-store.js';
+import { sharedLog, type SharedLogOptions } from '../../../src/storage/blocks/shared-log.js';
 import { BlockMedium } from '../../support/logs/memory-block-store.js';
 
 const tables = {

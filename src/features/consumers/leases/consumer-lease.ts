@@ -1,4 +1,4 @@
-import type { ConsumerRecord, ConsumerRecords, StoredLease } from '../../../log/blocks/block-positions.js';
+import type { ConsumerRecord, ConsumerRecords, StoredLease } from '../../../storage/blocks/block-positions.js';
 import { Cancellation } from '../../../platform/async/abort.js';
 import { MemoirError } from '../../../platform/errors.js';
 import { platform } from '../../../platform/platform.js';

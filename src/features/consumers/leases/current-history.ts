@@ -1,7 +1,7 @@
-import type { BlockLog } from '../../../log/blocks/block-log.js';
-import type { ConsumerRecord, ConsumerRecords } from '../../../log/blocks/block-positions.js';
+import type { BlockLog } from '../../../storage/blocks/block-log.js';
+import type { ConsumerRecord, ConsumerRecords } from '../../../storage/blocks/block-positions.js';
 import type { ReadOnlyLog } from '../../../log/log.js';
-import type { HistoryStamp } from '../../../log/history-stamp.js';
+import type { HistoryStamp } from '../../../log/history/history-stamp.js';
 import type { Position } from '../../../log/position.js';
 
 export type Progress = Pick<ConsumerRecord, 'lineage' | 'generation' | 'offset' | 'status' | 'checkpoint'>;

@@ -2,7 +2,7 @@
 //
 // The edit revokes the lease by changing its id. Its owner can then no longer write a position, and ends its term at
 // the next renewal. Other readers wait until the owner has confirmed that, or the lease has expired.
-import type { ConsumerRecord, ConsumerRecords } from '../../../log/blocks/block-positions.js';
+import type { ConsumerRecord, ConsumerRecords } from '../../../storage/blocks/block-positions.js';
 import type { ConsumerPosition } from '../../../log/byte-log.js';
 import { platform } from '../../../platform/platform.js';
 import { noConsumerError } from '../consumer-errors.js';

@@ -1,4 +1,4 @@
-import type { ConsumerRecord, ConsumerRecords, StoredLease } from '../../../log/blocks/block-positions.js';
+import type { ConsumerRecord, ConsumerRecords, StoredLease } from '../../../storage/blocks/block-positions.js';
 import { platform } from '../../../platform/platform.js';
 
 /** Finds leases that are no longer renewed. It uses only the clock of this process. */

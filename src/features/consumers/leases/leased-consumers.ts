@@ -6,9 +6,9 @@
 //   Its owner stops handing out batches before that. For an operator's changes, see edit-record.ts.
 // - A process reads the records before it removes blocks. Batches are held in the log, not in memory.
 import { copyGraph } from '../../../codecs/values/copy-graph.js';
-import type { BlockLog } from '../../../log/blocks/block-log.js';
-import { positionOf, type ConsumerRecord, type ConsumerRecords } from '../../../log/blocks/block-positions.js';
-import type { IdleCall } from '../../../log/blocks/block-store.js';
+import type { BlockLog } from '../../../storage/blocks/block-log.js';
+import { positionOf, type ConsumerRecord, type ConsumerRecords } from '../../../storage/blocks/block-positions.js';
+import type { IdleCall } from '../../../storage/blocks/block-store.js';
 import type { ConsumerPosition, ConsumerStatus } from '../../../log/byte-log.js';
 import type { AnyStreamOptions } from '../../../log/streams/streams.js';
 import { Cancellation } from '../../../platform/async/abort.js';

@@ -1,7 +1,7 @@
 import type { Row } from '../../../codecs/definitions/index-definition.js';
 import { systemTableOf } from '../../../codecs/schema/table-roles.js';
 import type { AnyBatch, AnyEvent, Meta } from '../../../log/batch.js';
-import { withoutRecording } from '../../../log/command-record.js';
+import { withoutRecording } from '../../../log/batches/command-record.js';
 import type { EventDefinition } from '../../../codecs/definitions/event.js';
 import type { EventRow } from '../../events/stream-state/stream-tables.js';
 import { storedRecordOf } from '../../recorded-commands/stored-record.js';

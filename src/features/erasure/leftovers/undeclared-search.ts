@@ -1,7 +1,7 @@
 import type { Row } from '../../../codecs/definitions/index-definition.js';
 import { systemTableOf } from '../../../codecs/schema/table-roles.js';
 import { tupleOf, type AnyBatch, type AnyEvent, type Meta } from '../../../log/batch.js';
-import { RECORDING } from '../../../log/command-record.js';
+import { RECORDING } from '../../../log/batches/command-record.js';
 import type { EventDefinition } from '../../../codecs/definitions/event.js';
 import { rebuiltBy } from '../../../projections/building/projection-versions.js';
 import type { EventRow } from '../../events/stream-state/stream-tables.js';

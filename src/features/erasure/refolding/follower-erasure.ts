@@ -5,7 +5,7 @@ import { MemoirError } from '../../../platform/errors.js';
 import { platform } from '../../../platform/platform.js';
 import type { ProjectionDefinition } from '../../../projections/definition/projection.js';
 import type { Engine } from '../../../engine/tables/engine.js';
-import type { ErasuresSince } from '../../../log/erasures.js';
+import type { ErasuresSince } from '../../../log/erasure/erasures.js';
 import type { Revision } from '../../../projections/building/standalone-projection.js';
 import type { OpenTransaction } from '../../../txn/transaction.js';
 import { changeOf } from '../../../txn/writes/row-change.js';

@@ -1,6 +1,6 @@
 // The background projections of each store, which its erasures must reach.
 
-import type { HistoryStamp } from '../../../log/history-stamp.js';
+import type { HistoryStamp } from '../../../log/history/history-stamp.js';
 import { getOrInsert } from '../../../platform/collections/maps.js';
 import type { ProjectionDefinition } from '../../../projections/definition/projection.js';
 import { canBuild } from '../../../projections/new-build.js';

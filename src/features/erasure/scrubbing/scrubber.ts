@@ -13,7 +13,7 @@ import {
   type Meta,
 } from '../../../log/batch.js';
 import type { ProjectionDefinition } from '../../../projections/definition/projection.js';
-import { erasesOf } from '../../../log/erasure-batch.js';
+import { erasesOf } from '../../../log/erasure/erasure-batch.js';
 import { byteSearch, EVERYTHING, rowSearch, type ByteSearch } from '../texts/byte-search.js';
 import type { ReplacementCheck } from '../texts/check-replacements.js';
 import { DataScrubber, type Origin } from './data-scrubber.js';
@@ -28,7 +28,7 @@ import { changeInline, isInlineName } from '../older-schemas/inline-values.js';
 import { SAME_NAMES, type StoredNames, type StoredTable } from '../older-schemas/stored-names.js';
 import type { UndefinedTables } from './undefined-tables.js';
 import { isFiring } from '../../timers/fire-timer.js';
-import { RECORDING, withoutRecording } from '../../../log/command-record.js';
+import { RECORDING, withoutRecording } from '../../../log/batches/command-record.js';
 import { storedRecordOf } from '../../recorded-commands/stored-record.js';
 import { RecordedRules } from '../targets/recorded-rules.js';
 import { changesSession } from '../../sessions/outcomes.js';

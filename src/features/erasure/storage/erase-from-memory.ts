@@ -1,7 +1,7 @@
 import { freezePlain } from '../../../codecs/values/plain-data.js';
 import type { AnyBatch } from '../../../log/batch.js';
-import { freezeChangedRows } from '../../../log/hand-out.js';
-import { erasesOf } from '../../../log/erasure-batch.js';
+import { freezeChangedRows } from '../../../log/batches/hand-out.js';
+import { erasesOf } from '../../../log/erasure/erasure-batch.js';
 import { streamIndexOf } from '../../events/stream-index.js';
 import type { ErasureParts } from '../erasure-parts.js';
 import type { ErasurePlan, StoreErasure } from '../targets/erasure-plan.js';

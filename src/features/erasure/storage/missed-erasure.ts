@@ -1,6 +1,6 @@
 import type { Row } from '../../../codecs/definitions/index-definition.js';
 import type { AnyBatch } from '../../../log/batch.js';
-import { erasesOf, type Erases } from '../../../log/erasure-batch.js';
+import { erasesOf, type Erases } from '../../../log/erasure/erasure-batch.js';
 import { MemoirError } from '../../../platform/errors.js';
 import type { ErasureParts } from '../erasure-parts.js';
 import { keyId } from '../targets/erasure-plan.js';

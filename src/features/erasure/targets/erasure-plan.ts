@@ -3,7 +3,7 @@ import { PRIMARY } from '../../../codecs/definitions/check-index.js';
 import { toKey } from '../../../codecs/keys/key.js';
 import { encodeKey } from '../../../codecs/keys/key-encoding.js';
 import { tupleOf } from '../../../log/batch.js';
-import type { Erasure } from '../../../log/erasures.js';
+import type { Erasure } from '../../../log/erasure/erasures.js';
 
 /** A string to erase (`old`), and its replacement (`by`). */
 export interface OldText {

@@ -9,7 +9,7 @@ import { isCount, valueId, valuesIn } from './plain-values.js';
 import { textFinder, type FindTexts } from './text-search.js';
 import { withUnknownFields } from '../../../codecs/values/unknown-fields.js';
 import type { WrittenRow } from '../older-schemas/written-rows.js';
-import { ResultLimit } from '../../../log/result-limit.js';
+import { ResultLimit } from '../../../log/history/result-limit.js';
 
 /** The default replacement for an erased string. */
 export const ERASED_TEXT = 'erased';

@@ -1,4 +1,4 @@
-import type { AnyStreamEvent, StreamRange } from '../../../log/event-stream-types.js';
+import type { AnyStreamEvent, StreamRange } from '../../../log/events/event-stream-types.js';
 import { isCompacted } from '../../../log/position.js';
 import { MemoirError, show } from '../../../platform/errors.js';
 import type { AnyStream } from './state-stream.js';

@@ -1,4 +1,4 @@
-import type { AnyStreamEvent, StreamRange } from '../../../log/event-stream-types.js';
+import type { AnyStreamEvent, StreamRange } from '../../../log/events/event-stream-types.js';
 import { MemoirError, show } from '../../../platform/errors.js';
 import { idOfKeptType } from '../../../codecs/evolution/event-rows.js';
 import { cloneData } from '../../../codecs/values/plain-data.js';

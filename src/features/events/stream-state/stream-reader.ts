@@ -1,4 +1,4 @@
-import type { AnyStreamEvent } from '../../../log/event-stream-types.js';
+import type { AnyStreamEvent } from '../../../log/events/event-stream-types.js';
 import type { AnyStream } from './state-stream.js';
 import type { ReadRow } from './stream-tables.js';
 

@@ -1,6 +1,6 @@
 import { EVENTS_TABLE } from '../../../codecs/schema/table-roles.js';
 import type { AnyChange } from '../../../log/batch.js';
-import type { AnyStreamEvent } from '../../../log/event-stream-types.js';
+import type { AnyStreamEvent } from '../../../log/events/event-stream-types.js';
 import { hasForgottenStream, recordStreamPrefix } from '../../../log/system-catalog/streams.js';
 import type { StoredMetadata } from '../../encoding/stored-metadata.js';
 import { streamEvent } from '../event-stream.js';

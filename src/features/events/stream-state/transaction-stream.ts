@@ -1,4 +1,4 @@
-import type { AnyStreamEvent, StreamRange } from '../../../log/event-stream-types.js';
+import type { AnyStreamEvent, StreamRange } from '../../../log/events/event-stream-types.js';
 import { MemoirError, show } from '../../../platform/errors.js';
 import { FORGET_STREAM } from './forget-stream.js';
 import { StateStream, type AnyStream } from './state-stream.js';

@@ -1,7 +1,7 @@
 import type { Row } from '../../../codecs/definitions/index-definition.js';
 import type { Key } from '../../../codecs/keys/key.js';
 import { tupleOf, type AnyChange } from '../../../log/batch.js';
-import type { HistoryStamp } from '../../../log/history-stamp.js';
+import type { HistoryStamp } from '../../../log/history/history-stamp.js';
 import { rowId } from '../../../log/streams/net-changes.js';
 import { continued, type Steps } from '../../../platform/async/steps.js';
 import { getOrInsert } from '../../../platform/collections/maps.js';

@@ -1,6 +1,6 @@
 import type { Row } from '../../../codecs/definitions/index-definition.js';
 import type { Key } from '../../../codecs/keys/key.js';
-import type { RetainedLog } from '../../../log/retained-log.js';
+import type { RetainedLog } from '../../../log/history/retained-log.js';
 import type { Steps } from '../../../platform/async/steps.js';
 import type { Pacer } from '../../../platform/scheduling/pacer.js';
 import { changeIn } from '../../../engine/history/row-history.js';

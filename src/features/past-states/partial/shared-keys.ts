@@ -4,7 +4,7 @@
 
 import type { Row } from '../../../codecs/definitions/index-definition.js';
 import { kindOf, tupleOf, type AnyChange } from '../../../log/batch.js';
-import type { RetainedLog } from '../../../log/retained-log.js';
+import type { RetainedLog } from '../../../log/history/retained-log.js';
 import type { Steps } from '../../../platform/async/steps.js';
 import { MemoirError, show } from '../../../platform/errors.js';
 import type { Pacer } from '../../../platform/scheduling/pacer.js';

@@ -1,5 +1,5 @@
 import { roleOf } from '../../../codecs/schema/table-roles.js';
-import type { BatchReader } from '../../../log/archive.js';
+import type { BatchReader } from '../../../log/history/archive.js';
 import type { AnyBatch } from '../../../log/batch.js';
 import { projectionsIn } from '../../../log/system-catalog/projection-versions.js';
 import { settled, type Steps } from '../../../platform/async/steps.js';

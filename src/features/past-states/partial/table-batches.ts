@@ -1,6 +1,6 @@
-import type { BatchReader } from '../../../log/archive.js';
+import type { BatchReader } from '../../../log/history/archive.js';
 import type { AnyBatch } from '../../../log/batch.js';
-import type { RetainedLog } from '../../../log/retained-log.js';
+import type { RetainedLog } from '../../../log/history/retained-log.js';
 import type { Steps } from '../../../platform/async/steps.js';
 import { binarySearch } from '../../../platform/collections/binary-search.js';
 import type { Pacer } from '../../../platform/scheduling/pacer.js';

@@ -1,5 +1,5 @@
-import type { HistoryStamp } from '../../../log/history-stamp.js';
-import type { RetainedLog } from '../../../log/retained-log.js';
+import type { HistoryStamp } from '../../../log/history/history-stamp.js';
+import type { RetainedLog } from '../../../log/history/retained-log.js';
 import { Cancellation } from '../../../platform/async/abort.js';
 import type { Steps } from '../../../platform/async/steps.js';
 import { platform } from '../../../platform/platform.js';

@@ -3,7 +3,7 @@ import type { Observable } from 'rxjs';
 import { equalPlain } from '../../../codecs/values/equality.js';
 import { warnOfMissingHistory } from '../../../core/past-reads.js';
 import { offsetUntil } from '../../../core/read-bounds.js';
-import type { HistoryStamp } from '../../../log/history-stamp.js';
+import type { HistoryStamp } from '../../../log/history/history-stamp.js';
 import { lineageChangedError } from '../../../log/position.js';
 import { GuardedObservable } from '../../../log/streams/guarded-observable.js';
 import type { SafeSink } from '../../../log/streams/safe-sink.js';

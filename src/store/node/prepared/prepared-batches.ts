@@ -2,7 +2,7 @@ import type { StoreWriter } from '../../../core/store-writer.js';
 import { mergeFork } from '../../../features/merge/merge-fork.js';
 import { undo } from '../../../features/undo/undo.js';
 import type { AnyBatch, Meta } from '../../../log/batch.js';
-import { handOutBatch } from '../../../log/hand-out.js';
+import { handOutBatch } from '../../../log/batches/hand-out.js';
 import type { MemoirError } from '../../../platform/errors.js';
 import type { AnyBody, AnyTransactOptions } from '../../../txn/transaction-runner.js';
 import { PublicTransaction } from '../../../txn/transaction.js';

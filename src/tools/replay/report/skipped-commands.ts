@@ -1,4 +1,4 @@
-import type { Skipped } from '../../../log/skipped.js';
+import type { Skipped } from '../../../log/history/skipped.js';
 import { getOrInsert } from '../../../platform/collections/maps.js';
 import type { MergedReason } from '../replay-types.js';
 import type { Obstacle, Rerun } from '../sources/command-source.js';

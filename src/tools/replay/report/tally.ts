@@ -1,7 +1,7 @@
 import type { Tables } from '../../../codecs/definitions/table-types.js';
 import { cloneData } from '../../../codecs/values/plain-data.js';
 import type { AnyChange, Change } from '../../../log/batch.js';
-import { skippedField } from '../../../log/skipped.js';
+import { skippedField } from '../../../log/history/skipped.js';
 import { getOrInsert } from '../../../platform/collections/maps.js';
 import type {
   CommandCounts,

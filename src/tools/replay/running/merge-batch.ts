@@ -3,7 +3,7 @@ import { eventsOf } from '../../../features/events/transaction-events.js';
 import type { AnyResolve } from '../../../features/merge/conflicts.js';
 import { mergeChanges } from '../../../features/merge/merge-changes.js';
 import { isFiring } from '../../../features/timers/fire-timer.js';
-import { forgottenStreams } from '../../../log/forgotten-streams.js';
+import { forgottenStreams } from '../../../log/events/forgotten-streams.js';
 import type { FullParts } from '../../../store/full-parts.js';
 import type { AnyBatch } from '../../../log/batch.js';
 import type { OpenTransaction } from '../../../txn/transaction.js';

@@ -3,7 +3,7 @@ import { relatedTables } from '../../../features/merge/expired-rows.js';
 import { upgradeStatus } from '../../../log/system-catalog/upgrade-progress.js';
 import type { FullParts } from '../../../store/full-parts.js';
 import { kindOf, type AnyBatch, type AnyChange } from '../../../log/batch.js';
-import { erasesOf } from '../../../log/erasure-batch.js';
+import { erasesOf } from '../../../log/erasure/erasure-batch.js';
 import { roleOf } from '../../../codecs/schema/table-roles.js';
 
 /** True for the tables of the fork that the program writes, and for its timers. */

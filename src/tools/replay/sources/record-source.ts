@@ -10,7 +10,7 @@ import { CannotRerun, type CommandSource, type FoundCommand, type Rerun } from '
 import { CurrentCommand } from './current-command.js';
 import { commandOfEntry, entryOf } from './entry-batches.js';
 import { withRecordedUser } from './recorded-user.js';
-import { erasesOf } from '../../../log/erasure-batch.js';
+import { erasesOf } from '../../../log/erasure/erasure-batch.js';
 
 /** Takes commands from the records that a server or a node has put into their batches. */
 export class RecordSource implements CommandSource {

@@ -1,8 +1,8 @@
 import { beforeAll, describe } from 'vitest';
 
-import { EtcdBlockStore } from '../../../../src/log/etcd/etcd-block-store.js';
-import { JetStreamBlockStore } from '../../../../src/log/jetstream/jetstream-block-store.js';
-import { PostgresBlockStore } from '../../../../src/log/postgres/postgres-block-store.js';
+import { EtcdBlockStore } from '../../../../src/storage/etcd/etcd-block-store.js';
+import { JetStreamBlockStore } from '../../../../src/storage/jetstream/jetstream-block-store.js';
+import { PostgresBlockStore } from '../../../../src/storage/postgres/postgres-block-store.js';
 import { DatabaseCluster } from '../../../support/databases/database-cluster.js';
 import { PostgresServer } from '../../../support/databases/postgres-server.js';
 import { testLeasedConsumers, type Connect } from '../../../support/sharing/leased-consumers.js';

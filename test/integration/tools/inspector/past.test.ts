@@ -3,7 +3,7 @@ import { describeSchema, openStore, table } from 'memoir';
 import { inspector } from 'memoir/inspector';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 
-import { sharedLog } from '../../../../src/log/blocks/shared-log.js';
+import { sharedLog } from '../../../../src/storage/blocks/shared-log.js';
 import type { SeriesPoint } from '../../../../src/tools/inspector/answers.js';
 import { keyToText } from '../../../../src/tools/inspector/shown.js';
 import { WorkLimit } from '../../../../src/tools/inspector/work-limit.js';

@@ -4,7 +4,7 @@ import { count, groupBy } from 'memoir/folds';
 import { inspector } from 'memoir/inspector';
 import { expect, it, onTestFinished } from 'vitest';
 
-import { sharedLog } from '../../../../src/log/blocks/shared-log.js';
+import { sharedLog } from '../../../../src/storage/blocks/shared-log.js';
 import { BlockMedium } from '../../../support/logs/memory-block-store.js';
 import { serve, sqlOn } from '../../../support/stores/inspected-store.js';
 

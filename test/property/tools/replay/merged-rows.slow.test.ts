@@ -7,7 +7,7 @@ import { commandOn, Rejection } from '../../../../src/entries/commands.js';
 import { createStore, openStore, recordedCommand, table, type MemoirError } from '../../../../src/entries/index.js';
 import { replay } from '../../../../src/entries/replay.js';
 import { serve, sessionTables } from '../../../../src/entries/server.js';
-import { sharedLog } from '../../../../src/log/blocks/shared-log.js';
+import { sharedLog } from '../../../../src/storage/blocks/shared-log.js';
 import { BlockMedium } from '../../../support/logs/memory-block-store.js';
 import { poster } from '../../../support/servers/served-bank.js';
 import { runs } from '../../../support/setup/runs.js';

@@ -1,4 +1,4 @@
-import type { EventLocation } from '../../../../src/log/archive.js';
+import type { EventLocation } from '../../../../src/log/history/archive.js';
 import type { AnyBatch, AnyEvent } from '../../../../src/log/batch.js';
 import { StreamIndex } from '../../../../src/features/events/stream-index.js';
 import { assertSame, testAgainstModel, type ModelTest } from '../../../support/random/model-test.js';

@@ -1,7 +1,7 @@
 import { expect, it, onTestFinished } from 'vitest';
 
 import { createStore, openStore, readSnapshot, type MemoirError } from '../../../../src/entries/index.js';
-import { sharedLog, type Writers } from '../../../../src/log/blocks/shared-log.js';
+import { sharedLog, type Writers } from '../../../../src/storage/blocks/shared-log.js';
 import { events, mailsTo, settle, tables } from '../../../support/effects/mail-effects.js';
 import { BlockMedium } from '../../../support/logs/memory-block-store.js';
 

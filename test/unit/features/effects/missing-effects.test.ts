@@ -1,7 +1,7 @@
 import { describe, expect, it, vi } from 'vitest';
 
 import { openStore } from '../../../../src/entries/index.js';
-import { sharedLog } from '../../../../src/log/blocks/shared-log.js';
+import { sharedLog } from '../../../../src/storage/blocks/shared-log.js';
 import { collectWarnings } from '../../../support/assertions/warnings.js';
 import { fakeMinutes } from '../../../support/async/fake-time.js';
 import { events, mailsTo, tables } from '../../../support/effects/mail-effects.js';

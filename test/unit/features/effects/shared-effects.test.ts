@@ -1,8 +1,8 @@
 import { afterEach, describe, expect, it, onTestFinished } from 'vitest';
 
 import { MemoirError, openStore } from '../../../../src/entries/index.js';
-import type { BlockStore } from '../../../../src/log/blocks/block-store.js';
-import { sharedLog, type SharedLogOptions } from '../../../../src/log/blocks/shared-log.js';
+import type { BlockStore } from '../../../../src/storage/blocks/block-store.js';
+import { sharedLog, type SharedLogOptions } from '../../../../src/storage/blocks/shared-log.js';
 import { events, gate, mailsTo, settle, tables, type Handler } from '../../../support/effects/mail-effects.js';
 import { BlockMedium } from '../../../support/logs/memory-block-store.js';
 

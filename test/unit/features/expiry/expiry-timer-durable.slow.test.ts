@@ -2,7 +2,7 @@ import * as t from 'io-ts';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 
 import { openStore, table, type MemoirError } from '../../../../src/entries/index.js';
-import { sharedLog } from '../../../../src/log/blocks/shared-log.js';
+import { sharedLog } from '../../../../src/storage/blocks/shared-log.js';
 import { BlockMedium } from '../../../support/logs/memory-block-store.js';
 import { MemoryMedium } from '../../../support/logs/memory-byte-log.js';
 

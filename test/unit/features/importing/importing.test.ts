@@ -11,7 +11,7 @@ import {
   table,
   upgrade,
 } from '../../../../src/entries/index.js';
-import { sharedLog } from '../../../../src/log/blocks/shared-log.js';
+import { sharedLog } from '../../../../src/storage/blocks/shared-log.js';
 import { platform } from '../../../../src/platform/platform.js';
 import { BlockMedium } from '../../../support/logs/memory-block-store.js';
 

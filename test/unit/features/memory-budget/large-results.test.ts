@@ -5,13 +5,13 @@ import { expect, it, onTestFinished } from 'vitest';
 
 import { openStore } from '../../../../src/entries/index.js';
 import { serve } from '../../../../src/entries/server.js';
-import { sharedLog } from '../../../../src/log/blocks/shared-log.js';
+import { sharedLog } from '../../../../src/storage/blocks/shared-log.js';
 import { rejectionOf } from '../../../support/assertions/thrown-errors.js';
 import { allowWarnings } from '../../../support/assertions/warnings.js';
 import { suiteFolder } from '../../../support/folders/temporary-folders.js';
 import { BlockMedium } from '../../../support/logs/memory-block-store.js';
 import { doc, openDocs, save, tables, useSmallHeap } from '../../../support/stores/small-heap.js';
-import { ResultLimit } from '../../../../src/log/result-limit.js';
+import { ResultLimit } from '../../../../src/log/history/result-limit.js';
 import { replay } from '../../../../src/entries/replay.js';
 import { commandOn } from '../../../../src/entries/commands.js';
 

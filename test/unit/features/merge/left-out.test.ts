@@ -2,7 +2,7 @@ import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
 import { createStore, openStore, schedule, table } from '../../../../src/entries/index.js';
-import { sharedLog } from '../../../../src/log/blocks/shared-log.js';
+import { sharedLog } from '../../../../src/storage/blocks/shared-log.js';
 import { BlockMedium } from '../../../support/logs/memory-block-store.js';
 
 const locks = table(t.strict({ id: t.string, until: t.number }), { primaryKey: 'id', expires: 'until' });

@@ -2,7 +2,7 @@ import * as t from 'io-ts';
 import { expect, it } from 'vitest';
 
 import { openStore, table } from '../../../../src/entries/index.js';
-import { sharedLog } from '../../../../src/log/blocks/shared-log.js';
+import { sharedLog } from '../../../../src/storage/blocks/shared-log.js';
 import { BlockMedium } from '../../../support/logs/memory-block-store.js';
 
 const tables = { items: table(t.strict({ id: t.number }), { primaryKey: 'id' }) };

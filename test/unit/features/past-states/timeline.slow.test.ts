@@ -13,8 +13,8 @@ import {
 } from '../../../../src/entries/index.js';
 import { PastTable } from '../../../../src/features/past-states/partial/past-table.js';
 import { addIntervals, nextBoundary, parseInterval } from '../../../../src/features/past-states/timeline/intervals.js';
-import { BlockLog } from '../../../../src/log/blocks/block-log.js';
-import { sharedLog } from '../../../../src/log/blocks/shared-log.js';
+import { BlockLog } from '../../../../src/storage/blocks/block-log.js';
+import { sharedLog } from '../../../../src/storage/blocks/shared-log.js';
 import { errorOf } from '../../../support/assertions/thrown-errors.js';
 import { eventually } from '../../../support/async/eventually.js';
 import { fakeMinutes } from '../../../support/async/fake-time.js';

@@ -6,7 +6,7 @@ import { openNode } from '../../../../src/entries/fsm.js';
 import { openStore, table, type LogPlan } from '../../../../src/entries/index.js';
 import { sharedLog } from '../../../../src/entries/log-shared.js';
 import { SnapshotPace } from '../../../../src/features/snapshots/snapshot-pace.js';
-import { snapshotsIn } from '../../../../src/log/file/files/file-names.js';
+import { snapshotsIn } from '../../../../src/storage/file/files/file-names.js';
 import { platform } from '../../../../src/platform/platform.js';
 import { localCluster } from '../../../../src/tools/testing/local-cluster.js';
 import { BlockMedium } from '../../../support/logs/memory-block-store.js';

@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { definitionOf } from '../../../../src/codecs/definitions/table.js';
 import { createStore, table, type StoreOptions } from '../../../../src/entries/index.js';
 import { MemoryLog } from '../../../../src/log/memory/memory-log.js';
-import { RetainedLog } from '../../../../src/log/retained-log.js';
+import { RetainedLog } from '../../../../src/log/history/retained-log.js';
 import { Subscribers } from '../../../../src/log/streams/subscribers.js';
 import { Engine } from '../../../../src/engine/tables/engine.js';
 import { Retention } from '../../../../src/engine/history/retention.js';

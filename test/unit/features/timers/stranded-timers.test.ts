@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 
 import { openStore, planRelease, schedule } from '../../../../src/entries/index.js';
-import { sharedLog } from '../../../../src/log/blocks/shared-log.js';
+import { sharedLog } from '../../../../src/storage/blocks/shared-log.js';
 import { BlockMedium } from '../../../support/logs/memory-block-store.js';
 import { events, tables } from '../../../support/stores/reminders.js';
 

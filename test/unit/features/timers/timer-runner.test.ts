@@ -10,7 +10,7 @@ import {
   unschedule,
   type NextTime,
 } from '../../../../src/entries/index.js';
-import { sharedLog } from '../../../../src/log/blocks/shared-log.js';
+import { sharedLog } from '../../../../src/storage/blocks/shared-log.js';
 import { BlockMedium } from '../../../support/logs/memory-block-store.js';
 import { MemoryMedium } from '../../../support/logs/memory-byte-log.js';
 import { reminders, textsOf } from '../../../support/stores/reminders.js';

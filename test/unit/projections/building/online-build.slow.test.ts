@@ -1,7 +1,7 @@
 import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
-import { RetainedLog } from '../../../../src/log/retained-log.js';
+import { RetainedLog } from '../../../../src/log/history/retained-log.js';
 import { Engine } from '../../../../src/engine/tables/engine.js';
 import { createStore, projection, table } from '../../../../src/entries/index.js';
 import { MemoryLog } from '../../../../src/log/memory/memory-log.js';

@@ -3,8 +3,8 @@ import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 
 import { openStore, table, type DurableStore } from '../../../../src/entries/index.js';
 import { FORK_LINK } from '../../../../src/features/merge/fork-link.js';
-import { offsetsIn, type FoundBatches, type OffsetRange } from '../../../../src/log/archive.js';
-import { sharedLog } from '../../../../src/log/blocks/shared-log.js';
+import { offsetsIn, type FoundBatches, type OffsetRange } from '../../../../src/log/history/archive.js';
+import { sharedLog } from '../../../../src/storage/blocks/shared-log.js';
 import { runSteps } from '../../../../src/platform/async/steps.js';
 import { platform } from '../../../../src/platform/platform.js';
 import { TimeSlice } from '../../../../src/platform/scheduling/time-slices.js';

@@ -12,7 +12,7 @@ import {
   type Transaction,
   type View,
 } from '../../../../src/entries/index.js';
-import { sharedLog } from '../../../../src/log/blocks/shared-log.js';
+import { sharedLog } from '../../../../src/storage/blocks/shared-log.js';
 import { platform } from '../../../../src/platform/platform.js';
 import { events, fill, LedgerFolder, tables, type Ledger } from '../../../support/stores/ledger.js';
 import { BlockMedium } from '../../../support/logs/memory-block-store.js';

@@ -1,7 +1,7 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
 
 import { createStore, openStore, type LogPlan, type MemoirError } from '../../../../src/entries/index.js';
-import { sharedLog } from '../../../../src/log/blocks/shared-log.js';
+import { sharedLog } from '../../../../src/storage/blocks/shared-log.js';
 import { SETUP, type ReaderInternals } from '../../../../src/store/internals.js';
 import { BlockMedium } from '../../../support/logs/memory-block-store.js';
 import { MemoryMedium } from '../../../support/logs/memory-byte-log.js';

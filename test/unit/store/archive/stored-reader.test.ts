@@ -1,7 +1,7 @@
 import { firstValueFrom, map, take as takeFirst, toArray } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 
-import { nodeHost } from '../../../../src/log/file/host/node-host.js';
+import { nodeHost } from '../../../../src/storage/file/host/node-host.js';
 import { eventually } from '../../../support/async/eventually.js';
 import { compactFiles, insert, offsets, take, taskFolder } from '../../../support/stores/task-folder.js';
 

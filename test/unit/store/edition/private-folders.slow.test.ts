@@ -7,7 +7,7 @@ import { describe, expect, it } from 'vitest';
 import { createStore, openStore, table } from '../../../../src/entries/index.js';
 import { fileLog } from '../../../../src/entries/log-file.js';
 import { fileLogs, openStores } from '../../../../src/entries/stores.js';
-import { claimedLogIn } from '../../../../src/tools/s3/claimed-log.js';
+import { claimedLogIn } from '../../../../src/storage/s3/claims/claimed-log.js';
 import { testFolder } from '../../../support/folders/temporary-folders.js';
 import { MemoryBucket } from '../../../support/logs/memory-bucket.js';
 

@@ -3,7 +3,7 @@ import { afterEach, describe, expect, it, onTestFinished } from 'vitest';
 
 import { groupBy, sum } from '../../../../src/entries/folds.js';
 import { openStore, table, valueProjection, type Projection } from '../../../../src/entries/index.js';
-import { sharedLog, type SharedLogOptions } from '../../../../src/log/blocks/shared-log.js';
+import { sharedLog, type SharedLogOptions } from '../../../../src/storage/blocks/shared-log.js';
 import { platform } from '../../../../src/platform/platform.js';
 import { BlockMedium } from '../../../support/logs/memory-block-store.js';
 

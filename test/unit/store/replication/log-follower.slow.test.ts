@@ -8,7 +8,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { createStore, openStore, table } from '../../../../src/entries/index.js';
 import type { FollowingStore, LogPlan, MemoirError } from '../../../../src/entries/index.js';
 import type { Disk } from '../../../../src/entries/log-file.js';
-import { systemDisk } from '../../../../src/log/file/host/node-host.js';
+import { systemDisk } from '../../../../src/storage/file/host/node-host.js';
 import { eventually } from '../../../support/async/eventually.js';
 import { testFolder } from '../../../support/folders/temporary-folders.js';
 import { fastDisk } from '../../../support/logs/fast-disk.js';

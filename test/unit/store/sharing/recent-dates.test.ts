@@ -3,7 +3,7 @@ import { firstValueFrom } from 'rxjs';
 import { describe, expect, it, onTestFinished } from 'vitest';
 
 import { openStore, readAt, table, timeline } from '../../../../src/entries/index.js';
-import { sharedLog } from '../../../../src/log/blocks/shared-log.js';
+import { sharedLog } from '../../../../src/storage/blocks/shared-log.js';
 import { BlockMedium } from '../../../support/logs/memory-block-store.js';
 import { MemoirError } from '../../../../src/platform/errors.js';
 

@@ -3,8 +3,8 @@ import * as t from 'io-ts';
 import { describe, expect, it, onTestFinished } from 'vitest';
 
 import { openStore, table, type FollowingStore } from '../../../../src/entries/index.js';
-import { decodeBlock, encodeBlock } from '../../../../src/log/blocks/block.js';
-import { sharedLog } from '../../../../src/log/blocks/shared-log.js';
+import { decodeBlock, encodeBlock } from '../../../../src/storage/blocks/block.js';
+import { sharedLog } from '../../../../src/storage/blocks/shared-log.js';
 import { collect } from '../../../support/async/async-iterables.js';
 import { BlockMedium } from '../../../support/logs/memory-block-store.js';
 

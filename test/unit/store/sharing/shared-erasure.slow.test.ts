@@ -2,8 +2,8 @@ import * as t from 'io-ts';
 import { expect, it } from 'vitest';
 
 import { MemoirError, openStore, table, type ReadableStore } from '../../../../src/entries/index.js';
-import type { BlockStore } from '../../../../src/log/blocks/block-store.js';
-import { sharedLog } from '../../../../src/log/blocks/shared-log.js';
+import type { BlockStore } from '../../../../src/storage/blocks/block-store.js';
+import { sharedLog } from '../../../../src/storage/blocks/shared-log.js';
 import { platform } from '../../../../src/platform/platform.js';
 import { StoreStates } from '../../../../src/web/server/resources/store-states.js';
 import { BlockMedium } from '../../../support/logs/memory-block-store.js';

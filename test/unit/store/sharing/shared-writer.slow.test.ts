@@ -3,8 +3,8 @@ import * as t from 'io-ts';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 
 import { MemoirError, openStore, table } from '../../../../src/entries/index.js';
-import type { BlockStore } from '../../../../src/log/blocks/block-store.js';
-import { sharedLog } from '../../../../src/log/blocks/shared-log.js';
+import type { BlockStore } from '../../../../src/storage/blocks/block-store.js';
+import { sharedLog } from '../../../../src/storage/blocks/shared-log.js';
 import { platform } from '../../../../src/platform/platform.js';
 import { events, gate, mailsTo } from '../../../support/effects/mail-effects.js';
 import { BlockMedium } from '../../../support/logs/memory-block-store.js';

@@ -7,8 +7,8 @@ import { sharedLog } from 'memoir/log/shared';
 import { fileLogs, openStores } from 'memoir/stores';
 import { beforeEach, describe, expect, it } from 'vitest';
 
-import { snapshotsIn } from '../../../../src/log/file/files/file-names.js';
-import { nodeHost } from '../../../../src/log/file/host/node-host.js';
+import { snapshotsIn } from '../../../../src/storage/file/files/file-names.js';
+import { nodeHost } from '../../../../src/storage/file/host/node-host.js';
 import { deferred } from '../../../../src/platform/async/promises.js';
 import { settingsWith } from '../../../../src/store/opening/open-log.js';
 import { WarmState } from '../../../../src/store/standby/warm-state.js';

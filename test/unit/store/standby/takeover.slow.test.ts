@@ -8,7 +8,7 @@ import type { FileLogOptions } from 'memoir/log/file';
 import { beforeEach, describe, expect, it } from 'vitest';
 import * as z from 'zod';
 
-import { segmentsIn, SHUTDOWN_MARKER, snapshotsIn } from '../../../../src/log/file/files/file-names.js';
+import { segmentsIn, SHUTDOWN_MARKER, snapshotsIn } from '../../../../src/storage/file/files/file-names.js';
 import { eventually } from '../../../support/async/eventually.js';
 import { testFolder } from '../../../support/folders/temporary-folders.js';
 import { fastDisk } from '../../../support/logs/fast-disk.js';

@@ -8,7 +8,7 @@ import { z } from 'zod';
 import { commandOn } from '../../../../src/entries/commands.js';
 import { openNode } from '../../../../src/entries/fsm.js';
 import { listTimers, schedule, table } from '../../../../src/entries/index.js';
-import { fileLog } from '../../../../src/log/file/file-log.js';
+import { fileLog } from '../../../../src/storage/file/file-log.js';
 import { localCluster } from '../../../../src/tools/testing/local-cluster.js';
 import { testFolder } from '../../../support/folders/temporary-folders.js';
 

@@ -3,7 +3,7 @@ import * as t from 'io-ts';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 
 import { MemoirError, openStore, table } from '../../../../src/entries/index.js';
-import { sharedLog } from '../../../../src/log/blocks/shared-log.js';
+import { sharedLog } from '../../../../src/storage/blocks/shared-log.js';
 import { platform } from '../../../../src/platform/platform.js';
 import { gate } from '../../../support/effects/mail-effects.js';
 import { BlockMedium } from '../../../support/logs/memory-block-store.js';

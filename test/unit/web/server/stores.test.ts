@@ -8,7 +8,7 @@ import { avro } from '../../../../src/entries/avro.js';
 import { commandOn, Rejection } from '../../../../src/entries/commands.js';
 import { json, openStore, table, undoStacks } from '../../../../src/entries/index.js';
 import { fileLog } from '../../../../src/entries/log-file.js';
-import { sharedLog } from '../../../../src/log/blocks/shared-log.js';
+import { sharedLog } from '../../../../src/storage/blocks/shared-log.js';
 import { nodeHandler } from '../../../../src/entries/server-node.js';
 import { serve, sessionTables } from '../../../../src/entries/server.js';
 import { platform } from '../../../../src/platform/platform.js';

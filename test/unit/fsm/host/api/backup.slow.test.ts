@@ -6,7 +6,7 @@ import { describe, expect, it } from 'vitest';
 
 import { commandOn } from '../../../../../src/entries/commands.js';
 import type { ConsensusPlan } from '../../../../../src/entries/fsm.js';
-import { fileLog } from '../../../../../src/log/file/file-log.js';
+import { fileLog } from '../../../../../src/storage/file/file-log.js';
 import { localCluster } from '../../../../../src/tools/testing/local-cluster.js';
 import { hashesOf, idsOf, Job, testCluster, v1, v2 } from '../../../../support/state-machines/nodes.js';
 

@@ -2,7 +2,7 @@ import { expect, it, onTestFinished, vi } from 'vitest';
 
 import type { ConsensusHealth } from '../../../../../src/entries/fsm.js';
 import { testCluster, v1 } from '../../../../support/state-machines/nodes.js';
-import { FileLog } from '../../../../../src/log/file/file-log-writer.js';
+import { FileLog } from '../../../../../src/storage/file/file-log-writer.js';
 import { deferred } from '../../../../../src/platform/async/promises.js';
 
 async function start({ hasLeader = true } = {}) {

@@ -10,8 +10,8 @@ import { count, groupBy } from '../../../../../src/entries/folds.js';
 import type { ConsensusPlan } from '../../../../../src/entries/fsm.js';
 import { effects, projection, table } from '../../../../../src/entries/index.js';
 import { avro } from '../../../../../src/codecs/avro/avro-codec.js';
-import { nodeHost } from '../../../../../src/log/file/host/node-host.js';
-import { fileLog } from '../../../../../src/log/file/file-log.js';
+import { nodeHost } from '../../../../../src/storage/file/host/node-host.js';
+import { fileLog } from '../../../../../src/storage/file/file-log.js';
 import { hashesOf, idsOf, Job, testCluster, v1, v2, type TestNode } from '../../../../support/state-machines/nodes.js';
 
 const upgrading = { ...v2, previous: v1 };

@@ -8,7 +8,7 @@ import { z } from 'zod';
 import { commandOn } from '../../../../../src/entries/commands.js';
 import { createFsm } from '../../../../../src/entries/fsm.js';
 import { openStore, table, type ReadableStore, type Tables } from '../../../../../src/entries/index.js';
-import { fileLog } from '../../../../../src/log/file/file-log.js';
+import { fileLog } from '../../../../../src/storage/file/file-log.js';
 import { localCluster } from '../../../../../src/tools/testing/local-cluster.js';
 import { hashesOf, testCluster, type TestNode } from '../../../../support/state-machines/nodes.js';
 

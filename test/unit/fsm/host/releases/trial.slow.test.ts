@@ -6,7 +6,7 @@ import { z } from 'zod';
 import { commandOn } from '../../../../../src/entries/commands.js';
 import type { ConsensusPlan } from '../../../../../src/entries/fsm.js';
 import { table } from '../../../../../src/entries/index.js';
-import { fileLog } from '../../../../../src/log/file/file-log.js';
+import { fileLog } from '../../../../../src/storage/file/file-log.js';
 import { hashesOf, idsOf, Job, testCluster, v1 } from '../../../../support/state-machines/nodes.js';
 
 /** Release 2, which counts the loads of the job `a`. Calls of the step would include those for old batches. */

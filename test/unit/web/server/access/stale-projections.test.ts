@@ -5,7 +5,7 @@ import { count, groupBy } from '../../../../../src/entries/folds.js';
 import { openStore, table } from '../../../../../src/entries/index.js';
 import { queryOn } from '../../../../../src/entries/query.js';
 import { serve } from '../../../../../src/entries/server.js';
-import { sharedLog } from '../../../../../src/log/blocks/shared-log.js';
+import { sharedLog } from '../../../../../src/storage/blocks/shared-log.js';
 import { BlockMedium } from '../../../../support/logs/memory-block-store.js';
 import { authenticate } from '../../../../support/servers/served-bank.js';
 import { callerOf } from '../../../../support/servers/served-desk.js';

@@ -5,7 +5,7 @@ import { commandOn, Rejection } from '../../../../../src/entries/commands.js';
 import { createFsm } from '../../../../../src/entries/fsm.js';
 import { createStore, MemoirError, openStore, recordedCommand } from '../../../../../src/entries/index.js';
 import { serve, type ServeOptions } from '../../../../../src/entries/server.js';
-import { sharedLog } from '../../../../../src/log/blocks/shared-log.js';
+import { sharedLog } from '../../../../../src/storage/blocks/shared-log.js';
 import { host } from '../../../../../src/web/server/host.js';
 import { BlockMedium } from '../../../../support/logs/memory-block-store.js';
 import {

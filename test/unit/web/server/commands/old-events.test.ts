@@ -4,7 +4,7 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { commandOn, Rejection } from '../../../../../src/entries/commands.js';
 import { event, openStore, table, type Transaction } from '../../../../../src/entries/index.js';
 import { serve, sessionTables } from '../../../../../src/entries/server.js';
-import { sharedLog } from '../../../../../src/log/blocks/shared-log.js';
+import { sharedLog } from '../../../../../src/storage/blocks/shared-log.js';
 import { BlockMedium } from '../../../../support/logs/memory-block-store.js';
 
 const tables = { people: table(t.strict({ id: t.string }), { primaryKey: 'id' }), ...sessionTables() };

@@ -4,7 +4,7 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { openStore, table } from '../../../../../src/entries/index.js';
 import { fileLog } from '../../../../../src/entries/log-file.js';
 import { nodeHandler } from '../../../../../src/entries/server-node.js';
-import { sharedLog } from '../../../../../src/log/blocks/shared-log.js';
+import { sharedLog } from '../../../../../src/storage/blocks/shared-log.js';
 import { seededRandom } from '../../../../../src/txn/seeded-random.js';
 import { testFolder } from '../../../../support/folders/temporary-folders.js';
 import { BlockMedium } from '../../../../support/logs/memory-block-store.js';

@@ -5,7 +5,7 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { openStore } from '../../../../../src/entries/index.js';
 import { nodeHandler } from '../../../../../src/entries/server-node.js';
 import { serve, type RequestHead } from '../../../../../src/entries/server.js';
-import { sharedLog } from '../../../../../src/log/blocks/shared-log.js';
+import { sharedLog } from '../../../../../src/storage/blocks/shared-log.js';
 import { BlockMedium } from '../../../../support/logs/memory-block-store.js';
 import { listen } from '../../../../support/network/listen.js';
 import {

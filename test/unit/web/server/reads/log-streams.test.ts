@@ -6,7 +6,7 @@ import { createFsm } from '../../../../../src/entries/fsm.js';
 import { concatBytes } from '../../../../../src/entries/internal.js';
 import { openStore, table } from '../../../../../src/entries/index.js';
 import { serve } from '../../../../../src/entries/server.js';
-import { sharedLog } from '../../../../../src/log/blocks/shared-log.js';
+import { sharedLog } from '../../../../../src/storage/blocks/shared-log.js';
 import { BlockMedium } from '../../../../support/logs/memory-block-store.js';
 import { authenticate } from '../../../../support/servers/served-bank.js';
 import { callerOf, deskStore, seen, servedDesk, ticket } from '../../../../support/servers/served-desk.js';

@@ -1,0 +1,75 @@
+/**
+ * Prepares log data for callers, so that mutating it cannot change the log. In development mode, all of it goes through
+ * `protect`. In production mode, it is copied, except for the rows: copying those would cost too much. With
+ * `freezeRows`, they are frozen when they are written or decoded.
+ */
+import { cloneData, freezePlain } from '../../codecs/values/plain-data.js';
+import { protect } from '../../codecs/values/protect.js';
+import { createBatch, NO_META, type AnyBatch, type AnyChange, type AnyEvent, type Meta } from '../batch.js';
+import { NO_EVENTS } from '../format/batch-coder.js';
+
+export function handOutBatch(batch: AnyBatch, development: boolean): AnyBatch {
+  if (development) return protect(batch);
+  const copy = createBatch(batch);
+  const { meta, changes, events, sequences } = batch;
+  if (meta !== NO_META) copy.meta = cloneData(meta);
+  copy.changes = changes.map(copyChange);
+  if (events !== NO_EVENTS) copy.events = events.map(copyEvent);
+  if (sequences !== undefined) copy.sequences = { ...sequences };
+  return copy;
+}
+
+/**
+ * Returns a new batch object as the result of `transact`. In development mode, it caches only copies of rows, whereas
+ * `handOutBatch` would cache a copy of every change with a Date for as long as the log has the batch.
+ */
+export function handOutNewBatch(batch: AnyBatch, development: boolean): AnyBatch {
+  if (!development) return handOutBatch(batch, false);
+  const copy = createBatch(batch);
+  const { meta, changes, events, sequences } = batch;
+  const protectedChanges = changes.map(protectChange);
+  copy.meta = protect(meta);
+  copy.changes = Object.freeze(changes.every((one, i) => one === protectedChanges[i]) ? changes : protectedChanges);
+  copy.events = protect(events);
+  Object.freeze(sequences);
+  return copy;
+}
+
+export function handOutChanges(changes: readonly AnyChange[], development: boolean): readonly AnyChange[] {
+  return changes.map(development ? protect : copyChange);
+}
+
+export function handOutEvent(event: AnyEvent, development: boolean): AnyEvent {
+  return development ? protect(event) : copyEvent(event);
+}
+
+/** Protects or copies the entries of a row's history. They are new objects, but share `meta` with their batches. */
+export function handOutHistory<A extends { readonly meta: Meta }>(
+  all: readonly A[],
+  development: boolean,
+): readonly A[] {
+  return all.map((entry) => (development ? { ...protect(entry) } : { ...entry, meta: cloneData(entry.meta) }));
+}
+
+export function freezeChangedRows({ changes }: AnyBatch): void {
+  for (const { before, after } of changes) {
+    freezePlain(before);
+    freezePlain(after);
+  }
+}
+
+function protectChange(change: AnyChange): AnyChange {
+  const key = protect(change.key);
+  const before = protect(change.before);
+  const after = protect(change.after);
+  const isSame = key === change.key && before === change.before && after === change.after;
+  return Object.freeze(isSame ? change : { ...change, key, before, after });
+}
+
+function copyChange({ table, key, kind, before, after }: AnyChange): AnyChange {
+  return { table, key: typeof key === 'object' ? cloneData(key) : key, kind, before, after };
+}
+
+function copyEvent({ type, data, stream, position }: AnyEvent): AnyEvent {
+  return { type, data: cloneData(data), stream, position };
+}

@@ -1,0 +1,273 @@
+import { assert } from '../../../platform/assert.js';
+import { ByteWriter } from '../../../codecs/bytes/byte-writer.js';
+import { writeBlock } from '../../../codecs/bytes/avro-container.js';
+import type { LogChange, RewrittenFiles, WrittenSchema } from '../../../log/byte-log.js';
+import { offsetOfBody, readFrame, writeFrame, type Frame } from '../../../log/format/frame.js';
+import { removeIfExists, writeAtomically } from '../files/atomic-write.js';
+import { damagedError } from '../files/file-errors.js';
+import type { Host } from '../host/host.js';
+import { removeIndexes } from '../segment-indexes/folder-indexes.js';
+import { commitReplacement, ERASED, replacementFolder, setAsideIn } from '../recovery/replacement-files.js';
+import { writeShutdownMarker } from '../recovery/shutdown-marker.js';
+import { forEachFrame, HashChain, type EntryRef } from '../segments/hash-chain.js';
+import { endFormat1 } from '../segments/next-segment.js';
+import {
+  headerBytes,
+  canContinue,
+  encodeSegmentHeader,
+  SALTED_FORMAT,
+  saltFor,
+  type FsyncPolicy,
+  type SegmentHeader,
+} from '../segments/segment-header.js';
+import { blocksOf, type SegmentBlock } from '../segments/segment-reader.js';
+import { encodeGroup } from '../segments/segment-writer.js';
+import { Segment } from '../segments/segment.js';
+import type { FileSnapshotStore } from '../snapshots/file-snapshot-store.js';
+import { sealed } from './sealed-schema.js';
+
+/** The largest segment that is rewritten just to append the erasure's entry. Other appends wait during that rewrite. */
+const CONTINUED_BYTES_MAX = 2 ** 20;
+
+export interface LogRewriteParts {
+  readonly host: Host;
+  readonly dir: string;
+  readonly change: LogChange;
+  /** The present segments of the log. */
+  readonly segments: () => readonly Segment[];
+  readonly shelf: FileSnapshotStore;
+}
+
+/** The entry that is appended with the rewritten log, and what its segment needs. */
+export interface AppendedEntry {
+  readonly body: Uint8Array;
+  readonly schema: WrittenSchema;
+  readonly lineage: string;
+  readonly policy: FsyncPolicy;
+  /** The entry that precedes the appended one. */
+  readonly last: EntryRef;
+  readonly isKept: boolean;
+  readonly retain: string | undefined;
+  readonly segmentBytes: number;
+  /** The names of files that the log no longer needs. */
+  readonly obsolete: readonly string[];
+}
+
+/**
+ * Rewrites a log without some of its values, in a folder beside its files, which then replaces them at once.
+ *
+ * An entry of a segment in format 3 can be replaced alone: it keeps the digest of the original, to which the next one
+ * refers. The digests of older formats would reveal what was erased to anybody who guesses it, so the first erasure
+ * writes all segments again.
+ */
+export class FolderRewrite {
+  readonly #parts: LogRewriteParts;
+  readonly #token: string;
+  readonly #to: string;
+  readonly #isMigration: boolean;
+  /** The replacement of each segment, by its first offset. An unchanged segment is its own replacement. */
+  readonly #done = new Map<number, Segment>();
+  readonly #files: string[] = [];
+  readonly #damaged: number[] = [];
+  /** Whether the new files may have replaced the old ones. */
+  isCommitted = false;
+
+  private constructor(parts: LogRewriteParts) {
+    this.#parts = parts;
+    this.#token = parts.host.token();
+    this.#to = replacementFolder(parts.dir, this.#token);
+    this.#isMigration = parts.segments().some(({ header }) => header.format !== SALTED_FORMAT);
+  }
+
+  /** Writes all files again. Entries that are appended meanwhile must go to another segment. */
+  static async begin(parts: LogRewriteParts): Promise<FolderRewrite> {
+    const rewrite = new FolderRewrite(parts);
+    const present = [...parts.segments()];
+    try {
+      await parts.host.disk.makeDir(rewrite.#to);
+      for (const offset of await parts.shelf.list()) await rewrite.#rewriteSnapshot(offset);
+      for (const segment of present) await rewrite.#rewriteSegment(segment);
+      return rewrite;
+    } catch (error) {
+      await rewrite.cancel();
+      throw error;
+    }
+  }
+
+  /** Rewrites the remaining segments, appends `entry`, and replaces the log's files. Returns the new segments. */
+  async commit(
+    entry: AppendedEntry,
+  ): Promise<{ readonly segments: readonly Segment[]; readonly files: RewrittenFiles }> {
+    const { host, dir, segments, shelf } = this.#parts;
+    const { disk } = host;
+    const all = segments();
+    const newest = all.at(-1);
+    const bytesMax = Math.min(entry.segmentBytes, CONTINUED_BYTES_MAX);
+    const fits = newest !== undefined && newest.size < bytesMax && this.#continues(newest.header, entry);
+    for (const segment of all) {
+      const isLast = segment === newest && fits;
+      if (isLast || !this.#done.has(segment.base)) await this.#rewriteSegment(segment, isLast, entry);
+    }
+    if (!fits) await this.#addSegment(entry);
+    const made = [...this.#done.values()];
+    const { last } = made.at(-1)!;
+    const isComplete = made.every(({ base }, i) => i === 0 || made[i - 1]!.last.offset === base - 1);
+    assert(isComplete && last.offset === offsetOfBody(entry.body), 'the rewritten log has all entries');
+    await writeShutdownMarker(disk, this.#to, { ...last, lineage: entry.lineage, isReset: false });
+    await writeAtomically(disk, this.#to, ERASED, []);
+    for (const offset of this.#damaged) await shelf.setAside(offset);
+    const removed = [...entry.obsolete, ...shelf.obsolete];
+    for (const name of removed) {
+      await removeIfExists(disk, `${dir}/${name}`);
+      // One at a time, oldest first: after a crash, the log must not have a gap.
+      await disk.syncDir(dir);
+    }
+    removed.push(...setAsideIn(await disk.list(dir)));
+    if (newest === undefined || newest.header.format === '1') await endFormat1(disk, dir, entry);
+    this.isCommitted = true;
+    await commitReplacement(disk, dir, this.#token);
+    // If the process dies first, the next writer finds that these indexes do not match, and removes them.
+    removed.push(
+      ...(await removeIndexes(
+        disk,
+        dir,
+        made.filter((segment) => all.includes(segment)),
+      )),
+    );
+    return { segments: made, files: { rewritten: this.#files, removed } };
+  }
+
+  /** Removes what was written. If that fails, the next process that opens the log does it. */
+  async cancel(): Promise<void> {
+    const { disk } = this.#parts.host;
+    try {
+      for (const name of await disk.list(this.#to)) await disk.remove(`${this.#to}/${name}`);
+      await disk.removeEmptyDir?.(this.#to);
+    } catch {
+      // There is nothing to remove, or the disk has failed.
+    }
+  }
+
+  async #rewriteSnapshot(offset: number): Promise<void> {
+    const { host, change, shelf } = this.#parts;
+    const bytes = await shelf.open(offset);
+    const changed = await change.snapshot(bytes);
+    if (changed === undefined) this.#damaged.push(offset);
+    else if (changed !== bytes) await this.#write(shelf.nameOf(offset), [changed]);
+    await host.pause();
+  }
+
+  async #write(name: string, chunks: Iterable<Uint8Array> | AsyncIterable<Uint8Array>): Promise<void> {
+    await writeAtomically(this.#parts.host.disk, this.#to, name, chunks);
+    if (!this.#files.includes(name)) this.#files.push(name);
+  }
+
+  /** @param isLast whether `entry` follows in this segment */
+  async #rewriteSegment(old: Segment, isLast = false, entry?: AppendedEntry): Promise<void> {
+    const { host, dir } = this.#parts;
+    const path = `${dir}/${old.name}`;
+    const file = await host.disk.open(path, 'read');
+    try {
+      const changes = new Map<number, Uint8Array>();
+      for await (const block of blocksOf(file, old)) {
+        this.#collect(block, old.header.schema, changes);
+        await host.pause();
+      }
+      if (!this.#isMigration && !isLast && changes.size === 0) return this.#add(old);
+      const header = this.#headerFor(old.header, isLast ? offsetOfBody(entry!.body) : old.header.erasure);
+      const made = new Segment(header);
+      const chunks = async function* (rewrite: FolderRewrite): AsyncGenerator<Uint8Array> {
+        yield headerBytes(header);
+        for await (const block of blocksOf(file, old)) yield rewrite.#rewriteBlock(block, changes, made);
+        if (isLast) yield rewrite.#append(made, entry!);
+      };
+      await this.#write(made.name, chunks(this));
+      this.#add(made);
+    } catch (error) {
+      throw damagedError(error, path, old.base);
+    } finally {
+      await file.close();
+    }
+  }
+
+  #add(segment: Segment): void {
+    this.#done.set(segment.base, segment);
+  }
+
+  /** The entry before a segment; undefined if the log begins there. */
+  #lastBefore(base: number): EntryRef | undefined {
+    return [...this.#done.values()].findLast((segment) => segment.base < base)?.last;
+  }
+
+  async #addSegment(entry: AppendedEntry): Promise<void> {
+    const { lineage, policy, schema, last, isKept, retain } = entry;
+    const base = last.offset + 1;
+    const previous = last.digest;
+    const fields = { base, previous, lineage, policy, schema, format: SALTED_FORMAT, erasure: base, isKept, retain };
+    const made = new Segment(this.#headerFor({ ...fields, size: 0, syncMarker: previous }, base));
+    const block = this.#append(made, entry);
+    await this.#write(made.name, [headerBytes(made.header), block]);
+    this.#add(made);
+  }
+
+  #headerFor(old: SegmentHeader, erasure: number): SegmentHeader {
+    return encodeSegmentHeader({
+      ...old,
+      format: SALTED_FORMAT,
+      previous: this.#lastBefore(old.base)?.digest ?? old.previous,
+      erasure,
+      isKept: old.isKept || old.format === '1',
+      schema: sealed(old.schema),
+    });
+  }
+
+  #continues(old: SegmentHeader, { schema, lineage, policy, isKept, retain }: AppendedEntry): boolean {
+    const next = { format: SALTED_FORMAT, schema: sealed(schema), lineage, policy, isKept, retain };
+    return canContinue(this.#headerFor(old, old.erasure), next);
+  }
+
+  /** Finds the entries of a block that change. */
+  #collect(block: SegmentBlock, schema: WrittenSchema, changes: Map<number, Uint8Array>): void {
+    forEachFrame(block, (at) => {
+      const frame = readFrame(block.bytes, at, block.end);
+      const { offset, body } = frame;
+      const changed = this.#parts.change.entry({ offset, body, schema });
+      if (changed !== undefined) changes.set(offset, changed);
+      return frame;
+    });
+  }
+
+  #rewriteBlock(block: SegmentBlock, changes: ReadonlyMap<number, Uint8Array>, made: Segment): Uint8Array {
+    const { host } = this.#parts;
+    const salt = saltFor(made.header, host)!;
+    const last = new HashChain(made.last, host.digest);
+    const frames = new ByteWriter(block.end - block.from + 1024);
+    forEachFrame(block, (from) => {
+      const frame = readFrame(block.bytes, from, block.end);
+      const body = changes.get(frame.offset) ?? frame.body;
+      const { at } = frames;
+      if (this.#isMigration) writeFrame(frames, body, last.digest, { bytes: salt(), isDigest: false });
+      else if (body === frame.body) frames.fixed(block.bytes.subarray(frame.at, frame.end));
+      else writeFrame(frames, body, last.digest, { bytes: this.#digestOf(frame, block.bytes), isDigest: true });
+      last.advance(frames.bytes, readFrame(frames.bytes, at, frames.at));
+      return frame;
+    });
+    const to = new ByteWriter(frames.at + 64);
+    writeBlock(to, block.count, frames.bytes.subarray(0, frames.at), made.header.syncMarker);
+    made.extend(made.size + to.at, last);
+    return to.since(0);
+  }
+
+  #digestOf({ at, end, digest }: Frame, bytes: Uint8Array): Uint8Array {
+    return digest ?? this.#parts.host.digest(bytes.subarray(at, end));
+  }
+
+  #append(made: Segment, { body, schema }: AppendedEntry): Uint8Array {
+    const { host, change } = this.#parts;
+    const changed = change.entry({ offset: offsetOfBody(body), body, schema }) ?? body;
+    const { syncMarker } = made.header;
+    const { block, last } = encodeGroup([changed], made.last, syncMarker, host.digest, saltFor(made.header, host));
+    made.extend(made.size + block.length, last);
+    return block;
+  }
+}

@@ -1,0 +1,102 @@
+import { equalBytes } from '../../../codecs/bytes/byte-arrays.js';
+import { findFrame, NO_DIGEST, previousOf, type Frame } from '../../../log/format/frame.js';
+import { entryAt } from '../../../log/format/stored-entries.js';
+import { sealed } from '../erasure/sealed-schema.js';
+import { recoverTornWrite } from '../recovery/torn-write.js';
+import type { EntryRef } from '../segments/hash-chain.js';
+import { encodeSegmentHeader, SALTED_FORMAT, SEGMENT_FORMAT } from '../segments/segment-header.js';
+import type { Segment } from '../segments/segment.js';
+import type { FileReport } from './file-report.js';
+import { misfitError, rebuildSegment, refusalOf, type Rebuild, type Remains } from './rebuild-segment.js';
+import { intactFrames, originalHeader, readDamagedFile } from './salvage.js';
+
+export interface FoundSegment extends FileReport {
+  /** The blocks before its fault; undefined if its header is damaged. */
+  readonly intact: Segment | undefined;
+}
+
+/** Adds the log's lineage and last erasure, which are needed to recreate lost segment headers. */
+interface Restore extends Rebuild {
+  readonly lineage: string;
+  readonly erasure: number;
+}
+
+/**
+ * Compares all segments with the backup, and stages new ones for those that are damaged or followed by a gap.
+ *
+ * @param found at least one
+ * @param marked the last entry, if the log was closed
+ * @returns the last entry, and whether the folder itself still had it
+ */
+export async function restoreSegments(restore: Restore, found: readonly FoundSegment[], marked: EntryRef | undefined) {
+  const { dir, backup } = restore;
+  let last: EntryRef | undefined;
+  let isLastOwn = false;
+  for (const [i, file] of found.entries()) {
+    const { intact, fault } = file;
+    const next = found[i + 1];
+    const known = next ? { offset: next.offset - 1, digest: next.intact?.header.previous } : marked;
+    const remains = await readRemains(restore, file, last, known ?? { offset: Infinity });
+    await compareWithBackup(restore, remains);
+    const isWhole = fault === undefined && intact!.last.offset >= (known?.offset ?? backup.head);
+    last = isWhole ? intact!.last : await rebuildSegment(restore, remains);
+    if (known ? last.offset < known.offset : hasEntriesAfter(restore, file, remains, last.offset))
+      throw refusalOf('Damaged', dir, `batch ${last.offset + 1} is damaged or missing, and not in the backup`);
+    if (known?.digest !== undefined && !equalBytes(known.digest, last.digest)) throw misfitError(dir, last.offset);
+    isLastOwn = remains.frames.has(last.offset) || last.offset === intact?.last.offset;
+  }
+  return { last: last!, isLastOwn };
+}
+
+async function readRemains(
+  { host, dir, backup, lineage, erasure }: Restore,
+  { file, offset: base, intact }: FoundSegment,
+  before: EntryRef | undefined,
+  end: Remains['end'],
+): Promise<Remains> {
+  // Read bad pages as zeros only if the segment's end is known. Otherwise they would look like an interrupted append.
+  const bytes = await readDamagedFile(host.disk, `${dir}/${file}`, end.offset < Infinity);
+  if (intact !== undefined) return { header: intact.header, bytes, frames: intactFrames(bytes, intact.header), end };
+  const schema = (await entryAt(backup, base))?.schema ?? (await backup.newestSchema?.());
+  const previous = before?.digest ?? (end.offset < base ? end.digest : digestBefore(bytes, base));
+  if (schema === undefined || previous === undefined)
+    throw refusalOf('Damaged', dir, `the header of ${file} cannot be restored`);
+  const layout = erasure > 0 ? { format: SALTED_FORMAT, schema: sealed(schema) } : { format: SEGMENT_FORMAT, schema };
+  const retention = { isKept: true, retain: backup.retention?.text };
+  const header = encodeSegmentHeader({ ...layout, ...retention, base, previous, lineage, erasure, policy: 'always' });
+  const original = originalHeader(bytes, header);
+  // Discard the entries if their header is lost: they may have another schema, or an erasure that the backup lacks.
+  const frames = original ? intactFrames(bytes, original) : new Map<number, Frame>();
+  return { header: original ?? header, bytes, frames, end };
+}
+
+/** The digest that precedes the oldest segment in the hash chain. After a reset, even entry 1 follows a digest. */
+function digestBefore(bytes: Uint8Array, base: number): Uint8Array | undefined {
+  const first = findFrame(bytes, 0, base - 1);
+  if (first?.offset === base) return previousOf(bytes, first);
+  return base === 1 ? NO_DIGEST : undefined;
+}
+
+/**
+ * Throws if an intact entry differs from the backup's. Comparing lineages is not enough: entries can be lost in a
+ * crash, which keeps part of the lineage, or in a disk rollback, which keeps all of it.
+ */
+async function compareWithBackup({ dir, backup }: Restore, { header, frames, end }: Remains): Promise<void> {
+  const first = Math.max(header.base, backup.floor);
+  if (first > backup.head) return;
+  for await (const { offset, body } of backup.read(first, end.offset)) {
+    const own = frames.get(offset);
+    if (own !== undefined && !equalBytes(own.body, body)) throw misfitError(dir, offset);
+  }
+}
+
+/** Whether the newest segment has later entries, other than those of an interrupted append. */
+function hasEntriesAfter(
+  { host }: Restore,
+  { intact }: FoundSegment,
+  { bytes, frames }: Remains,
+  last: number,
+): boolean {
+  if (findFrame(bytes, frames.get(last)?.end ?? intact?.size ?? 0, last) === undefined) return false;
+  return intact === undefined || recoverTornWrite(bytes.subarray(intact.size), intact, host.digest) === undefined;
+}

@@ -1,0 +1,115 @@
+import type { ByteCodec } from '../../../codecs/schema/byte-codec.js';
+import { NO_DIGEST } from '../../../log/format/frame.js';
+import type { LogFiles } from '../recovery/log-reset.js';
+import type { EntryRef } from '../segments/hash-chain.js';
+import { reportedFault, inspectSegment, inspectSnapshot, type FileReport, type IntactSegment } from './file-report.js';
+import type { Host } from '../host/host.js';
+import { checkHeader } from '../recovery/crash-recovery.js';
+import { parseDigest } from '../segments/segment-header.js';
+import type { Segment } from '../segments/segment.js';
+
+// A valid range is a sequence of segments, each of which continues the previous one by its header and hash chain. A
+// fault ends a range, and another may begin after it. A log can continue from such a later range if a snapshot holds
+// the state before it or within it, or from a snapshot alone. Of all ranges, the one that reaches the newest entry is
+// kept.
+
+/** A part of a log that it can continue from. */
+export interface ValidRange {
+  readonly segments: readonly IntactSegment[];
+  readonly floor: number;
+  /** The newest entry, or the one before the range if that is empty. */
+  readonly last: EntryRef;
+}
+
+/** The result of verifying all files of a log. */
+export interface Inspection {
+  /** Segments, then snapshots, oldest first. */
+  readonly reports: readonly FileReport[];
+  /** Oldest first. In a log without a fault, the first one is the whole log. */
+  readonly ranges: readonly [ValidRange, ...ValidRange[]];
+  /** The offsets of the valid snapshots. */
+  readonly snapshots: readonly number[];
+}
+
+/** Verifies all files of a log, and continues after faults. */
+export async function inspectFiles(
+  host: Host,
+  dir: string,
+  { start, segments, snapshots }: LogFiles,
+  codecs: readonly ByteCodec[],
+): Promise<Inspection> {
+  let reports: FileReport[] = [];
+  let growing: [GrowingRange, ...GrowingRange[]] = [{ parts: [], last: start }];
+  let isBroken = false;
+  for (const [base, name] of segments) {
+    const found = await inspectSegment(host, dir, base, name);
+    if (found === undefined) {
+      // A running writer removes the oldest files first, so those before are gone as well.
+      reports = [];
+      growing = [{ parts: [], last: undefined }];
+      isBroken = false;
+      continue;
+    }
+    const discontinuity = found.part && faultBetween(growing.at(-1)!, found.part.segment);
+    // A segment that follows a fault cannot continue the range, so do not report that gap as a second fault.
+    const fault: FileReport['fault'] = (isBroken ? undefined : discontinuity) ?? found.report.fault;
+    reports.push({ ...found.report, ...(fault !== undefined && { fault }) });
+    if (discontinuity !== undefined || found.part === undefined) growing.push({ parts: [], last: undefined });
+    if (found.part !== undefined) extend(growing.at(-1)!, found.part, found.last!);
+    isBroken = fault !== undefined;
+  }
+  for (const [offset, name] of snapshots) {
+    const report = await inspectSnapshot(host, dir, offset, name, codecs);
+    if (report !== undefined) reports.push(report);
+  }
+  const validSnapshots = reports.filter(({ kind, fault }) => kind === 'snapshot' && fault === undefined);
+  const [first, ...others] = growing;
+  const nonEmpty = others.filter(({ parts }) => parts.length > 0);
+  return {
+    reports,
+    ranges: [rangeOf(first), ...nonEmpty.map(rangeOf)],
+    snapshots: validSnapshots.map(({ offset }) => offset),
+  };
+}
+
+/** Among the ranges from which a store can be opened, picks the one with the newest entry. Ties go to the longest. */
+export function newestRange({ ranges, snapshots }: Inspection, token: string): ValidRange {
+  const snapshotsOnly = snapshots.map((offset): ValidRange => ({
+    segments: [],
+    floor: offset + 1,
+    last: { offset, digest: parseDigest(token) },
+  }));
+  const usable = [...ranges, ...snapshotsOnly].filter((range) => hasState(range, snapshots));
+  usable.sort((a, b) => b.last.offset - a.last.offset || a.floor - b.floor);
+  return usable[0] ?? ranges[0];
+}
+
+/** Whether a store can be opened from a range: it begins with the first entry, or a snapshot has the state before. */
+export function hasState({ floor, last }: ValidRange, snapshots: readonly number[]): boolean {
+  return floor === 1 || snapshots.some((offset) => offset >= floor - 1 && offset <= last.offset);
+}
+
+interface GrowingRange {
+  readonly parts: IntactSegment[];
+  /** Undefined if any segment can begin the range. */
+  last: EntryRef | undefined;
+}
+
+function extend(range: GrowingRange, part: IntactSegment, last: EntryRef): void {
+  range.parts.push(part);
+  range.last = last;
+}
+
+function rangeOf({ parts, last = { offset: 0, digest: NO_DIGEST } }: GrowingRange): ValidRange {
+  return { segments: parts, floor: parts[0]?.segment.base ?? last.offset + 1, last };
+}
+
+/** The fault if a segment does not continue a range. */
+function faultBetween({ last }: GrowingRange, { header, base }: Segment): FileReport['fault'] {
+  try {
+    checkHeader(header, base, last);
+    return undefined;
+  } catch (error) {
+    return reportedFault(error);
+  }
+}

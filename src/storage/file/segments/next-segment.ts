@@ -1,0 +1,48 @@
+import type { WrittenSchema } from '../../../log/byte-log.js';
+import { sealed } from '../erasure/sealed-schema.js';
+import { writeAtomically } from '../files/atomic-write.js';
+import type { Disk } from '../host/disk.js';
+import type { EntryRef } from './hash-chain.js';
+import {
+  headerBytes,
+  canContinue,
+  encodeSegmentHeader,
+  SALTED_FORMAT,
+  SEGMENT_FORMAT,
+  type FsyncPolicy,
+} from './segment-header.js';
+import { Segment } from './segment.js';
+
+export interface NextEntry {
+  readonly lineage: string;
+  readonly policy: FsyncPolicy;
+  readonly schema: WrittenSchema;
+  /** The preceding entry. */
+  readonly last: EntryRef;
+  /** As in the header. */
+  readonly isKept: boolean;
+  readonly retain: string | undefined;
+  /** The newest erasure. Needed only for the first segment of a folder, since later segments inherit it. */
+  readonly erasure?: number;
+}
+
+/** The newest segment if the next entry fits into it, or else a new one. */
+export function nextSegment(newest: Segment | undefined, isFull: boolean, entry: NextEntry): Segment {
+  const { lineage, policy, last, isKept, retain, erasure = 0 } = entry;
+  const isSalted = newest?.header.format === SALTED_FORMAT;
+  const schema = isSalted ? sealed(entry.schema) : entry.schema;
+  const fields = { format: isSalted ? SALTED_FORMAT : SEGMENT_FORMAT, lineage, policy, schema, isKept, retain };
+  if (newest !== undefined && !isFull && canContinue(newest.header, fields)) return newest;
+  const position = { base: last.offset + 1, previous: last.digest, erasure: newest?.header.erasure ?? erasure };
+  return new Segment(encodeSegmentHeader({ ...fields, ...position }));
+}
+
+/**
+ * Adds an empty segment of format 2, so that memoir versions that know only format 1 refuse the log. Call before
+ * replacing its files: after a crash midway, such a version would append to the old files, and those appends would be
+ * lost.
+ */
+export async function endFormat1(disk: Disk, dir: string, entry: NextEntry): Promise<void> {
+  const { name, header } = nextSegment(undefined, false, entry);
+  await writeAtomically(disk, dir, name, [headerBytes(header)]);
+}

@@ -1,0 +1,83 @@
+import type { BucketClient } from './s3-store.js';
+import { checkOptions, MemoirError, show } from '../../platform/errors.js';
+import { TIMER_MS_MAX } from '../../platform/platform.js';
+
+/** Where a backup is. */
+export interface BucketOptions {
+  /** `s3://bucket/prefix`. Each store needs a prefix of its own. */
+  readonly url: string;
+  /** Your `S3Client`, which memoir does not destroy. Default: one with the settings of the environment. */
+  readonly client?: BucketClient | undefined;
+  /** Called with the size of each piece that was sent or received. Default: none. */
+  readonly onTransfer?: ((bytes: number) => void) | undefined;
+}
+
+/** What a backup deletes. */
+export interface BackupRetentionOptions {
+  /**
+   * Deletes all that precedes a verified snapshot of this age. With `claimedLog`, that bounds the store's history after
+   * a deploy, apart from the batches that named consumers still need. Default: forever.
+   */
+  readonly retainMs?: number | undefined;
+  /** Stops the backup if rewriting it after an erasure would lose batches that the folder lacks. Default: false. */
+  readonly keepHistory?: boolean | undefined;
+}
+
+/** When a backup uploads, and how it ends. */
+export interface BackupScheduleOptions {
+  /** The time from the start of one upload round to the next, in ms. Default: 1000. */
+  readonly everyMs?: number | undefined;
+  /** How long the final upload is retried if it fails, in ms. Default: 20,000. */
+  readonly lastRoundMs?: number | undefined;
+  /** Called if the backup ends by itself, because no retry can help. `onError` gets the error, too. Default: none. */
+  readonly onEnd?: ((error: MemoirError) => void) | undefined;
+}
+
+export const BUCKET_OPTIONS = ['url', 'client', 'onTransfer'];
+export const RETENTION_OPTIONS = ['retainMs', 'keepHistory'];
+export const SCHEDULE_OPTIONS = ['everyMs', 'lastRoundMs', 'onEnd'];
+
+type Rule = readonly [expected: string, isValid: (value: unknown) => boolean];
+
+const TEXT: Rule = ['a text', (value) => typeof value === 'string' && value !== ''];
+const FLAG: Rule = ['true or false', (value) => typeof value === 'boolean'];
+const CALLBACK: Rule = ['a function', (value) => typeof value === 'function'];
+const between = (min: number, max = TIMER_MS_MAX): Rule => [
+  `a number from ${min} to ${max}`,
+  (value) => typeof value === 'number' && value >= min && value <= max,
+];
+
+const RULES: Readonly<Record<string, Rule>> = {
+  url: TEXT,
+  dir: TEXT,
+  environment: TEXT,
+  client: ['an S3Client', (value) => typeof (value as Partial<BucketClient> | null)?.send === 'function'],
+  retainMs: between(1, Infinity),
+  everyMs: between(0),
+  lastRoundMs: between(0),
+  takeoverMs: between(1000),
+  keepHistory: FLAG,
+  newGeneration: FLAG,
+  ifEmpty: FLAG,
+  failFast: FLAG,
+  onTransfer: CALLBACK,
+  onError: CALLBACK,
+  onRound: CALLBACK,
+  onEnd: CALLBACK,
+};
+
+/** @throws `OptionInvalid` */
+export function checkS3Options(subject: string, options: object, names: readonly string[]): void {
+  checkOptions(subject, options, names);
+  for (const [path, [expected, isValid]] of Object.entries(RULES)) {
+    const value: unknown = Reflect.get(options, path);
+    if (value === undefined ? path !== 'url' && path !== 'dir' : isValid(value)) continue;
+    // A client is not shown, because its settings include its credentials.
+    const got = path === 'client' ? '' : `, got ${show(value)}`;
+    throw new MemoirError('OptionInvalid', `${path} of ${subject} must be ${expected}${got}`, { path });
+  }
+}
+
+export function scheduleOf({ everyMs = 1000, lastRoundMs = 20_000 }: BackupScheduleOptions) {
+  return { everyMs, lastRoundMs };
+}
