@@ -1,3 +1,4 @@
+import { NO_FILES } from '../../txn/commit/log-appender.js';
 import { cloneData } from '../../codecs/values/plain-data.js';
 import type { AnyBatch } from '../../log/batch.js';
 import type { LogRewrite, RewrittenFiles } from '../../log/byte-log.js';
@@ -7,7 +8,7 @@ import { platform } from '../../platform/platform.js';
 import type { ErasureParts } from './erasure-parts.js';
 import type { ErasureReceipt } from './erasure-types.js';
 import { eraseFromMemory, erasureOf } from './storage/erase-from-memory.js';
-import { NO_FILES, type ErasureLog } from './storage/erasure-log.js';
+import type { ErasureLog } from './storage/erasure-log.js';
 import { LISTED_MAX } from './findings.js';
 import { openLists, warnOfIncomplete } from './leftovers/completeness.js';
 import { followersInReceipt } from './refolding/followers.js';

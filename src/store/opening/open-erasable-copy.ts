@@ -2,11 +2,11 @@ import type { Events } from '../../codecs/definitions/event-types.js';
 import type { Tables } from '../../codecs/definitions/table-types.js';
 import { eraseRow } from '../../features/erasure/erase-row.js';
 import type { ErasureReceipt } from '../../features/erasure/erasure-types.js';
-import { AppendedLog } from '../../features/erasure/storage/erasure-log.js';
 import { HostedState } from '../../features/state-machines/hosted-state.js';
 import { prepareForWrites } from '../../core/store-parts.js';
 import type { LogPlan } from '../../log/byte-log.js';
 import type { FolderCopy } from '../../log/stored/node-log.js';
+import { LogAppender } from '../../txn/commit/log-appender.js';
 import { historySource, type HistorySource } from '../node/history-source.js';
 import { defaultWindow } from '../recovery/history-window.js';
 import { recoverStore } from '../recovery/recover-store.js';
@@ -34,12 +34,12 @@ export function openErasableCopy(
   return closeOnError(log, async () => {
     const settings = nodeSettings(options, plan, 'all');
     await loadSharedHistory(settings, log);
-    const appendedLog = new AppendedLog(log, false);
+    const appender = new LogAppender(log);
     const schedule = new SnapshotSchedule({ batches: Number.MAX_SAFE_INTEGER });
-    const commits = commitToQueue(settings, { durableLog: appendedLog, pendingBytesMax: undefined });
+    const commits = commitToQueue(settings, { appender, pendingBytesMax: undefined });
     const recovery = await recoverStore(settings, log, { ...commits, history: defaultWindow(settings, log), schedule });
     const { parts, committer: queue } = recovery;
-    const writer = new DurableWriter({ ...recovery, queue, durableLog: log, appendedLog, schedule, plan });
+    const writer = new DurableWriter({ ...recovery, queue, durableLog: log, appender, schedule, plan });
     refuseStaleProjections(parts, writer);
     // Activate the guard, or the erasure would mark a projection as current although it awaits its rebuild.
     if (settings.rebuild === 'online') parts.projectionGuard.activate();

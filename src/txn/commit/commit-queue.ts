@@ -17,7 +17,6 @@ import { MemoirError } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
 import type { AnyBatch } from '../../log/batch.js';
 import type { BatchFormat } from '../../log/format/batch-schema.js';
-import type { ByteLog, WrittenSchema } from '../../log/byte-log.js';
 import { LogMoved } from '../../log/stored/log-moved.js';
 import type { Feed } from '../../log/memory/feed.js';
 import type { MemoryLog } from '../../log/memory/memory-log.js';
@@ -37,15 +36,14 @@ import {
 import { CommitWaiters } from './commit-waiters.js';
 import { CommitCounts, type Committer } from './committer.js';
 import { encodeBatch, encodingError, sizeLimitOf } from './encode-batch.js';
+import type { LogAppender } from './log-appender.js';
 import type { HeadConfirmation, LogSharing } from './log-sharing.js';
 import { nextGroup, type PendingBatch as Pending } from './pending-batch.js';
 import { PendingSize } from './pending-size.js';
 
 export interface CommitQueueParts {
-  /** The durable log. */
-  readonly durableLog: Pick<ByteLog, 'caps' | 'append'>;
-  /** Appends a batch's body synchronously, or returns false if this body needs an asynchronous append. */
-  readonly appendSync?: ((body: Uint8Array, schema: WrittenSchema) => boolean) | undefined;
+  /** Appends to the stored log. */
+  readonly appender: LogAppender;
   /** The log that readers see. It gets a batch once the batch is durable. */
   readonly log: MemoryLog & { keepBytes(body: Uint8Array, fingerprint: string): void };
   readonly retained: RetainedLog;
@@ -153,21 +151,20 @@ export class CommitQueue implements Committer {
   }
 
   sizeError(batch: AnyBatch): MemoirError | undefined {
-    return encodingError(batch, this.#parts.written(batch), this.#parts.durableLog.caps.bodyBytesMax);
+    return encodingError(batch, this.#parts.written(batch), this.#parts.appender.caps.bodyBytesMax);
   }
 
   prepare(batch: AnyBatch): void {
     const format = this.#parts.written(batch);
-    const body = encodeBatch(withoutOldValues(batch), format, sizeLimitOf(batch, this.#parts.durableLog.caps));
+    const body = encodeBatch(withoutOldValues(batch), format, sizeLimitOf(batch, this.#parts.appender.caps));
     this.#prepared = { body, format, isAppended: this.#appendSync(batch, body, format) };
   }
 
   /** Appends a batch at once, if the log can do that and nothing is pending. @throws `LogRefused`, `OutcomeUnknown` */
   #appendSync(batch: AnyBatch, body: Uint8Array, { schema }: BatchFormat): boolean {
-    const { appendSync } = this.#parts;
-    if (appendSync === undefined || this.isBusy) return false;
+    if (this.isBusy) return false;
     try {
-      return appendSync(body, schema);
+      return this.#parts.appender.appendSync(body, schema);
     } catch (error) {
       this.#fail([], error);
       throw commitError(batch, this.#failure!);
@@ -309,14 +306,14 @@ export class CommitQueue implements Committer {
   }
 
   async #write(): Promise<void> {
-    const { durableLog, sharing } = this.#parts;
+    const { appender, sharing } = this.#parts;
     await Promise.resolve(); // so that transactions made in the same turn join the first group
     while (this.#canWrite()) {
       if (sharing !== undefined) {
         await sharing.turn();
         if (!this.#canWrite()) break;
       }
-      this.#appending = this.#append(nextGroup(this.#pending, durableLog.caps.bodyBytesMax, sharing));
+      this.#appending = this.#append(nextGroup(this.#pending, appender.caps.bodyBytesMax, sharing));
       if (!(await this.#appending)) return;
     }
     this.writing = undefined;
@@ -326,13 +323,13 @@ export class CommitQueue implements Committer {
 
   /** Returns false if the log did not accept the group. */
   async #append(group: readonly Pending[]): Promise<boolean> {
-    const { durableLog, sharing } = this.#parts;
+    const { appender, sharing } = this.#parts;
     const answered = sharing && new Cancellation();
     if (answered !== undefined) void this.#giveUpAtTimeout(group, answered);
     this.onAppending();
     try {
       const bodies = group.map(({ body }) => body);
-      await durableLog.append(bodies, group[0]!.format.schema, this.#isAlone);
+      await appender.append(bodies, group[0]!.format.schema, this.#isAlone);
     } catch (error) {
       this.writing = undefined;
       this.#fail(group, error);
@@ -350,8 +347,8 @@ export class CommitQueue implements Committer {
    * it that they have failed. The group remains pending, because it may still be appended.
    */
   async #giveUpAtTimeout(group: readonly Pending[], answered: Abort): Promise<void> {
-    const { durableLog, sharing } = this.#parts;
-    const ms = timeLimitFor(group[0]!.body.length, durableLog.caps.bodyBytesMax, sharing!.timeoutMs);
+    const { appender, sharing } = this.#parts;
+    const ms = timeLimitFor(group[0]!.body.length, appender.caps.bodyBytesMax, sharing!.timeoutMs);
     await platform.wait(ms, answered);
     if (answered.aborted) return;
     this.#unanswered = timedOutError(ms, sharing!.lastFailure());

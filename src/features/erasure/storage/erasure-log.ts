@@ -1,10 +1,9 @@
 import { currentSchema, type CurrentSchema } from '../../../codecs/evolution/current-schema.js';
 import type { AnyBatch } from '../../../log/batch.js';
-import type { ByteLog, LogEntry, LogRewrite, RewrittenFiles, WrittenSchema } from '../../../log/byte-log.js';
-import { offsetOfBody } from '../../../log/format/frame.js';
-import { messageOf } from '../../../platform/error-message.js';
+import type { ByteLog, LogEntry, LogRewrite, RewrittenFiles } from '../../../log/byte-log.js';
 import { MemoirError } from '../../../platform/errors.js';
 import { definitionsOf } from '../../../engine/tables/engine-definitions.js';
+import { NO_FILES, type LogAppender } from '../../../txn/commit/log-appender.js';
 import { decodeBatches, logReadOptions } from '../../encoding/stored-batches.js';
 import { entrySearch, type ByteSearch } from '../texts/byte-search.js';
 import type { ErasureParts } from '../erasure-parts.js';
@@ -28,8 +27,6 @@ export interface ErasureLog extends BatchSource {
   repeat?<A>(step: () => Promise<A>): Promise<A>;
 }
 
-export const NO_FILES: RewrittenFiles = { rewritten: [], removed: [] };
-
 /** The `ErasureLog` of a store in memory. @param alone see `ErasureLog` */
 export function memoryErasureLog(parts: ErasureParts, alone: ErasureLog['alone']): ErasureLog {
   return {
@@ -44,89 +41,11 @@ export function memoryErasureLog(parts: ErasureParts, alone: ErasureLog['alone']
   };
 }
 
-/** Wraps the durable log for appends, so that an erasure's batch is committed together with the rewritten files. */
-export class AppendedLog implements Pick<ByteLog, 'caps' | 'append'> {
-  readonly #log: ByteLog;
-  readonly #isSync: boolean;
-  #next: { readonly offset: number; readonly rewrite: LogRewrite } | undefined;
-  /** The files of the last erasure. */
-  #files = NO_FILES;
-
-  /** @param isSync whether to append synchronously, which `log` must then support */
-  constructor(log: ByteLog, isSync: boolean) {
-    this.#log = log;
-    this.#isSync = isSync;
-  }
-
-  get caps(): ByteLog['caps'] {
-    return this.#log.caps;
-  }
-
-  /** Runs work that appends the entry at an offset, which is committed with the rewritten log. */
-  async appendWith(rewrite: LogRewrite, offset: number, append: () => Promise<unknown>): Promise<RewrittenFiles> {
-    this.#next = { offset, rewrite };
-    try {
-      await append();
-      return this.#files;
-    } finally {
-      this.#next = undefined;
-    }
-  }
-
-  /** Whether the entry at an offset is committed with the rewritten log. */
-  isErasure(offset: number): boolean {
-    return this.#next?.offset === offset;
-  }
-
-  /** Must be called when the batches from an offset on are reverted: others will get their offsets. */
-  revertFrom(offset: number): void {
-    if (this.#next !== undefined && this.#next.offset >= offset) this.#next = undefined;
-  }
-
-  /** Appends an encoded batch synchronously. Returns false for an erasure's batch, which needs `append`. */
-  appendSync(body: Uint8Array, schema: WrittenSchema): boolean {
-    if (this.#next !== undefined && this.#next.offset === offsetOfBody(body)) return false;
-    this.#log.appendSync!([body], schema);
-    return true;
-  }
-
-  #append(bodies: readonly Uint8Array[], schema: WrittenSchema, isAlone = false): Promise<void> {
-    if (!this.#isSync) return this.#log.append(bodies, schema, isAlone);
-    return new Promise((resolve) => resolve(this.#log.appendSync!(bodies, schema)));
-  }
-
-  append(bodies: readonly Uint8Array[], schema: WrittenSchema, isAlone = false): Promise<void> {
-    const next = this.#next;
-    const at = next === undefined ? -1 : bodies.findIndex((body) => offsetOfBody(body) === next.offset);
-    if (next === undefined || at < 0) return this.#append(bodies, schema, isAlone);
-    return this.#appendErasure(bodies, at, next.rewrite, schema);
-  }
-
-  /** @param at the index of the body that is committed with the rewritten log */
-  async #appendErasure(
-    bodies: readonly Uint8Array[],
-    at: number,
-    rewrite: LogRewrite,
-    schema: WrittenSchema,
-  ): Promise<void> {
-    if (at > 0) await this.#append(bodies.slice(0, at), schema);
-    try {
-      this.#files = await rewrite.commit(bodies[at]!, schema);
-      if (at + 1 < bodies.length) await this.#append(bodies.slice(at + 1), schema);
-    } catch (error) {
-      // Report `OutcomeUnknown`: the original error would imply that none of the batches was written.
-      if (bodies.length === 1) throw error;
-      const message = `only a part of the last transactions is in the log: ${messageOf(error)}`;
-      throw new MemoirError('OutcomeUnknown', message, { cause: error });
-    }
-  }
-}
-
 /** The `ErasureLog` of a store with a durable log. @param commit see `StoreWriter` */
 export function durableErasureLog(
   parts: ErasureParts,
   durableLog: ByteLog,
-  appended: AppendedLog,
+  appender: LogAppender,
   { alone, commit }: Pick<ErasureLog, 'alone'> & { readonly commit: (append: () => AnyBatch) => Promise<AnyBatch> },
 ): ErasureLog {
   const { settings, engine, committer } = parts;
@@ -152,7 +71,7 @@ export function durableErasureLog(
       for (const offset of await shelf.list()) await change.snapshot(await shelf.open(offset));
       if (floor <= head) await forEachInSlices(durableLog.read(floor, head), change.entry);
     },
-    commit: (append, rewrite) => appended.appendWith(rewrite!, committer.head + 1, () => commit(append)),
+    commit: (append, rewrite) => appender.withRewrite(rewrite!, committer.head + 1, () => commit(append)),
   };
 }
 
