@@ -13,6 +13,7 @@ import { expect } from 'vitest';
 import { memoir } from '../../../cli/test/support/memoir.js';
 import { freePorts } from '../../support/databases/database-cluster.js';
 import { testFolder } from '../../support/folders/temporary-folders.js';
+import { whenWritten } from '../../support/state-machines/written-folder.js';
 import { runServed, type Deployment, type Release, type ShopStore } from './site.js';
 
 export type OnError = (error: unknown) => void;
@@ -176,7 +177,10 @@ export function onCluster(onError: OnError, consensusOf: ConsensusOf): Deploymen
       await Promise.all(all().map((node) => node['rebuild' in next ? 'waitForRelease' : 'waitForRebuilds']()));
       active = release;
     },
-    backUp: () => commandLine('backup', join(root, 'a'), backup),
+    async backUp() {
+      await whenWritten(nodes.get('a')!, join(root, 'a'));
+      await commandLine('backup', join(root, 'a'), backup);
+    },
     async restore() {
       await leader().restore(fileLog({ dir: backup }), { keepHistory: true });
       await catchUp();
