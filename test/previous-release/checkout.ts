@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process';
-import { cpSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { cpSync, readFileSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 import { root } from '../support/repository/repository.js';
@@ -51,5 +51,7 @@ function replaceBuild(folder: string): void {
   writeFileSync(join(folder, 'scripts/build-page.mjs'), '');
   cpSync(join(installed, 'dist'), join(folder, 'dist'), { recursive: true });
   rmSync(join(folder, 'raftd'), { recursive: true });
-  symlinkSync(join(installed, 'raftd'), join(folder, 'raftd'));
+  // Both must find the same binary. The checkout gets the real folder, since `npm pack` leaves out symbolic links.
+  renameSync(join(installed, 'raftd'), join(folder, 'raftd'));
+  symlinkSync(join(folder, 'raftd'), join(installed, 'raftd'));
 }

@@ -48,12 +48,6 @@ const PRIVATE_RECOVERY: Difference = {
 const SINCE_0_7: readonly Difference[] = [
   refoldedSource('projections'),
   PRIVATE_RECOVERY,
-  {
-    name:
-      'test/unit/docs/package.slow.test.ts > ' +
-      'the package has every file that its pages link to, and no untracked example',
-    reason: 'It packs the checkout, where raftd is a link to the new package. The stage `slow` runs the same test.',
-  },
   ...[
     'serves its folder while the bucket is unavailable, and reports that the backup is late',
     'does not start on an empty folder while the bucket is unavailable',
