@@ -19,7 +19,7 @@ export interface CoreOptions<S extends Tables> extends Partial<Limits> {
    */
   readonly edition?: Edition | undefined;
   /**
-   * How much history the store keeps in memory. Default: the last 100,000 batches, or fewer if they are too large for
+   * How much history the store keeps in memory. Default: the last 100,000 batches, or fewer after a restart or to fit
    * the heap. `memoir/core` limits only their number.
    */
   readonly keep?: Keep;
