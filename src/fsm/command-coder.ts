@@ -8,7 +8,7 @@ import { CommandInputCoder } from './command-input.js';
 import { OUTBOX } from './outbox-command.js';
 import { RETRY_TIMER } from './retry-timer-command.js';
 import { SETUP_COMMANDS } from './setup.js';
-import { PREPARED } from './prepared-command.js';
+import { WRITE_SET } from './write-set-command.js';
 
 export interface CommandCoderParts {
   readonly commands: ReadonlyMap<string, AnyCommand>;
@@ -75,7 +75,7 @@ export class CommandCoder {
   decode({ name, version, at, input, call }: EncodedCommand, isRejected = false): DecodedCommand {
     const decodedCall = call && this.#calls.decode(call);
     const hasInput = decodedCall?.refusal === undefined && (!isRejected || isBuiltIn(name));
-    const value = hasInput && name !== PREPARED ? this.#inputs.get(name)!.decode(version, input) : undefined;
+    const value = hasInput && name !== WRITE_SET ? this.#inputs.get(name)!.decode(version, input) : undefined;
     const handler = isRejected ? reject : this.#parts.commands.get(name)!.handler;
     // No spread: V8 (Node 20) creates a new hidden class whenever a field is added to a copied object.
     return { name, version, at, input, value, decodedCall, handler };
@@ -88,7 +88,7 @@ export class CommandCoder {
 }
 
 function isBuiltIn(name: string): boolean {
-  return SETUP_COMMANDS.includes(name) || name === OUTBOX || name === PREPARED || name === RETRY_TIMER;
+  return SETUP_COMMANDS.includes(name) || name === OUTBOX || name === WRITE_SET || name === RETRY_TIMER;
 }
 
 function reject(): never {

@@ -11,7 +11,7 @@ import {
   type Tables,
   type Transaction,
 } from '../core/facade.js';
-import type { InternalWrites, MachineSetup, PreparedBatches, StoredRecording } from '../store/facade.js';
+import type { InternalWrites, MachineSetup, WriteSets, StoredRecording } from '../store/facade.js';
 import type { Firing, OutboxEntry, Store } from '../store/facade.js';
 import { answerOf, NotRun } from './call-answer.js';
 import { CommandCoder, type CommandCoderParts, type DecodedCommand } from './command-coder.js';
@@ -33,7 +33,7 @@ import { OUTBOX } from './outbox-command.js';
 import { FIRE_TIMER } from './setup.js';
 import type { EntryInfo } from '../commands/command-types.js';
 import type { Answer, Entry } from './types.js';
-import { PREPARED } from './prepared-command.js';
+import { WRITE_SET } from './write-set-command.js';
 
 /** What a state machine does with a command that is unknown or cannot be decoded: stop, or skip the entry. */
 export type OnInvalid = 'halt' | 'skip';
@@ -42,7 +42,7 @@ export interface EntryApplierParts extends CommandCoderParts {
   readonly store: Store<Tables>;
   readonly guard: CommandGuard;
   readonly setup: MachineSetup;
-  readonly prepared: PreparedBatches | undefined;
+  readonly writeSets: WriteSets | undefined;
   /** Undefined unless the active release of a node has the option `record`. */
   readonly recorder: EntryRecorder | undefined;
   readonly onInvalid: OnInvalid;
@@ -141,7 +141,7 @@ export class EntryApplier {
     const info = { index, term, at: Math.max(before, command.at) };
     if (command.name === FIRE_TIMER) return this.#fireTimer(command, info);
     if (command.name === OUTBOX && this.#parts.setup.effects !== undefined) return this.#changeOutbox(command, info);
-    if (command.name === PREPARED && !isRejected) return this.#applyPrepared(command, info);
+    if (command.name === WRITE_SET && !isRejected) return this.#applyWriteSet(command, info);
     const call = command.decodedCall;
     const record = this.recorder?.record(command, idOf(index));
     const recorded = record === undefined ? command : { ...command, record };
@@ -235,22 +235,22 @@ export class EntryApplier {
   }
 
   /** Applies a batch that the leader has computed, unless another batch has come first. */
-  #applyPrepared(command: DecodedCommand, info: EntryInfo): Answer<unknown> {
+  #applyWriteSet(command: DecodedCommand, info: EntryInfo): Answer<unknown> {
     const { index, term, at } = info;
-    const batches = this.#parts.prepared!;
-    const entry = { command: PREPARED, index, term };
+    const writeSets = this.#parts.writeSets!;
+    const entry = { command: WRITE_SET, index, term };
     const skip = (message: string): Answer<unknown> => {
       const { offset } = this.#append({ ...entry, outcome: 'skipped' }, at);
       return { status: 'skipped', index, offset, message };
     };
-    const prepared = batches.decode(command.input);
-    if (prepared === undefined) return skip('another batch has come first');
-    const meta = sortedMeta({ ...prepared.batch.meta, ...entry, outcome: 'accepted' });
+    const writeSet = writeSets.decode(command.input);
+    if (writeSet === undefined) return skip('another batch has come first');
+    const meta = sortedMeta({ ...writeSet.batch.meta, ...entry, outcome: 'accepted' });
     this.#parts.setTime(at);
     const done =
-      prepared.rebuilds === undefined
-        ? this.#transact(command, info, meta, (tx) => batches.write(tx, prepared))
-        : { offset: batches.rebuilds.swap(prepared, idOf(index), meta) };
+      writeSet.rebuilds === undefined
+        ? this.#transact(command, info, meta, (tx) => writeSets.write(tx, writeSet))
+        : { offset: writeSets.rebuilds.swap(writeSet, idOf(index), meta) };
     if ('error' in done) return skip(messageOf(done.error));
     return { status: 'accepted', index, offset: done.offset, value: undefined };
   }
@@ -286,7 +286,7 @@ export class EntryApplier {
   }
 
   #awaitsRebuild(error: unknown): boolean {
-    return this.#parts.prepared?.rebuilds.isPending === true && rejectionReason(error).code === 'ProjectionStale';
+    return this.#parts.writeSets?.rebuilds.isPending === true && rejectionReason(error).code === 'ProjectionStale';
   }
 
   /** Rejects a command without storing an outcome or a record, so that the caller can retry with the same id. */

@@ -2,7 +2,7 @@ import type { AnyCommand } from '../commands/command-types.js';
 import { json, MemoirError, show, type Abort, type EventSchemas, type Tables } from '../core/facade.js';
 import {
   MACHINE,
-  PreparedBatches,
+  WriteSets,
   type MachineSettings,
   type MachineSetup,
   type Store,
@@ -16,7 +16,7 @@ import { OUTBOX, outboxCommand } from './outbox-command.js';
 import { ReplicatedFsm } from './replicated-fsm.js';
 import { RETRY_TIMER, retryTimerCommand } from './retry-timer-command.js';
 import { SETUP_COMMANDS, setupCommands } from './setup.js';
-import { PREPARED, preparedCommand } from './prepared-command.js';
+import { WRITE_SET, writeSetCommand } from './write-set-command.js';
 
 /** The hidden option that passes the release number to a node's machine. */
 export const RELEASE = Symbol('memoir.release');
@@ -73,10 +73,10 @@ export function planMachine(options: MachineOptions, hosting: Hosting | undefine
   const complete = (store: Store<Tables>): ReplicatedFsm => {
     const setup = attached!;
     const setTime = (at: number): void => void (now = at);
-    const prepared = hosting && new PreparedBatches(store, setTime);
+    const writeSets = hosting && new WriteSets(store, setTime);
     const ofNode = hosting && {
       [OUTBOX]: outboxCommand(),
-      [PREPARED]: preparedCommand(),
+      [WRITE_SET]: writeSetCommand(),
       [RETRY_TIMER]: retryTimerCommand(setup),
     };
     const own = commands as Readonly<Record<string, AnyCommand>>;
@@ -94,9 +94,9 @@ export function planMachine(options: MachineOptions, hosting: Hosting | undefine
       development: options.mode !== 'production',
       purityCheckEvery: options.checkPurity?.every ?? 0,
       setTime,
-      prepared,
+      writeSets,
     });
-    return new ReplicatedFsm({ store, applier, guard, setup, prepared, commandNames: Object.keys(commands) });
+    return new ReplicatedFsm({ store, applier, guard, setup, writeSets, commandNames: Object.keys(commands) });
   };
   return { storeOptions, complete };
 }
@@ -156,7 +156,7 @@ function checkOptions(options: AnyFsmOptions, isHosted: boolean): void {
     throw invalid(`rebuild must be 'online' or left out in a cluster, got ${show(options.rebuild)}`);
   if (typeof idWindow === 'number' && idWindow < 1)
     throw invalid(`idWindow must be 1 or more, got ${idWindow}: a snapshot stores its index as the last id`);
-  const builtIn = isHosted ? [...SETUP_COMMANDS, OUTBOX, PREPARED, RETRY_TIMER] : SETUP_COMMANDS;
+  const builtIn = isHosted ? [...SETUP_COMMANDS, OUTBOX, WRITE_SET, RETRY_TIMER] : SETUP_COMMANDS;
   const reserved = builtIn.find((name) => Object.hasOwn(commands, name));
   if (reserved !== undefined) throw invalid(`every state machine has a command ${reserved}: choose another name`);
 }

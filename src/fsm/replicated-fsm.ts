@@ -12,7 +12,7 @@ import {
   type Events,
   type Tables,
 } from '../core/facade.js';
-import type { MachineSetup, PreparedBatches } from '../store/facade.js';
+import type { MachineSetup, WriteSets } from '../store/facade.js';
 import { verifyOwnSnapshot, type ReadableStore, type Store, type VerifiedSnapshot } from '../store/facade.js';
 import type { EncodedCommand } from './command-encoding.js';
 import type { CommandGuard } from './command-guard.js';
@@ -45,7 +45,7 @@ export interface FsmParts {
   readonly applier: EntryApplier;
   readonly guard: CommandGuard;
   readonly setup: MachineSetup;
-  readonly prepared: PreparedBatches | undefined;
+  readonly writeSets: WriteSets | undefined;
 }
 
 interface RestoreAs {
@@ -70,8 +70,8 @@ export class ReplicatedFsm {
   readonly [COMMAND_NAMES]: readonly string[];
   readonly store: ReadableStore<Tables>;
   readonly setup: MachineSetup;
-  /** Only the machine of a node has prepared batches. */
-  readonly prepared: PreparedBatches | undefined;
+  /** Only the machine of a node applies write sets. */
+  readonly writeSets: WriteSets | undefined;
   readonly #store: Store<Tables>;
   readonly #applier: EntryApplier;
   /** Called after entries are applied, and after a restore or a close. */
@@ -81,12 +81,12 @@ export class ReplicatedFsm {
   #isRestoring = false;
   #isClosed = false;
 
-  constructor({ store, applier, guard, setup, prepared, commandNames }: FsmParts) {
+  constructor({ store, applier, guard, setup, writeSets, commandNames }: FsmParts) {
     this[COMMAND_NAMES] = commandNames;
     this.#store = store;
     this.#applier = applier;
     this.setup = setup;
-    this.prepared = prepared;
+    this.writeSets = writeSets;
     this.store = readOnlyStore(store, guard);
   }
 

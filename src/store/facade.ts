@@ -97,8 +97,8 @@ export type { ErasedRow, EraseOptions, ErasureReceipt } from '../features/erasur
 export { BackupHistory } from './node/backup-history.js';
 export { copyHistory, readWhole } from './node/copy-history.js';
 export type { HistoryListing, HistoryPart, HistorySource } from './node/history-source.js';
-export type { Hold, Turn } from './node/prepared/hold.js';
-export { PreparedBatches } from './node/prepared/prepared-batches.js';
+export type { Hold, Turn } from './node/write-sets/hold.js';
+export { WriteSets } from './node/write-sets/write-sets.js';
 export type { OpenFolder } from './node/open-folder.js';
 export { SUBSCRIPTIONS_TABLE } from '../codecs/schema/table-roles.js';
 export type { ConsumerPosition } from '../log/byte-log.js';

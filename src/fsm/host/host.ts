@@ -201,7 +201,7 @@ export class Host {
   status(): NodeStatus {
     const { halted, leader, members, digests, waiting, activation, leaderRebuilds } = this.state;
     const { fsm } = this.machines.current;
-    const rebuilds = fsm.prepared!.rebuilds.stats().map(({ projection }): NodeRebuild => {
+    const rebuilds = fsm.writeSets!.rebuilds.stats().map(({ projection }): NodeRebuild => {
       const ofLeader = leaderRebuilds?.find((one) => one.projection === projection);
       return { projection, state: 'waiting', progress: 0, ...ofLeader };
     });

@@ -46,7 +46,7 @@ it('the entries of a node give the same state and the same digests', async () =>
   expect([node.stateHash(), node.status().divergedAt, errors]).toEqual([hash, undefined, []]);
 });
 
-it('the prepared batches of an undo and a rebuild give the same state', async () => {
+it('the write sets of an undo and a rebuild give the same state', async () => {
   const { node, listener, errors } = await follower({}, rebuilt);
   await listener.apply(prepared.entries.map((entry) => ({ ...entry, data: Buffer.from(entry.data, 'base64') })));
   expect([node.stateHash(), node.status().rebuilds, errors]).toEqual([prepared.hash, undefined, []]);

@@ -1,4 +1,4 @@
-// A release with everything that a prepared batch can touch: rows that expire, streams, timers, effects and folds.
+// A release with everything that a write set can touch: rows that expire, streams, timers, effects and folds.
 import { z } from 'zod';
 
 import { commandOn } from '../../../src/entries/commands.js';

@@ -65,7 +65,7 @@ async function prepare(host: Host, backup: Backup, keepHistory: boolean) {
   const consumers = isStore ? await consumersOf(plan, found, lineage) : undefined;
   const machine = await machines.load({ release: found.definitions, isActive: release > 0 }, found.bytes, lineage);
   using fsm = machine.fsm;
-  const [unbuilt] = fsm.prepared!.rebuilds.needingHistory;
+  const [unbuilt] = fsm.writeSets!.rebuilds.needingHistory;
   if (unbuilt !== undefined && !keepHistory && isFolder(backup) && machines.current.folder !== undefined)
     throw cannotKeep(`is needed, because the projection ${unbuilt} is yet to be built from the backup's history`);
   if (isStore) await fsm.setup.hosted.checkReferences();

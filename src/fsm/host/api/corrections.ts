@@ -27,7 +27,7 @@ export async function correct(host: Host, method: 'undo' | 'merge', target: neve
       if (machines.current.fsm === fsm) return work(turn);
       throw new MemoirError('Conflict', `a release or a restore has replaced the state: ${method} again`);
     }, deadline);
-  return await fsm.prepared![method](hold, target, method === 'merge' ? { ...rest, signal: deadline } : rest);
+  return await fsm.writeSets![method](hold, target, method === 'merge' ? { ...rest, signal: deadline } : rest);
 }
 
 function checkCorrectionOptions(method: string, options: unknown): void {

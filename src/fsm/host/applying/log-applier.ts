@@ -23,7 +23,7 @@ import type { CrashTracker } from './crash-tracker.js';
 import { divergedError } from './outcome-digests.js';
 import { applyRecovery, isRecoveryDue } from './recovery.js';
 import type { Rejections } from './rejections.js';
-import { largePreparedBatchIn } from '../../prepared-command.js';
+import { largeWriteSetIn } from '../../write-set-command.js';
 
 export interface LogApplierParts extends InstallParts {
   readonly rejections: Rejections;
@@ -111,8 +111,8 @@ export class LogApplier {
       const command = { index: entry.index, term: entry.term, data: content };
       if (rejections.has(entry)) return () => this.#reject(command, id);
       const apply = (): void => this.#answer(id, this.#applyCommand(command));
-      const large = largePreparedBatchIn(content);
-      if (large !== undefined) return () => machines.current.fsm.prepared!.decodeAhead(large, apply);
+      const large = largeWriteSetIn(content);
+      if (large !== undefined) return () => machines.current.fsm.writeSets!.decodeAhead(large, apply);
       apply();
       return undefined;
     }

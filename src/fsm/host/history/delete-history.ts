@@ -35,7 +35,7 @@ async function whenDeleted({ state, consensus }: Host, before: number, deadline:
 }
 
 function refuseDuringRebuild({ fsm }: NodeMachine): void {
-  const [projection] = fsm.prepared!.rebuilds.needingHistory;
+  const [projection] = fsm.writeSets!.rebuilds.needingHistory;
   if (projection === undefined) return;
   const message = `no history was deleted, because the projection ${projection} is yet to be built from it`;
   throw new MemoirError('ProjectionStale', `${message}. Wait for node.waitForRebuilds()`, { projection });

@@ -5,7 +5,7 @@ import { checksumConflicts, checksumDigest } from '../releases/checksums.js';
 import type { NodeRelease } from '../releases/releases.js';
 import { Trial } from '../releases/trial.js';
 import { refused } from '../requests/proposals.js';
-import { PREPARED_RULES } from '../rules.js';
+import { WRITE_SET_RULES } from '../rules.js';
 import { Deadline } from '../runtime.js';
 import { activating, type ActivationStatus } from '../state/activation-progress.js';
 import type { TaskParts } from './leader-parts.js';
@@ -153,8 +153,8 @@ export class Activator {
 
   /** The entry's checksum fields. Omitted if a member may run version 0.7, which would ignore them and diverge. */
   #checksumFields({ checksum }: NodeRelease): Pick<Activate, 'rules' | 'checksum'> {
-    if (checksum === undefined || this.#parts.members.lackingRules(PREPARED_RULES).length > 0) return {};
-    return { rules: PREPARED_RULES, checksum: checksumDigest(checksum) };
+    if (checksum === undefined || this.#parts.members.lackingRules(WRITE_SET_RULES).length > 0) return {};
+    return { rules: WRITE_SET_RULES, checksum: checksumDigest(checksum) };
   }
 
   async #run(release: NodeRelease): Promise<void> {

@@ -1,8 +1,8 @@
 import { MemoirError, type Abort } from '../../../core/facade.js';
 import type { Turn } from '../../../store/facade.js';
-import { encodePreparedCommand, PREPARED } from '../../prepared-command.js';
+import { encodeWriteSetCommand, WRITE_SET } from '../../write-set-command.js';
 import { noLeader, refused, type Send } from '../requests/proposals.js';
-import { PREPARED_RULES } from '../rules.js';
+import { WRITE_SET_RULES } from '../rules.js';
 import { Deadline } from '../runtime.js';
 import type { NodeMachine } from '../state/node-machines.js';
 import type { TaskParts } from './leader-parts.js';
@@ -56,7 +56,7 @@ export class Holds {
   }
 
   /**
-   * Checks that all members run version 0.8 or later, since 0.7 would halt at a prepared batch. A member that is down
+   * Checks that all members run version 0.8 or later, since 0.7 would halt at a write set. A member that is down
    * fails the check: it may come back with 0.7.
    */
   async #checkMembers(): Promise<void> {
@@ -64,8 +64,8 @@ export class Holds {
     if (machines.current.release.needsRules) return;
     members.list = await consensus.members();
     using deadline = new Deadline(runtime, { timeoutMs: 3 * REPORT_MS });
-    if (await state.until(() => members.lackingRules(PREPARED_RULES).length === 0, deadline)) return;
-    const reasons = members.lackingRules(PREPARED_RULES);
+    if (await state.until(() => members.lackingRules(WRITE_SET_RULES).length === 0, deadline)) return;
+    const reasons = members.lackingRules(WRITE_SET_RULES);
     const message = `nothing was changed, because all members must run memoir 0.8 or later: ${reasons.join(', and ')}`;
     throw new MemoirError('LogRefused', message, { reason: 'MemberOutdated', reasons });
   }
@@ -75,17 +75,17 @@ export class Holds {
     const { fsm, release } = machine;
     const at = runtime.clock();
     fsm.setup.adoptLimits();
-    const propose = async (prepared: Uint8Array): Promise<void> => {
+    const propose = async (writeSet: Uint8Array): Promise<void> => {
       const encode = () => {
         this.#checkLeading(machine);
         if (deadline.aborted) throw notRun('the call has timed out, or was aborted');
-        return { release: release.number, payload: encodePreparedCommand(prepared, at) };
+        return { release: release.number, payload: encodeWriteSetCommand(writeSet, at) };
       };
       // This also waits after a change of the leader, until the log shows whether the entry is committed.
       const answer = (await proposals.propose({ encode, send: append }, deadline))!;
       if ('message' in answer) throw refused(`nothing was changed: ${answer.message}`);
     };
-    const meta = { command: PREPARED, index: fsm.appliedIndex + 1, outcome: 'accepted', term: state.term };
+    const meta = { command: WRITE_SET, index: fsm.appliedIndex + 1, outcome: 'accepted', term: state.term };
     return { at, meta, propose };
   }
 

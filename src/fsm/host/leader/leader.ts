@@ -105,7 +105,7 @@ export class Leader {
     return this.#members.outdated(rules);
   }
 
-  /** Runs work while no entry makes a batch, once all members support `PREPARED_RULES`. See `Holds`. */
+  /** Runs work while no entry makes a batch, once all members support `WRITE_SET_RULES`. See `Holds`. */
   hold<A>(work: (turn: Turn) => Promise<A>, deadline: Abort): Promise<A> {
     return this.#holds.run(work, deadline);
   }
@@ -287,7 +287,7 @@ export class Leader {
 
   #setReady(machine: NodeMachine | undefined): void {
     this.#ready?.fsm.setup.effects?.setActive(false);
-    this.#ready?.fsm.prepared!.rebuilds.stop();
+    this.#ready?.fsm.writeSets!.rebuilds.stop();
     const isPaused = this.#parts.state.isRestoring || this.#activator.isRunning;
     this.#ready = this.#ended.aborted || isPaused ? undefined : machine;
     this.#ready?.fsm.setup.effects?.setActive(true);

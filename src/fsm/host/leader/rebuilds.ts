@@ -7,13 +7,13 @@ import type { NodeState } from '../state/node-state.js';
 /** Starts the builds of the stale projections, or reports why this leader cannot. */
 export function startRebuilds(machine: NodeMachine, hold: Hold, state: NodeState): void {
   const error = missingHistory(machine);
-  if (error === undefined) machine.fsm.prepared!.rebuilds.start(hold);
+  if (error === undefined) machine.fsm.writeSets!.rebuilds.start(hold);
   else state.report(error);
 }
 
 /** The leader's progress, for the status of all members. */
 export function rebuildStatuses(machine: NodeMachine): readonly NodeRebuild[] {
-  return machine.fsm.prepared!.rebuilds.stats().map(({ projection, state, progress, lastError }) => {
+  return machine.fsm.writeSets!.rebuilds.stats().map(({ projection, state, progress, lastError }) => {
     const missing = missingHistory(machine)?.message;
     const problem = missing ?? lastError?.message;
     return { projection, state: missing === undefined ? state : 'failed', progress, ...(problem && { problem }) };
@@ -26,8 +26,8 @@ export function rebuildStatuses(machine: NodeMachine): readonly NodeRebuild[] {
  * @param next the machine with those projections, if its release is not active yet
  */
 export function missingHistory(own: NodeMachine, next: LoadedMachine = own): MemoirError | undefined {
-  const [projection] = next.fsm.prepared!.rebuilds.needingHistory;
-  const isWhole = own.fsm.prepared!.rebuilds.hasWholeHistory && own.fsm.setup.hosted.deletedBefore === 0;
+  const [projection] = next.fsm.writeSets!.rebuilds.needingHistory;
+  const isWhole = own.fsm.writeSets!.rebuilds.hasWholeHistory && own.fsm.setup.hosted.deletedBefore === 0;
   if (projection === undefined || isWhole) return undefined;
   const cause = own.folder === undefined ? 'it has no `log`' : 'its folder lacks the first batches';
   const message =

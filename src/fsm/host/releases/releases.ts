@@ -19,7 +19,7 @@ export interface NodeRelease extends GivenRelease {
   /** One hash over `digests` and `skipBackfill`, by which members compare their definitions. */
   readonly digest: string;
   readonly checksum: string | undefined;
-  /** True if the release has an option that version 0.7 refuses, so that every node with it has `PREPARED_RULES`. */
+  /** True if the release has an option that version 0.7 refuses, so that every node with it has `WRITE_SET_RULES`. */
   readonly needsRules: boolean;
   /** An empty machine, which encodes the commands of the release whether it is active or not. */
   readonly encoder: ReplicatedFsm;

@@ -15,7 +15,7 @@ function intercept<K extends 'propose' | 'requestLeader'>(
   consensus[method] = wrap(consensus[method].bind(consensus) as Consensus[K]);
 }
 
-const isPrepared = (entry: Uint8Array) => Buffer.from(entry).includes('memoir.prepared');
+const isWriteSet = (entry: Uint8Array) => Buffer.from(entry).includes('memoir.prepared');
 
 describe('undo and merge in a cluster', () => {
   it('succeed while other nodes write, and lose none of their commands', async () => {
@@ -109,7 +109,7 @@ describe('undo and merge in a cluster', () => {
     const { leader, states } = await ledgerCluster();
     let command!: Uint8Array;
     intercept(leader().consensus, 'propose', (propose) => async (entry, isOrdered) => {
-      if (isPrepared(entry)) await propose(command, true);
+      if (isWriteSet(entry)) await propose(command, true);
       else if (Buffer.from(entry).includes('ada')) command = entry;
       return propose(entry, isOrdered);
     });
@@ -123,7 +123,7 @@ describe('undo and merge in a cluster', () => {
     const node = leader();
     const { offset } = await node.run('set', ada(1));
     intercept(node.consensus, 'propose', (propose) => async (entry, isOrdered) => {
-      if (isPrepared(entry)) await node.consensus.transferLeadership();
+      if (isWriteSet(entry)) await node.consensus.transferLeadership();
       return propose(entry, isOrdered);
     });
     await expect(node.undo(offset)).rejects.toThrow('nothing was changed: this node has lost the leadership');
@@ -136,7 +136,7 @@ describe('undo and merge in a cluster', () => {
     fork.transact((tx) => tx.emit('Paid', ada(5)));
     const giveUp = new AbortController();
     intercept(leader().consensus, 'propose', (propose) => (entry, isOrdered) => {
-      if (isPrepared(entry)) giveUp.abort();
+      if (isWriteSet(entry)) giveUp.abort();
       return propose(entry, isOrdered);
     });
     const first = await rejectionOf(leader().merge(fork, { events: true, signal: giveUp.signal }));

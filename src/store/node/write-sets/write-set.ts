@@ -1,4 +1,5 @@
-// The content of a prepared batch, and its bytes: a header as JSON text, then a batch in the JSON codec. See ADR 099.
+// A write set is what a transaction has written on the leader, which the other nodes apply without running its body.
+// Its bytes are a header as JSON text, then a batch in the JSON codec. See ADR 099.
 
 import { ByteReader } from '../../../codecs/bytes/byte-reader.js';
 import { ByteWriter } from '../../../codecs/bytes/byte-writer.js';
@@ -20,11 +21,11 @@ import type { FullParts } from '../../full-parts.js';
 import type { Steps } from '../../../platform/async/steps.js';
 import type { Pacer } from '../../../platform/scheduling/pacer.js';
 
-/** Limits a prepared batch: nodes apply it without yielding, and raftd replaces a leader that blocks for 5 s. */
+/** Limits a write set: nodes apply it without yielding, and raftd replaces a leader that blocks for 5 s. */
 const ROWS_MAX = 200_000;
 const BYTES_MAX = 2 ** 25;
 
-export interface PreparedBatch {
+export interface WriteSet {
   /** What the body of a transaction has written. A change has `before` only if it deletes the row. */
   readonly batch: AnyBatch;
   /** The projection whose rebuilt rows these are. */
@@ -34,14 +35,14 @@ export interface PreparedBatch {
   readonly forgottenStreams?: readonly string[];
 }
 
-interface Header extends Omit<PreparedBatch, 'batch'> {
+interface Header extends Omit<WriteSet, 'batch'> {
   readonly lineage: string;
   readonly offset: number;
   readonly schema: WrittenSchema['notes'];
 }
 
 /** What a transaction has written since a savepoint of its engine. */
-export function captureWrites(tx: OpenTransaction, savepoint: number): PreparedBatch {
+export function captureWrites(tx: OpenTransaction, savepoint: number): WriteSet {
   const { offset, at, meta, events = [], changedSequences } = tx;
   const changes = tx.engine.changes(
     (table, before, after) => changeOf(table, after === undefined ? before : undefined, after),
@@ -56,8 +57,8 @@ export function captureWrites(tx: OpenTransaction, savepoint: number): PreparedB
 }
 
 /** Repeats the writes in a transaction. The leader has checked their constraints on the same state. */
-export function repeatWrites(tx: OpenTransaction, prepared: PreparedBatch): void {
-  const { batch, truncations = [], forgottenStreams = [] } = prepared;
+export function repeatWrites(tx: OpenTransaction, writeSet: WriteSet): void {
+  const { batch, truncations = [], forgottenStreams = [] } = writeSet;
   const { engine } = tx;
   for (const { type, data, stream } of batch.events) eventsOf(tx).emitted.emit(type, data, { stream }, 'normalize');
   for (const [stream, before] of truncations) eventsOf(tx).truncate(stream, before);
@@ -74,7 +75,7 @@ export function repeatWrites(tx: OpenTransaction, prepared: PreparedBatch): void
 }
 
 /** Encodes in time slices. @throws (rejects) `BatchTooLarge` */
-export async function encodePrepared(parts: FullParts, { batch, ...rest }: PreparedBatch): Promise<Uint8Array> {
+export async function encodeWriteSet(parts: FullParts, { batch, ...rest }: WriteSet): Promise<Uint8Array> {
   if (batch.changes.length > ROWS_MAX) throw tooLarge(ROWS_MAX, 'rows', rest.rebuilds);
   const schema = schemaInNotes(parts.written(batch).schema.notes);
   const header: Header = { ...rest, lineage: parts.log.lineage, offset: batch.offset, schema: schemaNotes(schema) };
@@ -89,16 +90,16 @@ export async function encodePrepared(parts: FullParts, { batch, ...rest }: Prepa
   return to.since(0);
 }
 
-/** Returns undefined unless the batch was prepared for the current state of the store. */
-export function* decodePrepared(
+/** Returns undefined unless the write set was computed for the current state of the store. */
+export function* decodeWriteSet(
   { log, settings }: FullParts,
   bytes: Uint8Array,
   pacer: Pacer,
-): Steps<PreparedBatch | undefined> {
+): Steps<WriteSet | undefined> {
   const from = new ByteReader(bytes);
   const { lineage, offset, schema, ...rest } = JSON.parse(from.string()) as Header;
   if (lineage !== log.lineage || offset !== log.head + 1) return undefined;
-  const readers = migratingReaders(json, schemaInNotes(schema), currentSchema(settings), 'the prepared batch');
+  const readers = migratingReaders(json, schemaInNotes(schema), currentSchema(settings), 'the write set');
   const reading = new BatchDecoder(readers).readInSteps(from);
   for (;;) {
     const step = reading.next();

@@ -10,5 +10,5 @@ export interface Turn {
   /** What the entry adds to the `meta` of its batch, with an estimate of its index. */
   readonly meta: Meta;
   /** Resolves when this node has applied the batch. @throws (rejects) `LogRefused`, `OutcomeUnknown` */
-  readonly propose: (prepared: Uint8Array) => Promise<void>;
+  readonly propose: (writeSet: Uint8Array) => Promise<void>;
 }

@@ -10,18 +10,18 @@ import type { FullParts } from '../../full-parts.js';
 import { STORE_PARTS } from '../../store-reader.js';
 import { ClusterRebuilds } from './cluster-rebuilds.js';
 import type { Hold, Turn } from './hold.js';
-import { captureWrites, decodePrepared, encodePrepared, repeatWrites, type PreparedBatch } from './prepared-batch.js';
+import { captureWrites, decodeWriteSet, encodeWriteSet, repeatWrites, type WriteSet } from './write-set.js';
 import { runSteps, runStepsNow } from '../../../platform/async/steps.js';
 import { platform } from '../../../platform/platform.js';
 import { SYNC } from '../../../platform/scheduling/pacer.js';
 import { TimeSlice } from '../../../platform/scheduling/time-slices.js';
 
-/** The batches that the leader of a cluster computes, and that all nodes apply at the same offset. See ADR 099. */
-export class PreparedBatches {
+/** Computes write sets on the leader of a cluster, and applies them on all nodes at the same offset. See ADR 099. */
+export class WriteSets {
   readonly rebuilds: ClusterRebuilds;
   readonly #parts: FullParts;
   readonly #setTime: (at: number) => void;
-  #decodedAhead: PreparedBatch | undefined;
+  #decodedAhead: WriteSet | undefined;
 
   /** @param store the store of a node's machine @param setTime sets its clock */
   constructor(store: object, setTime: (at: number) => void) {
@@ -38,14 +38,14 @@ export class PreparedBatches {
     return mergeFork(this.#parts, this.#writer(hold), fork, options);
   }
 
-  /** Returns undefined if the batch was prepared for another state. */
-  decode(bytes: Uint8Array): PreparedBatch | undefined {
-    return this.#decodedAhead ?? runStepsNow(decodePrepared(this.#parts, bytes, SYNC));
+  /** Returns undefined if the write set was computed for another state. */
+  decode(bytes: Uint8Array): WriteSet | undefined {
+    return this.#decodedAhead ?? runStepsNow(decodeWriteSet(this.#parts, bytes, SYNC));
   }
 
-  /** Decodes a batch in time slices, so that the `decode` within `apply` has nothing left to do. */
+  /** Decodes a write set in time slices, so that the `decode` within `apply` has nothing left to do. */
   async decodeAhead(bytes: Uint8Array, apply: () => void): Promise<void> {
-    this.#decodedAhead = await runSteps(decodePrepared(this.#parts, bytes, new TimeSlice(platform)));
+    this.#decodedAhead = await runSteps(decodeWriteSet(this.#parts, bytes, new TimeSlice(platform)));
     try {
       apply();
     } finally {
@@ -54,8 +54,8 @@ export class PreparedBatches {
   }
 
   /** The body of the transaction by which each node applies an undo or a merge. */
-  write(tx: object, prepared: PreparedBatch): void {
-    repeatWrites(PublicTransaction.openOf(tx as PublicTransaction), prepared);
+  write(tx: object, writeSet: WriteSet): void {
+    repeatWrites(PublicTransaction.openOf(tx as PublicTransaction), writeSet);
   }
 
   /** A writer for one call. It proposes each transaction instead of committing it. */
@@ -83,12 +83,12 @@ export class PreparedBatches {
   async #propose(turn: Turn, body: AnyBody, { meta, expect }: AnyTransactOptions): Promise<unknown> {
     const { transactions, feed, settings } = this.#parts;
     const labels = transactions.prepare({ meta, expect });
-    const { prepared, result } = this.#dryRun(body, turn.at, { ...labels.meta, ...turn.meta });
+    const { writeSet, result } = this.#dryRun(body, turn.at, { ...labels.meta, ...turn.meta });
     let applied: AnyBatch | undefined;
     // Capture the batch from the feed: with a small `keep`, it may be evicted before the proposal resolves.
     const stopListening = feed.add({ deliver: (batch) => void (applied ??= batch), reset() {}, end() {} });
     try {
-      await turn.propose(await encodePrepared(this.#parts, prepared));
+      await turn.propose(await encodeWriteSet(this.#parts, writeSet));
       return { ...handOutBatch(applied!, settings.development), result };
     } finally {
       stopListening();
@@ -96,14 +96,14 @@ export class PreparedBatches {
   }
 
   /** Runs a transaction with its folds and checks, and rolls it back. Throws what a commit would throw. */
-  #dryRun(body: AnyBody, at: number, meta: Meta): { prepared: PreparedBatch; result: unknown } {
-    let prepared: PreparedBatch | undefined;
+  #dryRun(body: AnyBody, at: number, meta: Meta): { writeSet: WriteSet; result: unknown } {
+    let writeSet: WriteSet | undefined;
     const capture: AnyBody = (facade) => {
       const tx = PublicTransaction.openOf(facade);
       const { savepoint } = tx.engine;
       try {
         const result = body(facade);
-        prepared = captureWrites(tx, savepoint);
+        writeSet = captureWrites(tx, savepoint);
         return result;
       } finally {
         // Clear the violations, or the dry run would report errors that the body caught, and swallow one it throws.
@@ -115,7 +115,7 @@ export class PreparedBatches {
     try {
       const { result, violations } = transactions.dryRun(capture, { meta }) as DryRunResult;
       if (violations[0] !== undefined) throw violations[0];
-      return { prepared: prepared!, result };
+      return { writeSet: writeSet!, result };
     } finally {
       this.#setTime(log.lastAt);
     }

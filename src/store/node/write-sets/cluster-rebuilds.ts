@@ -10,7 +10,7 @@ import type { LogArchive } from '../../archive/log-archive.js';
 import type { FullParts } from '../../full-parts.js';
 import { ProjectionKeeper } from '../../rebuilds/projection-keeper.js';
 import type { Hold } from './hold.js';
-import { encodePrepared, repeatWrites, type PreparedBatch } from './prepared-batch.js';
+import { encodeWriteSet, repeatWrites, type WriteSet } from './write-set.js';
 
 /** The projections that `rebuild: 'online'` has left stale. Every node guards them, and the leader builds them. */
 export class ClusterRebuilds {
@@ -62,11 +62,11 @@ export class ClusterRebuilds {
   }
 
   /** Appends the batch with the rebuilt rows, and returns its offset. No folds run: dependent projections are stale. */
-  swap(prepared: PreparedBatch, id: string, meta: Meta): number {
+  swap(writeSet: WriteSet, id: string, meta: Meta): number {
     const { transactions, projector } = this.#parts;
-    const name = prepared.rebuilds!;
+    const name = writeSet.rebuilds!;
     const write = (tx: OpenTransaction): readonly AnyChange[] => {
-      repeatWrites(tx, prepared);
+      repeatWrites(tx, writeSet);
       projector!.recordVersions(tx, name);
       tx.setSequence(...validSinceEntry(name, tx.offset));
       return tx.engine.changes(changeOf);
@@ -80,7 +80,7 @@ export class ClusterRebuilds {
     return this.#hold!(async ({ at, propose }) => {
       const labels = { offset: this.#parts.log.head + 1, at, id: undefined, meta: { projection: name, version } };
       const batch = createBatch({ ...labels, changes: finish(), events: [] });
-      await propose(await encodePrepared(this.#parts, { batch, rebuilds: name }));
+      await propose(await encodeWriteSet(this.#parts, { batch, rebuilds: name }));
       return batch;
     });
   }
