@@ -97,7 +97,7 @@ export type { ErasedRow, EraseOptions, ErasureReceipt } from '../features/erasur
 export { BackupHistory } from './node/backup-history.js';
 export { copyHistory, readWhole } from './node/copy-history.js';
 export type { HistoryListing, HistoryPart, HistorySource } from './node/history-source.js';
-export type { Hold, Turn } from './node/write-sets/hold.js';
+export type { Proposer, RunExclusive } from './node/write-sets/run-exclusive.js';
 export { WriteSets } from './node/write-sets/write-sets.js';
 export type { OpenFolder } from './node/open-folder.js';
 export { SUBSCRIPTIONS_TABLE } from '../codecs/schema/table-roles.js';

@@ -43,7 +43,7 @@ import {
   settingsWithSteps,
   upstreamEntries,
   type FollowPlan,
-  type Hold,
+  type BatchPin,
   type ProjectedStart,
   type StartState,
 } from './projection-start.js';
@@ -159,12 +159,12 @@ async function buildState(
 }
 
 async function hasUpstreamChanged(source: FullParts, definition: ProjectionDefinition): Promise<boolean> {
-  const hold = holdBatches(source, definition, () => 0);
+  const pin = pinBatches(source, definition, () => 0);
   try {
     for await (const _ of inSlices(findUpstreamChange(source, definition), SLICE_MS, platform)) return true;
     return false;
   } finally {
-    hold.release();
+    pin.release();
   }
 }
 
@@ -187,10 +187,10 @@ async function runBuild(
   const wait = (ms: number): Promise<void> => platform.wait(ms, stopped.signal);
   const retryPolicy = definition.pipeline === undefined ? plan : undefined;
   const build = newBuild(source, older, empty, { sliceMs: SLICE_MS, signal, wait, retryPolicy });
-  const hold = holdBatches(source, definition, () => build.head);
+  const pin = pinBatches(source, definition, () => build.head);
   const stopListening = onAbort(signal, () => {
     stop();
-    hold.release();
+    pin.release();
   });
   try {
     await build.begin(chain !== undefined && source.settings.isFollower === true);
@@ -199,9 +199,9 @@ async function runBuild(
     if (definition.from === 'rows') await build.settle();
     const { state, head, at, parked } = build;
     const rows = await hashRows(state.engine, source.settings.stateHash, platform);
-    return { state, rows, head, at, parked, hold, fingerprint: fingerprintOf(await batchAt(source, head)) };
+    return { state, rows, head, at, parked, pin, fingerprint: fingerprintOf(await batchAt(source, head)) };
   } catch (error) {
-    discard({ state: empty, hold });
+    discard({ state: empty, pin });
     throw error;
   } finally {
     leave();
@@ -229,7 +229,7 @@ async function loadState(
   const definitions = tablesForFollower(definition, engine);
   const current = currentSchema({ definitions, events: new Map(), migrate: migrationsOf(definitions, settings) });
   const plan = { current, freezeRows, stateHash, sliceMs: SLICE_MS, scheduler: platform };
-  const hold = holdBatches(source, definition, () => offset);
+  const pin = pinBatches(source, definition, () => offset);
   try {
     const { fingerprint, isCertain } = await checkOrigin(source, snapshot);
     const lacksBatches = offset + 1 < retained.retainedFrom;
@@ -245,7 +245,7 @@ async function loadState(
     const hasOtherUpstream = upstreamEntries(source, definition).some((entry) => differsFrom(image.sequences, entry));
     const mayDiffer = isErased || hasOtherUpstream || !isCertain || record.changeSince(image.sequences) !== undefined;
     if ((mayDiffer || lacksBatches) && canBuild(source, older, definition)) {
-      hold.release();
+      pin.release();
       return undefined;
     }
     if (isErased) reportMissedErasure(definition, offset, settings);
@@ -254,9 +254,9 @@ async function loadState(
     record.keepOrRefuse(definition.name, image.sequences, settings.onError, 'the option `migrate` of `project`');
     const state = new StandaloneProjection({ engine: image.engine, definition, settings });
     const parked = parkedOffsets(image.sequences).map((at) => ({ offset: at, error: parkedBefore(definition, at) }));
-    return { state, rows: image.rows, head: image.head, at: image.at, parked, hold, fingerprint };
+    return { state, rows: image.rows, head: image.head, at: image.at, parked, pin, fingerprint };
   } catch (error) {
-    hold.release();
+    pin.release();
     throw error;
   }
 }
@@ -288,9 +288,9 @@ function migrationsOf(tables: EngineDefinitions, { migrate = {} }: FullSettings)
 }
 
 /** Keeps the batches in the source that the projection has yet to fold. */
-function holdBatches({ retention }: FullParts, { name }: ProjectionDefinition, head: () => number): Hold {
-  const hold: Hold = { head, release: retention.pinBatches(`the projection ${name}`, () => hold.head() + 1) };
-  return hold;
+function pinBatches({ retention }: FullParts, { name }: ProjectionDefinition, head: () => number): BatchPin {
+  const pin: BatchPin = { head, release: retention.pinBatches(`the projection ${name}`, () => pin.head() + 1) };
+  return pin;
 }
 
 /** Makes the parts of the store that has the projection's tables. */

@@ -26,7 +26,7 @@ import {
   projectionMetadata,
   type CatchUpWaiter,
   type Follow,
-  type Hold,
+  type BatchPin,
   type ProjectedStart,
   type ProjectionState,
   type StartState,
@@ -56,7 +56,7 @@ export class ProjectionFollower<S extends Tables>
   /** The folds to use from now on, also after a rebuild. */
   #definition: ProjectionDefinition;
   readonly #progress: Progress;
-  #hold: Hold;
+  #pin: BatchPin;
   /** The caller of `project`, while it waits. It gets a failure instead of `onError`. */
   #waiter: CatchUpWaiter | undefined;
   /** True if `replay` has changed the folds, so that earlier batches were processed with different folds. */
@@ -88,7 +88,7 @@ export class ProjectionFollower<S extends Tables>
     this.#definition = state.state.definition;
     this.#progress = new Progress(this.#definition.name, source, parts, (...given) => super.waitFor(...given));
     this.#progress.parked = state.parked;
-    this.#hold = this.#heldBy(state);
+    this.#pin = this.#pinOf(state);
     const own = { parts, definition: () => this.#definition, clear: () => this.#clear() };
     this.#erasures = new FollowerErasures({ source, older: start.older, ...own });
     this.#leave = source.feed.add(this);
@@ -138,8 +138,8 @@ export class ProjectionFollower<S extends Tables>
     // The projection cannot fold until the erasure is over, so its unread batches must be retained meanwhile.
     if (erasures.isRunning) {
       const release = retention.pinBatches(`the projection ${this.#definition.name}`, () => this.head + 1);
-      this.#hold.release();
-      this.#hold = { head: () => this.head, release };
+      this.#pin.release();
+      this.#pin = { head: () => this.head, release };
     }
     this.#wake();
   }
@@ -180,7 +180,7 @@ export class ProjectionFollower<S extends Tables>
     this.#closing.abort();
     this.#waiter?.reject(new MemoirError('StoreClosed', `the store closed before ${this.#definition.name} caught up`));
     this.#progress.restart.close();
-    this.#hold.release();
+    this.#pin.release();
     this.#wake();
     this.#parts.streams.close();
     this.#parts.log.close();
@@ -224,9 +224,9 @@ export class ProjectionFollower<S extends Tables>
     this.#waiter = undefined;
   }
 
-  /** Waits for a batch. Having folded everything, the projection stops holding batches, unless `hold` is set. */
+  /** Waits for a batch. Having folded everything, the projection unpins the batches, unless `hold` is set. */
   async #nextBatch(): Promise<void> {
-    if (!this.#start.plan.hold) this.#hold.release();
+    if (!this.#start.plan.hold) this.#pin.release();
     await new Promise<void>((resolve) => (this.#wake = resolve));
   }
 
@@ -324,9 +324,9 @@ export class ProjectionFollower<S extends Tables>
       throw error;
     }
     if (this.#isOver() || this.#isRestored()) return discard(built);
-    // Swap the hold before adopting the new state, since a reset listener may close the projection.
-    this.#hold.release();
-    this.#hold = this.#heldBy(built);
+    // Swap the pin before adopting the new state, since a reset listener may close the projection.
+    this.#pin.release();
+    this.#pin = this.#pinOf(built);
     this.#hasMixedFolds = false;
     this.#erasures.forget();
     this.#progress.restart.end();
@@ -338,9 +338,9 @@ export class ProjectionFollower<S extends Tables>
     return this.#isOutdated;
   }
 
-  #heldBy({ hold }: StartState): Hold {
-    hold.head = () => this.head;
-    return hold;
+  #pinOf({ pin }: StartState): BatchPin {
+    pin.head = () => this.head;
+    return pin;
   }
 
   /** Returns to the state before a batch, from which it is folded again. */
@@ -368,7 +368,7 @@ export class ProjectionFollower<S extends Tables>
   }
 
   #clear(): void {
-    this.#hold.release();
+    this.#pin.release();
     this.#take(clearedState(this.#parts, this.#definition));
     // Reset the views directly, since the closed feed of a stopped projection does not notify them.
     this.#parts.views.reset();

@@ -58,7 +58,7 @@ export interface ProjectedStart {
   readonly plan: FollowPlan;
   /** Set if the caller of `project` waits for the projection to catch up. */
   readonly waiter: CatchUpWaiter | undefined;
-  /** Builds a new state from the source. When the signal aborts, it stops holding batches there. */
+  /** Builds a new state from the source. When the signal aborts, it unpins the batches there. */
   readonly build: (definition: ProjectionDefinition, signal?: AbortSignal) => Promise<StartState>;
 }
 
@@ -75,19 +75,19 @@ export interface ProjectionState {
   readonly parked: readonly Parked[];
 }
 
-/** A state to start from, with a hold on the batches after it. */
+/** A state to start from, with a pin on the batches after it. */
 export interface StartState extends ProjectionState {
-  readonly hold: Hold;
+  readonly pin: BatchPin;
 }
 
 /** Releases a state that will not be used. */
-export function discard({ state, hold }: Pick<StartState, 'state' | 'hold'>): void {
-  hold.release();
+export function discard({ state, pin }: Pick<StartState, 'state' | 'pin'>): void {
+  pin.release();
   state.unsubscribe();
 }
 
 /** Keeps the batches in the source that a projection has yet to fold. */
-export interface Hold {
+export interface BatchPin {
   /** The offset of the last batch that is no longer needed. */
   head: () => number;
   readonly release: () => void;

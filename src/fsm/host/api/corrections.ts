@@ -1,7 +1,7 @@
 // Implements `node.undo`, `node.merge` and `node.waitForRebuilds`. See ADR 099.
 
 import { isPlainObject, MemoirError, show, type Abort } from '../../../core/facade.js';
-import type { Hold } from '../../../store/facade.js';
+import type { RunExclusive } from '../../../store/facade.js';
 import type { Host } from '../host.js';
 import type { RequestOptions } from '../node-types.js';
 import { Deadline, LONG_TIMEOUT_MS } from '../runtime.js';
@@ -22,12 +22,12 @@ export async function correct(host: Host, method: 'undo' | 'merge', target: neve
   // Catch up first: another node may have answered a command that this one has yet to apply.
   await host.reads.catchUp(deadline);
   const { fsm } = machines.current;
-  const hold: Hold = (work) =>
-    host.leading(method).hold((turn) => {
-      if (machines.current.fsm === fsm) return work(turn);
+  const runExclusive: RunExclusive = (work) =>
+    host.leading(method).runExclusive((proposer) => {
+      if (machines.current.fsm === fsm) return work(proposer);
       throw new MemoirError('Conflict', `a release or a restore has replaced the state: ${method} again`);
     }, deadline);
-  return await fsm.writeSets![method](hold, target, method === 'merge' ? { ...rest, signal: deadline } : rest);
+  return await fsm.writeSets![method](runExclusive, target, method === 'merge' ? { ...rest, signal: deadline } : rest);
 }
 
 function checkCorrectionOptions(method: string, options: unknown): void {

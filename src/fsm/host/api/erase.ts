@@ -111,7 +111,7 @@ async function erase(erasure: Erasure): Promise<readonly ErasureReceipt[]> {
   const { state, machines } = host;
   await checkMembers(erasure);
   checkVersions(erasure);
-  const { receipts, index } = await leader.hold(async () => {
+  const { receipts, index } = await leader.runExclusive(async () => {
     // Stop effects too: they could not record their outcomes during the pause, and would be delivered again.
     await leader.stopCommands();
     const { lineage, head: offset } = machines.current.fsm.store;

@@ -20,8 +20,8 @@ import { CHECK_MS, Checks } from './checks.js';
 import { DueEntries } from './due-entries.js';
 import type { LeaderParts } from './leader-parts.js';
 import { CLOCK_UNCONFIRMED, Members, REPORT_MS, type Acknowledgement, type Report } from './members.js';
-import type { Turn } from '../../../store/facade.js';
-import { HOLDING, Holds } from './holds.js';
+import type { Proposer } from '../../../store/facade.js';
+import { ExclusiveLock, WRITES_BLOCKED } from './exclusive-lock.js';
 import { rebuildStatuses, startRebuilds } from './rebuilds.js';
 
 /** The pause after a failure, and after an attempt to step down, in ms. */
@@ -40,7 +40,7 @@ export class Leader {
   readonly #activator: Activator;
   readonly #checks: Checks;
   readonly #dueEntries: DueEntries;
-  readonly #holds: Holds;
+  readonly #exclusiveLock: ExclusiveLock;
   readonly #ended = new Cancellation();
   readonly #appending = new Set<Promise<unknown>>();
   readonly #barriers = new SerialQueue();
@@ -63,7 +63,7 @@ export class Leader {
     this.#activator = new Activator(tasks, () => this.stopCommands().then(() => parts.consensus.readBarrier()));
     this.#checks = new Checks(tasks);
     this.#dueEntries = new DueEntries(tasks);
-    this.#holds = new Holds({
+    this.#exclusiveLock = new ExclusiveLock({
       ...tasks,
       ended: this.#ended,
       refusal: () => this.#refusal(),
@@ -76,7 +76,7 @@ export class Leader {
 
   /** True if the leader has caught up and accepts commands. */
   get isReady(): boolean {
-    return this.#ready === this.#parts.machines.current && !this.#holds.isHolding;
+    return this.#ready === this.#parts.machines.current && !this.#exclusiveLock.isHeld;
   }
 
   end(): void {
@@ -105,9 +105,9 @@ export class Leader {
     return this.#members.outdated(rules);
   }
 
-  /** Runs work while no entry makes a batch, once all members support `WRITE_SET_RULES`. See `Holds`. */
-  hold<A>(work: (turn: Turn) => Promise<A>, deadline: Abort): Promise<A> {
-    return this.#holds.run(work, deadline);
+  /** Runs work while no entry makes a batch, once all members support `WRITE_SET_RULES`. See `ExclusiveLock`. */
+  runExclusive<A>(work: (proposer: Proposer) => Promise<A>, deadline: Abort): Promise<A> {
+    return this.#exclusiveLock.run(work, deadline);
   }
 
   /**
@@ -141,7 +141,7 @@ export class Leader {
       throw refused('the state has changed meanwhile');
   }
 
-  /** Stops commands, effects and builds. They resume once no hold, restore or activation is running. */
+  /** Stops commands, effects and builds. They resume once no exclusive work, restore or activation is running. */
   async stopCommands(): Promise<void> {
     this.#setReady(undefined);
     await Promise.allSettled(this.#appending);
@@ -164,7 +164,7 @@ export class Leader {
     const { running, blockers } = this.#activator;
     if (waiting !== undefined) return refused(`the leader waits for ${waiting.what}`);
     if (running !== undefined) return activating(running);
-    if (this.#holds.isHolding) return refused(HOLDING);
+    if (this.#exclusiveLock.isHeld) return refused(WRITES_BLOCKED);
     if (blockers.length === 0) return refused('the leader is not ready yet');
     const advice = 'Run openNode on all members, or remove those that are gone';
     return refused(`no release is active yet, because ${blockers.join(', and ')}. ${advice}`);
@@ -254,7 +254,7 @@ export class Leader {
       await this.#appendVerdictIfDue();
     }
     if (state.halted !== undefined) return this.#stepDown();
-    const isPaused = state.isRestoring || this.#activator.isRunning || this.#holds.isHolding;
+    const isPaused = state.isRestoring || this.#activator.isRunning || this.#exclusiveLock.isHeld;
     if (isPaused || state.isReplacing || state.waiting !== undefined) return REPORT_MS;
     if (machines.current.isActive) await this.#checks.proposeIfDue(machines.current);
     const clocks = this.#members.compareClocks(settings.clockSkewMax);
@@ -292,7 +292,7 @@ export class Leader {
     this.#ready = this.#ended.aborted || isPaused ? undefined : machine;
     this.#ready?.fsm.setup.effects?.setActive(true);
     if (this.#ready !== undefined)
-      startRebuilds(this.#ready, (work) => this.hold(work, this.#ended), this.#parts.state);
+      startRebuilds(this.#ready, (work) => this.runExclusive(work, this.#ended), this.#parts.state);
     this.#announceChanges();
   }
 
@@ -328,7 +328,7 @@ export class Leader {
     const encode = () => {
       if (state.isRestoring || machine.retired.aborted || machine.fsm.store.lineage !== lineage)
         throw refused('the state was replaced');
-      if (this.#holds.isHolding) throw refused(HOLDING);
+      if (this.#exclusiveLock.isHeld) throw refused(WRITES_BLOCKED);
       // A check carries no timestamp, so it is safe even if the leader's clock is wrong.
       if (isEncoded || message.kind !== 'check') this.#checkClock();
       return { release: number, payload };

@@ -1,13 +1,13 @@
 import { MemoirError } from '../../../core/facade.js';
-import type { Hold } from '../../../store/facade.js';
+import type { RunExclusive } from '../../../store/facade.js';
 import type { NodeRebuild } from '../node-types.js';
 import type { LoadedMachine, NodeMachine } from '../state/node-machines.js';
 import type { NodeState } from '../state/node-state.js';
 
 /** Starts the builds of the stale projections, or reports why this leader cannot. */
-export function startRebuilds(machine: NodeMachine, hold: Hold, state: NodeState): void {
+export function startRebuilds(machine: NodeMachine, runExclusive: RunExclusive, state: NodeState): void {
   const error = missingHistory(machine);
-  if (error === undefined) machine.fsm.writeSets!.rebuilds.start(hold);
+  if (error === undefined) machine.fsm.writeSets!.rebuilds.start(runExclusive);
   else state.report(error);
 }
 

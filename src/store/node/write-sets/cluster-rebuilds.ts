@@ -9,14 +9,14 @@ import { changeOf } from '../../../txn/writes/row-change.js';
 import type { LogArchive } from '../../archive/log-archive.js';
 import type { FullParts } from '../../full-parts.js';
 import { ProjectionKeeper } from '../../rebuilds/projection-keeper.js';
-import type { Hold } from './hold.js';
+import type { RunExclusive } from './run-exclusive.js';
 import { encodeWriteSet, repeatWrites, type WriteSet } from './write-set.js';
 
 /** The projections that `rebuild: 'online'` has left stale. Every node guards them, and the leader builds them. */
 export class ClusterRebuilds {
   readonly #parts: FullParts;
   #keeper: ProjectionKeeper | undefined;
-  #hold: Hold | undefined;
+  #runExclusive: RunExclusive | undefined;
 
   constructor(parts: FullParts) {
     this.#parts = parts;
@@ -46,13 +46,13 @@ export class ClusterRebuilds {
   }
 
   /** Builds the stale projections in the background, until `stop`. */
-  start(hold: Hold): void {
+  start(runExclusive: RunExclusive): void {
     if (!this.isPending) return;
     const writer: RebuildWriter = {
       readOlder: (last) => this.#archive?.readOlder(last),
       replicate: (definition, finish) => this.#propose(definition, finish),
     };
-    this.#hold = hold;
+    this.#runExclusive = runExclusive;
     this.#keeper ??= new ProjectionKeeper({ parts: this.#parts, writer });
     this.#keeper.setActive(true);
   }
@@ -77,7 +77,7 @@ export class ClusterRebuilds {
   }
 
   #propose({ name, version }: ProjectionDefinition, finish: () => readonly AnyChange[]): Promise<AnyBatch> {
-    return this.#hold!(async ({ at, propose }) => {
+    return this.#runExclusive!(async ({ at, propose }) => {
       const labels = { offset: this.#parts.log.head + 1, at, id: undefined, meta: { projection: name, version } };
       const batch = createBatch({ ...labels, changes: finish(), events: [] });
       await propose(await encodeWriteSet(this.#parts, { batch, rebuilds: name }));

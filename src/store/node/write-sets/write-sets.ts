@@ -9,7 +9,7 @@ import { PublicTransaction } from '../../../txn/transaction.js';
 import type { FullParts } from '../../full-parts.js';
 import { STORE_PARTS } from '../../store-reader.js';
 import { ClusterRebuilds } from './cluster-rebuilds.js';
-import type { Hold, Turn } from './hold.js';
+import type { Proposer, RunExclusive } from './run-exclusive.js';
 import { captureWrites, decodeWriteSet, encodeWriteSet, repeatWrites, type WriteSet } from './write-set.js';
 import { runSteps, runStepsNow } from '../../../platform/async/steps.js';
 import { platform } from '../../../platform/platform.js';
@@ -30,12 +30,12 @@ export class WriteSets {
     this.rebuilds = new ClusterRebuilds(this.#parts);
   }
 
-  undo(hold: Hold, target: Parameters<typeof undo>[2], options: object): unknown {
-    return undo(this.#parts, this.#writer(hold), target, options);
+  undo(runExclusive: RunExclusive, target: Parameters<typeof undo>[2], options: object): unknown {
+    return undo(this.#parts, this.#writer(runExclusive), target, options);
   }
 
-  merge(hold: Hold, fork: Parameters<typeof mergeFork>[2], options: object): unknown {
-    return mergeFork(this.#parts, this.#writer(hold), fork, options);
+  merge(runExclusive: RunExclusive, fork: Parameters<typeof mergeFork>[2], options: object): unknown {
+    return mergeFork(this.#parts, this.#writer(runExclusive), fork, options);
   }
 
   /** Returns undefined if the write set was computed for another state. */
@@ -59,11 +59,11 @@ export class WriteSets {
   }
 
   /** A writer for one call. It proposes each transaction instead of committing it. */
-  #writer(hold: Hold): StoreWriter {
-    let current: Turn;
+  #writer(runExclusive: RunExclusive): StoreWriter {
+    let current: Proposer;
     const commit = <A>(append: () => A): Promise<A> =>
-      hold(async (turn) => {
-        current = turn;
+      runExclusive(async (proposer) => {
+        current = proposer;
         return await append();
       });
     const transactInCommit: StoreWriter['transact'] = (body, options) => this.#propose(current, body, options);
@@ -80,15 +80,15 @@ export class WriteSets {
     };
   }
 
-  async #propose(turn: Turn, body: AnyBody, { meta, expect }: AnyTransactOptions): Promise<unknown> {
+  async #propose(proposer: Proposer, body: AnyBody, { meta, expect }: AnyTransactOptions): Promise<unknown> {
     const { transactions, feed, settings } = this.#parts;
     const labels = transactions.prepare({ meta, expect });
-    const { writeSet, result } = this.#dryRun(body, turn.at, { ...labels.meta, ...turn.meta });
+    const { writeSet, result } = this.#dryRun(body, proposer.at, { ...labels.meta, ...proposer.meta });
     let applied: AnyBatch | undefined;
     // Capture the batch from the feed: with a small `keep`, it may be evicted before the proposal resolves.
     const stopListening = feed.add({ deliver: (batch) => void (applied ??= batch), reset() {}, end() {} });
     try {
-      await turn.propose(await encodeWriteSet(this.#parts, writeSet));
+      await proposer.propose(await encodeWriteSet(this.#parts, writeSet));
       return { ...handOutBatch(applied!, settings.development), result };
     } finally {
       stopListening();

@@ -1,10 +1,10 @@
 import type { Meta } from '../../../log/batch.js';
 
 /** Runs work on the leader, after it has applied all entries, and while it accepts none that would make a batch. */
-export type Hold = <A>(work: (turn: Turn) => Promise<A>) => Promise<A>;
+export type RunExclusive = <A>(work: (proposer: Proposer) => Promise<A>) => Promise<A>;
 
-/** The argument of a `Hold`'s work, with which it can propose one batch. */
-export interface Turn {
+/** Lets the work of a `RunExclusive` propose one write set. */
+export interface Proposer {
   /** The time of the entry, in ms since 1970. */
   readonly at: number;
   /** What the entry adds to the `meta` of its batch, with an estimate of its index. */

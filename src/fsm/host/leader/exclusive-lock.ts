@@ -1,5 +1,5 @@
 import { MemoirError, type Abort } from '../../../core/facade.js';
-import type { Turn } from '../../../store/facade.js';
+import type { Proposer } from '../../../store/facade.js';
 import { encodeWriteSetCommand, WRITE_SET } from '../../write-set-command.js';
 import { noLeader, refused, type Send } from '../requests/proposals.js';
 import { WRITE_SET_RULES } from '../rules.js';
@@ -8,9 +8,9 @@ import type { NodeMachine } from '../state/node-machines.js';
 import type { TaskParts } from './leader-parts.js';
 import { REPORT_MS } from './members.js';
 
-export const HOLDING = 'the leader holds all writes for an undo, a merge, a rebuild or an erasure';
+export const WRITES_BLOCKED = 'the leader holds all writes for an undo, a merge, a rebuild or an erasure';
 
-interface HoldParts extends TaskParts {
+interface ExclusiveLockParts extends TaskParts {
   readonly ended: Abort;
   /** Why the leader accepts no commands now; undefined if it does. */
   readonly refusal: () => MemoirError | undefined;
@@ -21,34 +21,34 @@ interface HoldParts extends TaskParts {
 }
 
 /** Lets one task at a time work on the leader's state while no entry changes it. See ADR 099. */
-export class Holds {
+export class ExclusiveLock {
   /** While this is true, the leader must append no entry that makes a batch, except that of the task. */
-  isHolding = false;
-  readonly #parts: HoldParts;
+  isHeld = false;
+  readonly #parts: ExclusiveLockParts;
 
-  constructor(parts: HoldParts) {
+  constructor(parts: ExclusiveLockParts) {
     this.#parts = parts;
   }
 
   /** @throws (rejects) `LogRefused` if the work was not run */
-  async run<A>(work: (turn: Turn) => Promise<A>, deadline: Abort): Promise<A> {
+  async run<A>(work: (proposer: Proposer) => Promise<A>, deadline: Abort): Promise<A> {
     const { state, machines, ended, refusal, drain, onChange } = this.#parts;
     await this.#checkMembers();
-    // Recheck in a loop, since another task may take the hold before this one resumes.
+    // Recheck in a loop, since another task may take the lock before this one resumes.
     while (refusal() !== undefined) {
       if (ended.aborted || deadline.aborted) throw notRun(ended.aborted ? this.#leaderChanged() : refusal());
       await state.until(() => ended.aborted || refusal() === undefined, deadline);
     }
     const machine = machines.current;
-    this.isHolding = true;
+    this.isHeld = true;
     onChange();
     try {
       const drained = await state.settle(drain(), deadline);
       this.#checkLeading(machine);
       if (drained?.status !== 'fulfilled') throw notRun(drained?.reason ?? 'no majority has answered in time');
-      return await work(this.#turn(machine, deadline));
+      return await work(this.#proposer(machine, deadline));
     } finally {
-      this.isHolding = false;
+      this.isHeld = false;
       onChange();
       state.askAgain.notify();
       state.changed.notify();
@@ -70,7 +70,7 @@ export class Holds {
     throw new MemoirError('LogRefused', message, { reason: 'MemberOutdated', reasons });
   }
 
-  #turn(machine: NodeMachine, deadline: Abort): Turn {
+  #proposer(machine: NodeMachine, deadline: Abort): Proposer {
     const { runtime, state, proposals, append } = this.#parts;
     const { fsm, release } = machine;
     const at = runtime.clock();
