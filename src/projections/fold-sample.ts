@@ -1,6 +1,6 @@
 import type { SchemaMapping } from '../codecs/evolution/schema-mapping.js';
 import type { PlacedDefinition } from '../codecs/schema-history/placed-definition.js';
-import { allPositions, type Position } from '../codecs/schema-history/position.js';
+import { allFieldNodes, type FieldNode } from '../codecs/schema-history/field-node.js';
 import type { Kind } from '../codecs/schema-history/schema-history.js';
 import type { RowSchema } from '../codecs/schema/store-schema.js';
 import type { AnyBatch } from '../log/batch.js';
@@ -105,11 +105,11 @@ function conversionOf(mapping: SchemaMapping, { tables, sources, events }: Proje
 
 function rowConversion(written: PlacedDefinition, defined: PlacedDefinition, isOutput: boolean): Conversion {
   if (written.version !== defined.version || written.identity !== defined.identity) return 'values';
-  const byPath = ({ root }: PlacedDefinition) => new Map(allPositions(root).map((one) => [one.path, one]));
+  const byPath = ({ root }: PlacedDefinition) => new Map(allFieldNodes(root).map((one) => [one.path, one]));
   const old = byPath(written);
   const now = byPath(defined);
   // A required field with a default that was only renamed counts as a new one.
-  const mayLack = (field: Position | undefined): boolean =>
+  const mayLack = (field: FieldNode | undefined): boolean =>
     field === undefined || (field.definitions.some(({ optional }) => optional) && !written.omitsOnPurpose(field));
   if ([...now.values()].some((one) => defined.defaultAt(one) !== undefined && mayLack(old.get(one.path))))
     return 'values';

@@ -3,7 +3,7 @@ import { getOrInsert } from '../../platform/collections/maps.js';
 import { ValueError } from '../bytes/value-error.js';
 import type { Row } from '../definitions/index-definition.js';
 import type { PlacedDefinition } from '../schema-history/placed-definition.js';
-import type { Position } from '../schema-history/position.js';
+import type { FieldNode } from '../schema-history/field-node.js';
 import { findIdentity, type Identity } from '../schema-history/schema-history.js';
 import { dereference } from '../shapes/named-shapes.js';
 import type { FieldShape, RecordShape, Shape, UnionShape } from '../shapes/shape.js';
@@ -71,7 +71,7 @@ interface FieldPlan extends FieldShape {
 class Converters {
   readonly #reader: PlacedDefinition;
   readonly #options: FromIdsOptions;
-  readonly #records = new Map<Position, Map<RecordShape, Convert>>();
+  readonly #records = new Map<FieldNode, Map<RecordShape, Convert>>();
 
   constructor(reader: PlacedDefinition, options: FromIdsOptions) {
     this.#reader = reader;
@@ -79,48 +79,48 @@ class Converters {
   }
 
   /** Returns a converter that is compiled at its first call, since a type can be recursive. */
-  of(shape: Shape, position: Position): Convert {
+  of(shape: Shape, node: FieldNode): Convert {
     const { kind } = shape;
     if (kind === 'string' || kind === 'boolean' || kind === 'number')
       return (value, run) => (typeof value === kind ? value : widened(shape, value, run));
     let convert: Convert | undefined;
     return (value, run) => {
-      convert ??= this.#compile(shape, position);
+      convert ??= this.#compile(shape, node);
       return convert(value, run);
     };
   }
 
-  #compile(given: Shape, position: Position): Convert {
-    const shape = dereference(given, position.names);
+  #compile(given: Shape, node: FieldNode): Convert {
+    const shape = dereference(given, node.names);
     switch (shape.kind) {
       case 'record':
-        return this.#recordAt(shape, position.ownerOf(shape));
+        return this.#recordAt(shape, node.ownerOf(shape));
       case 'union':
-        return this.#union(shape, position);
+        return this.#union(shape, node);
       case 'map':
-        return mapOf(this.of(shape.item, position));
+        return mapOf(this.of(shape.item, node));
       case 'list': {
-        const item = this.of(shape.item, position);
+        const item = this.of(shape.item, node);
         return listOf(() => item);
       }
       case 'tuple': {
-        const items = shape.items.map((item) => this.of(item, position));
+        const items = shape.items.map((item) => this.of(item, node));
         return listOf((i) => items[i]!, items.length);
       }
       case 'plain':
         return withoutOmitted;
       default:
-        return (value, run) => (matchesShape(shape, value, position.names) ? value : widened(shape, value, run));
+        return (value, run) => (matchesShape(shape, value, node.names) ? value : widened(shape, value, run));
     }
   }
 
-  #recordAt(record: RecordShape, owner: Position): Convert {
+  #recordAt(record: RecordShape, owner: FieldNode): Convert {
     const known = this.#records.get(owner) ?? new Map<RecordShape, Convert>();
     this.#records.set(owner, known);
     return getOrInsert(known, record, () => this.#record(record, owner));
   }
 
-  #record(record: RecordShape, owner: Position): Convert {
+  #record(record: RecordShape, owner: FieldNode): Convert {
     const siblings = this.#reader.identityAt(owner)?.fields;
     const fields = record.fields.map((field) => this.#plan(field, owner.fields.get(field.name)!));
     const defined = new Set(fields.flatMap(({ ids }) => ids));
@@ -141,15 +141,15 @@ class Converters {
     };
   }
 
-  #plan(field: FieldShape, position: Position): FieldPlan {
+  #plan(field: FieldShape, node: FieldNode): FieldPlan {
     const reader = this.#reader;
     return {
       ...field,
-      ids: reader.idsAt(position),
-      convert: this.of(field.shape, position),
-      copied: reader.copiedIdsAt(position),
-      defaultJson: reader.defaultAt(position)?.value,
-      keepsOmitted: field.optional && reader.omitsOnPurpose(position),
+      ids: reader.idsAt(node),
+      convert: this.of(field.shape, node),
+      copied: reader.copiedIdsAt(node),
+      defaultJson: reader.defaultAt(node)?.value,
+      keepsOmitted: field.optional && reader.omitsOnPurpose(node),
     };
   }
 
@@ -179,14 +179,14 @@ class Converters {
   }
 
   /** Converts a union. Prefers a branch that fits the value unchanged, then the one that lacks the fewest fields. */
-  #union({ branches }: UnionShape, position: Position): Convert {
-    const converts = branches.map((branch) => this.of(branch, position));
-    const kinds = branches.map((branch) => dereference(branch, position.names).kind);
+  #union({ branches }: UnionShape, node: FieldNode): Convert {
+    const converts = branches.map((branch) => this.of(branch, node));
+    const kinds = branches.map((branch) => dereference(branch, node.names).kind);
     const scalars = branches.filter((_, i) => !['record', 'map', 'list', 'tuple'].includes(kinds[i]!));
     const hasChoice = branches.length - scalars.length > 1;
-    const fits = branches.map((branch) => (value: unknown) => matchesShape(branch, value, position.names));
+    const fits = branches.map((branch) => (value: unknown) => matchesShape(branch, value, node.names));
     return (value, run) => {
-      if (scalars.some((branch) => matchesShape(branch, value, position.names))) return value;
+      if (scalars.some((branch) => matchesShape(branch, value, node.names))) return value;
       let best: { readonly value: unknown; readonly unknown: readonly UnknownValue[]; readonly i: number } | undefined;
       let deepest: Run['misfit'];
       for (const [i, convert] of converts.entries()) {

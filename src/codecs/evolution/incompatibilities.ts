@@ -1,6 +1,6 @@
 import { MemoirError } from '../../platform/errors.js';
 import type { PlacedDefinition } from '../schema-history/placed-definition.js';
-import type { Position } from '../schema-history/position.js';
+import type { FieldNode } from '../schema-history/field-node.js';
 import type { Releases } from '../schema-history/releases.js';
 import type { RowSchema, TableSchema } from '../schema/store-schema.js';
 import type { CurrentRowSchema, CurrentTableSchema } from './current-schema.js';
@@ -156,29 +156,29 @@ export function typeFaults(
 
 export function isSameKey({ writer, reader }: Sides, stored: readonly string[], own: readonly string[]): boolean {
   const isSameField = (name: string, i: number): boolean => {
-    const position = writer.root.fields.get(stored[i]!);
-    return position !== undefined && sourceIds(reader, reader.root.fields.get(name)!).includes(writer.idAt(position));
+    const node = writer.root.fields.get(stored[i]!);
+    return node !== undefined && sourceIds(reader, reader.root.fields.get(name)!).includes(writer.idAt(node));
   };
   return stored.length === own.length && own.every(isSameField);
 }
 
 /** Matches fields by their identities. */
-function matcherAt(sides: Sides, outer: Position, own: Position): FieldMatcher {
+function matcherAt(sides: Sides, outer: FieldNode, own: FieldNode): FieldMatcher {
   const { writer, reader } = sides;
   return (field, from, to) => {
     const stored = outer.ownerOf(from).fields;
-    const position = own.ownerOf(to).fields.get(field.name)!;
+    const node = own.ownerOf(to).fields.get(field.name)!;
     const withId = (id: string) => from.fields.find(({ name }) => writer.idAt(stored.get(name)!) === id);
-    const written = sourceIds(reader, position).map(withId).find(Boolean);
+    const written = sourceIds(reader, node).map(withId).find(Boolean);
     return {
       written,
-      hasDefault: reader.defaultAt(position)?.value !== undefined,
-      inner: written === undefined ? undefined : matcherAt(sides, stored.get(written.name)!, position),
+      hasDefault: reader.defaultAt(node)?.value !== undefined,
+      inner: written === undefined ? undefined : matcherAt(sides, stored.get(written.name)!, node),
     };
   };
 }
 
 /** The ids from which a field gets its value. */
-function sourceIds(reader: PlacedDefinition, position: Position): readonly string[] {
-  return [...reader.idsAt(position), ...reader.copiedIdsAt(position)];
+function sourceIds(reader: PlacedDefinition, node: FieldNode): readonly string[] {
+  return [...reader.idsAt(node), ...reader.copiedIdsAt(node)];
 }

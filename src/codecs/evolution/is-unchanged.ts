@@ -8,6 +8,6 @@ export function isUnchanged(writer: PlacedDefinition, reader: PlacedDefinition):
     writer.identity === reader.identity &&
     isSameShape(writer.row, reader.row) &&
     JSON.stringify(writer.ids) === JSON.stringify(reader.ids) &&
-    [writer, reader].every((side) => side.optionalWithDefault.every((position) => side.omitsOnPurpose(position)))
+    [writer, reader].every((side) => side.optionalWithDefault.every((node) => side.omitsOnPurpose(node)))
   );
 }

@@ -1,5 +1,5 @@
 import { PlacedDefinition } from '../schema-history/placed-definition.js';
-import { Position } from '../schema-history/position.js';
+import { FieldNode } from '../schema-history/field-node.js';
 import { findIdentity, nameOfId, type SchemaHistory } from '../schema-history/schema-history.js';
 import { cloneData, getOwn } from '../values/plain-data.js';
 import { fromIds, type ConvertedRow } from './from-ids.js';
@@ -39,7 +39,7 @@ export function stepInput(
   // The step may have been written for a version of memoir that gave it all stored fields.
   const isOlderThanRecord = history.releases.slice(0, next?.since).every(({ isInferred }) => isInferred);
   const others = isOlderThanRecord ? [...source.root.fields.keys()].filter((name) => !last.root.fields.has(name)) : [];
-  const result = next?.version === version + 1 ? Position.ofRow(next.row) : undefined;
+  const result = next?.version === version + 1 ? FieldNode.ofRow(next.row) : undefined;
   const extras = others.filter((name) => result?.fields.has(name) === false);
   const formerIds = formerIdsOf(source, last);
   return (stored) => {
@@ -57,10 +57,10 @@ type FormerIds = ReadonlyMap<string, readonly string[]>;
 
 function formerIdsOf(source: PlacedDefinition, last: PlacedDefinition): FormerIds {
   const byField = new Map<string, readonly string[]>();
-  for (const [name, position] of last.root.fields) {
-    const ids = last.idsAt(position);
+  for (const [name, node] of last.root.fields) {
+    const ids = last.idsAt(node);
     // Leave out names from later renames, which must not change the step's result.
-    const known = ids.filter((id, i) => i > ids.indexOf(last.idAt(position)) || source.root.fields.has(id));
+    const known = ids.filter((id, i) => i > ids.indexOf(last.idAt(node)) || source.root.fields.has(id));
     const former = known.filter((id) => !last.root.fields.has(nameOfId(id)));
     if (former.length > 0) byField.set(name, former);
   }

@@ -1,6 +1,6 @@
 import type { Row } from '../definitions/index-definition.js';
 import type { PlacedDefinition } from '../schema-history/placed-definition.js';
-import type { Position } from '../schema-history/position.js';
+import type { FieldNode } from '../schema-history/field-node.js';
 import { dereference } from '../shapes/named-shapes.js';
 import type { RecordShape, Shape } from '../shapes/shape.js';
 import { matchesShape } from '../shapes/union-branch.js';
@@ -12,34 +12,34 @@ export type ToIds = (row: Row, unknown: readonly UnknownValue[]) => Row;
 
 /** The first half of a conversion, before `fromIds`. Usually a no-op, because most field names equal their ids. */
 export function toIds(writer: PlacedDefinition): ToIds {
-  const omittable = new Set(writer.optionalWithDefault.filter((position) => writer.omitsOnPurpose(position)));
+  const omittable = new Set(writer.optionalWithDefault.filter((node) => writer.omitsOnPurpose(node)));
   const isTrivial = omittable.size === 0 && Object.keys(writer.ids).every((path) => path === '');
   const { names } = writer.root;
 
   /** Changes a value in place. It need not fit the shape: it may be the result of a migration step. */
-  function visit(value: unknown, given: Shape, position: Position): void {
+  function visit(value: unknown, given: Shape, node: FieldNode): void {
     if (typeof value !== 'object' || value === null) return;
     const shape = dereference(given, names);
-    if (shape.kind === 'record' && isPlainObject(value)) visitFields(value, shape, position.ownerOf(shape));
+    if (shape.kind === 'record' && isPlainObject(value)) visitFields(value, shape, node.ownerOf(shape));
     else if (shape.kind === 'list' || shape.kind === 'map')
-      for (const item of Object.values(value)) visit(item, shape.item, position);
+      for (const item of Object.values(value)) visit(item, shape.item, node);
     else if (shape.kind === 'tuple' && Array.isArray(value))
-      for (const [i, item] of shape.items.entries()) visit(value[i], item, position);
+      for (const [i, item] of shape.items.entries()) visit(value[i], item, node);
     else if (shape.kind === 'union') {
       const branch = shape.branches.find((one) => matchesShape(one, value, names));
-      if (branch !== undefined) visit(value, branch, position);
+      if (branch !== undefined) visit(value, branch, node);
     }
   }
 
-  function visitFields(object: Record<string, unknown>, record: RecordShape, owner: Position): void {
+  function visitFields(object: Record<string, unknown>, record: RecordShape, owner: FieldNode): void {
     for (const { name, shape } of record.fields) {
-      const position = owner.fields.get(name)!;
+      const node = owner.fields.get(name)!;
       const value = getOwn(object, name);
-      const id = writer.idAt(position);
-      visit(value, shape, position);
+      const id = writer.idAt(node);
+      visit(value, shape, node);
       if (id !== name) Reflect.deleteProperty(object, name);
       if (value !== undefined) setOwn(object, id, value);
-      else if (omittable.has(position)) setOwn(object, id, OMITTED);
+      else if (omittable.has(node)) setOwn(object, id, OMITTED);
     }
   }
 

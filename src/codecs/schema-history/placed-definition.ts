@@ -1,7 +1,7 @@
 import type { RowSchema } from '../schema/store-schema.js';
 import type { Shape } from '../shapes/shape.js';
 import { definitionDigest } from './digests.js';
-import { allPositions, Position } from './position.js';
+import { allFieldNodes, FieldNode } from './field-node.js';
 import {
   findIdentity,
   idsOf,
@@ -33,7 +33,7 @@ export class PlacedDefinition implements Placement {
   readonly identity: RootIdentity | undefined;
   readonly release: number;
   readonly usedBy: number;
-  readonly root: Position;
+  readonly root: FieldNode;
 
   constructor({ row, version, ids, identity, release, usedBy = release }: Placement) {
     this.row = row;
@@ -42,7 +42,7 @@ export class PlacedDefinition implements Placement {
     this.identity = identity;
     this.release = release;
     this.usedBy = Math.max(usedBy, release);
-    this.root = Position.ofRow(row);
+    this.root = FieldNode.ofRow(row);
   }
 
   static of(definition: RowSchema, kind: Kind, record: SchemaRecord): PlacedDefinition {
@@ -59,47 +59,47 @@ export class PlacedDefinition implements Placement {
     });
   }
 
-  idAt({ path, name }: Position): string {
+  idAt({ path, name }: FieldNode): string {
     return this.ids[path] ?? name;
   }
 
-  identityAt(position: Position): Identity | undefined {
-    const { parent } = position;
-    return parent === undefined ? this.identity : findIdentity(this.identityAt(parent)?.fields, this.idAt(position));
+  identityAt(node: FieldNode): Identity | undefined {
+    const { parent } = node;
+    return parent === undefined ? this.identity : findIdentity(this.identityAt(parent)?.fields, this.idAt(node));
   }
 
   /** All ids of a field, newest first. */
-  idsAt(position: Position): readonly string[] {
-    return this.identityAt(position)?.ids.toReversed() ?? [this.idAt(position)];
+  idsAt(node: FieldNode): readonly string[] {
+    return this.identityAt(node)?.ids.toReversed() ?? [this.idAt(node)];
   }
 
   /** The ids of the source field whose value is copied into this field in rows that lack it. */
-  copiedIdsAt(position: Position): readonly string[] {
-    const copy = this.defaultAt(position)?.copy;
+  copiedIdsAt(node: FieldNode): readonly string[] {
+    const copy = this.defaultAt(node)?.copy;
     if (copy === undefined) return [];
-    return findIdentity(this.identityAt(position.parent!)?.fields, copy)?.ids.toReversed() ?? [];
+    return findIdentity(this.identityAt(node.parent!)?.fields, copy)?.ids.toReversed() ?? [];
   }
 
-  defaultAt(position: Position): FieldDefault | undefined {
-    return this.identityAt(position)?.defaults?.find(({ version }) => version === this.version);
+  defaultAt(node: FieldNode): FieldDefault | undefined {
+    return this.identityAt(node)?.defaults?.find(({ version }) => version === this.version);
   }
 
   /** True if an absent optional field stays absent, because the writer already knew of the field's default. */
-  omitsOnPurpose(position: Position): boolean {
-    const isOptional = position.definitions.some(({ optional, isUnknown }) => optional && isUnknown !== true);
-    return isOptional && (this.defaultAt(position)?.since ?? Infinity) <= this.usedBy;
+  omitsOnPurpose(node: FieldNode): boolean {
+    const isOptional = node.definitions.some(({ optional, isUnknown }) => optional && isUnknown !== true);
+    return isOptional && (this.defaultAt(node)?.since ?? Infinity) <= this.usedBy;
   }
 
   /** True if one of its fields has had another name, or has a default. */
   get hasFieldHistory(): boolean {
-    const fields = allPositions(this.root).slice(1);
-    return fields.some((position) => this.idsAt(position).length > 1 || this.defaultAt(position) !== undefined);
+    const fields = allFieldNodes(this.root).slice(1);
+    return fields.some((node) => this.idsAt(node).length > 1 || this.defaultAt(node) !== undefined);
   }
 
   /** Its optional fields that have a default. */
-  get optionalWithDefault(): readonly Position[] {
-    const isOptional = ({ definitions }: Position): boolean => definitions.some(({ optional }) => optional);
-    return allPositions(this.root).filter((position) => isOptional(position) && this.defaultAt(position) !== undefined);
+  get optionalWithDefault(): readonly FieldNode[] {
+    const isOptional = ({ definitions }: FieldNode): boolean => definitions.some(({ optional }) => optional);
+    return allFieldNodes(this.root).filter((node) => isOptional(node) && this.defaultAt(node) !== undefined);
   }
 }
 

@@ -6,7 +6,7 @@ import { claimNames, type Claim } from './claim-names.js';
 import { definedPart, definitionDigest } from './digests.js';
 import type { Drop } from './drop-names.js';
 import { defaultText, notesOf } from './field-notes.js';
-import { allPositions, Position } from './position.js';
+import { allFieldNodes, FieldNode } from './field-node.js';
 import {
   hasName,
   idsOf,
@@ -101,8 +101,8 @@ export class ReleaseRecorder {
     const recorded = this.#versionOf(definition, root.identity);
     const notes = notesOf(row, name);
     const ids: Record<string, string> = root.id === name ? {} : { '': root.id };
-    const [first, ...fields] = allPositions(Position.ofRow(row));
-    const identities = new Map<Position, Identity>([[first!, root.identity]]);
+    const [first, ...fields] = allFieldNodes(FieldNode.ofRow(row));
+    const identities = new Map<FieldNode, Identity>([[first!, root.identity]]);
     this.#define(root.identity, name, version, false);
     addDefault(root.identity, { version, since, copy: root.copy, value: undefined });
     for (const owner of new Set(fields.map(({ parent }) => parent!))) {
@@ -122,15 +122,15 @@ export class ReleaseRecorder {
       const prefix = `${name}${owner.path}.`;
       const claims = claimNames({ history, prefix, all, create: newField }, defined);
       for (const names of owner.namesByObject) refuseMerged(claims, names, prefix);
-      for (const [field, position] of owner.fields) {
+      for (const [field, node] of owner.fields) {
         const { identity, id, copy } = claims.get(field)!;
         const isFirstInVersion = !all.some((one) => one.version >= version && hasName(one, field));
-        if (position.isPlain && this.#recorded === undefined) refuseLoosening(identity, version, prefix + field);
-        if (id !== field) ids[position.path] = id;
-        if (id !== field && isFirstInVersion) recorded.resultIds = { ...recorded.resultIds, [position.path]: id };
-        addDefault(identity, { version, since, copy, value: defaultText(notes.get(position.path) ?? {}) });
-        this.#define(identity, field, version, position.definitions[0]!.isUnknown === true);
-        identities.set(position, identity);
+        if (node.isPlain && this.#recorded === undefined) refuseLoosening(identity, version, prefix + field);
+        if (id !== field) ids[node.path] = id;
+        if (id !== field && isFirstInVersion) recorded.resultIds = { ...recorded.resultIds, [node.path]: id };
+        addDefault(identity, { version, since, copy, value: defaultText(notes.get(node.path) ?? {}) });
+        this.#define(identity, field, version, node.definitions[0]!.isUnknown === true);
+        identities.set(node, identity);
       }
     }
     if (!this.#isGoingBack || recorded.since === this.#release) recorded.ids = ids;

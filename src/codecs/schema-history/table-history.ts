@@ -1,6 +1,6 @@
 import type { TableHistory } from '../definitions/table-history.js';
 import { PlacedDefinition } from './placed-definition.js';
-import type { Position } from './position.js';
+import type { FieldNode } from './field-node.js';
 import { nameOfId, type SchemaRecord } from './schema-history.js';
 import type { TableSchema } from '../schema/store-schema.js';
 
@@ -12,9 +12,9 @@ export function tableHistory(table: TableSchema, record: SchemaRecord): TableHis
     version: definition.version,
     formerNames: others(definition.identity?.ids ?? [], table.name),
     formerNamesOf(path) {
-      const position = path.reduce<Position | undefined>((outer, step) => outer?.field(step), definition.root);
-      if (position === undefined) return [];
-      return others([...definition.idsAt(position), ...definition.copiedIdsAt(position)], position.name);
+      const node = path.reduce<FieldNode | undefined>((outer, step) => outer?.field(step), definition.root);
+      if (node === undefined) return [];
+      return others([...definition.idsAt(node), ...definition.copiedIdsAt(node)], node.name);
     },
   };
 }

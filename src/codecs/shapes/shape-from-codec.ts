@@ -2,7 +2,7 @@ import { invalidDefinition as invalid } from '../../platform/errors.js';
 import { sharedWeakMap } from '../../platform/runtime/copies.js';
 import { unwrapCodec, type UnwrappedCodec } from './unwrap-codec.js';
 import type { Codec } from '../values/codec.js';
-import { childPosition, enumShape, namedShape, enterUnnamed, type CodecPosition } from './shape-context.js';
+import { childLocation, enumShape, namedShape, enterUnnamed, type CodecLocation } from './shape-context.js';
 import { isZeroSize } from './named-shapes.js';
 import { allowsUndefined } from '../values/codec.js';
 import { ROW } from './avro-names.js';
@@ -32,38 +32,38 @@ function derive(codec: Codec, path: string): Shape {
   return shapeAt(codec, { path, name: ROW, within: new Set(), context });
 }
 
-function shapeAt(codec: Codec, position: CodecPosition): Shape {
-  return shapeOfUnwrapped(unwrapCodec(codec, position.path), position);
+function shapeAt(codec: Codec, location: CodecLocation): Shape {
+  return shapeOfUnwrapped(unwrapCodec(codec, location.path), location);
 }
 
-function shapeOfUnwrapped(unwrapped: UnwrappedCodec, position: CodecPosition): Shape {
+function shapeOfUnwrapped(unwrapped: UnwrappedCodec, location: CodecLocation): Shape {
   const { codec, type } = unwrapped;
   switch (type.kind) {
     case 'undefined':
       return { kind: 'null' };
     case 'enum':
-      return enumShape(unwrapped, type.values, position);
+      return enumShape(unwrapped, type.values, location);
     case 'list':
     case 'map':
-      return manyShape(codec, type.kind, type.item, position);
+      return manyShape(codec, type.kind, type.item, location);
     case 'record':
-      return namedShape(unwrapped, position, (inner) => ({
+      return namedShape(unwrapped, location, (inner) => ({
         kind: 'record',
         name: inner.name,
         fields: [...type.fields].map(([name, field]) => ({
           name,
-          shape: shapeAt(field.codec, childPosition(inner, name)),
+          shape: shapeAt(field.codec, childLocation(inner, name)),
           optional: field.optional || allowsUndefined(field.codec),
         })),
       }));
     case 'tuple':
-      return namedShape(unwrapped, position, (inner) => ({
+      return namedShape(unwrapped, location, (inner) => ({
         kind: 'tuple',
         name: inner.name,
-        items: type.members.map((member, i) => shapeAt(member, childPosition(inner, String(i)))),
+        items: type.members.map((member, i) => shapeAt(member, childLocation(inner, String(i)))),
       }));
     case 'union':
-      return unionShape(unwrapped, enterUnnamed(codec, position));
+      return unionShape(unwrapped, enterUnnamed(codec, location));
     case 'plain':
       return plainShape((value) => codec.is(value), codec.name);
     default:
@@ -71,13 +71,13 @@ function shapeOfUnwrapped(unwrapped: UnwrappedCodec, position: CodecPosition): S
   }
 }
 
-function manyShape(codec: Codec, kind: 'list' | 'map', item: Codec, position: CodecPosition): Shape {
+function manyShape(codec: Codec, kind: 'list' | 'map', item: Codec, location: CodecLocation): Shape {
   // Lists and maps use different path segments, because one union may contain both.
   const step = kind === 'list' ? 'item' : 'value';
-  const shape = shapeAt(item, childPosition(enterUnnamed(codec, position), step));
-  if (kind === 'list' && isZeroSize(shape, position.context.done))
+  const shape = shapeAt(item, childLocation(enterUnnamed(codec, location), step));
+  if (kind === 'list' && isZeroSize(shape, location.context.done))
     throw invalid(
-      position.path,
+      location.path,
       `${codec.name} has elements without data: give them a field, or store the length as a t.Int`,
     );
   return { kind, item: shape };

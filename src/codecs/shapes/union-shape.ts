@@ -9,7 +9,7 @@ import type { Field } from '../values/object-fields.js';
 import { acceptsNormalized } from '../values/absent-fields.js';
 import { avroName, typeName } from './avro-names.js';
 import { plainShape } from './plain-shapes.js';
-import { enumShape, type CodecPosition } from './shape-context.js';
+import { enumShape, type CodecLocation } from './shape-context.js';
 import { SCALARS, type EnumValue, type Shape } from './shape.js';
 
 /** A member of a union that is not itself a union. */
@@ -21,30 +21,30 @@ interface Leaf extends UnwrappedCodec {
  * Derives the shape of a union. It is the shape of a single branch if that includes the others, and `plain` if a member
  * accepts any data.
  */
-export function unionShape(union: UnwrappedCodec, position: CodecPosition): Shape {
-  const leaves = distinct(leavesOf(union, position.path, new Set())).filter(({ type }) => type.kind !== 'undefined');
+export function unionShape(union: UnwrappedCodec, location: CodecLocation): Shape {
+  const leaves = distinct(leavesOf(union, location.path, new Set())).filter(({ type }) => type.kind !== 'undefined');
   const kinds = new Set(leaves.map(({ type }) => type.kind));
   if (kinds.has('number')) kinds.delete('int');
   // Avro encodes integers, bigints and dates as the same type, so a union could not distinguish them.
   if (kinds.has('plain') || LONGS.filter((kind) => kinds.has(kind)).length > 1)
     return plainShape((value) => union.codec.is(value), union.codec.name);
   const many = leaves.flatMap(({ type }) => (type.kind === 'list' ? ['array'] : type.kind === 'map' ? ['map'] : []));
-  refuseDuplicates(union.codec, many, position.path);
+  refuseDuplicates(union.codec, many, location.path);
   const branches: Shape[] = SCALARS.filter((kind) => kinds.has(kind)).map((kind) => ({ kind }));
   const accepted = new Map<Leaf, number>();
   const values = otherValues(leaves, kinds);
   if (values.length > 0) {
     const enums = leaves.filter(({ type }) => type.kind === 'enum');
     const named = enums.length === 1 ? enums[0]! : union;
-    branches.push(enumShape(named, values, { ...position, name: `${position.name}.enum` }));
+    branches.push(enumShape(named, values, { ...location, name: `${location.name}.enum` }));
   }
-  for (const { leaf, name } of objectsOf(leaves, position)) {
+  for (const { leaf, name } of objectsOf(leaves, location)) {
     accepted.set(leaf, branches.length);
-    branches.push(position.context.deriveNested(leaf, { ...position, name }));
+    branches.push(location.context.deriveNested(leaf, { ...location, name }));
   }
   if (branches.length === 0) return { kind: 'null' };
   if (branches.length === 1) return branches[0]!;
-  refuseDuplicates(union.codec, branches.map(avroTypeName), position.path);
+  refuseDuplicates(union.codec, branches.map(avroTypeName), location.path);
   const shape: Shape = { kind: 'union', branches };
   const predicates = leaves.flatMap((leaf): BranchPredicate[] => {
     const branch = accepted.get(leaf);
@@ -93,19 +93,19 @@ function otherValues(leaves: readonly Leaf[], kinds: ReadonlySet<string>): EnumV
 }
 
 /** The lists, maps, objects and tuples of a union, sorted by name, with a name for each that has none. */
-function objectsOf(leaves: readonly Leaf[], position: CodecPosition): { leaf: Leaf; name: string }[] {
+function objectsOf(leaves: readonly Leaf[], location: CodecLocation): { leaf: Leaf; name: string }[] {
   const tags = tagNames(leaves);
   const nameless: Record<'record' | 'tuple', number> = { record: 0, tuple: 0 };
   const named = leaves.flatMap((leaf) => {
     const { kind } = leaf.type;
-    if (kind === 'list' || kind === 'map') return [{ leaf, name: position.name, rank: kind }];
+    if (kind === 'list' || kind === 'map') return [{ leaf, name: location.name, rank: kind }];
     if (kind !== 'record' && kind !== 'tuple') return [];
-    const rank = position.context.names.get(leaf.codec) ?? (leaf.name === undefined ? undefined : typeName(leaf.name));
+    const rank = location.context.names.get(leaf.codec) ?? (leaf.name === undefined ? undefined : typeName(leaf.name));
     const tag = tags.get(leaf);
-    const name = `${position.name}.${tag === undefined ? kind : `tag.${tag}`}`;
+    const name = `${location.name}.${tag === undefined ? kind : `tag.${tag}`}`;
     if (rank === undefined && tag === undefined && nameless[kind]++ > 0)
       throw invalid(
-        position.path,
+        location.path,
         `two ${kind === 'record' ? 'objects' : 'tuples'} of this union have neither a name nor a tag: name them, ` +
           `as in t.strict({ … }, 'Circle'), or give each a field with a t.literal of its own`,
       );

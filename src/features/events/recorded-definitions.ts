@@ -1,7 +1,7 @@
 import { isSameKey, typeFaults } from '../../codecs/evolution/incompatibilities.js';
 import { definedPart } from '../../codecs/schema-history/digests.js';
 import { PlacedDefinition, rootIdentityOf } from '../../codecs/schema-history/placed-definition.js';
-import type { Position } from '../../codecs/schema-history/position.js';
+import type { FieldNode } from '../../codecs/schema-history/field-node.js';
 import type {
   Identity,
   Kind,
@@ -106,6 +106,6 @@ function plainField({ name }: Identity): FieldShape {
 
 function droppedFields(identity: RootIdentity, recorded: RecordedVersion): readonly string[] {
   const definition = new PlacedDefinition({ ...recorded, identity, release: recorded.since });
-  const isDropped = (position: Position): boolean => definition.identityAt(position)?.dropped !== undefined;
+  const isDropped = (node: FieldNode): boolean => definition.identityAt(node)?.dropped !== undefined;
   return [...definition.root.fields.values()].filter(isDropped).map(({ name }) => name);
 }

@@ -1,9 +1,9 @@
 import type { PlacedDefinition } from '../../codecs/schema-history/placed-definition.js';
-import type { Position } from '../../codecs/schema-history/position.js';
+import type { FieldNode } from '../../codecs/schema-history/field-node.js';
 import { dereference } from '../../codecs/shapes/named-shapes.js';
 
 interface BranchField {
-  readonly position: Position;
+  readonly node: FieldNode;
   readonly optional: boolean;
   /** The field's only possible value, which distinguishes the branch from others. */
   readonly tag: string | undefined;
@@ -12,14 +12,14 @@ interface BranchField {
 /** The fields that a branch of a union has required, and that the same branch now lacks or has as optional. */
 export function lostInBranches(
   writer: PlacedDefinition,
-  before: Position,
+  before: FieldNode,
   reader: PlacedDefinition,
-  after: Position,
-): ReadonlySet<Position> {
+  after: FieldNode,
+): ReadonlySet<FieldNode> {
   const olds = branchesOf(before);
   const lost = branchesOf(after).flatMap((branch) => {
     const successorOf = (old: BranchField): BranchField | undefined =>
-      branch.find(({ position }) => reader.idsAt(position).includes(writer.idAt(old.position)));
+      branch.find(({ node }) => reader.idsAt(node).includes(writer.idAt(old.node)));
     const hasSameTag = (old: BranchField): boolean =>
       old.tag === undefined || (successorOf(old)?.tag ?? old.tag) === old.tag;
     const lacking = olds
@@ -29,18 +29,18 @@ export function lostInBranches(
     return lacking.sort((a, b) => a.length - b.length)[0] ?? [];
   });
   const isUnion = olds.length > 1 || after.namesByObject.length > 1;
-  return new Set(isUnion ? lost.map(({ position }) => position) : []);
+  return new Set(isUnion ? lost.map(({ node }) => node) : []);
 }
 
-function branchesOf({ namesByObject, fields }: Position): readonly (readonly BranchField[])[] {
+function branchesOf({ namesByObject, fields }: FieldNode): readonly (readonly BranchField[])[] {
   return namesByObject.map((names, i) =>
     names.map((name) => {
-      const position = fields.get(name)!;
+      const node = fields.get(name)!;
       const earlier = namesByObject.slice(0, i).filter((others) => others.includes(name));
-      const { shape, optional } = position.definitions[earlier.length]!;
-      const type = dereference(shape, position.names);
+      const { shape, optional } = node.definitions[earlier.length]!;
+      const type = dereference(shape, node.names);
       const tag = type.kind === 'enum' && type.values.length === 1 ? JSON.stringify(type.values) : undefined;
-      return { position, optional, tag };
+      return { node, optional, tag };
     }),
   );
 }

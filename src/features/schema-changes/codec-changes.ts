@@ -3,7 +3,7 @@
 import type { SchemaMapping } from '../../codecs/evolution/schema-mapping.js';
 import { definedPart } from '../../codecs/schema-history/digests.js';
 import type { PlacedDefinition } from '../../codecs/schema-history/placed-definition.js';
-import { allPositions, Position } from '../../codecs/schema-history/position.js';
+import { allFieldNodes, FieldNode } from '../../codecs/schema-history/field-node.js';
 import type { Kind } from '../../codecs/schema-history/schema-history.js';
 import type { RowSchema, StoreSchema } from '../../codecs/schema/store-schema.js';
 import type { CustomCodec } from '../../codecs/schema/writer-note.js';
@@ -20,7 +20,7 @@ export function customCodecsOf(
   derivedTables: ReadonlySet<string>,
 ): CustomCodec[] {
   const of = (kind: Kind, { name: root, row }: RowSchema): CustomCodec[] =>
-    allPositions(Position.ofRow(row)).flatMap(({ path, definitions }) => {
+    allFieldNodes(FieldNode.ofRow(row)).flatMap(({ path, definitions }) => {
       const names = new Set(definitions.flatMap(({ shape }) => namesIn(shape)));
       return names.size === 0 ? [] : [{ kind, root, path, name: [...names].sort().join(', ') }];
     });
@@ -65,6 +65,6 @@ export function codecChanges(mapping: SchemaMapping, codecs: readonly CustomCode
 
 /** An identity for a field that is the same under all its names. */
 function identityAt(definition: PlacedDefinition, { path }: CustomCodec): unknown {
-  const position = allPositions(definition.root).find((one) => one.path === path);
-  return position && definition.identityAt(position);
+  const node = allFieldNodes(definition.root).find((one) => one.path === path);
+  return node && definition.identityAt(node);
 }

@@ -88,8 +88,8 @@ function meaningOf({ table, fields, rule, target }: Constraint, { tables }: Side
 }
 
 function fieldId(table: PlacedDefinition, field: string): string | undefined {
-  const position = table.root.fields.get(field);
-  return position && table.idsAt(position)[0];
+  const node = table.root.fields.get(field);
+  return node && table.idsAt(node)[0];
 }
 
 function canViolate(writer: Side, { table, fields, target }: Constraint, owner: Side): boolean {

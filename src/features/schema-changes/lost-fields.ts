@@ -4,7 +4,7 @@
 import type { CurrentRowSchema } from '../../codecs/evolution/current-schema.js';
 import type { SchemaMapping } from '../../codecs/evolution/schema-mapping.js';
 import { PlacedDefinition } from '../../codecs/schema-history/placed-definition.js';
-import { allPositions, type Position } from '../../codecs/schema-history/position.js';
+import { allFieldNodes, type FieldNode } from '../../codecs/schema-history/field-node.js';
 import { fieldsOf, type ReleaseWarning } from './name-warnings.js';
 
 /** Warns of each field that a new migration step loses, and that the previous release preserved for another release. */
@@ -22,7 +22,7 @@ export function lostFieldWarnings(mapping: SchemaMapping): ReleaseWarning[] {
   );
 }
 
-function lostFields(mapping: SchemaMapping, now: CurrentRowSchema): readonly Position[] {
+function lostFields(mapping: SchemaMapping, now: CurrentRowSchema): readonly FieldNode[] {
   const old = mapping.storedAs(now);
   if (old === undefined || old.version >= now.version) return [];
   const sides = [mapping.asWritten(old), mapping.asDefined(now)];
@@ -30,9 +30,9 @@ function lostFields(mapping: SchemaMapping, now: CurrentRowSchema): readonly Pos
   const last = identity?.versions.find(({ version }) => version === old.version);
   if (last === undefined) return [];
   const input = new PlacedDefinition({ ...last, identity, release: Infinity });
-  const defined = new Set(sides.flatMap((side) => allPositions(side.root).map((one) => side.identityAt(one))));
-  return allPositions(input.root).filter((position) => {
-    const field = input.identityAt(position);
-    return !defined.has(field) && field?.dropped === undefined && defined.has(input.identityAt(position.parent!));
+  const defined = new Set(sides.flatMap((side) => allFieldNodes(side.root).map((one) => side.identityAt(one))));
+  return allFieldNodes(input.root).filter((node) => {
+    const field = input.identityAt(node);
+    return !defined.has(field) && field?.dropped === undefined && defined.has(input.identityAt(node.parent!));
   });
 }

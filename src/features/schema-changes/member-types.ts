@@ -1,20 +1,20 @@
-import type { Position } from '../../codecs/schema-history/position.js';
+import type { FieldNode } from '../../codecs/schema-history/field-node.js';
 import { fromEnumValue } from '../../codecs/shapes/enum-value.js';
 import { dereference, type NamedShapes } from '../../codecs/shapes/named-shapes.js';
 import type { Shape } from '../../codecs/shapes/shape.js';
 import { show } from '../../platform/errors.js';
 
-export function isOptional({ definitions }: Position): boolean {
+export function isOptional({ definitions }: FieldNode): boolean {
   return definitions.every(({ optional }) => optional);
 }
 
 /** The type of a field in words, without that of the fields within it. */
-export function typeOf(position: Position): string {
-  return textOf(shapesAt(position), position.names);
+export function typeOf(node: FieldNode): string {
+  return textOf(shapesAt(node), node.names);
 }
 
 /** True if the second type is the first one, or only allows more values and has more optional fields. */
-export function isSameOrWider(old: Position, now: Position): boolean {
+export function isSameOrWider(old: FieldNode, now: FieldNode): boolean {
   const hasOldFields = [...old.fields].every(([name, field]) => {
     const other = now.fields.get(name);
     return other !== undefined && isSameOrWider(field, other);
@@ -36,7 +36,7 @@ export function isSameOrWider(old: Position, now: Position): boolean {
   }
 }
 
-function shapesAt({ definitions }: Position): readonly Shape[] {
+function shapesAt({ definitions }: FieldNode): readonly Shape[] {
   return definitions.map(({ shape }) => shape);
 }
 

@@ -1,7 +1,7 @@
 import type { CurrentRowSchema } from '../../codecs/evolution/current-schema.js';
 import type { SchemaMapping } from '../../codecs/evolution/schema-mapping.js';
 import { defaultText, notesOf } from '../../codecs/schema-history/field-notes.js';
-import type { Position } from '../../codecs/schema-history/position.js';
+import type { FieldNode } from '../../codecs/schema-history/field-node.js';
 import {
   findIdentity,
   findNamed,
@@ -82,35 +82,35 @@ class NameCheck {
   }
 
   /** Checks the fields of `owner`. @param siblings the stored identities at the level of `owner`, including its own */
-  #checkFields(owner: Position, siblings: readonly Identity[]): void {
+  #checkFields(owner: FieldNode, siblings: readonly Identity[]): void {
     const { mapping, stored, added } = this.#context;
     const reader = mapping.asDefined(this.#now);
     const ids = reader.identityAt(owner)?.ids ?? [];
     const owners = siblings.filter((one) => one.ids.some((id) => ids.includes(id)));
     const fields = owners.flatMap((one) => one.fields ?? []);
     const isNewRelease = reader.usedBy >= stored.releases.length;
-    for (const position of owner.fields.values()) {
-      const { path } = position;
+    for (const node of owner.fields.values()) {
+      const { path } = node;
       const what = this.#now.name + path;
       const notes = notesOf(this.#now.row, this.#now.name).get(path) ?? {};
       const { aliases = [] } = notes;
-      this.#checkAliases(position, aliases, fields);
-      if (reader.copiedIdsAt(position).length > 0)
+      this.#checkAliases(node, aliases, fields);
+      if (reader.copiedIdsAt(node).length > 0)
         for (const alias of aliases.filter((one) => owner.fields.has(one)))
           this.#add('hint', path, `the alias ${alias} of ${what} is still defined, so it is copied, not renamed`);
-      const last = findIdentity(fields, reader.idAt(position))?.last ?? Infinity;
+      const last = findIdentity(fields, reader.idAt(node))?.last ?? Infinity;
       if (isNewRelease && added.has(what) && owners.some((one) => (one.last ?? -1) > last))
         this.#add('warning', path, returnsMessage(what));
       const given = defaultText(notes);
-      const recorded = reader.defaultAt(position)?.value;
+      const recorded = reader.defaultAt(node)?.value;
       if (given !== undefined && recorded !== undefined && given !== recorded)
         this.#add('warning', path, defaultMessage(what, given, recorded));
-      this.#checkFields(position, fields);
+      this.#checkFields(node, fields);
     }
   }
 
   #checkAliases(
-    { name, path }: Pick<Position, 'name' | 'path'>,
+    { name, path }: Pick<FieldNode, 'name' | 'path'>,
     aliases: readonly string[],
     siblings: readonly Identity[],
   ): void {

@@ -4,7 +4,7 @@ import { stepMayRead } from '../../codecs/evolution/source-reads.js';
 import { definedPart } from '../../codecs/schema-history/digests.js';
 import { notesOf } from '../../codecs/schema-history/field-notes.js';
 import type { PlacedDefinition } from '../../codecs/schema-history/placed-definition.js';
-import { Position } from '../../codecs/schema-history/position.js';
+import { FieldNode } from '../../codecs/schema-history/field-node.js';
 import { nameOfId, type Identity, type Kind } from '../../codecs/schema-history/schema-history.js';
 import type { RowSchema } from '../../codecs/schema/store-schema.js';
 import { EVENTS_TABLE, systemTable } from '../../codecs/schema/table-roles.js';
@@ -52,7 +52,7 @@ export interface Member {
   readonly root: string;
   /** Such as `.address.zip`; empty for the table or event type itself. */
   readonly field: string;
-  readonly position: Position;
+  readonly node: FieldNode;
 }
 
 export interface Removed extends Member {
@@ -152,7 +152,7 @@ class Comparison {
     }
   }
 
-  #fields(sides: Sides, outer: Position, own: Position): void {
+  #fields(sides: Sides, outer: FieldNode, own: FieldNode): void {
     const { kind, name, oldName, writer, reader, notes } = sides;
     const added: Added[] = [];
     const left = new Set(outer.fields.values());
@@ -184,7 +184,7 @@ class Comparison {
     this.#otherDrops(reader.identityAt(own)?.fields ?? [], listed, `the field ${name}${own.path}.`);
   }
 
-  #field(sides: Sides, old: Position, now: Position): void {
+  #field(sides: Sides, old: FieldNode, now: FieldNode): void {
     const field = `the field ${sides.name}${now.path}`;
     if (old.name !== now.name) this.#add(`renames the field ${sides.name}${old.path} to ${now.name}`);
     const note = 'the older release is refused once it meets a value that it does not allow';
@@ -217,17 +217,17 @@ interface Sides {
 }
 
 function rootMember({ name, row }: RowSchema): Member {
-  return memberAt(name, Position.ofRow(definedPart(row)));
+  return memberAt(name, FieldNode.ofRow(definedPart(row)));
 }
 
-function memberAt(root: string, position: Position): Member {
-  return { root, field: position.path, position };
+function memberAt(root: string, node: FieldNode): Member {
+  return { root, field: node.path, node };
 }
 
 /** True if a migration step may read the field. Assumed for a release from the tenants' list, which has no code. */
-function isReadByStep({ position }: Member, writer: PlacedDefinition, { upcasts }: Partial<CurrentRowSchema>): boolean {
+function isReadByStep({ node }: Member, writer: PlacedDefinition, { upcasts }: Partial<CurrentRowSchema>): boolean {
   const names: string[] = [];
-  for (let one = position; one.parent !== undefined; one = one.parent) names.push(...writer.idsAt(one).map(nameOfId));
+  for (let one = node; one.parent !== undefined; one = one.parent) names.push(...writer.idsAt(one).map(nameOfId));
   return upcasts?.slice(writer.version - 1).some((step) => stepMayRead(step, names)) ?? true;
 }
 
@@ -235,6 +235,6 @@ function namesOf(all: readonly { readonly name: string }[]): string {
   return all.map(({ name }) => name).join(' and ');
 }
 
-function isRequired(position: Position, definition: PlacedDefinition): boolean {
-  return !isOptional(position) && definition.defaultAt(position) === undefined;
+function isRequired(node: FieldNode, definition: PlacedDefinition): boolean {
+  return !isOptional(node) && definition.defaultAt(node) === undefined;
 }

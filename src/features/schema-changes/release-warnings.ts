@@ -1,5 +1,5 @@
 import { SchemaMapping } from '../../codecs/evolution/schema-mapping.js';
-import { allPositions, type Position } from '../../codecs/schema-history/position.js';
+import { allFieldNodes, type FieldNode } from '../../codecs/schema-history/field-node.js';
 import type { Kind, SchemaHistory } from '../../codecs/schema-history/schema-history.js';
 import type { StoreSchema } from '../../codecs/schema/store-schema.js';
 import { lostFieldWarnings } from './lost-fields.js';
@@ -40,7 +40,7 @@ export function releaseWarnings(mapping: SchemaMapping, { stored, upgraded, past
   for (const turnover of [...turnovers, ...(past === undefined ? [] : pastTurnovers(mapping, since, past))]) {
     const added = turnover.added.filter((one) => !one.hasAliases || unmatchedAlias(one) !== undefined);
     for (const removed of turnover.removed.filter((one) => !isExplained(one))) {
-      const alike = added.filter(({ position }) => isSameOrWider(removed.position, position));
+      const alike = added.filter(({ node }) => isSameOrWider(removed.node, node));
       const aliases = alike.flatMap((one) => unmatchedAlias(one) ?? []);
       for (const alias of aliases) warnings.delete(alias);
       const others = added.filter(({ hasAliases }) => !hasAliases);
@@ -74,11 +74,11 @@ function pastTurnovers(mapping: SchemaMapping, since: number, { schemas, wasUpgr
 }
 
 /** A new field of the same name and type in another object of the same row. */
-function newPlaceOf({ root, field, position }: Removed, turnovers: readonly Turnover[]): string | undefined {
+function newPlaceOf({ root, field, node }: Removed, turnovers: readonly Turnover[]): string | undefined {
   if (field === '') return undefined;
   const added = turnovers.flatMap((one) => one.added).filter((one) => one.root === root && !one.hasAliases);
-  const isSame = (one: Position): boolean => one.name === position.name && isSameOrWider(position, one);
-  const found = added.flatMap((one) => allPositions(one.position)).find(isSame);
+  const isSame = (one: FieldNode): boolean => one.name === node.name && isSameOrWider(node, one);
+  const found = added.flatMap((one) => allFieldNodes(one.node)).find(isSame);
   return found && root + found.path;
 }
 

@@ -4,7 +4,7 @@
 import { atPath, ValueError } from '../../codecs/bytes/value-error.js';
 import type { Row } from '../../codecs/definitions/index-definition.js';
 import type { TableDefinition } from '../../codecs/definitions/table.js';
-import { allPositions, Position } from '../../codecs/schema-history/position.js';
+import { allFieldNodes, FieldNode } from '../../codecs/schema-history/field-node.js';
 import { pathOf } from '../../codecs/standard-schema/run-schema.js';
 import type { StandardIssue } from '../../codecs/standard-schema/standard-schema.js';
 import { getOwn, isPlainObject } from '../../codecs/values/plain-data.js';
@@ -14,8 +14,8 @@ import type { FieldTest } from './custom-fields.js';
 
 /** One test for all fields with plain data, since it runs the whole Standard Schema. None for an io-ts codec. */
 export function transformTests({ validate, normalize, shape }: TableDefinition): readonly FieldTest[] {
-  const hasPlain = (field: Position): boolean => allPositions(field).some(({ isPlain }) => isPlain);
-  const names = [...Position.ofRow(shape).fields.values()].filter(hasPlain).map(({ name }) => name);
+  const hasPlain = (field: FieldNode): boolean => allFieldNodes(field).some(({ isPlain }) => isPlain);
+  const names = [...FieldNode.ofRow(shape).fields.values()].filter(hasPlain).map(({ name }) => name);
   if (validate === normalize || names.length === 0) return [];
   const test: FieldTest = (row) => {
     try {

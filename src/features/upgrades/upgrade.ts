@@ -5,7 +5,7 @@ import { definitionOf, type TableDefinition } from '../../codecs/definitions/tab
 import type { RowOf, Tables } from '../../codecs/definitions/table-types.js';
 import { currentSchema, type Migrate } from '../../codecs/evolution/current-schema.js';
 import { upgradeMayRead } from '../../codecs/evolution/source-reads.js';
-import { allPositions, Position } from '../../codecs/schema-history/position.js';
+import { allFieldNodes, FieldNode } from '../../codecs/schema-history/field-node.js';
 import { isObject } from '../../codecs/values/codec.js';
 import { invalidDefinition as invalid, refuseUnknownOptions, show } from '../../platform/errors.js';
 import { OwnDefinitions } from '../../platform/runtime/own-definitions.js';
@@ -132,7 +132,7 @@ export function upgrade<const F extends Tables, const T extends Tables, const N 
   const definition = Object.freeze({ name, from: Object.freeze({ ...from }), to: Object.freeze({ ...to }) });
   const call = run as unknown as UpgradeDefinition['run'];
   const reads = [...old].flatMap(([table, { shape }]) =>
-    allPositions(Position.ofRow(shape))
+    allFieldNodes(FieldNode.ofRow(shape))
       .filter(({ path }) => upgradeMayRead(call, table, path.split('.').slice(1), portions?.of))
       .map(({ path }) => table + path),
   );

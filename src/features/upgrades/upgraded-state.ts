@@ -4,7 +4,7 @@
 import type { Row } from '../../codecs/definitions/index-definition.js';
 import { currentSchema } from '../../codecs/evolution/current-schema.js';
 import { PlacedDefinition } from '../../codecs/schema-history/placed-definition.js';
-import type { Position } from '../../codecs/schema-history/position.js';
+import type { FieldNode } from '../../codecs/schema-history/field-node.js';
 import { equalPlain } from '../../codecs/values/equality.js';
 import { freezePlain, getOwn, setOwn } from '../../codecs/values/plain-data.js';
 import { MemoirError, show } from '../../platform/errors.js';
@@ -106,12 +106,12 @@ function rowChanger(old: PlacedDefinition, present: PlacedDefinition) {
 }
 
 /** True if a row has all required fields. An inserted row lacks those that the current table does not define. */
-function hasRequiredFields(row: Row, { namesByObject, fields }: Position): boolean {
+function hasRequiredFields(row: Row, { namesByObject, fields }: FieldNode): boolean {
   const isOptional = (name: string): boolean => fields.get(name)!.definitions.some(({ optional }) => optional);
   return namesByObject.some((names) => names.every((name) => Object.hasOwn(row, name) || isOptional(name)));
 }
 
-function hasAllFields(present: Position | undefined, { fields }: Position): boolean {
+function hasAllFields(present: FieldNode | undefined, { fields }: FieldNode): boolean {
   return present !== undefined && [...fields].every(([name, field]) => hasAllFields(present.fields.get(name), field));
 }
 

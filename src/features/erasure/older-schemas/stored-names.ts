@@ -6,7 +6,7 @@ import type { EventOrigin } from '../../../codecs/evolution/migration-steps.js';
 import { rowConverter } from '../../../codecs/evolution/row-converter.js';
 import type { SchemaMapping } from '../../../codecs/evolution/schema-mapping.js';
 import type { PlacedDefinition } from '../../../codecs/schema-history/placed-definition.js';
-import { allPositions } from '../../../codecs/schema-history/position.js';
+import { allFieldNodes } from '../../../codecs/schema-history/field-node.js';
 import { findIdentity } from '../../../codecs/schema-history/schema-history.js';
 import type { TableSchema } from '../../../codecs/schema/store-schema.js';
 import { getOrInsert } from '../../../platform/collections/maps.js';
@@ -115,8 +115,8 @@ function storedEventType(mapping: SchemaMapping, type: string, version: number):
   const fields = storedFields(writer, reader);
   // In a file without a schema history, a delivery can use the field names of an earlier release.
   const formerNames = (field: string): readonly string[] => {
-    const position = mapping.written.record === undefined ? reader.root.fields.get(field) : undefined;
-    return position === undefined ? [] : reader.idsAt(position).filter((one) => !writer.root.fields.has(one));
+    const node = mapping.written.record === undefined ? reader.root.fields.get(field) : undefined;
+    return node === undefined ? [] : reader.idsAt(node).filter((one) => !writer.root.fields.has(one));
   };
   return {
     ...fields,
@@ -138,14 +138,14 @@ export function storedFields(
   key: readonly string[] = [],
 ): StoredFields {
   const namesOf: NamesOf = (field) => {
-    const position = reader.root.fields.get(field);
-    return position === undefined ? [] : namesWithIds(writer, reader.idsAt(position));
+    const node = reader.root.fields.get(field);
+    return node === undefined ? [] : namesWithIds(writer, reader.idsAt(node));
   };
   const isAllDropped = writer.identity?.dropped !== undefined;
   const dropped = writer.identity?.fields?.filter((one) => isAllDropped || one.dropped !== undefined) ?? [];
   const droppedAs: NamesOf = (field) => {
-    const position = reader.root.fields.get(field);
-    const identity = position && reader.identityAt(position);
+    const node = reader.root.fields.get(field);
+    const identity = node && reader.identityAt(node);
     const ids = dropped.filter((one) => sharesName(one, identity)).flatMap((one) => one.ids);
     return namesWithIds(writer, ids).filter((name) => !key.includes(name));
   };
@@ -156,7 +156,7 @@ export function storedFields(
     copies: [...reader.root.fields.values()]
       .filter((one) => reader.copiedIdsAt(one).length > 0)
       .map(({ name }) => name),
-    hasDropped: allPositions(writer.root).some((position) => writer.identityAt(position)?.dropped !== undefined),
+    hasDropped: allFieldNodes(writer.root).some((node) => writer.identityAt(node)?.dropped !== undefined),
     fixed: fixedTextsOf(writer.row),
   };
 }

@@ -1,6 +1,6 @@
 import type { CurrentSchema } from '../../../codecs/evolution/current-schema.js';
 import { SchemaMapping } from '../../../codecs/evolution/schema-mapping.js';
-import type { Position } from '../../../codecs/schema-history/position.js';
+import type { FieldNode } from '../../../codecs/schema-history/field-node.js';
 import { schemaInNotes } from '../../../log/format/schema-notes.js';
 import type { TableState } from '../../../engine/tables/table-state.js';
 import { tupleOf } from '../../../log/batch.js';
@@ -85,12 +85,12 @@ function hasTextKeys(mapping: SchemaMapping): boolean {
     const now = mapping.tableOf(table.name);
     if (now === undefined && !mapping.isDropped('tables', table.name)) return true;
     const writer = mapping.asWritten(table);
-    const isText = ({ definitions }: Position): boolean => definitions.every(({ shape }) => shape.kind === 'string');
+    const isText = ({ definitions }: FieldNode): boolean => definitions.every(({ shape }) => shape.kind === 'string');
     // Check dropped tables too: their rows are erased with those of a later table of the same name.
     if (now === undefined) return table.primaryKey.every((name) => isText(writer.root.fields.get(name)!));
     const reader = mapping.asDefined(now);
     const keys = now.primaryKey.map((name) => reader.root.fields.get(name)!).filter(isText);
-    const stored = [...writer.root.fields.values()].filter(isText).map((position) => writer.idAt(position));
+    const stored = [...writer.root.fields.values()].filter(isText).map((node) => writer.idAt(node));
     return keys.every((key) => reader.idsAt(key).some((id) => stored.includes(id)));
   });
 }

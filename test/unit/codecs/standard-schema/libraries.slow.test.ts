@@ -7,7 +7,7 @@ import { createStore, json, openStore, readSnapshot, valueCoder } from '../../..
 import { MemoryMedium } from '../../../support/logs/memory-byte-log.js';
 import { itemOf, itemsOf, LIBRARIES, schemas, type Library } from '../../../support/codecs/schema-libraries.js';
 import { errorOf } from '../../../support/assertions/thrown-errors.js';
-import { allPositions, Position } from '../../../../src/codecs/schema-history/position.js';
+import { allFieldNodes, FieldNode } from '../../../../src/codecs/schema-history/field-node.js';
 import type { Shape } from '../../../../src/codecs/shapes/shape.js';
 
 const rows = [0, 1, 2, 3].map(itemOf);
@@ -35,7 +35,7 @@ describe.each(LIBRARIES)('a table of %s', (library) => {
   it('has the shape of the io-ts table, in both directions and without loss', () => {
     const [own, other] = [library, 'ioTs' as const].map((one) => definitionOf('', tablesOf(one).items).shape);
     const pathsOf = (shape: Shape) =>
-      allPositions(Position.ofRow(shape))
+      allFieldNodes(FieldNode.ofRow(shape))
         .map(({ path }) => path)
         .sort();
     expect(shapeIncompatibilities(own!, other!)).toEqual([]);

@@ -2,30 +2,30 @@ import { getOrInsert } from '../../platform/collections/maps.js';
 import { dereference, namedShapes, type NamedShapes } from '../shapes/named-shapes.js';
 import type { FieldShape, RecordShape, Shape } from '../shapes/shape.js';
 
-/** Limits the positions that `allPositions` visits. Reusing nested types can make their number exponential. */
-const POSITIONS_MAX = 4096;
+/** Limits the nodes that `allFieldNodes` visits. Reusing nested types can make their number exponential. */
+const NODES_MAX = 4096;
 
-const roots = new WeakMap<Shape, Position>();
+const roots = new WeakMap<Shape, FieldNode>();
 
 /**
  * A node in a row type's tree of fields: the row itself, or a field at any depth. Lists, maps, tuples and unions add no
- * path segment, so same-named fields in them share a position. A recursive type's fields appear only once, at its
+ * path segment, so same-named fields in them share a node. A recursive type's fields appear only once, at its
  * outermost occurrence.
  */
-export class Position {
+export class FieldNode {
   /** `''` for the row, otherwise such as `.address.zip`. */
   readonly path: string;
   readonly name: string;
   /** The definitions of the field: one for each branch of a union that has it. */
   readonly definitions: readonly FieldShape[];
   readonly names: NamedShapes;
-  readonly parent: Position | undefined;
-  /** The record types that can occur at this position. */
+  readonly parent: FieldNode | undefined;
+  /** The record types that can occur at this node. */
   readonly #records = new Set<RecordShape>();
   #isPlain = false;
-  #fields: ReadonlyMap<string, Position> | undefined;
+  #fields: ReadonlyMap<string, FieldNode> | undefined;
 
-  private constructor(parent: Position | undefined, definitions: readonly FieldShape[], names: NamedShapes) {
+  private constructor(parent: FieldNode | undefined, definitions: readonly FieldShape[], names: NamedShapes) {
     this.name = definitions[0]!.name;
     this.path = parent === undefined ? '' : `${parent.path}.${this.name}`;
     this.definitions = definitions;
@@ -35,43 +35,43 @@ export class Position {
     for (const { shape } of definitions) this.#collect(shape, visited);
   }
 
-  static ofRow(shape: Shape): Position {
+  static ofRow(shape: Shape): FieldNode {
     const row = { name: '', shape, optional: false };
-    return getOrInsert(roots, shape, () => new Position(undefined, [row], namedShapes(shape)));
+    return getOrInsert(roots, shape, () => new FieldNode(undefined, [row], namedShapes(shape)));
   }
 
-  /** True if this position has plain data, and no objects with defined fields. */
+  /** True if the type here has the shape `plain`, as `t.unknown` does, and includes no record type. */
   get isPlain(): boolean {
     return this.#isPlain && this.#records.size === 0;
   }
 
-  /** The position that owns the fields of `record`: this one, or an ancestor if the type is recursive. */
-  ownerOf(record: RecordShape): Position {
+  /** The node that owns the fields of `record`: this one, or an ancestor if the type is recursive. */
+  ownerOf(record: RecordShape): FieldNode {
     for (let outer = this.parent; outer !== undefined; outer = outer.parent)
       if (outer.#records.has(record)) return outer.ownerOf(record);
     return this;
   }
 
-  /** The child positions by field name, except for those that an ancestor owns. */
-  get fields(): ReadonlyMap<string, Position> {
+  /** The child nodes by field name, except for those that an ancestor owns. */
+  get fields(): ReadonlyMap<string, FieldNode> {
     if (this.#fields !== undefined) return this.#fields;
     const byName = new Map<string, FieldShape[]>();
     for (const record of this.#records) {
       if (this.ownerOf(record) !== this) continue;
       for (const field of record.fields) getOrInsert(byName, field.name, () => []).push(field);
     }
-    this.#fields = new Map(Array.from(byName, ([name, all]) => [name, new Position(this, all, this.names)]));
+    this.#fields = new Map(Array.from(byName, ([name, all]) => [name, new FieldNode(this, all, this.names)]));
     return this.#fields;
   }
 
-  /** The field names of each record type that this position owns. */
+  /** The field names of each record type that this node owns. */
   get namesByObject(): readonly (readonly string[])[] {
     const own = [...this.#records].filter((record) => this.ownerOf(record) === this);
     return own.map(({ fields }) => fields.map(({ name }) => name));
   }
 
-  /** Finds a field of the records at this position, even if an ancestor owns it because of recursion. */
-  field(name: string): Position | undefined {
+  /** Finds a field of the records at this node, even if an ancestor owns it because of recursion. */
+  field(name: string): FieldNode | undefined {
     const record = [...this.#records].find(({ fields }) => fields.some((field) => field.name === name));
     return record && this.ownerOf(record).fields.get(name);
   }
@@ -88,9 +88,9 @@ export class Position {
   }
 }
 
-/** Lists a row's position and those of its fields, breadth-first. Stops at about `POSITIONS_MAX`. */
-export function allPositions(row: Position): readonly Position[] {
+/** Lists a row's node and those of its fields, breadth-first. Stops at about `NODES_MAX`. */
+export function allFieldNodes(row: FieldNode): readonly FieldNode[] {
   const all = [row];
-  for (let i = 0; i < all.length && all.length < POSITIONS_MAX; i++) all.push(...all[i]!.fields.values());
+  for (let i = 0; i < all.length && all.length < NODES_MAX; i++) all.push(...all[i]!.fields.values());
   return all;
 }
