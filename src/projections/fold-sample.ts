@@ -1,5 +1,5 @@
 import type { SchemaMapping } from '../codecs/evolution/schema-mapping.js';
-import type { PlacedDefinition } from '../codecs/schema-history/placed-definition.js';
+import type { ResolvedDefinition } from '../codecs/schema-history/resolved-definition.js';
 import { allFieldNodes, type FieldNode } from '../codecs/schema-history/field-node.js';
 import type { Kind } from '../codecs/schema-history/schema-history.js';
 import type { RowSchema } from '../codecs/schema/store-schema.js';
@@ -103,9 +103,9 @@ function conversionOf(mapping: SchemaMapping, { tables, sources, events }: Proje
   return (['values', 'fields'] as const).find((one) => all.includes(one)) ?? 'none';
 }
 
-function rowConversion(written: PlacedDefinition, defined: PlacedDefinition, isOutput: boolean): Conversion {
+function rowConversion(written: ResolvedDefinition, defined: ResolvedDefinition, isOutput: boolean): Conversion {
   if (written.version !== defined.version || written.identity !== defined.identity) return 'values';
-  const byPath = ({ root }: PlacedDefinition) => new Map(allFieldNodes(root).map((one) => [one.path, one]));
+  const byPath = ({ root }: ResolvedDefinition) => new Map(allFieldNodes(root).map((one) => [one.path, one]));
   const old = byPath(written);
   const now = byPath(defined);
   // A required field with a default that was only renamed counts as a new one.

@@ -1,6 +1,6 @@
 import { releaseTooOld } from '../../platform/errors.js';
 import type { Row } from '../definitions/index-definition.js';
-import { PlacedDefinition } from '../schema-history/placed-definition.js';
+import { ResolvedDefinition } from '../schema-history/resolved-definition.js';
 import { findIdentity, nameOfId, numberedId } from '../schema-history/schema-history.js';
 import { DELIVERIES_TABLE, EVENTS_TABLE, systemTable } from '../schema/table-roles.js';
 import type { CurrentRowSchema } from './current-schema.js';
@@ -67,7 +67,7 @@ export function storedEventOf(mapping: SchemaMapping, { type, version }: Pick<Ev
   if (defined !== undefined) return { id: mapping.storedId('events', type), writer: mapping.asWritten(defined) };
   const id = idOfKeptType(type);
   const identity = findIdentity(mapping.history.events, id);
-  return { id, writer: new PlacedDefinition({ row: { kind: 'plain' }, version, ids: {}, identity, release: -1 }) };
+  return { id, writer: new ResolvedDefinition({ row: { kind: 'plain' }, version, ids: {}, identity, release: -1 }) };
 }
 
 function converterOf(mapping: SchemaMapping, first: EventRow): Convert {

@@ -2,7 +2,7 @@ import { showOutline } from '../../platform/errors.js';
 import { getOrInsert } from '../../platform/collections/maps.js';
 import { ValueError } from '../bytes/value-error.js';
 import type { Row } from '../definitions/index-definition.js';
-import type { PlacedDefinition } from '../schema-history/placed-definition.js';
+import type { ResolvedDefinition } from '../schema-history/resolved-definition.js';
 import type { FieldNode } from '../schema-history/field-node.js';
 import { findIdentity, type Identity } from '../schema-history/schema-history.js';
 import { dereference } from '../shapes/named-shapes.js';
@@ -31,7 +31,7 @@ export interface ConvertedRow {
 export type FromIds = (row: Row) => ConvertedRow;
 
 /** The second half of a conversion, after `toIds`: converts a row keyed by field ids to the reader's definition. */
-export function fromIds(reader: PlacedDefinition, options: FromIdsOptions = {}): FromIds {
+export function fromIds(reader: ResolvedDefinition, options: FromIdsOptions = {}): FromIds {
   const convert = new Converters(reader, options).of(reader.row, reader.root);
   return (value) => {
     const run: Run = { path: [], unknown: [], isLenient: options.isLenient === true, misfit: undefined };
@@ -69,11 +69,11 @@ interface FieldPlan extends FieldShape {
 }
 
 class Converters {
-  readonly #reader: PlacedDefinition;
+  readonly #reader: ResolvedDefinition;
   readonly #options: FromIdsOptions;
   readonly #records = new Map<FieldNode, Map<RecordShape, Convert>>();
 
-  constructor(reader: PlacedDefinition, options: FromIdsOptions) {
+  constructor(reader: ResolvedDefinition, options: FromIdsOptions) {
     this.#reader = reader;
     this.#options = options;
   }

@@ -1,5 +1,5 @@
 import { MemoirError } from '../../platform/errors.js';
-import type { PlacedDefinition } from '../schema-history/placed-definition.js';
+import type { ResolvedDefinition } from '../schema-history/resolved-definition.js';
 import type { FieldNode } from '../schema-history/field-node.js';
 import type { Releases } from '../schema-history/releases.js';
 import type { RowSchema, TableSchema } from '../schema/store-schema.js';
@@ -120,29 +120,29 @@ function releasesOf({ written, current: { releases } }: SchemaMapping): Releases
  * either. This happens when a release is patched after a rollback.
  */
 function isInherited(mapping: SchemaMapping, written: RowSchema, now: CurrentRowSchema): boolean {
-  const stored = { schema: written, placed: mapping.asWritten(written) };
-  const patch = { schema: now, placed: mapping.asDefined(now) };
+  const stored = { schema: written, resolved: mapping.asWritten(written) };
+  const patch = { schema: now, resolved: mapping.asDefined(now) };
   return (releasesOf(mapping)?.predecessors ?? []).some((predecessor) => {
     const before = SchemaMapping.of(predecessor, mapping.current);
     const schema = before.storedAs(now);
     if (schema?.version !== now.version || written.version !== now.version) return false;
-    const base = { schema, placed: before.asWritten(schema) };
+    const base = { schema, resolved: before.asWritten(schema) };
     return fits(base, patch) && !fits(stored, base);
   });
 }
 
 interface Side {
   readonly schema: Partial<TableSchema>;
-  readonly placed: PlacedDefinition;
+  readonly resolved: ResolvedDefinition;
 }
 
 function fits(from: Side, to: Side): boolean {
-  const sides = { writer: from.placed, reader: to.placed };
+  const sides = { writer: from.resolved, reader: to.resolved };
   const hasSameKey = isSameKey(sides, from.schema.primaryKey ?? [], to.schema.primaryKey ?? []);
   return hasSameKey && typeFaults(sides, '').length === 0;
 }
 
-type Sides = Readonly<Record<'writer' | 'reader', PlacedDefinition>>;
+type Sides = Readonly<Record<'writer' | 'reader', ResolvedDefinition>>;
 
 /** Why values of the writer's types may not fit the reader's. @param what the first part of the paths */
 export function typeFaults(
@@ -179,6 +179,6 @@ function matcherAt(sides: Sides, outer: FieldNode, own: FieldNode): FieldMatcher
 }
 
 /** The ids from which a field gets its value. */
-function sourceIds(reader: PlacedDefinition, node: FieldNode): readonly string[] {
+function sourceIds(reader: ResolvedDefinition, node: FieldNode): readonly string[] {
   return [...reader.idsAt(node), ...reader.copiedIdsAt(node)];
 }

@@ -1,8 +1,8 @@
-import type { PlacedDefinition } from '../schema-history/placed-definition.js';
+import type { ResolvedDefinition } from '../schema-history/resolved-definition.js';
 import { isSameShape } from './schema-resolution.js';
 
 /** True if the writer's rows need no conversion for the reader's definition. */
-export function isUnchanged(writer: PlacedDefinition, reader: PlacedDefinition): boolean {
+export function isUnchanged(writer: ResolvedDefinition, reader: ResolvedDefinition): boolean {
   return (
     writer.version === reader.version &&
     writer.identity === reader.identity &&

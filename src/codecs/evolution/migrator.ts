@@ -2,7 +2,7 @@ import { messageOf } from '../../platform/error-message.js';
 import { MemoirError, showOutline } from '../../platform/errors.js';
 import { ValueError } from '../bytes/value-error.js';
 import type { Row } from '../definitions/index-definition.js';
-import { PlacedDefinition } from '../schema-history/placed-definition.js';
+import { ResolvedDefinition } from '../schema-history/resolved-definition.js';
 import { findNamed, type Identity, type RootIdentity } from '../schema-history/schema-history.js';
 import { cloneData, isPlainObject } from '../values/plain-data.js';
 import { TraversalLimits } from '../values/traversal-limits.js';
@@ -26,7 +26,7 @@ type Migrate = (row: Row, unknown: readonly UnknownValue[], origin?: EventOrigin
  * A bare state machine has no schema history, so its steps get rows as they are stored. That is also the fallback if a
  * step fails on data that predate the log's schema history.
  */
-export function migrator(mapping: SchemaMapping, writer: PlacedDefinition, now: CurrentRowSchema): Migrate {
+export function migrator(mapping: SchemaMapping, writer: ResolvedDefinition, now: CurrentRowSchema): Migrate {
   const reader = mapping.asDefined(now);
   const { identity, hasFieldHistory } = reader;
   const hasLaterNames = hasFieldHistory && hasRenames(identity?.fields);
@@ -75,13 +75,13 @@ function without(row: Row, names: readonly string[] = []): Row {
 }
 
 /** The definition that the step to `version` produces; undefined if no release with that version opened the log. */
-function resultOf(identity: RootIdentity | undefined, version: number): PlacedDefinition | undefined {
+function resultOf(identity: RootIdentity | undefined, version: number): ResolvedDefinition | undefined {
   const found = identity?.versions.find((one) => one.version === version);
-  return found && new PlacedDefinition({ ...found, identity, ids: found.resultIds, release: found.since });
+  return found && new ResolvedDefinition({ ...found, identity, ids: found.resultIds, release: found.since });
 }
 
 /** Returns a function that converts the result of the last step, and checks it. */
-function finisher(result: PlacedDefinition, reader: PlacedDefinition, now: CurrentRowSchema) {
+function finisher(result: ResolvedDefinition, reader: ResolvedDefinition, now: CurrentRowSchema) {
   const { name, normalize } = now;
   const first = toIds(result);
   const isOnlyDefinition = result.release === reader.identity?.definitions.at(-1)?.[1];
@@ -110,7 +110,7 @@ function finisher(result: PlacedDefinition, reader: PlacedDefinition, now: Curre
 }
 
 /** Returns advice for the error that a step's result has a stored field that the current version does not define. */
-function adviceOn(error: unknown, { identity, version }: PlacedDefinition): string {
+function adviceOn(error: unknown, { identity, version }: ResolvedDefinition): string {
   const names = error instanceof ValueError ? error.path.filter((step) => !/^\d+$/.test(String(step))) : [];
   let field: Identity | undefined = identity;
   for (const name of names) field = findNamed(field?.fields ?? [], String(name));

@@ -2,7 +2,7 @@ import { MemoirError, showOutline, type ErrorFields } from '../../platform/error
 import { ValueError } from '../bytes/value-error.js';
 import type { Row } from '../definitions/index-definition.js';
 import type { Key } from '../keys/key.js';
-import type { PlacedDefinition } from '../schema-history/placed-definition.js';
+import type { ResolvedDefinition } from '../schema-history/resolved-definition.js';
 import type { CurrentRowSchema, CurrentTableSchema } from './current-schema.js';
 import { fromIds, valueOf, type ConvertedRow } from './from-ids.js';
 import { migrator } from './migrator.js';
@@ -15,7 +15,7 @@ import type { UnknownValue } from './unknown-values.js';
 export type ConvertRow = (row: Row, unknown: readonly UnknownValue[], origin?: EventOrigin) => ConvertedRow;
 
 /** @param writer the stored definition, whose version must not exceed that of `now` */
-export function rowConverter(mapping: SchemaMapping, writer: PlacedDefinition, now: CurrentRowSchema): ConvertRow {
+export function rowConverter(mapping: SchemaMapping, writer: ResolvedDefinition, now: CurrentRowSchema): ConvertRow {
   const reader = mapping.asDefined(now);
   if (writer.version < now.version) return migrator(mapping, writer, now);
   const first = toIds(writer);
@@ -31,7 +31,7 @@ export function rowConverter(mapping: SchemaMapping, writer: PlacedDefinition, n
 }
 
 /** Returns the primary key. @param row a row keyed by field ids @returns undefined for the data of an event */
-function keyOf(row: Row, reader: PlacedDefinition, { primaryKey }: Partial<CurrentTableSchema>): Key | undefined {
+function keyOf(row: Row, reader: ResolvedDefinition, { primaryKey }: Partial<CurrentTableSchema>): Key | undefined {
   return primaryKey?.map((name) => valueOf(row, reader.idsAt(reader.root.fields.get(name)!))) as Key | undefined;
 }
 

@@ -1,5 +1,5 @@
 import { addRelease, inferHistory } from '../schema-history/add-release.js';
-import { PlacedDefinition, rootIdentityOf, rootIdOf } from '../schema-history/placed-definition.js';
+import { ResolvedDefinition, rootIdentityOf, rootIdOf } from '../schema-history/resolved-definition.js';
 import {
   findIdentity,
   hasName,
@@ -108,12 +108,12 @@ export class SchemaMapping {
     return isTaken || isOfTimers ? numberedId(id, 1) : id;
   }
 
-  asWritten(stored: RowSchema | TableSchema): PlacedDefinition {
-    return PlacedDefinition.of(stored, kindOf(stored), this.#ofWriter);
+  asWritten(stored: RowSchema | TableSchema): ResolvedDefinition {
+    return ResolvedDefinition.of(stored, kindOf(stored), this.#ofWriter);
   }
 
-  asDefined(now: RowSchema | TableSchema): PlacedDefinition {
-    return PlacedDefinition.of(now, kindOf(now), this.#ofReader);
+  asDefined(now: RowSchema | TableSchema): ResolvedDefinition {
+    return ResolvedDefinition.of(now, kindOf(now), this.#ofReader);
   }
 }
 

@@ -1,6 +1,6 @@
 import type { Row } from '../definitions/index-definition.js';
 import { addRelease, inferHistory } from '../schema-history/add-release.js';
-import { PlacedDefinition } from '../schema-history/placed-definition.js';
+import { ResolvedDefinition } from '../schema-history/resolved-definition.js';
 import type { RowReader } from '../schema/byte-codec.js';
 import type { Shape } from '../shapes/shape.js';
 import { fromIds } from './from-ids.js';
@@ -12,6 +12,6 @@ export function convertingReader(read: RowReader, writer: Shape, reader: Shape):
   const [stored, now] = [writer, reader].map((row) => ({ name: 'row', version: 1, row }));
   const history = inferHistory([{ tables: [], events: [stored!] }]);
   const record = addRelease(history, { tables: [], events: [now!], prefersOwnNames: true });
-  const convert = fromIds(PlacedDefinition.of(now!, 'events', record));
+  const convert = fromIds(ResolvedDefinition.of(now!, 'events', record));
   return (from) => convert(read(from) as Row).row;
 }

@@ -1,4 +1,4 @@
-import { PlacedDefinition } from '../schema-history/placed-definition.js';
+import { ResolvedDefinition } from '../schema-history/resolved-definition.js';
 import { FieldNode } from '../schema-history/field-node.js';
 import { findIdentity, nameOfId, type SchemaHistory } from '../schema-history/schema-history.js';
 import { cloneData, getOwn } from '../values/plain-data.js';
@@ -24,13 +24,13 @@ export function asStored({ row, unknown }: ConvertedRow): StepInput {
  */
 export function stepInput(
   history: SchemaHistory,
-  source: PlacedDefinition,
+  source: ResolvedDefinition,
   isStored: boolean,
 ): (stored: ConvertedRow) => StepInput {
   const { identity, version } = source;
   const versions = identity?.versions ?? [];
   const found = versions.find((one) => one.version === version);
-  const last = found === undefined ? source : new PlacedDefinition({ ...found, identity, release: Infinity });
+  const last = found === undefined ? source : new ResolvedDefinition({ ...found, identity, release: Infinity });
   // Apply only drops that precede the step's release, because the step may read a field that is dropped from then on.
   const [next] = versions.filter((one) => one.version > version).sort((a, b) => a.since - b.since);
   const first = toIds(source);
@@ -55,7 +55,7 @@ export function stepInput(
 /** For each field, the ids of its former names that the definition does not use. */
 type FormerIds = ReadonlyMap<string, readonly string[]>;
 
-function formerIdsOf(source: PlacedDefinition, last: PlacedDefinition): FormerIds {
+function formerIdsOf(source: ResolvedDefinition, last: ResolvedDefinition): FormerIds {
   const byField = new Map<string, readonly string[]>();
   for (const [name, node] of last.root.fields) {
     const ids = last.idsAt(node);
@@ -68,7 +68,7 @@ function formerIdsOf(source: PlacedDefinition, last: PlacedDefinition): FormerId
 }
 
 /** Lets a step read former names and removed fields. They are not enumerable, so that a spread leaves them out. */
-function addOtherNames({ row, unknown }: ConvertedRow, formerIds: FormerIds, last: PlacedDefinition): void {
+function addOtherNames({ row, unknown }: ConvertedRow, formerIds: FormerIds, last: ResolvedDefinition): void {
   const add = (object: object | undefined, ids: readonly string[], value: unknown): void => {
     for (const name of ids.map(nameOfId)) {
       if (object === undefined || Object.hasOwn(object, name) || value === undefined || isOmitted(value)) continue;

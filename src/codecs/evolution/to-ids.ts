@@ -1,5 +1,5 @@
 import type { Row } from '../definitions/index-definition.js';
-import type { PlacedDefinition } from '../schema-history/placed-definition.js';
+import type { ResolvedDefinition } from '../schema-history/resolved-definition.js';
 import type { FieldNode } from '../schema-history/field-node.js';
 import { dereference } from '../shapes/named-shapes.js';
 import type { RecordShape, Shape } from '../shapes/shape.js';
@@ -11,7 +11,7 @@ import { isOmitted, objectAt, OMITTED, type UnknownValue } from './unknown-value
 export type ToIds = (row: Row, unknown: readonly UnknownValue[]) => Row;
 
 /** The first half of a conversion, before `fromIds`. Usually a no-op, because most field names equal their ids. */
-export function toIds(writer: PlacedDefinition): ToIds {
+export function toIds(writer: ResolvedDefinition): ToIds {
   const omittable = new Set(writer.optionalWithDefault.filter((node) => writer.omitsOnPurpose(node)));
   const isTrivial = omittable.size === 0 && Object.keys(writer.ids).every((path) => path === '');
   const { names } = writer.root;

@@ -1,5 +1,5 @@
 import type { Row } from '../definitions/index-definition.js';
-import { PlacedDefinition } from '../schema-history/placed-definition.js';
+import { ResolvedDefinition } from '../schema-history/resolved-definition.js';
 import type { Ids } from '../schema-history/schema-history.js';
 import type { TableSchema } from '../schema/store-schema.js';
 import type { RecordShape } from '../shapes/shape.js';
@@ -35,7 +35,7 @@ export function unknownTable(mapping: SchemaMapping, stored: TableSchema): Unkno
   const fields = primaryKey.map((field) => ({ name: field, shape: { kind: 'plain' }, optional: false }) as const);
   const row: RecordShape = { kind: 'record', name: 'Row', fields };
   const first = toIds(writer);
-  const second = fromIds(new PlacedDefinition({ row, version, identity, release, ids: {} }));
+  const second = fromIds(new ResolvedDefinition({ row, version, identity, release, ids: {} }));
   const general = { schema: { ...stored, name, primaryKey, row: withUnknownField(row) }, ids: ownId };
   const own = { schema: { ...stored, name }, ids: { ...ownId, ...fieldIds } };
   return {

@@ -1,7 +1,7 @@
 import { releaseTooOld } from '../../platform/errors.js';
 import type { StoreSchema } from '../schema/store-schema.js';
 import { addRelease, addUpgradingRelease, inferHistory, type RecordedRelease } from './add-release.js';
-import { rootIdentityOf } from './placed-definition.js';
+import { rootIdentityOf } from './resolved-definition.js';
 import type { Definitions } from './release-recorder.js';
 import { isWrittenBy, logHistoryApplies } from './restored-history.js';
 import {
@@ -58,7 +58,7 @@ export class Releases {
   /** The schema with the most tables that were added at run time. */
   #widest: RunningSchema | undefined;
   /** Caches the history that includes this release, keyed by the names of the tables added at run time. */
-  readonly #placed = new Map<string, RecordedRelease>();
+  readonly #resolved = new Map<string, RecordedRelease>();
   #newerEffects: ReadonlyMap<string, ReadonlySet<string>> | undefined;
   #isOpen = false;
   /** Incremented whenever the way to read or write stored data changes, to invalidate caches. */
@@ -125,8 +125,8 @@ export class Releases {
     // A node uses only the snapshot, so that all nodes agree. Its history is empty until the first activation.
     if (this.own.nodeRelease !== undefined) return this.start(isWrittenBy(this.own, snapshot) ? [] : [snapshot]);
     this.start([snapshot]);
-    const ofLog = present.#place();
-    if (logHistoryApplies({ ofLog, stored: this.#found.history, own: this.#place(), record: snapshot.record }))
+    const ofLog = present.#resolve();
+    if (logHistoryApplies({ ofLog, stored: this.#found.history, own: this.#resolve(), record: snapshot.record }))
       this.#use({ history: ofLog.history, recorded: ofLog.history.releases.length, newest: snapshot });
   }
 
@@ -168,7 +168,7 @@ export class Releases {
     if (history === undefined || history.releases.length <= this.#found.recorded) return;
     const next = this.fork();
     next.#use({ history, recorded: history.releases.length, newest: written });
-    const reason = changeOfMeaning(this.#place(this.#widest), next.#place(this.#widest));
+    const reason = changeOfMeaning(this.#resolve(this.#widest), next.#resolve(this.#widest));
     if (reason === undefined) return this.adopt(next);
     const message = `this process is older than the log: ${reason}. Restart it, with the newer release if you can`;
     throw releaseTooOld(message, reason);
@@ -176,31 +176,31 @@ export class Releases {
 
   /** The history with this release in it, and the ids of its names. */
   of(schema?: RunningSchema): RecordedRelease {
-    return this.#place(schema, true);
+    return this.#resolve(schema, true);
   }
 
   /** Returns the schema record to store with the data, or undefined if the schema alone is sufficient. */
   toStore(schema?: RunningSchema): SchemaRecord | undefined {
     if (schema !== undefined && schema.tables.length > (this.#widest?.tables.length ?? 0)) this.#widest = schema;
-    const record = this.#place(schema, this.#isOpen || this.own.hasUpgrades !== true);
+    const record = this.#resolve(schema, this.#isOpen || this.own.hasUpgrades !== true);
     const [first, second] = record.history.releases;
     return second === undefined && first!.options === undefined && first!.number === undefined ? undefined : record;
   }
 
   /** True if an event type was first recorded after this release. */
   isNewer(type: RootIdentity): boolean {
-    return (type.definitions[0]?.[1] ?? -1) > this.#place().firstWithSchema;
+    return (type.definitions[0]?.[1] ?? -1) > this.#resolve().firstWithSchema;
   }
 
   /** For each effect, the event types that only later releases handle. Uses this release's type names if possible. */
   newerEffects(): ReadonlyMap<string, ReadonlySet<string>> {
     if (this.#newerEffects !== undefined) return this.#newerEffects;
     const { ahead, program = [] } = this.#stored;
-    const placed = ahead === undefined ? this.#place() : addRelease(ahead, this.own);
+    const resolved = ahead === undefined ? this.#resolve() : addRelease(ahead, this.own);
     this.#newerEffects = effectsBeyond(
       this.own,
-      placed,
-      placed.history.releases.slice(placed.release + 1).concat(program),
+      resolved,
+      resolved.history.releases.slice(resolved.release + 1).concat(program),
     );
     return this.#newerEffects;
   }
@@ -215,24 +215,24 @@ export class Releases {
   #use(found: FoundHistory, stored = this.#catchUp(found)): void {
     this.#found = found;
     this.#stored = stored;
-    this.#placed.clear();
+    this.#resolved.clear();
     this.#newerEffects = undefined;
     this.version++;
   }
 
-  #place(schema?: RunningSchema, withDrop = true): RecordedRelease {
+  #resolve(schema?: RunningSchema, withDrop = true): RecordedRelease {
     const added = schema?.tableOrder.filter((name) => !this.own.tables.some((own) => own.name === name)) ?? [];
     const key = JSON.stringify([withDrop, ...added]);
-    let placed = this.#placed.get(key);
-    if (placed !== undefined) return placed;
-    placed = addUpgradingRelease(this.#stored.history, this.own, isIncomplete(this.#found), withDrop);
+    let resolved = this.#resolved.get(key);
+    if (resolved !== undefined) return resolved;
+    resolved = addUpgradingRelease(this.#stored.history, this.own, isIncomplete(this.#found), withDrop);
     for (const name of added)
-      placed = withTable(
-        placed,
+      resolved = withTable(
+        resolved,
         schema!.tables.find((table) => table.name === name)!,
       );
-    this.#placed.set(key, placed);
-    return placed;
+    this.#resolved.set(key, resolved);
+    return resolved;
   }
 }
 
@@ -242,9 +242,9 @@ export function isIncomplete({ history, recorded }: FoundHistory): boolean {
 }
 
 /** A table that is added at run time is recorded as a release of its own. */
-function withTable(placed: RecordedRelease, table: Definitions['tables'][number]): RecordedRelease {
-  const { history, ids } = addRelease(placed.history, { tables: [table], events: undefined });
-  return { ...placed, history, ids: { ...placed.ids, ...ids } };
+function withTable(resolved: RecordedRelease, table: Definitions['tables'][number]): RecordedRelease {
+  const { history, ids } = addRelease(resolved.history, { tables: [table], events: undefined });
+  return { ...resolved, history, ids: { ...resolved.ids, ...ids } };
 }
 
 /** Describes the merge or drop in `after` that invalidates rows read under `before`; undefined if there is none. */
@@ -259,10 +259,10 @@ function changeOfMeaning(before: RecordedRelease, after: RecordedRelease): strin
   return undefined;
 }
 
-function effectsBeyond(own: Definitions, placed: RecordedRelease, others: readonly Release[]) {
-  const { history } = placed;
+function effectsBeyond(own: Definitions, resolved: RecordedRelease, others: readonly Release[]) {
+  const { history } = resolved;
   const names = new Map<Identity | undefined, string>(
-    own.events?.map(({ name }) => [rootIdentityOf(name, 'events', placed), name]),
+    own.events?.map(({ name }) => [rootIdentityOf(name, 'events', resolved), name]),
   );
   const effects = new Map<string, Set<string>>();
   for (const [effect, id] of others.flatMap(({ handlers = [] }) => handlers)) {

@@ -1,11 +1,11 @@
 import type { TableHistory } from '../definitions/table-history.js';
-import { PlacedDefinition } from './placed-definition.js';
+import { ResolvedDefinition } from './resolved-definition.js';
 import type { FieldNode } from './field-node.js';
 import { nameOfId, type SchemaRecord } from './schema-history.js';
 import type { TableSchema } from '../schema/store-schema.js';
 
 export function tableHistory(table: TableSchema, record: SchemaRecord): TableHistory {
-  const definition = PlacedDefinition.of(table, 'tables', record);
+  const definition = ResolvedDefinition.of(table, 'tables', record);
   const others = (ids: readonly string[], own: string): readonly string[] =>
     ids.map(nameOfId).filter((one) => one !== own);
   return {

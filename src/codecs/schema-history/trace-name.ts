@@ -1,4 +1,4 @@
-import { rootIdentityOf } from './placed-definition.js';
+import { rootIdentityOf } from './resolved-definition.js';
 import { findIdentity, idsOf, type Kind, type SchemaRecord } from './schema-history.js';
 
 /** The schema changes of a table, event type or field, from which an external copy detects that it is out of date. */

@@ -1,4 +1,4 @@
-import { rootIdentityOf, rootIdOf } from '../../codecs/schema-history/placed-definition.js';
+import { rootIdentityOf, rootIdOf } from '../../codecs/schema-history/resolved-definition.js';
 import type { SchemaRecord } from '../../codecs/schema-history/schema-history.js';
 import type { AnyEvent } from '../../log/batch.js';
 import { missedKey, recordMissedEvent, type MissedKey } from '../../log/system-catalog/missed-events.js';

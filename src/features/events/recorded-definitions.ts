@@ -1,6 +1,6 @@
 import { isSameKey, typeFaults } from '../../codecs/evolution/incompatibilities.js';
 import { definedPart } from '../../codecs/schema-history/digests.js';
-import { PlacedDefinition, rootIdentityOf } from '../../codecs/schema-history/placed-definition.js';
+import { ResolvedDefinition, rootIdentityOf } from '../../codecs/schema-history/resolved-definition.js';
 import type { FieldNode } from '../../codecs/schema-history/field-node.js';
 import type {
   Identity,
@@ -23,7 +23,7 @@ export interface RecordedDefinition extends RowSchema, Partial<Pick<TableSchema,
 /** A table or an event type in one file. */
 interface Stored {
   readonly schema: Pick<RecordedVersion, 'version' | 'row' | 'primaryKey' | 'bare'>;
-  readonly writer: PlacedDefinition;
+  readonly writer: ResolvedDefinition;
 }
 
 /** A definition that fits the data in some files. @throws `SchemaIncompatible` if a step has changed the primary key */
@@ -36,13 +36,13 @@ export function fittingDefinition(
   const all = files.flatMap((file): Stored[] => {
     const record = { ids: {}, release: -1, ...file.record, history };
     const own = (file[kind] ?? []).filter(({ name }) => rootIdentityOf(name, kind, record) === identity);
-    return own.map((schema) => ({ schema, writer: PlacedDefinition.of(schema, kind, record) }));
+    return own.map((schema) => ({ schema, writer: ResolvedDefinition.of(schema, kind, record) }));
   });
   const newest = new Map(all.map((one) => [one.schema.version, one]));
   // Ignore schemas with an outdated key: without a new version, only an empty table can change its primary key.
   const stored = all.filter((one) => hasSameKey(one, newest.get(one.schema.version)!));
   const last = lastVersion(identity, newest);
-  const reader = new PlacedDefinition({ ...last, identity, release: Infinity });
+  const reader = new ResolvedDefinition({ ...last, identity, release: Infinity });
   const otherKey = stored.find((one) => !hasSameKey(one, { schema: last, writer: reader }));
   if (otherKey !== undefined) {
     const [from, to] = [otherKey.schema.primaryKey!, last.primaryKey!].map((key) => key.join(', '));
@@ -73,7 +73,7 @@ function hasSameKey(older: Stored, newer: Stored): boolean {
 function lastVersion(identity: RootIdentity, newest: ReadonlyMap<number, Stored>): RecordedVersion {
   const last = identity.versions.reduce((a, b) => (a.version > b.version ? a : b));
   const stored = newest.get(last.version);
-  const recorded = { schema: last, writer: new PlacedDefinition({ ...last, identity, release: Infinity }) };
+  const recorded = { schema: last, writer: new ResolvedDefinition({ ...last, identity, release: Infinity }) };
   if (stored === undefined || hasSameKey(stored, recorded)) return last;
   return { ...last, ...stored.schema, row: definedPart(stored.schema.row), ids: stored.writer.ids };
 }
@@ -105,7 +105,7 @@ function plainField({ name }: Identity): FieldShape {
 }
 
 function droppedFields(identity: RootIdentity, recorded: RecordedVersion): readonly string[] {
-  const definition = new PlacedDefinition({ ...recorded, identity, release: recorded.since });
+  const definition = new ResolvedDefinition({ ...recorded, identity, release: recorded.since });
   const isDropped = (node: FieldNode): boolean => definition.identityAt(node)?.dropped !== undefined;
   return [...definition.root.fields.values()].filter(isDropped).map(({ name }) => name);
 }

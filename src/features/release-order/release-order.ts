@@ -169,11 +169,11 @@ export class ReleaseOrder {
 
   /** Serializes the ids that the running release's names have in a history. Undefined if two were merged. */
   #ownIds(history: SchemaHistory): string | undefined {
-    const placed = unlessIncompatible(() => addRelease(history, this.own));
-    if (placed === undefined) return undefined;
+    const resolved = unlessIncompatible(() => addRelease(history, this.own));
+    if (resolved === undefined) return undefined;
     // New identities and merges are included, because dropping the target of an alias changes them.
-    const created = allIdentities(placed.history).length - allIdentities(history).length;
-    return JSON.stringify([placed.ids, placed.history.merges, created]);
+    const created = allIdentities(resolved.history).length - allIdentities(history).length;
+    return JSON.stringify([resolved.ids, resolved.history.merges, created]);
   }
 }
 

@@ -1,4 +1,4 @@
-import type { PlacedDefinition } from '../../codecs/schema-history/placed-definition.js';
+import type { ResolvedDefinition } from '../../codecs/schema-history/resolved-definition.js';
 import type { FieldNode } from '../../codecs/schema-history/field-node.js';
 import { dereference } from '../../codecs/shapes/named-shapes.js';
 
@@ -11,9 +11,9 @@ interface BranchField {
 
 /** The fields that a branch of a union has required, and that the same branch now lacks or has as optional. */
 export function lostInBranches(
-  writer: PlacedDefinition,
+  writer: ResolvedDefinition,
   before: FieldNode,
-  reader: PlacedDefinition,
+  reader: ResolvedDefinition,
   after: FieldNode,
 ): ReadonlySet<FieldNode> {
   const olds = branchesOf(before);

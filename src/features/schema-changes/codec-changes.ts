@@ -2,7 +2,7 @@
 
 import type { SchemaMapping } from '../../codecs/evolution/schema-mapping.js';
 import { definedPart } from '../../codecs/schema-history/digests.js';
-import type { PlacedDefinition } from '../../codecs/schema-history/placed-definition.js';
+import type { ResolvedDefinition } from '../../codecs/schema-history/resolved-definition.js';
 import { allFieldNodes, FieldNode } from '../../codecs/schema-history/field-node.js';
 import type { Kind } from '../../codecs/schema-history/schema-history.js';
 import type { RowSchema, StoreSchema } from '../../codecs/schema/store-schema.js';
@@ -64,7 +64,7 @@ export function codecChanges(mapping: SchemaMapping, codecs: readonly CustomCode
 }
 
 /** An identity for a field that is the same under all its names. */
-function identityAt(definition: PlacedDefinition, { path }: CustomCodec): unknown {
+function identityAt(definition: ResolvedDefinition, { path }: CustomCodec): unknown {
   const node = allFieldNodes(definition.root).find((one) => one.path === path);
   return node && definition.identityAt(node);
 }

@@ -2,7 +2,7 @@ import type { IndexDefinition } from '../../codecs/definitions/index-definition.
 import type { TableDefinition } from '../../codecs/definitions/table.js';
 import type { SchemaMapping } from '../../codecs/evolution/schema-mapping.js';
 import { definedPart } from '../../codecs/schema-history/digests.js';
-import type { PlacedDefinition } from '../../codecs/schema-history/placed-definition.js';
+import type { ResolvedDefinition } from '../../codecs/schema-history/resolved-definition.js';
 import type { Constraint } from '../../codecs/schema/writer-note.js';
 import { compareKeys } from '../../codecs/keys/key.js';
 import type { TableReference } from '../references/references.js';
@@ -66,10 +66,10 @@ export function constraintChanges(mapping: SchemaMapping, constraints: readonly 
   ];
 }
 
-/** One of the two releases. The tables of both are placed in the same history. */
+/** One of the two releases. The tables of both are resolved in the same history. */
 interface Side {
   readonly constraints: readonly Constraint[];
-  readonly tables: ReadonlyMap<string, PlacedDefinition>;
+  readonly tables: ReadonlyMap<string, ResolvedDefinition>;
 }
 
 function violable(owner: Side, other: Side): Constraint[] {
@@ -81,19 +81,19 @@ function violable(owner: Side, other: Side): Constraint[] {
 
 /** Equal for constraints that allow the same rows, whatever they and their tables and fields are called. */
 function meaningOf({ table, fields, rule, target }: Constraint, { tables }: Side): string {
-  const placed = tables.get(table);
-  const ids = fields.map((field) => (placed && fieldId(placed, field)) ?? field);
+  const resolved = tables.get(table);
+  const ids = fields.map((field) => (resolved && fieldId(resolved, field)) ?? field);
   const targetId = target === undefined ? undefined : tables.get(target)?.identity?.ids[0];
-  return JSON.stringify([placed?.identity?.ids[0], target === undefined ? ids.toSorted() : ids, rule, targetId]);
+  return JSON.stringify([resolved?.identity?.ids[0], target === undefined ? ids.toSorted() : ids, rule, targetId]);
 }
 
-function fieldId(table: PlacedDefinition, field: string): string | undefined {
+function fieldId(table: ResolvedDefinition, field: string): string | undefined {
   const node = table.root.fields.get(field);
   return node && table.idsAt(node)[0];
 }
 
 function canViolate(writer: Side, { table, fields, target }: Constraint, owner: Side): boolean {
-  const counterpartOf = (name: string): PlacedDefinition | undefined =>
+  const counterpartOf = (name: string): ResolvedDefinition | undefined =>
     [...writer.tables.values()].find(({ identity }) => identity === owner.tables.get(name)?.identity);
   if (target !== undefined && counterpartOf(target) !== undefined) return true;
   const own = owner.tables.get(table);

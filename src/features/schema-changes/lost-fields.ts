@@ -3,7 +3,7 @@
 
 import type { CurrentRowSchema } from '../../codecs/evolution/current-schema.js';
 import type { SchemaMapping } from '../../codecs/evolution/schema-mapping.js';
-import { PlacedDefinition } from '../../codecs/schema-history/placed-definition.js';
+import { ResolvedDefinition } from '../../codecs/schema-history/resolved-definition.js';
 import { allFieldNodes, type FieldNode } from '../../codecs/schema-history/field-node.js';
 import { fieldsOf, type ReleaseWarning } from './name-warnings.js';
 
@@ -29,7 +29,7 @@ function lostFields(mapping: SchemaMapping, now: CurrentRowSchema): readonly Fie
   const { identity } = sides[0]!;
   const last = identity?.versions.find(({ version }) => version === old.version);
   if (last === undefined) return [];
-  const input = new PlacedDefinition({ ...last, identity, release: Infinity });
+  const input = new ResolvedDefinition({ ...last, identity, release: Infinity });
   const defined = new Set(sides.flatMap((side) => allFieldNodes(side.root).map((one) => side.identityAt(one))));
   return allFieldNodes(input.root).filter((node) => {
     const field = input.identityAt(node);

@@ -3,7 +3,7 @@ import type { SchemaMapping } from '../../codecs/evolution/schema-mapping.js';
 import { stepMayRead } from '../../codecs/evolution/source-reads.js';
 import { definedPart } from '../../codecs/schema-history/digests.js';
 import { notesOf } from '../../codecs/schema-history/field-notes.js';
-import type { PlacedDefinition } from '../../codecs/schema-history/placed-definition.js';
+import type { ResolvedDefinition } from '../../codecs/schema-history/resolved-definition.js';
 import { FieldNode } from '../../codecs/schema-history/field-node.js';
 import { nameOfId, type Identity, type Kind } from '../../codecs/schema-history/schema-history.js';
 import type { RowSchema } from '../../codecs/schema/store-schema.js';
@@ -211,8 +211,8 @@ interface Sides {
   readonly kind: Kind;
   readonly name: string;
   readonly oldName: string;
-  readonly writer: PlacedDefinition;
-  readonly reader: PlacedDefinition;
+  readonly writer: ResolvedDefinition;
+  readonly reader: ResolvedDefinition;
   readonly notes: ReturnType<typeof notesOf>;
 }
 
@@ -225,7 +225,7 @@ function memberAt(root: string, node: FieldNode): Member {
 }
 
 /** True if a migration step may read the field. Assumed for a release from the tenants' list, which has no code. */
-function isReadByStep({ node }: Member, writer: PlacedDefinition, { upcasts }: Partial<CurrentRowSchema>): boolean {
+function isReadByStep({ node }: Member, writer: ResolvedDefinition, { upcasts }: Partial<CurrentRowSchema>): boolean {
   const names: string[] = [];
   for (let one = node; one.parent !== undefined; one = one.parent) names.push(...writer.idsAt(one).map(nameOfId));
   return upcasts?.slice(writer.version - 1).some((step) => stepMayRead(step, names)) ?? true;
@@ -235,6 +235,6 @@ function namesOf(all: readonly { readonly name: string }[]): string {
   return all.map(({ name }) => name).join(' and ');
 }
 
-function isRequired(node: FieldNode, definition: PlacedDefinition): boolean {
+function isRequired(node: FieldNode, definition: ResolvedDefinition): boolean {
   return !isOptional(node) && definition.defaultAt(node) === undefined;
 }

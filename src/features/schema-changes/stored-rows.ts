@@ -5,7 +5,7 @@ import { currentSchema } from '../../codecs/evolution/current-schema.js';
 import { checkReadable } from '../../codecs/evolution/incompatibilities.js';
 import { SchemaMapping } from '../../codecs/evolution/schema-mapping.js';
 import { tableConverter } from '../../codecs/evolution/schema-readers.js';
-import { rootIdentityOf } from '../../codecs/schema-history/placed-definition.js';
+import { rootIdentityOf } from '../../codecs/schema-history/resolved-definition.js';
 import { keepUnknownFields } from '../../codecs/values/unknown-fields.js';
 import { ignoreRejection, isThenable } from '../../platform/async/promises.js';
 import { definitionsOf } from '../../engine/tables/engine-definitions.js';

@@ -6,7 +6,7 @@
 import { currentSchema, type CurrentSchema, type CurrentTableSchema } from '../../codecs/evolution/current-schema.js';
 import { definitionDigest, digestOf } from '../../codecs/schema-history/digests.js';
 import { defaultText, notesOf } from '../../codecs/schema-history/field-notes.js';
-import { PlacedDefinition, rootIdentityOf } from '../../codecs/schema-history/placed-definition.js';
+import { ResolvedDefinition, rootIdentityOf } from '../../codecs/schema-history/resolved-definition.js';
 import type { Identity } from '../../codecs/schema-history/schema-history.js';
 import { equalPlain } from '../../codecs/values/equality.js';
 import type { StoreParts } from '../../core/store-parts.js';
@@ -133,8 +133,8 @@ function openingOf({ log }: ProjectionParts): string {
 
 /** Whether a newer release added a default. Rows that this release writes get it only when the store is reopened. */
 function hasNewerDefault(table: CurrentTableSchema, schema: CurrentSchema): boolean {
-  const placed = schema.releases && PlacedDefinition.of(table, 'tables', schema.releases.of(schema));
-  return placed?.optionalWithDefault.some((field) => !placed.omitsOnPurpose(field)) === true;
+  const resolved = schema.releases && ResolvedDefinition.of(table, 'tables', schema.releases.of(schema));
+  return resolved?.optionalWithDefault.some((field) => !resolved.omitsOnPurpose(field)) === true;
 }
 
 /** Serializes the renames, drops and defaults that any release, even a rolled-back one, has applied to a table. */

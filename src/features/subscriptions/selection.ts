@@ -1,4 +1,4 @@
-import { rootIdentityOf } from '../../codecs/schema-history/placed-definition.js';
+import { rootIdentityOf } from '../../codecs/schema-history/resolved-definition.js';
 import { findIdentity } from '../../codecs/schema-history/schema-history.js';
 import { systemTableOf } from '../../codecs/schema/table-roles.js';
 import { protect } from '../../codecs/values/protect.js';

@@ -1,4 +1,4 @@
-import { rootIdentityOf } from '../../codecs/schema-history/placed-definition.js';
+import { rootIdentityOf } from '../../codecs/schema-history/resolved-definition.js';
 import { hasName } from '../../codecs/schema-history/schema-history.js';
 import type { AnyBatch } from '../../log/batch.js';
 import { upgradedTables } from '../../log/system-catalog/upgrade-facts.js';

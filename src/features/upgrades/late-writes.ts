@@ -2,7 +2,7 @@
 // rows are reported and not upgraded, since only the program knows whether an upgrade may run twice.
 
 import { unconvertedReaders } from '../../codecs/evolution/schema-readers.js';
-import { rootIdentityOf } from '../../codecs/schema-history/placed-definition.js';
+import { rootIdentityOf } from '../../codecs/schema-history/resolved-definition.js';
 import { hasName } from '../../codecs/schema-history/schema-history.js';
 import type { StoreSchema } from '../../codecs/schema/store-schema.js';
 import type { LogEntry, ReadableLog } from '../../log/byte-log.js';

@@ -3,7 +3,7 @@
 
 import type { Row } from '../../codecs/definitions/index-definition.js';
 import { currentSchema } from '../../codecs/evolution/current-schema.js';
-import { PlacedDefinition } from '../../codecs/schema-history/placed-definition.js';
+import { ResolvedDefinition } from '../../codecs/schema-history/resolved-definition.js';
 import type { FieldNode } from '../../codecs/schema-history/field-node.js';
 import { equalPlain } from '../../codecs/values/equality.js';
 import { freezePlain, getOwn, setOwn } from '../../codecs/values/plain-data.js';
@@ -15,7 +15,7 @@ import type { UpgradeDefinition } from './upgrade.js';
 import type { UpgradeParts } from './upgrades-feature.js';
 
 interface OldTable {
-  readonly definition: PlacedDefinition;
+  readonly definition: ResolvedDefinition;
   readonly rows: TableState;
 }
 
@@ -33,14 +33,14 @@ export function afterEarlierUpgrades(view: OldView, upgrade: UpgradeDefinition, 
   if (view.earlier === undefined) return view;
   const { start, end = parts.engine, record } = view.earlier;
   const presentTables = currentSchema(parts.settings).tables.map((table) => ({
-    definition: PlacedDefinition.of(table, 'tables', parts.settings.releases!.of()),
+    definition: ResolvedDefinition.of(table, 'tables', parts.settings.releases!.of()),
     rows: end.tables.get(table.name)!,
     start: start.tables.get(table.name)!,
   }));
   const engine = new Engine(upgrade.from);
   for (const schema of currentSchema({ definitions: upgrade.from, migrate: upgrade.migrate }).tables) {
     const { name } = schema;
-    const old = { definition: PlacedDefinition.of(schema, 'tables', record), rows: view.engine.tables.get(name)! };
+    const old = { definition: ResolvedDefinition.of(schema, 'tables', record), rows: view.engine.tables.get(name)! };
     const id = old.definition.ids[''] ?? name;
     const present = presentTables.find(({ definition }) => definition.identity?.ids.includes(id));
     const rows = present === undefined ? rowsOf(old.rows) : withChanges(old, present);
@@ -86,7 +86,7 @@ function withChanges(old: OldTable, present: PresentTable): Iterable<Row> | unde
 }
 
 /** Returns a function that copies a row's changed values to its old version, if they have an old form. */
-function rowChanger(old: PlacedDefinition, present: PlacedDefinition) {
+function rowChanger(old: ResolvedDefinition, present: ResolvedDefinition) {
   const pairs = Array.from(old.root.fields.values(), (field) => {
     const same = [...present.root.fields.values()].find((one) => present.idsAt(one).includes(old.idAt(field)));
     return { field, same, fits: hasAllFields(same, field) };

@@ -1,7 +1,7 @@
 // Old files keep the values of dropped tables and fields. A new table or field may reuse a dropped name.
 
 import type { Row } from '../../../codecs/definitions/index-definition.js';
-import type { PlacedDefinition } from '../../../codecs/schema-history/placed-definition.js';
+import type { ResolvedDefinition } from '../../../codecs/schema-history/resolved-definition.js';
 import { hasName, nameOfId, type Identity } from '../../../codecs/schema-history/schema-history.js';
 import { fromEnumValue } from '../../../codecs/shapes/enum-value.js';
 import { dereference, type NamedShapes } from '../../../codecs/shapes/named-shapes.js';
@@ -18,7 +18,7 @@ export function sharesName(one: Identity, other: Identity | undefined): boolean 
 }
 
 /** Removes stored fields, or empties those that their writer required. Returns the same data if nothing changes. */
-export function withoutValues(data: Row, fields: readonly string[], { root }: PlacedDefinition): Row {
+export function withoutValues(data: Row, fields: readonly string[], { root }: ResolvedDefinition): Row {
   const blanks = fields.map((name): FieldValue => {
     const fitting = root.fields
       .get(name)

@@ -5,7 +5,7 @@ import { canReadTable } from '../../../codecs/evolution/incompatibilities.js';
 import type { EventOrigin } from '../../../codecs/evolution/migration-steps.js';
 import { rowConverter } from '../../../codecs/evolution/row-converter.js';
 import type { SchemaMapping } from '../../../codecs/evolution/schema-mapping.js';
-import type { PlacedDefinition } from '../../../codecs/schema-history/placed-definition.js';
+import type { ResolvedDefinition } from '../../../codecs/schema-history/resolved-definition.js';
 import { allFieldNodes } from '../../../codecs/schema-history/field-node.js';
 import { findIdentity } from '../../../codecs/schema-history/schema-history.js';
 import type { TableSchema } from '../../../codecs/schema/store-schema.js';
@@ -133,8 +133,8 @@ function storedEventType(mapping: SchemaMapping, type: string, version: number):
 
 /** @param key the stored primary key, which stays even if its fields are dropped */
 export function storedFields(
-  writer: PlacedDefinition,
-  reader: PlacedDefinition,
+  writer: ResolvedDefinition,
+  reader: ResolvedDefinition,
   key: readonly string[] = [],
 ): StoredFields {
   const namesOf: NamesOf = (field) => {
@@ -161,7 +161,7 @@ export function storedFields(
   };
 }
 
-function namesWithIds(writer: PlacedDefinition, ids: readonly string[]): readonly string[] {
+function namesWithIds(writer: ResolvedDefinition, ids: readonly string[]): readonly string[] {
   // If the writing release did not define the type, its fields are stored under their ids.
   if (writer.row.kind === 'plain') return ids;
   const stored = ids.flatMap((id) => [...writer.root.fields.values()].filter((one) => writer.idAt(one) === id));

@@ -13,7 +13,7 @@ import {
   type SchemaRecord,
 } from './schema-history.js';
 
-export interface Placement {
+export interface ResolvedNames {
   readonly row: Shape;
   readonly version: number;
   readonly ids: Ids;
@@ -26,7 +26,7 @@ export interface Placement {
 }
 
 /** A definition of a table or an event type, with its names resolved to identities in a schema history. */
-export class PlacedDefinition implements Placement {
+export class ResolvedDefinition implements ResolvedNames {
   readonly row: Shape;
   readonly version: number;
   readonly ids: Ids;
@@ -35,7 +35,7 @@ export class PlacedDefinition implements Placement {
   readonly usedBy: number;
   readonly root: FieldNode;
 
-  constructor({ row, version, ids, identity, release, usedBy = release }: Placement) {
+  constructor({ row, version, ids, identity, release, usedBy = release }: ResolvedNames) {
     this.row = row;
     this.version = version;
     this.ids = ids;
@@ -45,11 +45,11 @@ export class PlacedDefinition implements Placement {
     this.root = FieldNode.ofRow(row);
   }
 
-  static of(definition: RowSchema, kind: Kind, record: SchemaRecord): PlacedDefinition {
+  static of(definition: RowSchema, kind: Kind, record: SchemaRecord): ResolvedDefinition {
     const identity = rootIdentityOf(definition.name, kind, record);
     const digest = definitionDigest(definition);
     const release = identity?.definitions.find(([one]) => one === digest)?.[1] ?? -1;
-    return new PlacedDefinition({
+    return new ResolvedDefinition({
       row: definition.row,
       version: definition.version,
       ids: idsOf(record.ids, kind, definition.name),
