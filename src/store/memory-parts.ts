@@ -39,8 +39,8 @@ export function memoryPartsWith(
 }
 
 /** Fills the tables of a new store synchronously. */
-function loadSnapshot(image: VerifiedSnapshotFile, engine: Engine, options: LoadOptions): LoadedState {
+function loadSnapshot(snapshot: VerifiedSnapshotFile, engine: Engine, options: LoadOptions): LoadedState {
   let loaded: LoadedState | undefined;
-  for (const step of LoadedState.load(image, engine, options)) loaded = step;
+  for (const step of LoadedState.load(snapshot, engine, options)) loaded = step;
   return loaded!;
 }

@@ -44,18 +44,18 @@ export function wasRestoredTo({ log }: FullParts, { lineage, offset }: Position)
 /** A snapshot that is being restored into a store. */
 export class SnapshotRestore {
   readonly #parts: FullParts;
-  readonly #image: VerifiedSnapshotFile;
+  readonly #snapshot: VerifiedSnapshotFile;
   readonly #options: RestoreOptions;
   #loaded: LoadedState | undefined;
 
   private constructor(
     parts: FullParts,
-    image: VerifiedSnapshotFile,
+    snapshot: VerifiedSnapshotFile,
     loaded: LoadedState | undefined,
     options: RestoreOptions,
   ) {
     this.#parts = parts;
-    this.#image = image;
+    this.#snapshot = snapshot;
     this.#loaded = loaded;
     this.#options = options;
   }
@@ -87,30 +87,30 @@ export class SnapshotRestore {
     if (given instanceof VerifiedSnapshotFile) return new SnapshotRestore(parts, given, undefined, options);
     const { codec } = parts.settings;
     const { engine, plan } = createLoadTarget(parts, options);
-    const { image, loaded } = await LoadedState.verified(given as Uint8Array, { codec, ...reading }, engine, plan);
-    checkState(loaded, image, parts);
-    await updateProjections(loaded, image, parts, options);
+    const { snapshot, loaded } = await LoadedState.verified(given as Uint8Array, { codec, ...reading }, engine, plan);
+    checkState(loaded, snapshot, parts);
+    await updateProjections(loaded, snapshot, parts, options);
     parts.streams.checkOpen();
-    return new SnapshotRestore(parts, image, loaded, options);
+    return new SnapshotRestore(parts, snapshot, loaded, options);
   }
 
   get offset(): number {
-    return this.#image.offset;
+    return this.#snapshot.offset;
   }
 
   /** The lineage of the log that the snapshot was taken of. */
   get sourceLineage(): string {
-    return this.#image.lineage;
+    return this.#snapshot.lineage;
   }
 
   /** The lineage of the log after the restore. Must be read once the snapshot is loaded. */
   get lineage(): string {
     const { log } = this.#parts;
     const { lineage: given } = this.#options;
-    if (typeof given === 'function') return checkLineage(given(this.#image, this.#loaded?.newestWithId as never));
-    const continues = this.#image.lineage === log.lineage && this.#image.offset >= log.head;
+    if (typeof given === 'function') return checkLineage(given(this.#snapshot, this.#loaded?.newestWithId as never));
+    const continues = this.#snapshot.lineage === log.lineage && this.#snapshot.offset >= log.head;
     if (given !== undefined || continues) return given ?? log.lineage;
-    const isCopy = isCopiedLog(log.lineage) || !isSameLog(this.#image.lineage, log.lineage);
+    const isCopy = isCopiedLog(log.lineage) || !isSameLog(this.#snapshot.lineage, log.lineage);
     return isCopy ? lineageOfCopy(platform.lineage()) : platform.lineage();
   }
 
@@ -134,7 +134,7 @@ export class SnapshotRestore {
 
   /** Replaces the state of the store by the loaded one. */
   replace(loaded: LoadedState, lineage: string): void {
-    if (this.#options.undoErasures !== true) warnOfUndoneErasure(this.#parts, this.#image);
+    if (this.#options.undoErasures !== true) warnOfUndoneErasure(this.#parts, this.#snapshot);
     replaceState(this.#parts, loaded, lineage);
     const { log } = this.#parts;
     origins.set(log, { lineage: this.sourceLineage, offset: this.offset, stamp: log.stamp() });
@@ -145,10 +145,10 @@ export class SnapshotRestore {
     const { engine: present, streams } = this.#parts;
     if (this.#loaded === undefined || !hasSameDefinitions(present, this.#loaded.engine)) {
       const { engine, plan } = createLoadTarget(this.#parts, this.#options);
-      plan.beforeRows?.(this.#image.schema);
-      const loaded = await LoadedState.loadInSlices(this.#image, engine, plan);
-      checkState(loaded, this.#image, this.#parts);
-      await updateProjections(loaded, this.#image, this.#parts, this.#options);
+      plan.beforeRows?.(this.#snapshot.schema);
+      const loaded = await LoadedState.loadInSlices(this.#snapshot, engine, plan);
+      checkState(loaded, this.#snapshot, this.#parts);
+      await updateProjections(loaded, this.#snapshot, this.#parts, this.#options);
       this.#loaded = loaded;
     }
     streams.checkOpen();
@@ -176,12 +176,12 @@ export function schemaOfLoaded({ engine, releases }: ConvertedState, { settings 
 }
 
 /** Refuses a state with streams that the store would lose, or without its upgrades, which run only when it opens. */
-function checkState(loaded: LoadedState, image: VerifiedSnapshotFile, { settings, streamState }: FullParts): void {
+function checkState(loaded: LoadedState, snapshot: VerifiedSnapshotFile, { settings, streamState }: FullParts): void {
   streamState.checkOption(streamPrefixesIn(loaded.sequences));
   const advice =
     'create a store from it with the option `snapshot`, which runs the upgrade, and restore a snapshot of that store';
   refuseMissingUpgrades(missingUpgrades(settings.upgrades, loaded), 'the snapshot', advice);
-  if (settings.machine?.warnsOfDrops === true) warnOfDroppedData(settings, image.schema, loaded.sequences);
+  if (settings.machine?.warnsOfDrops === true) warnOfDroppedData(settings, snapshot.schema, loaded.sequences);
 }
 
 /**
@@ -190,7 +190,7 @@ function checkState(loaded: LoadedState, image: VerifiedSnapshotFile, { settings
  */
 export async function updateProjections(
   loaded: ConvertedState,
-  image: Pick<VerifiedSnapshotFile, 'schema'>,
+  snapshot: Pick<VerifiedSnapshotFile, 'schema'>,
   parts: FullParts,
   options: RestoreOptions,
 ): Promise<void> {
@@ -198,7 +198,7 @@ export async function updateProjections(
   const settings = settingsFor(loaded, parts);
   if (loaded.head === 0) return;
   const definitions = projector?.definitionsAt(parts.log.head) ?? [];
-  const schemas = { written: image.schema, current: schemaOfLoaded(loaded, parts) };
+  const schemas = { written: snapshot.schema, current: schemaOfLoaded(loaded, parts) };
   const withProjections = { ...settings, projections: definitions };
   adoptProjections(loaded, withProjections, schemas);
   const { release, rebuild, skipBackfill: skipped = [] } = settings.machine ?? {};

@@ -44,11 +44,11 @@ export async function loadNewestSnapshot(
       bytes = await durableLog.shelf.open(offset);
       const plan = { ...parts, sliceMs: SLICE_MS, isOwn: true };
       const reading = { codec, sliceMs: SLICE_MS };
-      const { image, loaded } = await (tables?.offset === offset
+      const { snapshot, loaded } = await (tables?.offset === offset
         ? LoadedState.around(tables, bytes, reading, createEngine(), plan)
         : LoadedState.verified(bytes, reading, createEngine(), plan));
       await setDamagedAside(durableLog, damaged);
-      parts.onSchema?.(image.schema, 0);
+      parts.onSchema?.(snapshot.schema, 0);
       loaded.snapshotBytes = bytes.length;
       return loaded;
     } catch (error) {

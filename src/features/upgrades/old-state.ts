@@ -61,16 +61,16 @@ export async function readOldState(
 }
 
 /** Like `readOldState`, but synchronous, and from a snapshot. */
-export function loadOldState(settings: Settings, upgrade: UpgradeDefinition, image: VerifiedSnapshotFile): OldView {
+export function loadOldState(settings: Settings, upgrade: UpgradeDefinition, snapshot: VerifiedSnapshotFile): OldView {
   const old = oldSettings(settings, upgrade);
   const engine = new Engine(old.definitions);
   const options = { current: currentSchema(old), freezeRows: old.freezeRows, stateHash: false };
   try {
-    for (const _ of LoadedState.load(image, engine, options));
+    for (const _ of LoadedState.load(snapshot, engine, options));
   } catch (error) {
     throw named(error, upgrade);
   }
-  return viewOf(settings, engine, image.offset, image.lineage);
+  return viewOf(settings, engine, snapshot.offset, snapshot.lineage);
 }
 
 /** The settings of a store that has only the old tables. */

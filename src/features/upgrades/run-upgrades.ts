@@ -51,12 +51,12 @@ export async function runUpgrades({
 }
 
 /** Runs the pending upgrades of a store in memory that started from a snapshot, synchronously. */
-export function runUpgradesNow(parts: UpgradeParts, writer: UpgradeWriter, image: VerifiedSnapshotFile): void {
+export function runUpgradesNow(parts: UpgradeParts, writer: UpgradeWriter, snapshot: VerifiedSnapshotFile): void {
   const upgrades = pendingUpgrades(parts);
   if (upgrades.length === 0) return;
   prepare(parts, writer);
-  const olds = new Map(upgrades.map((upgrade) => [upgrade, loadOldState(parts.settings, upgrade, image)]));
-  const run = new UpgradeRun(parts, { base: image.offset, head: image.offset, isResumed: false }, olds);
+  const olds = new Map(upgrades.map((upgrade) => [upgrade, loadOldState(parts.settings, upgrade, snapshot)]));
+  const run = new UpgradeRun(parts, { base: snapshot.offset, head: snapshot.offset, isResumed: false }, olds);
   try {
     for (const step of run.steps()) transact(step, parts, writer);
   } catch (error) {

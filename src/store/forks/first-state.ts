@@ -47,12 +47,12 @@ export function* encodedState(parent: FullParts, state: WholeState): Steps<Verif
 }
 
 /** The first state of a fork, converted to its definitions. */
-export function* convertedState(image: VerifiedSnapshotFile, settings: FullSettings): Steps<ReplacementState> {
+export function* convertedState(snapshot: VerifiedSnapshotFile, settings: FullSettings): Steps<ReplacementState> {
   const { definitions, filterRows, freezeRows, stateHash } = settings;
-  settings.releases?.start([image.schema]);
+  settings.releases?.start([snapshot.schema]);
   const current = currentSchema(settings);
   const plan = { current, freezeRows, stateHash, sliceMs: SLICE_MS, scheduler: platform };
-  const loaded = yield* settled(LoadedState.loadInSlices(image, new Engine(definitions, filterRows), plan));
-  adoptProjections(loaded, settings, { written: image.schema, current });
+  const loaded = yield* settled(LoadedState.loadInSlices(snapshot, new Engine(definitions, filterRows), plan));
+  adoptProjections(loaded, settings, { written: snapshot.schema, current });
   return loaded;
 }

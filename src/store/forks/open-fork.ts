@@ -56,7 +56,7 @@ async function createFork(parent: FullParts, options: ForkOptions & GivenOptions
   const isConverted = given.tables !== undefined;
   let time = parent.transactions.now();
   const settings = forkSettings(parent, given, () => time);
-  const { state, image } = await new SlicedRead(parent, signal).run((pacer) =>
+  const { state, snapshot } = await new SlicedRead(parent, signal).run((pacer) =>
     loadOrigin(parent, { at, settings, isConverted }, pacer),
   );
   lifetime.check();
@@ -66,7 +66,7 @@ async function createFork(parent: FullParts, options: ForkOptions & GivenOptions
   parts.retention.times.isSimulated = true;
   const archive = new ParentArchive(parent, parts, isConverted);
   const writer = new ForkWriter(parts, archive, lifetime);
-  await bringUpToRelease(parts, writer, image);
+  await bringUpToRelease(parts, writer, snapshot);
   lifetime.check();
   if (signal?.aborted === true) throw readAbortedError();
   const link: ForkLink<FullParts> = {
@@ -123,21 +123,21 @@ function* loadOrigin(parent: FullParts, { at = parent.log.head, settings, isConv
     // The tables of a read-only store lack the constraints that those of its fork have.
     const engine = parent.settings.isReadOnly ? undefined : whole.engine;
     if (!isConverted && missing.length === 0)
-      return { state: yield* sharedState({ ...whole, engine }, settings, pacer), image: undefined };
-    const image = yield* encodedState(parent, whole);
-    return { state: yield* convertedState(image, settings), image };
+      return { state: yield* sharedState({ ...whole, engine }, settings, pacer), snapshot: undefined };
+    const snapshot = yield* encodedState(parent, whole);
+    return { state: yield* convertedState(snapshot, settings), snapshot };
   } finally {
     whole.pinned.release();
   }
 }
 
-/** Does what opening a store does after it has loaded its state. @param image that state, if it was converted */
-async function bringUpToRelease(parts: FullParts, writer: ForkWriter, image: VerifiedSnapshotFile | undefined) {
+/** Does what opening a store does after it has loaded its state. @param snapshot that state, if it was converted */
+async function bringUpToRelease(parts: FullParts, writer: ForkWriter, snapshot: VerifiedSnapshotFile | undefined) {
   const { settings, engine, streamState } = parts;
   streamState.checkOption();
-  if (image !== undefined) {
-    parts.gaps.addOlderSchema(image.schema, currentSchema(settings), image.offset - 1);
-    runUpgradesNow(parts, writer, image);
+  if (snapshot !== undefined) {
+    parts.gaps.addOlderSchema(snapshot.schema, currentSchema(settings), snapshot.offset - 1);
+    runUpgradesNow(parts, writer, snapshot);
     await checkReferencesInSlices(engine, settings);
   }
   settings.releases?.open();

@@ -19,7 +19,7 @@ import { MemoryWriter } from '../writers/memory-writer.js';
 
 /** Writes a snapshot to an empty log. @throws `LogNotEmpty`, and errors for rows that do not fit the tables */
 export async function initializeLog(
-  image: VerifiedSnapshotFile,
+  snapshot: VerifiedSnapshotFile,
   settings: FullSettings,
   durableLog: ByteLog,
 ): Promise<void> {
@@ -32,27 +32,27 @@ export async function initializeLog(
       { floor, head },
     );
   const { definitions, filterRows, freezeRows, lineage } = settings;
-  settings.releases?.start([image.schema]);
+  settings.releases?.start([snapshot.schema]);
   const current = currentSchema(settings);
   const plan = { current, freezeRows, stateHash: false, sliceMs: SLICE_MS, scheduler: platform };
-  const loaded = await LoadedState.loadInSlices(image, new Engine(definitions, filterRows), plan);
+  const loaded = await LoadedState.loadInSlices(snapshot, new Engine(definitions, filterRows), plan);
   const upgrades = missingUpgrades(settings.upgrades, loaded);
-  checkRelease(settings, image.schema, upgrades);
+  checkRelease(settings, snapshot.schema, upgrades);
   if (upgrades.length > 0) {
-    const upgraded = upgradedSnapshot(settings, image);
+    const upgraded = upgradedSnapshot(settings, snapshot);
     return durableLog.begin({ lineage, offset: upgraded.offset, snapshot: upgraded.chunks() });
   }
   settings.releases?.open();
-  adoptProjections(loaded, settings, { written: image.schema, current });
+  adoptProjections(loaded, settings, { written: snapshot.schema, current });
   await checkReferencesInSlices(loaded.engine, settings);
-  const snapshot = loaded.snapshot(snapshotLayoutFor(settings, current, loaded), lineage, platform);
-  await durableLog.begin({ lineage, offset: image.offset, snapshot: snapshot.chunks() });
+  const converted = loaded.snapshot(snapshotLayoutFor(settings, current, loaded), lineage, platform);
+  await durableLog.begin({ lineage, offset: snapshot.offset, snapshot: converted.chunks() });
 }
 
 /** Upgrades a snapshot before it is converted to the current tables, which would drop fields that upgrades read. */
-function upgradedSnapshot(settings: FullSettings, image: VerifiedSnapshotFile): Snapshot {
+function upgradedSnapshot(settings: FullSettings, snapshot: VerifiedSnapshotFile): Snapshot {
   const parts = createMemoryParts(settings);
-  runUpgradesNow(parts, new MemoryWriter(parts), image);
+  runUpgradesNow(parts, new MemoryWriter(parts), snapshot);
   settings.releases?.open();
   return takeSnapshot(parts, 'the snapshot for a new log');
 }

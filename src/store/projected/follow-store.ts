@@ -237,13 +237,13 @@ async function loadState(
     if (lacksBatches && !hasWholeLog(retained, older))
       throw compactedError(retained, offset + 1, retained.retainedFrom);
     if (offset > log.head) throw inFutureError(log, offset);
-    const image = await LoadedState.loadInSlices(snapshot, new Engine(definitions, filterRows), plan);
-    refuseOutdated([definition], image.sequences);
-    adoptProjections(image, { ...settings, projections: [definition] }, { written: snapshot.schema, current });
+    const loaded = await LoadedState.loadInSlices(snapshot, new Engine(definitions, filterRows), plan);
+    refuseOutdated([definition], loaded.sequences);
+    adoptProjections(loaded, { ...settings, projections: [definition] }, { written: snapshot.schema, current });
     const record = new DependencyRecord(definition, settings);
     const isErased = wasErasedAfter(source, offset);
-    const hasOtherUpstream = upstreamEntries(source, definition).some((entry) => differsFrom(image.sequences, entry));
-    const mayDiffer = isErased || hasOtherUpstream || !isCertain || record.changeSince(image.sequences) !== undefined;
+    const hasOtherUpstream = upstreamEntries(source, definition).some((entry) => differsFrom(loaded.sequences, entry));
+    const mayDiffer = isErased || hasOtherUpstream || !isCertain || record.changeSince(loaded.sequences) !== undefined;
     if ((mayDiffer || lacksBatches) && canBuild(source, older, definition)) {
       pin.release();
       return undefined;
@@ -251,10 +251,10 @@ async function loadState(
     if (isErased) reportMissedErasure(definition, offset, settings);
     if (hasOtherUpstream)
       warnOfKeptReader(settings.warn, definition, upstreamIn(source, definition).at(-1)!.name, NO_FIRST_BATCHES);
-    record.keepOrRefuse(definition.name, image.sequences, settings.onError, 'the option `migrate` of `project`');
-    const state = new StandaloneProjection({ engine: image.engine, definition, settings });
-    const parked = parkedOffsets(image.sequences).map((at) => ({ offset: at, error: parkedBefore(definition, at) }));
-    return { state, rows: image.rows, head: image.head, at: image.at, parked, pin, fingerprint };
+    record.keepOrRefuse(definition.name, loaded.sequences, settings.onError, 'the option `migrate` of `project`');
+    const state = new StandaloneProjection({ engine: loaded.engine, definition, settings });
+    const parked = parkedOffsets(loaded.sequences).map((at) => ({ offset: at, error: parkedBefore(definition, at) }));
+    return { state, rows: loaded.rows, head: loaded.head, at: loaded.at, parked, pin, fingerprint };
   } catch (error) {
     pin.release();
     throw error;
