@@ -8,14 +8,14 @@ import type { OpenTransaction } from '../../../txn/transaction.js';
 import { changeOf } from '../../../txn/writes/row-change.js';
 import type { LogArchive } from '../../archive/log-archive.js';
 import type { FullParts } from '../../full-parts.js';
-import { ProjectionKeeper } from '../../rebuilds/projection-keeper.js';
+import { RebuildScheduler } from '../../rebuilds/rebuild-scheduler.js';
 import type { RunExclusive } from './run-exclusive.js';
 import { encodeWriteSet, repeatWrites, type WriteSet } from './write-set.js';
 
 /** The projections that `rebuild: 'online'` has left stale. Every node guards them, and the leader builds them. */
 export class ClusterRebuilds {
   readonly #parts: FullParts;
-  #keeper: ProjectionKeeper | undefined;
+  #scheduler: RebuildScheduler | undefined;
   #runExclusive: RunExclusive | undefined;
 
   constructor(parts: FullParts) {
@@ -53,12 +53,12 @@ export class ClusterRebuilds {
       replicate: (definition, finish) => this.#propose(definition, finish),
     };
     this.#runExclusive = runExclusive;
-    this.#keeper ??= new ProjectionKeeper({ parts: this.#parts, writer });
-    this.#keeper.setActive(true);
+    this.#scheduler ??= new RebuildScheduler({ parts: this.#parts, writer });
+    this.#scheduler.setActive(true);
   }
 
   stop(): void {
-    this.#keeper?.setActive(false);
+    this.#scheduler?.setActive(false);
   }
 
   /** Appends the batch with the rebuilt rows, and returns its offset. No folds run: dependent projections are stale. */

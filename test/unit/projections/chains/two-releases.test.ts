@@ -9,7 +9,7 @@ import { bids, events, prices, tables, wealth } from '../../../support/projectio
 
 const offer = (n: number) => ({ item: 'lamp', person: 'ada', n });
 
-/** A log with many writers, and a process of its first release. No keeper takes a turn within the test. */
+/** A log with many writers, and a process of its first release. No background rebuild starts within the test. */
 async function deployment() {
   const medium = new BlockMedium();
   const log = sharedLog(() => Promise.resolve(medium.open()), { name: 'shop', writers: 'many', takeoverMs: 600_000 });

@@ -18,7 +18,7 @@ const PAUSE_PER_REBUILD = 4;
 const RETRY_MS = 1000;
 const RETRY_MS_MAX = 600_000;
 
-interface ProjectionKeeperParts {
+interface RebuildSchedulerParts {
   /** The parts of a store that has projections. */
   readonly parts: FullParts;
   readonly writer: RebuildWriter;
@@ -32,8 +32,8 @@ interface ProjectionKeeperParts {
  * Rebuilds stale projections, one at a time, while the store accepts writes: those that `rebuild: 'online'` has
  * deferred, and those that have missed the batches of another release.
  */
-export class ProjectionKeeper implements Listener {
-  readonly #parts: ProjectionKeeperParts;
+export class RebuildScheduler implements Listener {
+  readonly #parts: RebuildSchedulerParts;
   readonly #closed = new AbortController();
   /** When a projection whose rebuild has failed is tried again, and how often it has failed. */
   readonly #retries = new Map<string, { readonly at: number; readonly failures: number }>();
@@ -43,10 +43,10 @@ export class ProjectionKeeper implements Listener {
   #cancelTimer: (() => void) | undefined;
 
   /** Follows the log until the store is closed. */
-  constructor(keeper: ProjectionKeeperParts) {
-    this.#parts = keeper;
-    keeper.parts.feed.add(this);
-    void keeper.owners?.watch(this.#closed.signal);
+  constructor(parts: RebuildSchedulerParts) {
+    this.#parts = parts;
+    parts.parts.feed.add(this);
+    void parts.owners?.watch(this.#closed.signal);
   }
 
   /** Call when the store is open, and whenever this process becomes a writer or stops being one. */
@@ -115,7 +115,7 @@ export class ProjectionKeeper implements Listener {
     this.#isInRound = false;
     if (!this.#mayBuild || (owners === undefined && !parts.rebuilds.hasDeferred)) return;
     const pauseMs = Math.max(owners?.checkMs ?? retryMs, PAUSE_PER_REBUILD * (platform.elapsed() - start));
-    this.#cancelTimer = platform.after(pauseMs, this, (keeper) => void keeper.#runRound());
+    this.#cancelTimer = platform.after(pauseMs, this, (scheduler) => void scheduler.#runRound());
   }
 
   #isDue(definition: ProjectionDefinition): boolean {
