@@ -3,7 +3,7 @@ import type { Observable } from 'rxjs';
 import type { Events } from '../codecs/definitions/event-types.js';
 import type { Tables } from '../codecs/definitions/table-types.js';
 import type { AnyBatch, Batch, Change } from '../log/batch.js';
-import { handOutBatch } from '../log/batches/hand-out.js';
+import { batchForCaller } from '../log/batches/defensive-copies.js';
 import { offsetOf, type Bound, type Position } from '../log/position.js';
 import type { AnyStreamOptions } from '../log/streams/streams.js';
 import { checkOptions, MemoirError, show } from '../platform/errors.js';
@@ -87,16 +87,16 @@ export abstract class CoreReader<S extends Tables, E extends Events> implements 
 
   batch(offset: number | Position): Batch<S, E> {
     this.#parts.liveQueries.refuseUntrackedRead();
-    return this.#handOut(this.#parts.retained.at(offsetOf(this.#parts.log, offset)))!;
+    return this.#forCaller(this.#parts.retained.at(offsetOf(this.#parts.log, offset)))!;
   }
 
   batchOf(id: string): Batch<S, E> | undefined {
     this.#parts.liveQueries.refuseUntrackedRead();
-    return this.#handOut(findBatch(id, this.#parts.metadata, this.#parts.retained));
+    return this.#forCaller(findBatch(id, this.#parts.metadata, this.#parts.retained));
   }
 
   lastBatch(): Batch<S, E> | undefined {
-    return this.#handOut(storedLastBatch(this.#parts));
+    return this.#forCaller(storedLastBatch(this.#parts));
   }
 
   [INSPECT](): object {
@@ -108,8 +108,8 @@ export abstract class CoreReader<S extends Tables, E extends Events> implements 
     );
   }
 
-  #handOut(batch: AnyBatch | undefined): Batch<S, E> | undefined {
-    return batch && (handOutBatch(batch, this.#parts.settings.development) as Batch<S, E>);
+  #forCaller(batch: AnyBatch | undefined): Batch<S, E> | undefined {
+    return batch && (batchForCaller(batch, this.#parts.settings.development) as Batch<S, E>);
   }
 
   /** @typeParam Item what the options select */

@@ -1,4 +1,4 @@
-import { handOutChanges, handOutHistory } from '../log/batches/hand-out.js';
+import { changesForCaller, historyForCaller } from '../log/batches/defensive-copies.js';
 import { startOffset, type Bound } from '../log/position.js';
 import type { AnyChange } from '../log/batch.js';
 import { MemoirError, show } from '../platform/errors.js';
@@ -19,8 +19,8 @@ export function* readDiff(parts: StoreParts, from: Bound, to: Bound, pacer: Pace
   const checked = (offset: number): number => startOffset(retained, offset + 1, retained.floorFor(pacer)) - 1;
   const ends = [checked(first), checked(last)] as const;
   const changes = yield* parts.pastChecks?.diff(...ends, pacer) ?? diff(retained.reader(pacer), ...ends);
-  const handOut = (part: readonly AnyChange[]) => handOutChanges(part, settings.development);
-  return parts.pastChecks?.resultLimit('diff').copy(changes, handOut) ?? handOut(changes);
+  const forCaller = (part: readonly AnyChange[]) => changesForCaller(part, settings.development);
+  return parts.pastChecks?.resultLimit('diff').copy(changes, forCaller) ?? forCaller(changes);
 }
 
 /** Implements `history` and `historyAsync`. */
@@ -47,8 +47,8 @@ export function* readRowHistory(
   const isOlder = changes.length === 0 ? isKnownAt(parts, ref, range.to) : changes[0]!.kind !== 'insert';
   if (from === undefined && isOlder) warnOfMissingHistory(parts, 'history', pacer, row.table);
   const checked = parts.pastChecks ? yield* parts.pastChecks.history(ref, range, changes, pacer) : changes;
-  const handOut = (part: readonly AnyRowChange[]) => handOutHistory(part, parts.settings.development);
-  return limit?.copy(checked, handOut) ?? handOut(checked);
+  const forCaller = (part: readonly AnyRowChange[]) => historyForCaller(part, parts.settings.development);
+  return limit?.copy(checked, forCaller) ?? forCaller(checked);
 }
 
 /** Warns if a call without `from` cannot read back to the first batch of the log. */

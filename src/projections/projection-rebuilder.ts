@@ -5,7 +5,7 @@ import type { Abort } from '../platform/async/abort.js';
 import { checkOptions, MemoirError, show } from '../platform/errors.js';
 import { ignoreRejection, isThenable } from '../platform/async/promises.js';
 import type { AnyBatch, AnyChange } from '../log/batch.js';
-import { handOutChanges } from '../log/batches/hand-out.js';
+import { changesForCaller } from '../log/batches/defensive-copies.js';
 import { SLICE_MS } from '../platform/scheduling/time-slices.js';
 import { definitionsOf } from '../engine/tables/engine-definitions.js';
 import { checkIndexes, checkSources, sortByDependency, checkSameTables } from './definition/projection-dependencies.js';
@@ -263,7 +263,7 @@ export class ProjectionRebuilder {
 
   #changesOf({ tables }: ProjectionDefinition, changes: readonly AnyChange[]): readonly AnyChange[] {
     const own = changes.filter(({ table }) => tables.has(table));
-    return handOutChanges(own, this.#parts.settings.development);
+    return changesForCaller(own, this.#parts.settings.development);
   }
 }
 

@@ -5,7 +5,12 @@ import { toMemoirError } from '../codecs/bytes/value-error.js';
 import { copyPlain, freezePlain, isPlainObject } from '../codecs/values/plain-data.js';
 import { createBatch, NO_META, type AnyBatch, type AnyChange, type Meta } from '../log/batch.js';
 import { NO_EVENTS } from '../log/format/batch-coder.js';
-import { handOutBatch, handOutChanges, handOutEvent, handOutNewBatch } from '../log/batches/hand-out.js';
+import {
+  batchForCaller,
+  changesForCaller,
+  eventForCaller,
+  newBatchForCaller,
+} from '../log/batches/defensive-copies.js';
 import type { Log } from '../log/log.js';
 import type { Engine } from '../engine/tables/engine.js';
 import type { Retention } from '../engine/history/retention.js';
@@ -109,7 +114,7 @@ export class TransactionRunner {
     this.checkNotNested();
     const given = this.#checkedLabels(options);
     const first = this.#findRepeated(given);
-    if (first !== undefined) return { ...handOutBatch(first, this.#parts.development), repeated: true };
+    if (first !== undefined) return { ...batchForCaller(first, this.#parts.development), repeated: true };
     const at = this.#begin(body, options);
     if (options.expect !== undefined) checkExpectations(options.expect, this.#expectations);
     retention.checkPinLimit();
@@ -198,8 +203,8 @@ export class TransactionRunner {
       const violations = [...tx.violations, ...refusals];
       engine.rollback(0);
       const { development, events = [] } = tx;
-      const copies = events.map((event) => handOutEvent(event, development));
-      return { result, changes: handOutChanges(changes, development), events: copies, violations };
+      const copies = events.map((event) => eventForCaller(event, development));
+      return { result, changes: changesForCaller(changes, development), events: copies, violations };
     }, labels);
   }
 
@@ -359,7 +364,7 @@ function batchOf(tx: OpenTransaction, changes: readonly AnyChange[], { hasGenera
 
 /** What `transact` returns: the batch with the body's result. */
 function resultOf(batch: AnyBatch, result: unknown, development: boolean): unknown {
-  const value: AnyBatch & { result?: unknown } = handOutNewBatch(batch, development);
+  const value: AnyBatch & { result?: unknown } = newBatchForCaller(batch, development);
   value.result = result;
   return value;
 }

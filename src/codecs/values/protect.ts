@@ -1,6 +1,6 @@
 // In development, callers get copies of the Dates and bytes that production shares with them. Neither can be frozen,
 // and a subclass or a proxy would fail comparisons in tests. So a copy is compared with its original: when it is handed
-// out again, in a microtask after it was handed out, and from then on after a setter of one of its Dates is called.
+// out again, in a microtask after it was returned, and from then on after a setter of one of its Dates is called.
 
 import { fieldMap } from '../../platform/collections/field-map.js';
 import { afterSetters, isWithinLimit } from './date-setters.js';
@@ -23,9 +23,9 @@ const copies = /* @__PURE__ */ fieldMap<object, Copy>();
 /** The most copies that one microtask checks. A sample is enough, as a loop that mutates rows usually mutates all. */
 const RECENT_MAX = 64;
 
-/** A ring buffer of the objects whose copies were returned last. `handedOut` counts them since the last check. */
+/** A ring buffer of the objects whose copies were returned last. `returnedCount` counts them since the last check. */
 const recent: unknown[] = [];
-let handedOut = 0;
+let returnedCount = 0;
 
 /**
  * Returns stored data in a form through which a caller cannot change them, for development mode: frozen, and with
@@ -44,12 +44,12 @@ export function protectWatched<A>(value: A, watcher: Watcher | undefined): A {
 
 function compareSoon(value: unknown): void {
   // Uses a promise, because the purity guard forbids `queueMicrotask` inside a fold.
-  if (handedOut === 0) void Promise.resolve().then(compareRecent);
-  recent[handedOut++ % RECENT_MAX] = value;
+  if (returnedCount === 0) void Promise.resolve().then(compareRecent);
+  recent[returnedCount++ % RECENT_MAX] = value;
 }
 
 function compareRecent(): void {
-  handedOut = 0;
+  returnedCount = 0;
   for (const value of recent.splice(0)) {
     protectedForm(value);
     if (isWithinLimit()) watchDates(value, undefined);

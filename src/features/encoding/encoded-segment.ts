@@ -3,7 +3,7 @@ import { ByteWriter } from '../../codecs/bytes/byte-writer.js';
 import { freezePlain } from '../../codecs/values/plain-data.js';
 import { MemoirError } from '../../platform/errors.js';
 import type { AnyBatch } from '../../log/batch.js';
-import { freezeChangedRows } from '../../log/batches/hand-out.js';
+import { freezeChangedRows } from '../../log/batches/defensive-copies.js';
 import type { BatchDecoder } from '../../log/format/batch-coder.js';
 import { omittedFrom } from '../../log/format/event-coder.js';
 import { EncodedBatch } from './encoded-batch.js';

@@ -2,7 +2,7 @@ import { NO_FILES } from '../../txn/commit/log-appender.js';
 import { cloneData } from '../../codecs/values/plain-data.js';
 import type { AnyBatch } from '../../log/batch.js';
 import type { LogRewrite, RewrittenFiles } from '../../log/byte-log.js';
-import { freezeChangedRows, handOutBatch } from '../../log/batches/hand-out.js';
+import { freezeChangedRows, batchForCaller } from '../../log/batches/defensive-copies.js';
 import { MemoirError, show } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
 import type { ErasureParts } from './erasure-parts.js';
@@ -70,13 +70,13 @@ export async function eraseRow(
 
 async function dryRun(attempt: ErasureAttempt, erasureLog: ErasureLog): Promise<ErasureReceipt> {
   const { parts, history } = attempt;
-  const handOut = (batch: AnyBatch): AnyBatch => {
+  const forCaller = (batch: AnyBatch): AnyBatch => {
     if (parts.settings.freezeRows) freezeChangedRows(batch);
-    return handOutBatch(batch, parts.settings.development);
+    return batchForCaller(batch, parts.settings.development);
   };
   const preview: { before: AnyBatch; after: AnyBatch }[] = [];
   const prepared = await PreparedErasure.prepare(attempt, (before, after) => {
-    if (preview.length < LISTED_MAX) preview.push({ before: handOut(before), after: handOut(after) });
+    if (preview.length < LISTED_MAX) preview.push({ before: forCaller(before), after: forCaller(after) });
   });
   await erasureLog.rehearse(storedErasure(attempt, prepared));
   history.close();

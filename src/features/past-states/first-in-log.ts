@@ -1,5 +1,5 @@
 import type { AnyBatch } from '../../log/batch.js';
-import { handOutBatch } from '../../log/batches/hand-out.js';
+import { batchForCaller } from '../../log/batches/defensive-copies.js';
 import { lineageChangedError } from '../../log/position.js';
 import { platform } from '../../platform/platform.js';
 import { TimeSlice } from '../../platform/scheduling/time-slices.js';
@@ -67,7 +67,7 @@ async function searchReplayed(
     applyBatch(replay, batch);
     replay.trim(replay.version, Infinity);
     if (reads.firstConflict(batch) !== undefined && holdsAt(batch.offset))
-      return { offset: batch.offset, batch: handOutBatch(batch, parts.settings.development) };
+      return { offset: batch.offset, batch: batchForCaller(batch, parts.settings.development) };
     if (pacer.isDue()) await pacer.pause();
   }
   return undefined;

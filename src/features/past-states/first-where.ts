@@ -1,7 +1,7 @@
 import { warnOfMissingHistory } from '../../core/past-reads.js';
 import { offsetUntil } from '../../core/read-bounds.js';
 import type { AnyBatch } from '../../log/batch.js';
-import { handOutBatch } from '../../log/batches/hand-out.js';
+import { batchForCaller } from '../../log/batches/defensive-copies.js';
 import type { Bound } from '../../log/position.js';
 import { MemoirError, show } from '../../platform/errors.js';
 import type { Pacer } from '../../platform/scheduling/pacer.js';
@@ -36,7 +36,7 @@ export function* firstWhere(
     if ((yield* walk.evaluate()).value) return { offset: from, batch: undefined };
     for (let batch = yield* walk.toNextChange(head); batch !== undefined; batch = yield* walk.toNextChange(head)) {
       const { value } = yield* walk.evaluate();
-      if (value) return { offset: batch.offset, batch: handOutBatch(batch, parts.settings.development) };
+      if (value) return { offset: batch.offset, batch: batchForCaller(batch, parts.settings.development) };
     }
     return undefined;
   } finally {

@@ -1,6 +1,6 @@
 import type { AnyBatch } from '../../log/batch.js';
 import { sizeOf } from '../../codecs/values/plain-data.js';
-import { handOutBatch } from '../../log/batches/hand-out.js';
+import { batchForCaller } from '../../log/batches/defensive-copies.js';
 import { ResultLimit } from '../../log/history/result-limit.js';
 import type { PastStateParts } from './past-states-feature.js';
 import { SlicedRead } from './sliced-read.js';
@@ -13,7 +13,7 @@ export function readBatches(parts: PastStateParts, from: number, to: number): Pr
     const batches: AnyBatch[] = [];
     const limit = new ResultLimit('range of batches');
     for (let offset = from; offset <= to; offset++) {
-      batches.push(handOutBatch(yield* reader.at(offset), parts.settings.development));
+      batches.push(batchForCaller(yield* reader.at(offset), parts.settings.development));
       limit.add(sizeOf(batches.at(-1)));
     }
     return batches;

@@ -3,7 +3,7 @@ import { warnOfMissingHistory } from '../../core/past-reads.js';
 import { datedRange } from '../../core/read-bounds.js';
 import type { OffsetRange } from '../../log/history/archive.js';
 import type { AnyBatch } from '../../log/batch.js';
-import { handOutBatch } from '../../log/batches/hand-out.js';
+import { batchForCaller } from '../../log/batches/defensive-copies.js';
 import { lineageChangedError, offsetOf, type Bound } from '../../log/position.js';
 import type { Abort } from '../../platform/async/abort.js';
 import { checkOptions } from '../../platform/errors.js';
@@ -112,7 +112,7 @@ function stepper(
     // Preload all tables, because the caller's loop body cannot be restarted to load one.
     const view = views.on(yield* state.open(offset, changes, [...engine.tables.keys()]));
     last = batch;
-    return { batch: handOutBatch(batch, settings.development), view };
+    return { batch: batchForCaller(batch, settings.development), view };
   };
 }
 

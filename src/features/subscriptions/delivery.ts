@@ -7,7 +7,7 @@
 // - Rows and batches are read in the same turn in which they are emitted, so an erasure cannot come in between.
 
 import type { AnyBatch } from '../../log/batch.js';
-import { handOutChanges } from '../../log/batches/hand-out.js';
+import { changesForCaller } from '../../log/batches/defensive-copies.js';
 import type { HistoryStamp } from '../../log/history/history-stamp.js';
 import { isCompacted } from '../../log/position.js';
 import { Cursor, streamFloor } from '../../log/streams/cursor.js';
@@ -292,7 +292,7 @@ export class Delivery {
     while (!load.isInterrupted) {
       const { done, value: rows } = chunks.next() as IteratorResult<AnyBatch['changes'], undefined>;
       if (done === true) return true;
-      const changes = handOutChanges(rows, parts.settings.development);
+      const changes = changesForCaller(rows, parts.settings.development);
       if (rows.length > 0) emitter.emit(batchAt(load.offset, load.at, changes), this.#copy.mark, { load: load.id });
       yield* emitter.whenReady(Math.min(CHUNKS_MAX, settings.maxUnacked));
     }

@@ -10,7 +10,7 @@
 import { equalPlain } from '../../codecs/values/equality.js';
 import type { BatchToUndo } from '../../log/history/archive.js';
 import type { AnyBatch, AnyChange, Meta } from '../../log/batch.js';
-import { handOutChanges, handOutEvent } from '../../log/batches/hand-out.js';
+import { changesForCaller, eventForCaller } from '../../log/batches/defensive-copies.js';
 import { MemoirError } from '../../platform/errors.js';
 import type { Pacer } from '../../platform/scheduling/pacer.js';
 import { SerialQueue } from '../../platform/async/serial-queue.js';
@@ -149,8 +149,8 @@ export class LoggedCommandStacks implements CommandStacks {
       const batch = parts.erasures.scrubbed(read.batch);
       const changes = changesToRevert(parts, batch, batch.at).filter(({ table }) => !roleOf(parts, table).isUnlisted);
       const undone = {
-        changes: handOutChanges(changes, development),
-        events: batch.events.map((event) => handOutEvent(event, development)),
+        changes: changesForCaller(changes, development),
+        events: batch.events.map((event) => eventForCaller(event, development)),
       };
       check(undone);
       revertBatch(parts, tx, read, compensate && (() => compensate(undone)));

@@ -3,7 +3,7 @@ import { roleOf } from '../../codecs/schema/table-roles.js';
 import type { BatchToUndo } from '../../log/history/archive.js';
 import type { AnyBatch } from '../../log/batch.js';
 import { omittedFrom } from '../../log/format/event-coder.js';
-import { handOutBatch } from '../../log/batches/hand-out.js';
+import { batchForCaller } from '../../log/batches/defensive-copies.js';
 import { compactedError, inFutureError } from '../../log/position.js';
 import { MemoirError, releaseTooOld, show } from '../../platform/errors.js';
 import { SYNC } from '../../platform/scheduling/pacer.js';
@@ -42,7 +42,7 @@ export function revertBatch(
   const { batch, changes } = undoableBatch(parts, open, stored, compensate);
   refuseChangedRows(parts, open, changes, batch.offset);
   mergeChanges(parts, open, changes.map(invertChange).reverse());
-  return compensate?.(tx, handOutBatch(batch, open.development));
+  return compensate?.(tx, batchForCaller(batch, open.development));
 }
 
 /** Throws if a batch cannot be undone. Returns it without erased values, and the changes to take back. */

@@ -1,7 +1,7 @@
 import { isPlainObject } from '../../codecs/values/plain-data.js';
 import type { BatchToUndo } from '../../log/history/archive.js';
 import type { AnyBatch, Meta } from '../../log/batch.js';
-import { handOutBatch } from '../../log/batches/hand-out.js';
+import { batchForCaller } from '../../log/batches/defensive-copies.js';
 import { lineageChangedError, offsetOf, type Position } from '../../log/position.js';
 import { checkOptions, MemoirError } from '../../platform/errors.js';
 import { SYNC, type Pacer } from '../../platform/scheduling/pacer.js';
@@ -115,7 +115,7 @@ function undoAsMerge(parts: UndoParts, target: Target, options: AnyUndoOptions):
       const inverted = undone.flatMap(({ changes }) => changes.map(invertChange).reverse());
       return undone.length === 1 ? inverted : joinChanges(parts, inverted);
     },
-    finish: (tx) => batches.map((batch) => compensate?.(tx, handOutBatch(batch, parts.settings.development))).at(-1),
+    finish: (tx) => batches.map((batch) => compensate?.(tx, batchForCaller(batch, parts.settings.development))).at(-1),
     options: {
       id,
       expect,

@@ -2,7 +2,7 @@ import { protect } from '../../codecs/values/protect.js';
 import { NO_EVENTS } from '../format/batch-coder.js';
 import type { AnyBatch, AnyChange, ChangeKind } from '../batch.js';
 import { erasedTables } from '../erasure/erasure-batch.js';
-import { handOutBatch } from '../batches/hand-out.js';
+import { batchForCaller } from '../batches/defensive-copies.js';
 import { MemoirError, show } from '../../platform/errors.js';
 import { refusePromise } from '../../platform/async/promises.js';
 
@@ -36,7 +36,7 @@ export function compileFilter(filter: AnyFilter, known: KnownNames, development:
   const select = selection(filter, known, development);
   return (batch) => {
     const selected = select(batch);
-    return selected && handOutBatch(selected, development);
+    return selected && batchForCaller(selected, development);
   };
 }
 

@@ -1,6 +1,6 @@
 import type { Tables } from '../../codecs/definitions/table-types.js';
 import type { AnyBatch } from '../../log/batch.js';
-import { handOutBatch } from '../../log/batches/hand-out.js';
+import { batchForCaller } from '../../log/batches/defensive-copies.js';
 import { refusePromise } from '../../platform/async/promises.js';
 import { settled, type Steps } from '../../platform/async/steps.js';
 import type { ReplaySettings } from './replay-settings.js';
@@ -73,7 +73,7 @@ export class ReplayStep {
       this.warnings.add('undo', original, `${problem}: check its rows and events`);
     }
     if (command !== undefined) this.warnings.checkSkipped(original, command);
-    const replayed = this.#replayer.merge(this.#handOut(batch ?? original));
+    const replayed = this.#replayer.merge(this.#forCaller(batch ?? original));
     return { command, replayed, difference: replayed && this.#noteDifference(original, replayed) };
   }
 
@@ -86,14 +86,14 @@ export class ReplayStep {
   }
 
   #isExcluded(batch: AnyBatch): boolean {
-    const isExcluded = this.#settings.exclude?.(this.#handOut(batch) as never) ?? false;
+    const isExcluded = this.#settings.exclude?.(this.#forCaller(batch) as never) ?? false;
     refusePromise('exclude', isExcluded);
     return isExcluded;
   }
 
   /** Protects a batch before a callback gets it, so that the callback cannot modify the log. */
-  #handOut(batch: AnyBatch): AnyBatch {
-    return handOutBatch(batch, this.#target.parts.settings.development);
+  #forCaller(batch: AnyBatch): AnyBatch {
+    return batchForCaller(batch, this.#target.parts.settings.development);
   }
 
   #compare(original: AnyBatch, replayed: Replayed, rerun?: Rerun): ReplayDifference<Tables> | undefined {

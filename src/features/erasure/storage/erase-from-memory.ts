@@ -1,6 +1,6 @@
 import { freezePlain } from '../../../codecs/values/plain-data.js';
 import type { AnyBatch } from '../../../log/batch.js';
-import { freezeChangedRows } from '../../../log/batches/hand-out.js';
+import { freezeChangedRows } from '../../../log/batches/defensive-copies.js';
 import { erasesOf } from '../../../log/erasure/erasure-batch.js';
 import { streamIndexOf } from '../../events/stream-index.js';
 import type { ErasureParts } from '../erasure-parts.js';

@@ -2,7 +2,7 @@ import type { StoreWriter } from '../../../core/store-writer.js';
 import { mergeFork } from '../../../features/merge/merge-fork.js';
 import { undo } from '../../../features/undo/undo.js';
 import type { AnyBatch, Meta } from '../../../log/batch.js';
-import { handOutBatch } from '../../../log/batches/hand-out.js';
+import { batchForCaller } from '../../../log/batches/defensive-copies.js';
 import type { MemoirError } from '../../../platform/errors.js';
 import type { AnyBody, AnyTransactOptions } from '../../../txn/transaction-runner.js';
 import { PublicTransaction } from '../../../txn/transaction.js';
@@ -89,7 +89,7 @@ export class WriteSets {
     const stopListening = feed.add({ deliver: (batch) => void (applied ??= batch), reset() {}, end() {} });
     try {
       await proposer.propose(await encodeWriteSet(this.#parts, writeSet));
-      return { ...handOutBatch(applied!, settings.development), result };
+      return { ...batchForCaller(applied!, settings.development), result };
     } finally {
       stopListening();
     }
