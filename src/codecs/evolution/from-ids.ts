@@ -34,25 +34,25 @@ export type FromIds = (row: Row) => ConvertedRow;
 export function fromIds(reader: ResolvedDefinition, options: FromIdsOptions = {}): FromIds {
   const convert = new Converters(reader, options).of(reader.row, reader.root);
   return (value) => {
-    const run: Run = { path: [], unknown: [], isLenient: options.isLenient === true, misfit: undefined };
+    const run: Run = { path: [], unknown: [], isLenient: options.isLenient === true, mismatch: undefined };
     const row = convert(value, run);
-    if (row !== MISFIT) return { row: row as Row, unknown: run.unknown };
+    if (row !== MISMATCH) return { row: row as Row, unknown: run.unknown };
     if (run.isLenient) return { row: value, unknown: [] };
-    const error = new ValueError('SchemaIncompatible', run.misfit!.describe());
-    error.path.push(...run.misfit!.path);
+    const error = new ValueError('SchemaIncompatible', run.mismatch!.describe());
+    error.path.push(...run.mismatch!.path);
     throw error;
   };
 }
 
 /** Returned for a value that does not fit its type. Throwing would be too slow, as unions try each branch. */
-const MISFIT = Symbol('misfit');
+const MISMATCH = Symbol('mismatch');
 
 /** The state of the conversion of one row. */
 interface Run {
   readonly path: (string | number)[];
   unknown: UnknownValue[];
   isLenient: boolean;
-  misfit: { readonly path: Run['path']; readonly describe: () => string } | undefined;
+  mismatch: { readonly path: Run['path']; readonly describe: () => string } | undefined;
 }
 
 type Convert = (value: unknown, run: Run) => unknown;
@@ -127,16 +127,16 @@ class Converters {
     const tags = fields.filter(({ shape }) => dereference(shape, owner.names).kind === 'enum');
     const Plain = plainObjectClass();
     return (value, run) => {
-      if (!isPlainObject(value)) return misfit(value, run);
+      if (!isPlainObject(value)) return mismatch(value, run);
       // Check the discriminator fields first, to reject most wrong union branches before converting anything.
-      for (const tag of tags) if (!fitsTag(tag, value, run)) return MISFIT;
+      for (const tag of tags) if (!fitsTag(tag, value, run)) return MISMATCH;
       const object = new Plain();
       for (const field of fields) {
         const item = convertField(field, value, run);
-        if (item === MISFIT) return MISFIT;
+        if (item === MISMATCH) return MISMATCH;
         if (item !== undefined) setOwn(object, field.name, item);
       }
-      for (const id in value) if (!defined.has(id) && !this.#keep(id, value[id], siblings, run)) return MISFIT;
+      for (const id in value) if (!defined.has(id) && !this.#keep(id, value[id], siblings, run)) return MISMATCH;
       return object;
     };
   }
@@ -159,7 +159,7 @@ class Converters {
     if (value === undefined) return true;
     const identity = findIdentity(siblings, id);
     if (refusesForeignFields && this.#isForeign(identity)) {
-      run.misfit = { path: [...run.path, id], describe: () => 'is not a field of the definition' };
+      run.mismatch = { path: [...run.path, id], describe: () => 'is not a field of the definition' };
       return false;
     }
     const isRemoved = (identity?.last ?? Infinity) < this.#reader.usedBy;
@@ -188,18 +188,18 @@ class Converters {
     return (value, run) => {
       if (scalars.some((branch) => matchesShape(branch, value, node.names))) return value;
       let best: { readonly value: unknown; readonly unknown: readonly UnknownValue[]; readonly i: number } | undefined;
-      let deepest: Run['misfit'];
+      let deepest: Run['mismatch'];
       for (const [i, convert] of converts.entries()) {
-        const attempt: Run = { path: run.path, unknown: [], isLenient: false, misfit: undefined };
+        const attempt: Run = { path: run.path, unknown: [], isLenient: false, mismatch: undefined };
         const result = convert(value, attempt);
-        if (result !== MISFIT && attempt.unknown.length < (best?.unknown.length ?? Infinity))
+        if (result !== MISMATCH && attempt.unknown.length < (best?.unknown.length ?? Infinity))
           best = { value: result, unknown: attempt.unknown, i };
         if (best?.unknown.length === 0) break;
-        if ((attempt.misfit?.path.length ?? -1) > (deepest?.path.length ?? -1)) deepest = attempt.misfit;
+        if ((attempt.mismatch?.path.length ?? -1) > (deepest?.path.length ?? -1)) deepest = attempt.mismatch;
       }
       if (best === undefined) {
-        run.misfit = deepest;
-        return MISFIT;
+        run.mismatch = deepest;
+        return MISMATCH;
       }
       for (const one of best.unknown) {
         const branch = { up: one.path.length - run.path.length, fits: fits[best.i]! };
@@ -229,7 +229,7 @@ function mergedValueOf(object: Row, { ids, defaultJson }: FieldPlan): unknown {
 
 function fitsTag({ name, ids, convert }: FieldPlan, object: Row, run: Run): boolean {
   const value = valueOf(object, ids);
-  return value === undefined || isOmitted(value) || convertAt(name, value, convert, run) !== MISFIT;
+  return value === undefined || isOmitted(value) || convertAt(name, value, convert, run) !== MISMATCH;
 }
 
 const UNFIT_DEFAULT = 'is missing, and its first default, which stays unless it gets a new name, has another type';
@@ -246,37 +246,37 @@ function convertField(field: FieldPlan, object: Row, run: Run): unknown {
   if (copied !== undefined && !isOmitted(copied)) return convertAt(name, cloneData(copied), convert, run);
   if (field.defaultJson !== undefined) {
     const converted = convertAt(name, plainFromJson(JSON.parse(field.defaultJson)), convert, run);
-    if (converted !== MISFIT) return converted;
+    if (converted !== MISMATCH) return converted;
   }
   if (optional || run.isLenient) return undefined;
   const problem = field.defaultJson === undefined ? 'is missing, but required here' : UNFIT_DEFAULT;
-  run.misfit = { path: [...run.path, name], describe: () => problem };
-  return MISFIT;
+  run.mismatch = { path: [...run.path, name], describe: () => problem };
+  return MISMATCH;
 }
 
 function convertAt(step: string | number, value: unknown, convert: Convert, run: Run): unknown {
   run.path.push(step);
   const converted = convert(value, run);
   run.path.pop();
-  return converted === MISFIT && run.isLenient ? value : converted;
+  return converted === MISMATCH && run.isLenient ? value : converted;
 }
 
 function listOf(convertOf: (index: number) => Convert, length?: number): Convert {
   return (value, run) => {
-    if (!Array.isArray(value) || value.length !== (length ?? value.length)) return misfit(value, run);
+    if (!Array.isArray(value) || value.length !== (length ?? value.length)) return mismatch(value, run);
     const items = value.map((item, i) => convertAt(i, item, convertOf(i), run));
-    return items.includes(MISFIT) ? MISFIT : items;
+    return items.includes(MISMATCH) ? MISMATCH : items;
   };
 }
 
 function mapOf(convert: Convert): Convert {
   return (value, run) => {
-    if (!isPlainObject(value)) return misfit(value, run);
+    if (!isPlainObject(value)) return mismatch(value, run);
     const map: Record<string, unknown> = {};
     for (const [name, item] of Object.entries(value)) {
       if (item === undefined) continue;
       const converted = convertAt(name, item, convert, run);
-      if (converted === MISFIT) return MISFIT;
+      if (converted === MISMATCH) return MISMATCH;
       setOwn(map, name, converted);
     }
     return map;
@@ -287,7 +287,7 @@ function mapOf(convert: Convert): Convert {
 function widened({ kind }: Shape, value: unknown, run: Run): unknown {
   if (kind === 'bigint' && Number.isInteger(value)) return BigInt(value as number);
   const isSmall = typeof value === 'bigint' && Number.isSafeInteger(Number(value));
-  return isSmall && (kind === 'int' || kind === 'number') ? toSmallInteger(Number(value)) : misfit(value, run);
+  return isSmall && (kind === 'int' || kind === 'number') ? toSmallInteger(Number(value)) : mismatch(value, run);
 }
 
 function withoutOmitted(value: unknown): unknown {
@@ -297,10 +297,10 @@ function withoutOmitted(value: unknown): unknown {
   return Object.fromEntries(entries.map(([name, item]) => [name, withoutOmitted(item)]));
 }
 
-function misfit(value: unknown, run: Run): typeof MISFIT {
-  run.misfit = {
+function mismatch(value: unknown, run: Run): typeof MISMATCH {
+  run.mismatch = {
     path: [...run.path],
     describe: () => `is ${showOutline(value)}, which the definition here does not allow`,
   };
-  return MISFIT;
+  return MISMATCH;
 }

@@ -25,7 +25,7 @@ export function rowConverter(mapping: SchemaMapping, writer: ResolvedDefinition,
       return second(first(row, unknown));
     } catch (error) {
       if (!(error instanceof ValueError)) throw error;
-      throw misfitError(error, now.name, keyOf(first(row, unknown), reader, now), writer.release >= reader.release);
+      throw mismatchError(error, now.name, keyOf(first(row, unknown), reader, now), writer.release >= reader.release);
     }
   };
 }
@@ -40,7 +40,12 @@ const CORRECT_ROW =
   'To open the log anyway, use the release that wrote the row: correct or delete it if you have not yet, commit one ' +
   'more write, and call `saveSnapshot()`. Erasures, and reads that reach the old value, will still fail';
 
-function misfitError({ path, message }: ValueError, name: string, key: Key | undefined, isOlder: boolean): MemoirError {
+function mismatchError(
+  { path, message }: ValueError,
+  name: string,
+  key: Key | undefined,
+  isOlder: boolean,
+): MemoirError {
   const isTable = key !== undefined;
   const reason = `${isTable ? '' : 'event '}${name}: ${path.join('.')} ${message}`;
   const problem = isOlder
@@ -60,9 +65,9 @@ function misfitError({ path, message }: ValueError, name: string, key: Key | und
 }
 
 /** The error for a stored row with a value that its table does not allow. */
-export type RowMisfit = MemoirError & Required<Pick<ErrorFields, 'table' | 'key' | 'path' | 'reasons'>>;
+export type RowMismatch = MemoirError & Required<Pick<ErrorFields, 'table' | 'key' | 'path' | 'reasons'>>;
 
-export function isRowMisfit(error: unknown): error is RowMisfit {
+export function isRowMismatch(error: unknown): error is RowMismatch {
   if (!(error instanceof MemoirError)) return false;
   return error.code === 'SchemaIncompatible' && error.key !== undefined && error.path !== undefined;
 }

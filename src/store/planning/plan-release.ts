@@ -1,7 +1,7 @@
 import type { Events, NoEvents } from '../../codecs/definitions/event-types.js';
 import type { Tables } from '../../codecs/definitions/table-types.js';
 import { currentSchema } from '../../codecs/evolution/current-schema.js';
-import { isRowMisfit, type RowMisfit } from '../../codecs/evolution/row-converter.js';
+import { isRowMismatch, type RowMismatch } from '../../codecs/evolution/row-converter.js';
 import { nodeReleaseOf } from '../../codecs/schema-history/schema-history.js';
 import { loadHistory, newestStoredSchema } from '../../features/encoding/log-history.js';
 import { entryDecoder, logReadOptions } from '../../features/encoding/stored-batches.js';
@@ -260,12 +260,12 @@ class Rehearsal {
       return void this.#problems.add(error.message);
     if (['Damaged', 'FormatUnknown', 'OffsetCompacted', 'LineageChanged', 'LogRefused'].includes(error.code))
       throw error;
-    if (isRowMisfit(error)) return this.#noteRow(error);
+    if (isRowMismatch(error)) return this.#noteRow(error);
     for (const problem of error.reasons ?? [error.message]) this.#problems.add(problem);
   }
 
   /** Records a row that does not fit the release. Only the first problem includes advice on how to fix it. */
-  #noteRow({ message, reasons, key }: RowMisfit): void {
+  #noteRow({ message, reasons, key }: RowMismatch): void {
     const row = `${reasons[0]}, in the row ${key.map(showOutline).join(', ')}`;
     if (this.#hasOpened) this.#problems.add(`the release opens the log, but cannot read a part of its past: ${row}`);
     else if (!this.#problems.has(message)) this.#problems.add(this.#problems.size === 0 ? message : row);

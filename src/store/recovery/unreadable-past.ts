@@ -1,5 +1,5 @@
 import { ByteReader } from '../../codecs/bytes/byte-reader.js';
-import { isRowMisfit, type RowMisfit } from '../../codecs/evolution/row-converter.js';
+import { isRowMismatch, type RowMismatch } from '../../codecs/evolution/row-converter.js';
 import type { StoredBatch } from '../../features/encoding/stored-batches.js';
 import type { AnyBatch } from '../../log/batch.js';
 import { readBatchHead } from '../../log/format/batch-coder.js';
@@ -16,7 +16,7 @@ export function decodeOrSkip({ settings, log, retention }: FullParts, stored: St
   try {
     return stored.decode();
   } catch (error) {
-    if (!isRowMisfit(error)) throw error;
+    if (!isRowMismatch(error)) throw error;
     if (settings.retain === 'window') throw needsRetain(error);
     log.clear({ head: stored.offset, lastAt: readBatchHead(new ByteReader(stored.body)).at });
     retention.reset();
@@ -24,7 +24,7 @@ export function decodeOrSkip({ settings, log, retention }: FullParts, stored: St
   }
 }
 
-function needsRetain({ code, message, reason, reasons, table, key, path }: RowMisfit): MemoirError {
+function needsRetain({ code, message, reason, reasons, table, key, path }: RowMismatch): MemoirError {
   const advice = 'That is done, but `keep` loads the old row: also set `retain`, for example to the value of `keep`';
   return new MemoirError(code, `${message}. ${advice}`, { ...(reason && { reason }), reasons, table, key, path });
 }

@@ -130,7 +130,7 @@ export class StoredLogChange implements LogChange {
     } catch {
       // The codec has refused a value, or the rows do not have the hash of those that were given.
     }
-    throw misfitError(`the snapshot of offset ${offset}`);
+    throw mismatchError(`the snapshot of offset ${offset}`);
   }
 
   #formatOf({ fingerprint, notes }: WrittenSchema): StoredFormat {
@@ -164,10 +164,10 @@ function encodeAsWritten({ encoder, decoder }: BatchFormat, batch: AnyBatch): Ui
   } catch {
     // The codec has refused a value.
   }
-  throw misfitError(`batch ${batch.offset}`);
+  throw mismatchError(`batch ${batch.offset}`);
 }
 
-function misfitError(what: string): MemoirError {
+function mismatchError(what: string): MemoirError {
   const reason = `${what} was written under an older definition, which does not allow one of the new values`;
   const advice =
     'Give `fields` or `texts` that fit it, erase the whole row, or drop it first, with `compact` or `retain`';
