@@ -1,6 +1,6 @@
 // In development, callers get copies of the Dates and bytes that production shares with them. Neither can be frozen,
-// and a subclass or a proxy would fail comparisons in tests. So a copy is compared with its original: when it is handed
-// out again, in a microtask after it was returned, and from then on after a setter of one of its Dates is called.
+// and a subclass or a proxy would fail comparisons in tests. So a copy is compared with its original: when it is
+// returned again, in a microtask after it was returned, and from then on after a setter of one of its Dates is called.
 
 import { fieldMap } from '../../platform/collections/field-map.js';
 import { afterSetters, isWithinLimit } from './date-setters.js';
