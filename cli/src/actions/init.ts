@@ -69,7 +69,7 @@ export async function runInit(
 }
 
 function readManifest(path: string): { readonly manifest: Manifest; readonly original: string } {
-  const advice = 'install memoir in your project, and run "memoir init" there';
+  const advice = 'install the tarball of memoir in your project, and run "memoir init" there';
   if (!existsSync(path)) throw new Failure(EXIT.usage, `${path} does not exist: ${advice}`);
   const original = readFileSync(path, 'utf8');
   let manifest: Manifest | null;

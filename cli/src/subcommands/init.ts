@@ -13,7 +13,7 @@ export function initCommand(terminal: Terminal): Command {
     .addHelpText(
       'after',
       examples({
-        'Start a project, after installing memoir': 'memoir init',
+        'Start a project, after installing the tarball of memoir': 'memoir init',
         'The project already has a folder named server': 'memoir init --folder backend',
       }),
     )

@@ -16,6 +16,11 @@ describe('the manual', () => {
     expect(listed.toSorted(), `Give each page one line in ${INDEX}`).toEqual(pages.map(({ path }) => path).toSorted());
   });
 
+  it('installs memoir only from its tarball, because the names on npm are not ours', () => {
+    const byName = /\b(?:npm (?:install|i|add)|pnpm add)\b[^\n`]* memoir(?![\w/-])|npx memoir-raftd/;
+    expect(documents.filter(({ text }) => byName.test(text)).map(({ path }) => path)).toEqual([]);
+  });
+
   it('has a short README', () => {
     expect(wordsIn(textOf('README.md'))).toBeLessThanOrEqual(1200);
   });

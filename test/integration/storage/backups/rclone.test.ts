@@ -16,12 +16,13 @@ const SCRIPT = /```sh\n(set -e\n[^`]*rclone[^`]*)```/.exec(
   readFileSync(join(root, 'docs/operate/backups.md'), 'utf8'),
 )![1]!;
 /** Asks this process to run the command line, which is faster than loading it again. */
-const NPX = 'npx() { shift; echo "$@"; read -r code; return "$code"; }\n';
+const NPX = 'npx() { shift 2; echo "$@"; read -r code; return "$code"; }\n';
 const DONE = { code: 0 };
 
 /** Runs the manual's script, with a local folder as the remote. */
 async function upload(machine: string, remote: string, settings: Record<string, string> = {}) {
   const script = SCRIPT.replace('/backup/data', `${machine}/backup`)
+    .replace('/srv/shop', machine)
     .replace('./data', `${machine}/data`)
     .replace('remote:shop', remote);
   const shell = spawn('sh', ['-c', NPX + script], { env: { ...process.env, RCLONE_CONFIG: '/dev/null', ...settings } });
