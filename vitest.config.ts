@@ -1,11 +1,11 @@
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
-import { dirname, join, sep } from 'node:path';
+import { join } from 'node:path';
 
 import { playwright } from '@vitest/browser-playwright';
 import { defineConfig, type TestProjectConfiguration } from 'vitest/config';
 
 import { compiledSources } from './test/support/setup/compile-sources.js';
 import { LongestFirst } from './test/support/setup/longest-first.js';
+import { portableTests } from './test/support/setup/portable-tests.js';
 import tsconfig from './tsconfig.json' with { type: 'json' };
 
 const root = import.meta.dirname;
@@ -53,40 +53,6 @@ const reloading = [
 /** Integration tests of what differs between Chromium, Firefox and WebKit. */
 const webdriver = ['test/integration/browsers/*.test.ts'];
 
-/** The tests in a folder that reach no `node:` module, not even through what they import: they run anywhere. */
-function portable(folder: string): string[] {
-  if (!existsSync(join(root, folder))) return [];
-  // The results are used as globs, in which a backslash is an escape.
-  return readdirSync(join(root, folder), { recursive: true, encoding: 'utf8' })
-    .map((name) => `${folder}/${name.replaceAll(sep, '/')}`)
-    .filter((file) => file.endsWith('.test.ts') && !reachesNode(join(root, file), new Set()));
-}
-
-function reachesNode(file: string, seen: Set<string>): boolean {
-  if (seen.has(file)) return false;
-  seen.add(file);
-  return importsOf(file).some((name) => name.startsWith('node:') || reachesNode(name, seen));
-}
-
-const imports = new Map<string, readonly string[]>();
-
-/** The files that a file imports, and the names of `node:` modules. */
-function importsOf(file: string): readonly string[] {
-  let found = imports.get(file);
-  if (found !== undefined) return found;
-  // Examples in comments import `node:` modules, too.
-  const text = existsSync(file) ? readFileSync(file, 'utf8').replaceAll(/\/\*[^]*?\*\//g, '') : '';
-  const names = [...text.matchAll(/\b(?:from|import)\s*\(?\s*'([^']+)'/g)].map((match) => match[1]!);
-  found = names.flatMap((name) => {
-    if (name.startsWith('.')) return [join(dirname(file), name).replace(/\.js$/, '.ts')];
-    return name.startsWith('node:') ? [name] : [];
-  });
-  imports.set(file, found);
-  return found;
-}
-
-const portableTests = [...portable('test/unit'), ...portable('test/property')];
-
 /** Tests of avsc, which needs a Buffer and generates code, and those that use ajv, which generates code, too. */
 const generating = ['**/*-avro.property.test.ts', '**/examples/wallet.test.ts', '**/openapi.test.ts'];
 
@@ -96,7 +62,7 @@ const browserTests = [
   'test/property/codecs',
   'test/property/store',
   'test/property/features',
-].flatMap(portable);
+].flatMap(portableTests);
 
 const unitTests = ['test/*.test.ts', 'test/unit/**/*.test.ts'];
 const propertyTests = ['test/property/**/*.test.ts'];
@@ -239,7 +205,7 @@ export default defineConfig({
         },
       }),
       compiled('csp', {
-        include: portableTests,
+        include: ['test/unit', 'test/property'].flatMap(portableTests),
         exclude: [...slow, ...generating],
         isolate: false,
         setupFiles: ['no-code-generation', 'runs', 'check-stores', 'check-waits', 'check-warnings'].map(
