@@ -2,6 +2,7 @@ import * as t from 'io-ts';
 import { afterEach, describe, expect, it } from 'vitest';
 
 import { MemoirError, openStore, table, type DurableStore, type OpenOptions } from '../../../src/entries/index.js';
+import { idle } from '../../support/async/background-work.js';
 import { MemoryMedium } from '../../support/logs/memory-byte-log.js';
 
 const Item = t.strict({ id: t.string, n: t.number });
@@ -39,8 +40,6 @@ function recordOutcomes() {
   return { settled, record };
 }
 
-const tick = () => new Promise((resolve) => setTimeout(resolve));
-
 describe('a transaction', () => {
   it('becomes visible once the log has it', async () => {
     const { medium, store } = await opened();
@@ -50,7 +49,7 @@ describe('a transaction', () => {
     const unblock = medium.blockWrites();
     const made = put(store, 'a', 1);
     expect(store.with((tx) => tx.items.get('a')).result).toEqual({ id: 'a', n: 1 });
-    await tick();
+    await idle();
     expect([store.head, store.now().items.size, store.history('items', 'a'), seen]).toEqual([0, 0, [], [0]]);
     expect(() => store.batch(1)).toThrow(expect.objectContaining({ code: 'OffsetInFuture' }) as Error);
     unblock();
@@ -128,10 +127,10 @@ describe('the promises of transactions', () => {
       store.transact((tx) => tx.items.delete('a'), { expect: 99 }),
     );
     record('two', put(store, 'b'));
-    await tick();
+    await idle();
     expect(settled).toEqual([]);
     unblock();
-    await tick();
+    await idle();
     expect(settled).toEqual(['one', 'thrown RangeError: mine', 'empty', 'repeated', 'conflict Conflict', 'two']);
   });
 
@@ -146,7 +145,7 @@ describe('the promises of transactions', () => {
       void Promise.resolve().then(() => record('soon', empty()));
     });
     record('first', put(store, 'a'));
-    await tick();
+    await idle();
     expect(settled).toEqual(['first', 'empty', 'own', 'soon']);
     expect(store.head).toBe(2);
   });
@@ -158,7 +157,7 @@ describe('a failed append', () => {
     await put(store, 'a', 1);
     const unblock = medium.blockWrites();
     const first = put(store, 'b', 2, 'b');
-    await tick();
+    await idle();
     medium.fault = 'refused';
     const second = put(store, 'c', 3);
     const empty = store.transact(() => 0);
@@ -234,7 +233,7 @@ describe('a log that fails outside an append', () => {
     const { settled, record } = recordOutcomes();
     const unblock = medium.blockWrites();
     record('a', put(store, 'a', 1));
-    await tick();
+    await idle();
     record('b', put(store, 'b', 2));
     record(
       'wait',
@@ -242,10 +241,10 @@ describe('a log that fails outside an append', () => {
     );
     medium.failSync();
     record('c', put(store, 'c', 3));
-    await tick();
+    await idle();
     expect(settled).toEqual([]);
     unblock();
-    await tick();
+    await idle();
     expect(settled).toEqual(['a LogRefused', 'b Aborted', 'wait Aborted', 'c Aborted']);
     expect(errors.splice(0)).toHaveLength(1);
     await expect(store.close()).rejects.toMatchObject({ code: 'LogRefused' });
@@ -257,10 +256,9 @@ describe('a log that fails outside an append', () => {
     const bytes = await store.snapshot().toBytes();
     const unblock = medium.blockWrites();
     void put(store, 'b').catch(() => undefined);
-    await tick();
+    await idle();
     const restored = store.restore(bytes);
-    // The snapshot is read in time slices. Their number depends on the load of the machine.
-    for (let slice = 0; slice < 20; slice++) await tick();
+    await idle();
     medium.failSync();
     unblock();
     await expect(restored).rejects.toMatchObject({ code: 'Aborted' });

@@ -11,6 +11,7 @@ import {
   type OpenOptions,
 } from '../../../src/entries/index.js';
 import { avro } from '../../../src/entries/avro.js';
+import { idle } from '../../support/async/background-work.js';
 import { MemoryMedium } from '../../support/logs/memory-byte-log.js';
 
 const items = table(t.strict({ id: t.string, n: t.number }), { primaryKey: 'id', indexes: { byN: ['n'] } });
@@ -25,7 +26,6 @@ const openOn = (medium: MemoryMedium, options: Options = {}) =>
   openStore({ tables, log: medium.plan(), onError: (error) => errors.push(error), ...options });
 const put = (store: DurableStore<typeof tables>, id: string, n = 0, name?: string) =>
   store.transact((tx) => tx.items.put({ id, n }), name === undefined ? {} : { id: name });
-const tick = () => new Promise((resolve) => setTimeout(resolve));
 const codeOf = (made: Promise<unknown>): Promise<unknown> =>
   made.then(
     () => 'done',
@@ -176,8 +176,7 @@ describe('a restore of a store with a durable log', () => {
     let unblock = medium.blockWrites();
     const pending = put(store, 'b', 1);
     const restoring = store.restore(bytes);
-    await tick();
-    await tick();
+    await idle();
     expect(store.head).toBe(3);
     unblock();
     await pending;
@@ -217,7 +216,7 @@ describe('a restore of a store with a durable log', () => {
     medium.resetFault = 'refused';
     const unblock = medium.blockWrites();
     const restoring = store.restore(await bytesOf(9));
-    await tick();
+    await expect.poll(() => medium.isResetBlocked).toBe(true);
     const waiting = put(store, 'b', 1);
     unblock();
     expect(await Promise.all([codeOf(restoring), codeOf(waiting)])).toEqual(['LogRefused', 'done']);
@@ -260,7 +259,7 @@ describe('a restore of a store with a durable log', () => {
     const bytes = await bytesOf(9);
     const unblock = medium.blockWrites();
     const restoring = store.restore(bytes);
-    await tick();
+    await expect.poll(() => medium.isResetBlocked).toBe(true);
     const more = store.addTable('notes', table(t.strict({ id: t.string }), { primaryKey: 'id' }));
     unblock();
     await restoring;

@@ -2,6 +2,8 @@ import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
 import { createStore, MemoirError, readSnapshot, table, type StoreOptions } from '../../../src/entries/index.js';
+import { platform } from '../../../src/platform/platform.js';
+import { idle } from '../../support/async/background-work.js';
 
 const items = table(t.strict({ id: t.string, n: t.number }), { primaryKey: 'id' });
 const notes = table(t.strict({ id: t.string }), { primaryKey: 'id' });
@@ -15,7 +17,6 @@ const fill = (store: Items, batches: number) => {
   for (let i = 0; i < batches; i++) put(store, 'a', store.head + 1);
   return store;
 };
-const tick = () => new Promise((resolve) => setTimeout(resolve));
 
 async function verifiedOf(store: Items) {
   return readSnapshot(await store.snapshot().toBytes());
@@ -60,20 +61,20 @@ describe('a stream across a restore of another log', () => {
   it('gets one reset if it has markers, and continues without a gap', async () => {
     const store = fill(open(), 3);
     const received = [subscribed(store, { markers: true, from: 3 }), followed(store, { markers: true, from: 3 })];
-    await tick();
+    await idle();
     await store.restore(await foreign(7));
-    await tick();
+    await idle();
     const here = store.lineage;
     fill(store, 2);
-    await tick();
+    await idle();
     await store.restore(await foreign(2), { lineage: 'mine' });
-    await tick();
+    await idle();
     fill(store, 2);
-    await tick();
+    await idle();
     const wanted = [3, 'caughtUp 3', ['reset', 7, here], 8, 9, ['reset', 2, 'mine'], 3, 4];
     expect(received).toEqual([wanted, wanted]);
     store.close();
-    await tick();
+    await idle();
     expect(received).toEqual([
       [...wanted, 'end'],
       [...wanted, 'end'],
@@ -105,9 +106,9 @@ describe('a stream across a restore of another log', () => {
     ];
     const behind = [store.follow({ from: 2 }), store.follow({ from: 2, hold: true })];
     for (const follower of behind) await follower.next();
-    await tick();
+    await idle();
     await store.restore(await foreign(9));
-    await tick();
+    await idle();
     expect(received).toEqual([['LineageChanged'], [4, 5, 'LineageChanged'], ['LineageChanged'], ['LineageChanged']]);
     fill(store, 1);
     for (const follower of behind) {
@@ -142,11 +143,11 @@ describe('a stream across a restore of its own log', () => {
     const verified = await verifiedOf(store);
     const received = [subscribed(store, {}), followed(store, {}), subscribed(store, { markers: true })];
     const wait = codeOf(store.waitFor(6));
-    await tick();
+    await idle();
     await store.restore(verified);
     expect(store.lineage).toBe('here');
     fill(store, 1);
-    await tick();
+    await idle();
     expect(received).toEqual([[6], [6], ['caughtUp 5', ['reset', 5, 'here'], 6]]);
     expect(await wait).toBeUndefined();
   });
@@ -156,11 +157,11 @@ describe('a stream across a restore of its own log', () => {
     const ahead = await verifiedOf(fill(open(), 9));
     const received = [subscribed(store, {}), followed(store, {})];
     const waits = [store.waitFor(7), store.waitFor(10)].map(codeOf);
-    await tick();
+    await idle();
     await store.restore(ahead);
     expect([store.lineage, store.head, store.floor]).toEqual(['here', 9, 10]);
     fill(store, 1);
-    await tick();
+    await idle();
     expect(received).toEqual([['OffsetCompacted'], ['OffsetCompacted']]);
     expect(await Promise.all(waits)).toEqual([undefined, undefined]);
   });
@@ -172,10 +173,10 @@ describe('a stream across a restore of its own log', () => {
     const received = [subscribed(store, {}), followed(store, {}), subscribed(store, { markers: true })];
     const behind = store.follow({ from: 8 });
     await behind.next();
-    await tick();
+    await idle();
     await store.restore(old, { lineage: 'here' });
     fill(store, 6);
-    await tick();
+    await idle();
     expect(received.slice(0, 2)).toEqual([['LineageChanged'], ['LineageChanged']]);
     expect(received[2]).toEqual(['caughtUp 8', ['reset', 3, 'here'], 4, 5, 6, 7, 8, 9]);
     expect(await codeOf(behind.next())).toBe('LineageChanged');
@@ -267,7 +268,7 @@ describe('added and dropped tables and indexes', () => {
     });
     const verified = await foreign(3);
     const building = codeOf(store.addIndex('items', 'byN', ['n'], { budgetMs: 0.001 }));
-    await tick();
+    await platform.pause();
     await store.restore(verified);
     expect(await building).toBe('WaitAborted');
     expect([...(await store.addIndex('items', 'byN', ['n'])).now().items.scan('byN')].length).toBe(1);

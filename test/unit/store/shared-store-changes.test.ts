@@ -1,6 +1,4 @@
 /** Upgrades, restores and snapshots with several processes, and a database at its limits. */
-import { setTimeout as sleep } from 'node:timers/promises';
-
 import * as t from 'io-ts';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 
@@ -8,6 +6,7 @@ import { createStore, MemoirError, openStore, projection, readSnapshot, table } 
 import type { BlockStore } from '../../../src/storage/blocks/block-store.js';
 import { BatchEncoder } from '../../../src/log/format/batch-coder.js';
 import { sharedLog, type SharedLogOptions } from '../../../src/storage/blocks/shared-log.js';
+import { idle } from '../../support/async/background-work.js';
 import { BlockMedium } from '../../support/logs/memory-block-store.js';
 
 const accounts = table(t.strict({ id: t.string, balance: t.number }), { primaryKey: 'id' });
@@ -85,7 +84,7 @@ describe('a store on a shared log', () => {
     for (let i = 0; i < 6; i++)
       await Promise.all(notesOf(i).map((note) => writing.transact((tx) => tx.notes.put(note), { meta: { i } })));
     await following.waitFor(writing.head);
-    await sleep(20); // older batches are encoded in idle time
+    await idle(); // older batches are encoded in idle time
     expect(encode).toHaveBeenCalledTimes(6000);
     for (const offset of [1, 1500, 6000]) expect(following.batch(offset)).toStrictEqual(writing.batch(offset));
   });
@@ -202,7 +201,7 @@ describe('a store on a shared log', () => {
     const store = await openStore({ tables: { accounts }, log });
     blocks.append = () => Promise.reject(new MemoirError('OutcomeUnknown', 'no answer'));
     const syncing = expect(store.sync()).rejects.toMatchObject({ code: 'StoreClosed' });
-    await new Promise((resolve) => setTimeout(resolve, 10));
+    await idle();
     await store.close();
     await syncing;
   });
@@ -220,7 +219,7 @@ describe('a store on a shared log', () => {
     const other = closing(await openStore({ tables: { accounts }, log: logIn(medium, many) }));
     await other.transact((tx) => tx.accounts.insert({ id: 'a', balance: 1 }));
     const syncing = expect(store.sync()).rejects.toMatchObject({ code: 'StoreClosed' });
-    await new Promise((resolve) => setTimeout(resolve, 10));
+    await idle();
     await store.close();
     await syncing;
   });

@@ -4,6 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { commandOn } from '../../../../src/entries/commands.js';
 import { createFsm } from '../../../../src/entries/fsm.js';
 import { createStore, openReplica, openStore, projection, readSnapshot, table } from '../../../../src/entries/index.js';
+import { idle } from '../../../support/async/background-work.js';
 import { errorOf } from '../../../support/assertions/thrown-errors.js';
 import { batchesRead, fill, filled, numbers, open, wanted } from '../../../support/stores/history-window.js';
 import { MemoryMedium } from '../../../support/logs/memory-byte-log.js';
@@ -81,7 +82,7 @@ describe('store.steps', () => {
     fill(store, 5);
     const later = indexed.addTable('notes', table(t.strict({ id: t.string }), { primaryKey: 'id' }));
     later.transact((tx) => tx.notes.insert({ id: 'a' }));
-    await new Promise((resolve) => void setTimeout(resolve, 5));
+    await idle();
     fill(store, 5);
     const sizes = [];
     for (const { batch, view } of later.steps()) {

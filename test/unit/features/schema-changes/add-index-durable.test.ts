@@ -2,6 +2,7 @@ import * as t from 'io-ts';
 import { afterEach, describe, expect, it } from 'vitest';
 
 import { MemoirError, openStore, table, type DurableStore, type OpenOptions } from '../../../../src/entries/index.js';
+import { idle } from '../../../support/async/background-work.js';
 import { MemoryMedium } from '../../../support/logs/memory-byte-log.js';
 
 const Item = t.strict({ id: t.string, n: t.number });
@@ -27,8 +28,6 @@ const put = (store: DurableStore<typeof tables>, id: string, n: number) =>
 
 const codeOf = (error: unknown): unknown => (error instanceof MemoirError ? error.code : error);
 
-const tick = () => new Promise((resolve) => setTimeout(resolve));
-
 describe('an index that is added while batches are pending', () => {
   it('becomes readable with the batches that it includes', async () => {
     const bare = { items: table(Item, { primaryKey: 'id' }) };
@@ -38,8 +37,7 @@ describe('an index that is added while batches are pending', () => {
     const unblock = medium.blockWrites();
     const pending = store.transact((tx) => ['a', 'b'].map((id) => tx.items.put({ id, n: 2 })));
     const adding = store.addIndex('items', 'byN', ['n']);
-    await tick();
-    await tick();
+    await idle();
     const early = store.live((db) => (db as ReturnType<Indexed['now']>).items.count('byN'));
     type Indexed = Awaited<typeof adding>;
     const received: unknown[] = [];
@@ -60,8 +58,7 @@ describe('an index that is added while batches are pending', () => {
     medium.fault = 'refused';
     const pending = put(store, 'b', 2);
     const adding = store.addIndex('items', 'byId', ['id']);
-    await tick();
-    await tick();
+    await idle();
     await expect(store.addIndex('items', 'byId', ['n'])).rejects.toMatchObject({ code: 'DefinitionInvalid' });
     const live: unknown[] = [];
     const count = (db: unknown) => (db as ReturnType<Awaited<typeof adding>['now']>).items.count('byId');
@@ -85,12 +82,10 @@ describe('an index that is added while batches are pending', () => {
     const bytes = await store.snapshot().toBytes();
     const unblock = medium.blockWrites();
     const restored = store.restore(bytes);
-    // The snapshot is read in time slices. Their number depends on the load of the machine.
-    for (let slice = 0; slice < 20; slice++) await tick();
+    await expect.poll(() => medium.isResetBlocked).toBe(true);
     const pending = put(store, 'b', 2);
     const adding = store.addIndex('items', 'byId', ['id']);
-    await tick();
-    await tick();
+    await idle();
     unblock();
     await expect(pending).rejects.toMatchObject({ code: 'Aborted' });
     await restored;

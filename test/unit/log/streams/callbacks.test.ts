@@ -4,13 +4,13 @@ import { fileLog } from 'memoir/log/file';
 import { describe, expect, it } from 'vitest';
 
 import { createStore, openStore, table, type Store } from '../../../../src/entries/index.js';
+import { idle } from '../../../support/async/background-work.js';
 import { testFolder } from '../../../support/folders/temporary-folders.js';
 
 const tables = { items: table(t.strict({ id: t.string, n: t.number }), { primaryKey: 'id' }) };
 type Items = Pick<Store<typeof tables>, 'changes' | 'live' | 'follow' | 'consume' | 'waitFor' | 'head' | 'stats'>;
 
 const range = (to: number) => Array.from({ length: to }, (_, i) => i + 1);
-const tick = () => new Promise((resolve) => setTimeout(resolve, 2));
 
 /** Subscribes in every way, and returns what each subscriber receives. */
 function subscribeAll(store: Items): Record<string, unknown[]> {
@@ -91,10 +91,10 @@ describe.each(Object.keys(callbacks))('%s', (which) => {
       const waited = store.waitFor(1);
       expect(put()).toBe(1);
       await waited;
-      await tick();
+      await idle();
       if (action !== 'closes the store') expect(put()).toBe(action === 'transacts' ? 3 : 2);
       store.close();
-      await tick();
+      await idle();
       expect(isDone).toBe(true);
       const offsets = range(store.head);
       const all = { changes: [...offsets, 'end'], follow: [...offsets, 'end'], consume: offsets };

@@ -4,6 +4,7 @@ import { afterEach, describe, expect, it } from 'vitest';
 
 import type { MemoirError } from '../../../../src/entries/index.js';
 import { createStore, table, type StoreOptions } from '../../../../src/entries/index.js';
+import { idle } from '../../../support/async/background-work.js';
 import { errorOf } from '../../../support/assertions/thrown-errors.js';
 
 const items = table(t.strict({ id: t.string, n: t.number }), { primaryKey: 'id' });
@@ -35,7 +36,6 @@ function collect(stream: Observable<{ readonly offset: number; readonly marker?:
   return received;
 }
 const range = (from: number, to: number) => Array.from({ length: to - from + 1 }, (_, i) => from + i);
-const tick = () => new Promise((resolve) => setTimeout(resolve, 0));
 
 describe('a filter', () => {
   const filled = () => {
@@ -130,7 +130,7 @@ describe('an async iterator', () => {
         if (offset === 6) break;
       }
     })();
-    await tick();
+    await idle();
     expect(received).toEqual([2, 3]);
     fill(1);
     await reading;
@@ -142,7 +142,7 @@ describe('an async iterator', () => {
     const seen: number[] = [];
     const follower = store.follow({ from: 1, where: ({ after }) => seen.push(Number(after !== undefined)) > 0 });
     fill(3);
-    await tick();
+    await idle();
     expect(seen).toEqual([]);
     await follower.next();
     expect(seen).toEqual([1]);
@@ -164,7 +164,7 @@ describe('an async iterator', () => {
     const { store, fill } = open();
     const follower = store.follow({ hold: true, label: 'mine' });
     const waiting = [follower.next(), follower.next()];
-    await tick();
+    await idle();
     expect(store.holders()).toMatchObject([{ kind: 'cursor', label: 'mine', offset: 0 }]);
     expect(await follower.return!()).toEqual({ done: true, value: undefined });
     expect(await Promise.all(waiting)).toEqual([1, 2].map(() => ({ done: true, value: undefined })));
@@ -191,7 +191,7 @@ describe('an async iterator', () => {
     fill(2);
     const [behind, waiting] = [store.follow({ from: 2 }), store.follow()];
     const next = waiting.next();
-    await tick();
+    await idle();
     store.close();
     expect(await next).toEqual({ done: true, value: undefined });
     expect((await behind.next()).value).toMatchObject({ offset: 2 });
@@ -251,7 +251,7 @@ describe('waitFor', () => {
     const waiting = [2, 3].map(async (offset) => store.waitFor(offset).then(() => done.push(`waited ${offset}`)));
     store.changes().subscribe(({ offset }) => done.push(`received ${offset}`));
     fill(1);
-    await tick();
+    await idle();
     expect(done).toEqual(['received 2', 'waited 2']);
     fill(1);
     await Promise.all(waiting);

@@ -226,7 +226,7 @@ describe('a subscriber that fails', () => {
       const sizes: number[] = [];
       store.live((db) => db.items.size).subscribe((size) => sizes.push(size));
       expect(put('a')).toBe(1);
-      await wait(3);
+      await expect.poll(() => errors, { interval: 1 }).not.toEqual([]);
       expect(errors.splice(0)).toEqual([mine]);
       expect([put('b'), put('c')]).toEqual([2, 3]);
       await wait(3);

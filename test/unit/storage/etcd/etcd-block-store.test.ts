@@ -18,6 +18,18 @@ function allowOneAttempt(): void {
   onTestFinished(() => elapsed.mockRestore());
 }
 
+/** Lets time pass only between two attempts, and when a node advances it. An answer then cannot come too late. */
+function stopTime(): void {
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'performance'] });
+  const wait = vi.spyOn(platform, 'wait').mockImplementation(async (ms) => {
+    await vi.advanceTimersByTimeAsync(ms);
+  });
+  onTestFinished(() => {
+    wait.mockRestore();
+    vi.useRealTimers();
+  });
+}
+
 function open(endpoints: readonly string[], options: Partial<EtcdOptions> = {}): EtcdBlockStore {
   const store = new EtcdBlockStore({ name: 'log', endpoints, ...options });
   onTestFinished(() => store.close());
@@ -59,12 +71,19 @@ describe('a block store in etcd', () => {
     await Promise.all(Array.from({ length: 10 }, () => use(open(endpoints, { timeoutMs: 2_000 }))));
   };
 
-  it.each([
-    ['is down', () => Promise.resolve('http://127.0.0.1:1')],
-    ['is silent', () => node([RANGE, ['silence']])],
-  ])('asks the next node when one %s, also within a short time limit', async (_, start) => {
-    const endpoints = [await start(), await node([RANGE, [empty]])];
+  it('asks the next node when one is down, also within a short time limit', async () => {
+    const endpoints = ['http://127.0.0.1:1', await node([RANGE, [empty]])];
     await several(endpoints, async (store) => expect(await store.get('name')).toBe(undefined));
+  });
+
+  it('asks the next node when one is silent, also within a short time limit', async () => {
+    const silence = vi.fn(() => void vi.advanceTimersToNextTimer());
+    const endpoints = [await node([RANGE, [silence]]), await node([RANGE, [empty]])];
+    stopTime();
+    const random = vi.spyOn(Math, 'random').mockReturnValue(0); // the store begins with the first node
+    onTestFinished(() => random.mockRestore());
+    expect(await open(endpoints, { timeoutMs: 2_000 }).get('name')).toBe(undefined);
+    expect(silence).toHaveBeenCalledOnce();
   });
 
   it('asks the next node when several calls fail at the same time', async () => {
@@ -102,14 +121,11 @@ describe('a block store in etcd', () => {
   });
 
   it('says why a node was not available, even if the last attempt had no answer', async () => {
-    const ask = async () => {
-      const url = await node([RANGE, [{ code: 14, message: 'etcdserver: no leader' }, 'silence']]);
-      return open([url], { timeoutMs: 1_000 })
-        .range()
-        .catch((error) => error);
-    };
-    // On a busy machine, the time can be over before the first answer.
-    await expect.poll(ask).toMatchObject({ code: 'LogRefused', message: expect.stringContaining('no leader') });
+    const silence = () => void vi.advanceTimersByTime(1_000);
+    const url = await node([RANGE, [{ code: 14, message: 'etcdserver: no leader' }, silence]]);
+    stopTime();
+    const refusal = { code: 'LogRefused', message: expect.stringContaining('no leader') };
+    await expect(open([url], { timeoutMs: 1_000 }).range()).rejects.toMatchObject(refusal);
   });
 
   it('shows the message of a refusal, even if its encoding is invalid', async () => {

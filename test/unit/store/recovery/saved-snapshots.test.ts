@@ -3,12 +3,11 @@ import { afterEach, describe, expect, it } from 'vitest';
 import { ByteReader } from '../../../../src/codecs/bytes/byte-reader.js';
 import { containerHead, readHead } from '../../../../src/codecs/bytes/avro-container.js';
 import type { LogPlan } from '../../../../src/entries/index.js';
+import { idle } from '../../../support/async/background-work.js';
 import { errors, fill, openOn, put } from '../../../support/stores/durable-items.js';
 import { MemoryMedium } from '../../../support/logs/memory-byte-log.js';
 
 afterEach(() => expect(errors.splice(0)).toEqual([]));
-
-const tick = () => new Promise((resolve) => setTimeout(resolve, 5));
 
 /** A log of eight batches with snapshots at 4 and 8, compacted up to the first snapshot. */
 async function withTwoSnapshots(): Promise<MemoryMedium> {
@@ -41,7 +40,7 @@ describe('snapshots beside the log', () => {
     for (let i = 0; i < 5; i++) {
       await fill(store, 10);
       await expect.poll(() => medium.snapshots.has(store.head)).toBe(true);
-      await tick();
+      await idle();
     }
     await store.close();
     expect([...medium.snapshots.keys()]).toEqual([40, 50]);

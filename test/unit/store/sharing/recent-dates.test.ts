@@ -1,9 +1,10 @@
 import * as t from 'io-ts';
 import { firstValueFrom } from 'rxjs';
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 
 import { openStore, readAt, table, timeline } from '../../../../src/entries/index.js';
 import { sharedLog } from '../../../../src/storage/blocks/shared-log.js';
+import { idle } from '../../../support/async/background-work.js';
 import { BlockMedium } from '../../../support/logs/memory-block-store.js';
 import { MemoirError } from '../../../../src/platform/errors.js';
 
@@ -78,9 +79,14 @@ describe.each([true, false])('a store that lags behind a shared log, with readOn
   });
 
   it('continues a live timeline after an outage', async () => {
+    vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'], shouldAdvanceTime: true });
+    onTestFinished(() => void vi.useRealTimers());
     const { store, network, reconnect } = await lagging(readOnly);
     network.request = () => unreachable().finally(reconnect);
-    expect(await READS['a live timeline']!(store)).toBe(3);
+    const reading = READS['a live timeline']!(store);
+    await idle();
+    await vi.advanceTimersByTimeAsync(1000); // the timeline's pause after a failure
+    expect(await reading).toBe(3);
   });
 
   it('stops waiting when the signal aborts', async () => {

@@ -68,6 +68,8 @@ it('returns pages with their cursors', async () => {
 it.skipIf('location' in globalThis)('says that a relative url works only in a browser, and tries once', async () => {
   const fetch = vi.spyOn(globalThis, 'fetch');
   onTestFinished(() => fetch.mockRestore());
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'], shouldAdvanceTime: true });
+  onTestFinished(() => void vi.useRealTimers());
   const errors: unknown[] = [];
   const onError = (error: unknown) => errors.push(error);
   using client = connect({
@@ -82,7 +84,7 @@ it.skipIf('location' in globalThis)('says that a relative url works only in a br
   await expect(client.query(all)).rejects.toThrow(/only in a browser/);
   client.run('vote', 't1').catch(() => {});
   await expect.poll(() => [fetch.mock.calls.length, errors.length]).toEqual([3, 1]);
-  await new Promise((resolve) => setTimeout(resolve, 150));
+  await vi.advanceTimersByTimeAsync(150);
   expect([fetch.mock.calls.length, client.status.connection, errors.length]).toEqual([3, 'offline', 1]);
 });
 

@@ -6,6 +6,8 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { changeConsumer, listConsumers } from '../../../../../src/entries/control.js';
 import { Host } from '../../../../../src/fsm/host/host.js';
 import { recoveryEntry } from '../../../../../src/fsm/host/applying/recovery.js';
+import { SimulatedDisk } from '../../../../support/logs/simulated-disk.js';
+import { SimulatedHost } from '../../../../support/logs/simulated-host.js';
 import { hashesOf, testCluster, v1, type TestNode } from '../../../../support/state-machines/nodes.js';
 
 const shared = { ...v1, subscriptions: ['broker', 'search'] };
@@ -169,8 +171,14 @@ describe('a subscription of the cluster', () => {
   });
 
   it('warns a subscriber on a follower if the leader has none', async () => {
-    const { openThree, errors } = testCluster({ hasFolders: true });
-    new Target().subscribe((await openThree(shared))[1]);
+    vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'Date', 'performance'], shouldAdvanceTime: true });
+    onTestFinished(() => void vi.useRealTimers());
+    const { open, errors } = testCluster();
+    // A real disk would seem to hang while the time is advanced.
+    const start = (id: string) => open(id, { ...shared, log: new SimulatedHost().plan(new SimulatedDisk()) });
+    const nodes = [await start('n1'), await start('n2'), await start('n3')] as const;
+    new Target().subscribe(nodes[1]);
+    await vi.advanceTimersByTimeAsync(10_000);
     const warning = { node: 'n2', reason: 'SubscriptionStuck', message: expect.stringContaining('on every node') };
     await expect.poll(() => errors, { timeout: 30_000 }).toMatchObject([warning]);
   });

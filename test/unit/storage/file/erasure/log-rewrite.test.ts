@@ -10,7 +10,6 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { join } from 'node:path';
-import { setTimeout } from 'node:timers/promises';
 
 import { beforeEach, describe, expect, it } from 'vitest';
 
@@ -234,11 +233,14 @@ describe('a follower of a log', () => {
     );
     mkdirSync(replacement);
     renameSync(newest, join(replacement, 'new'));
-    const following = plan().follow();
-    await setTimeout(20);
-    renameSync(join(replacement, 'new'), newest);
-    rmdirSync(replacement);
-    const follower = await following;
+    /** Finishes the replacement when the follower begins to wait. */
+    const after = (_: number, then: () => void) => {
+      renameSync(join(replacement, 'new'), newest);
+      rmdirSync(replacement);
+      then();
+      return () => undefined;
+    };
+    const follower = await fileLog({ dir, host: { after } }).follow();
     expect(follower.head).toBe(30);
     await follower.close();
   });
