@@ -3,8 +3,8 @@ import { join } from 'node:path';
 
 import { expect, it } from 'vitest';
 
+import { filesWith } from '../support/folders/folder-contents.js';
 import { allNotes, Cluster, FOUNDERS, timed, until } from './cluster.js';
-import { filesWith } from './files.js';
 
 const ADDRESS = 'ada@example.org';
 

@@ -4,8 +4,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 
 import { expect, it } from 'vitest';
 
+import { filesWith } from '../support/folders/folder-contents.js';
 import { Cluster, FOUNDERS, timed, until } from './cluster.js';
-import { filesWith } from './files.js';
 import { History } from './history.js';
 
 /** For how long random faults follow the fixed ones. `npm run test:long -- raft` sets it. */

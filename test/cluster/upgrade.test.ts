@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import { expect, inject, it } from 'vitest';
 
 import { recoverRaft } from '../../src/fsm/raft/recover.js';
+import { filesWith } from '../support/folders/folder-contents.js';
 import { Cluster, FOUNDERS, until } from './cluster.js';
-import { filesWith } from './files.js';
 import type { Version } from './node-process.js';
 
 const CURRENT: Version = { memoir: 'current', raftd: 'current' };

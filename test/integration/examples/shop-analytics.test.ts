@@ -1,5 +1,4 @@
 import { spawnSync } from 'node:child_process';
-import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 import { openStore, readAt } from 'memoir';
@@ -8,18 +7,13 @@ import { fileLogs, openStores } from 'memoir/stores';
 import { expect, it, onTestFinished } from 'vitest';
 
 import { events, HOUR, projections, sales, tables, traffic, visits } from '../../../examples/shop-analytics.js';
+import { filesWith } from '../../support/folders/folder-contents.js';
 import { suiteFolder } from '../../support/folders/temporary-folders.js';
 import { TestProcesses } from '../../support/processes/test-processes.js';
 import { ADA, emitAll, naiveViews, shopEvents, viewsIn } from '../../support/stores/shop-events.js';
 
 const COUNT = Number(process.env['MEMOIR_EVENTS'] ?? 3000);
 const folder = suiteFolder();
-
-function hasText(dir: string, text: string): boolean {
-  return readdirSync(dir, { recursive: true, withFileTypes: true })
-    .filter((entry) => entry.isFile())
-    .some(({ parentPath, name }) => readFileSync(join(parentPath, name)).includes(text));
-}
 
 it('the views of the shop outlast a kill, a restart, a restore, an erasure and a new version', async () => {
   const processes = await TestProcesses.open('test/support/processes/analytics-process.ts');
@@ -53,11 +47,11 @@ it('the views of the shop outlast a kill, a restart, a restore, an erasure and a
   store = await open('restored');
   expect([store.head, store.read(viewsIn)], 'after the restore').toEqual([offset, naiveViews(all)]);
 
-  expect(hasText(join(folder, 'restored'), 'Ambridge')).toBe(true);
+  expect(filesWith('Ambridge', join(folder, 'restored'))).not.toEqual([]);
   expect(await store.erase({ table: 'users', key: ADA.id })).toMatchObject({ isComplete: true, searched: [] });
   expect(store.read(viewsIn), 'after the erasure').toEqual(naiveViews(all, { isErased: true }));
   await store.close();
-  expect(hasText(join(folder, 'restored'), 'Ambridge')).toBe(false);
+  expect(filesWith('Ambridge', join(folder, 'restored'))).toEqual([]);
 
   store = await open('restored', visits({ version: 2, gap: HOUR }));
   expect(store.read(viewsIn), 'with a new version').toEqual(naiveViews(all, { isErased: true, gap: HOUR }));

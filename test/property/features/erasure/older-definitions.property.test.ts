@@ -2,9 +2,6 @@
  * Random rows under definitions that change from one release to the next, from which random values are erased. An
  * erasure may be refused, but must not leave a value or a log that reads differently from the store.
  */
-import { readdirSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
-
 import fc from 'fast-check';
 import * as t from 'io-ts';
 import { expect, it } from 'vitest';
@@ -12,6 +9,7 @@ import { expect, it } from 'vitest';
 import { avro } from '../../../../src/entries/avro.js';
 import { json, openStore, table, type DurableStore } from '../../../../src/entries/index.js';
 import { fileLog } from '../../../../src/entries/log-file.js';
+import { filesIn } from '../../../support/folders/folder-contents.js';
 import { OwnedFolder } from '../../../support/folders/temporary-folders.js';
 import { fastDisk } from '../../../support/logs/fast-disk.js';
 import { runs } from '../../../support/setup/runs.js';
@@ -117,7 +115,7 @@ it('erasing data of older schemas leaves no erased value in files, and the same 
         await store.close();
         store = await open();
         expect(contentOf(store)).toEqual(content);
-        const files = readdirSync(dir).map((name) => readFileSync(join(dir, name)));
+        const files = [...filesIn(dir).values()];
         expect(gone.filter((mail) => files.some((bytes) => bytes.includes(mail)))).toEqual([]);
       } finally {
         await store.close();

@@ -1,4 +1,4 @@
-import { cpSync, readdirSync, readFileSync, statSync } from 'node:fs';
+import { cpSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 
 import avsc from 'avsc';
@@ -11,6 +11,7 @@ import { beforeEach, describe, expect, it } from 'vitest';
 
 import { goldenTables, inMemory } from '../../../golden/history.js';
 import { eventually } from '../../../support/async/eventually.js';
+import { filesIn } from '../../../support/folders/folder-contents.js';
 import { testFolder } from '../../../support/folders/temporary-folders.js';
 import { fastDisk } from '../../../support/logs/fast-disk.js';
 import { BlockMedium } from '../../../support/logs/memory-block-store.js';
@@ -59,11 +60,7 @@ async function fill(store: People): Promise<void> {
 /** The files of the folder that have a text in any encoding that memoir writes. */
 function filesWith(text: string): readonly string[] {
   const forms = [text, JSON.stringify(text).slice(1, -1)].map((form) => Buffer.from(form));
-  return (readdirSync(dir, { recursive: true }) as string[]).filter((name) => {
-    if (!statSync(join(dir, name)).isFile()) return false;
-    const bytes = readFileSync(join(dir, name));
-    return forms.some((form) => bytes.includes(form));
-  });
+  return [...filesIn(dir)].filter(([, bytes]) => forms.some((form) => bytes.includes(form))).map(([path]) => path);
 }
 
 const addressesOf = (person: number) => [0, 10, 20, 30].map((more) => `address-${person + more}@example.org`);

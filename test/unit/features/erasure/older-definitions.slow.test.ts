@@ -1,12 +1,10 @@
-import { readdirSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
-
 import * as t from 'io-ts';
 import { json, openStore, table, type DurableStore } from 'memoir';
 import { avro } from 'memoir/avro';
 import { fileLog } from 'memoir/log/file';
 import { beforeEach, describe, expect, it } from 'vitest';
 
+import { filesWith } from '../../../support/folders/folder-contents.js';
 import { testFolder } from '../../../support/folders/temporary-folders.js';
 import { fastDisk } from '../../../support/logs/fast-disk.js';
 import { allowWarnings } from '../../../support/assertions/warnings.js';
@@ -20,7 +18,7 @@ beforeEach(() => {
 
 const codecs = [avro, json];
 const logOf = (codec = avro) => fileLog({ dir, codec, host: { disk: fastDisk } });
-const isInFiles = (text: string) => readdirSync(dir).some((name) => readFileSync(join(dir, name)).includes(text));
+const isInFiles = (text: string) => filesWith(text, dir).length > 0;
 
 type Row = Readonly<Record<string, unknown>>;
 interface Transaction {

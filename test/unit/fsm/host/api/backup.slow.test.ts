@@ -1,4 +1,4 @@
-import { cpSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { cpSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 
 import { firstValueFrom } from 'rxjs';
@@ -8,6 +8,7 @@ import { commandOn } from '../../../../../src/entries/commands.js';
 import type { ConsensusPlan } from '../../../../../src/entries/fsm.js';
 import { fileLog } from '../../../../../src/storage/file/file-log.js';
 import { localCluster } from '../../../../../src/tools/testing/local-cluster.js';
+import { filesWith } from '../../../../support/folders/folder-contents.js';
 import { hashesOf, idsOf, Job, testCluster, v1, v2 } from '../../../../support/state-machines/nodes.js';
 
 const job = (id: string) => ({ id, name: `name of ${id}` });
@@ -60,12 +61,7 @@ describe('a node with a folder', () => {
     const { index, offset } = await n3.run('remove', 'secret');
     await n3.run('count', null);
     await n3.close();
-    const holders = () =>
-      ['n1', 'n2', 'n3'].filter((id) =>
-        readdirSync(join(root, id), { recursive: true, withFileTypes: true }).some(
-          (file) => file.isFile() && readFileSync(join(file.parentPath, file.name)).includes('secret'),
-        ),
-      );
+    const holders = () => ['n1', 'n2', 'n3'].filter((id) => filesWith('secret', join(root, id)).length > 0);
     await expect(n2.deleteHistory(index, { timeoutMs: 3000 })).rejects.toThrow('not yet deleted on n3,');
     expect(holders()).toEqual(['n3']);
     const again = await open('n3');

@@ -13,6 +13,7 @@ import type { AnyMessage } from '../../../../../src/features/subscriptions/subsc
 import { readUntil } from '../../../../support/servers/served-node.js';
 import { atSwitch, onRequest } from '../../../../support/state-machines/erasing-nodes.js';
 import { idsOf, Job, testCluster, v1, type TestNode } from '../../../../support/state-machines/nodes.js';
+import { whenWritten } from '../../../../support/state-machines/written-folder.js';
 
 const PATIENT = { timeout: 20_000 };
 const EVENTS = { events: ['Added'] };
@@ -67,9 +68,11 @@ const idOfJob = ({ data }: AnyMessage['events'][number]) => data['id'];
 /** The position of a subscriber that has caught up. */
 async function positionOf(node: TestNode, options: object): Promise<string> {
   const reader = read(node, { ...options, after: undefined, markers: true });
-  await expect.poll(() => reader.items.at(-1)?.marker, PATIENT).toBe('caughtUp');
+  // A `progress` marker can follow at any time.
+  const caughtUp = () => reader.items.find(({ marker }) => marker === 'caughtUp');
+  await expect.poll(caughtUp, PATIENT).toBeDefined();
   reader.stop();
-  return reader.items.at(-1)!.position;
+  return caughtUp()!.position;
 }
 
 /** The ids that a broker would get for the whole history of a node. */
@@ -102,6 +105,7 @@ it('keeps the ids of messages through erasures, restarts and a new node, but not
   expect((await messageIds(n1, {}, 'shop'))[0], 'a lineage that the program has chosen').toEqual(named[0]);
 
   const backup = join(root, 'backup');
+  await whenWritten(n1, join(root, 'n1'));
   await fileLog({ dir: join(root, 'n1') }).updateBackup(backup);
   await n1.restore(fileLog({ dir: backup }), { keepHistory: true });
   expect((await messageIds(n1)).map(([, lineage]) => lineage)).toEqual([n1.store.lineage, n1.store.lineage]);
@@ -163,6 +167,7 @@ it('continues saved positions on any node after several erasures, until a restor
   await read(n3, { ...JOBS, after }).fails('LineageChanged');
 
   const backup = join(root, 'backup');
+  await whenWritten(n2, join(root, 'n2'));
   await fileLog({ dir: join(root, 'n2') }).updateBackup(backup);
   await n2.restore(fileLog({ dir: backup }), { keepHistory: true });
   expect(() => read(n2, { ...EVENTS, from })).toThrow(expect.objectContaining({ code: 'LineageChanged' }));

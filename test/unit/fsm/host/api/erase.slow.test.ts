@@ -12,7 +12,7 @@ import { effects, projection, readAt, schedule, table } from '../../../../../src
 import { fileLog } from '../../../../../src/entries/log-file.js';
 import { replay } from '../../../../../src/entries/replay.js';
 import { sessionTables } from '../../../../../src/entries/server.js';
-import { filesWith } from '../../../../cluster/files.js';
+import { filesWith } from '../../../../support/folders/folder-contents.js';
 import { atSwitch, onRequest } from '../../../../support/state-machines/erasing-nodes.js';
 import { hashesOf, idsOf, Job, testCluster, v1, v2, type TestNode } from '../../../../support/state-machines/nodes.js';
 import { rowsIn } from '../../../../support/state-machines/folder-machine.js';
