@@ -96,6 +96,7 @@ it('a process whose projection build fails can read the tenant, and lets the pre
 it('a tenant that cannot be built does not wake up again and again', async () => {
   await using next = await (await oneTenant())('next', 0);
   await next.use('acme', () => undefined);
+  await expect.poll(() => next.stats().open).toBe(0);
   await sleep(2500);
   expect(next.stats()).toMatchObject({ open: 0, opened: 1 });
 });

@@ -48,6 +48,7 @@ describe.each(kinds)('a closed store in %s wakes up when the newer release is ba
     await older.close();
     const newer = await start(release);
     await until(() => expect(sent).toEqual(['Paid a']));
+    await until(() => expect(newer.stats().opened).toBeGreaterThan(0));
     await sleep(1200);
     expect(newer.stats().opened).toBe(1);
   });

@@ -9,7 +9,7 @@ import { fileLog } from 'memoir/log/file';
 import { fileLogs, type ForEachProgress } from 'memoir/stores';
 import { postgresLogs } from 'memoir/stores/postgres';
 import pg from 'pg';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 
 import { PostgresServer } from '../../support/databases/postgres-server.js';
 import { testFolder } from '../../support/folders/temporary-folders.js';
@@ -213,11 +213,16 @@ describe.each([
   });
 
   it('saves the progress of a job while a visit hangs', async () => {
-    const { teams } = await openTeams(newLogs());
+    const logs = newLogs();
+    const open = vi.spyOn(logs, 'open');
+    const { teams } = await openTeams(logs);
+    const { jobs } = open.mock.settledResults[0]!.value as Awaited<ReturnType<typeof logs.open>>;
     for (const name of 'abcd') await teams.create(name);
     const left: string[] = [];
-    const resumeMeanwhile = () =>
-      sleep(2500).then(() => teams.forEach((_store, name) => left.push(name), { job: 'j' }));
+    async function resumeMeanwhile(): Promise<void> {
+      await until(async () => expect(await jobs.load('j')).toBe('{"after":null,"unfinished":["b"]}'));
+      await teams.forEach((_store, name) => left.push(name), { job: 'j' });
+    }
     await teams.forEach((_store, name) => name === 'b' && resumeMeanwhile(), { job: 'j' });
     expect(left).toEqual(['b']);
   });

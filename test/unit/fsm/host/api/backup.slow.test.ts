@@ -62,7 +62,12 @@ describe('a node with a folder', () => {
     await n3.run('count', null);
     await n3.close();
     const holders = () => ['n1', 'n2', 'n3'].filter((id) => filesWith('secret', join(root, id)).length > 0);
-    await expect(n2.deleteHistory(index, { timeoutMs: 3000 })).rejects.toThrow('not yet deleted on n3,');
+    const aborting = new AbortController();
+    const outcome = n2.deleteHistory(index, { signal: aborting.signal }).catch((error: unknown) => error);
+    const deleters = () => n2.status().members.filter(({ deletedBefore }) => deletedBefore === index);
+    await expect.poll(deleters, { timeout: 20_000 }).toHaveLength(2);
+    aborting.abort();
+    expect(await outcome).toMatchObject({ message: expect.stringContaining('not yet deleted on n3,') });
     expect(holders()).toEqual(['n3']);
     const again = await open('n3');
     await n2.deleteHistory(index);
