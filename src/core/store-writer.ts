@@ -31,7 +31,7 @@ export interface StoreWriter {
   /** Only for the leader of a cluster: runs a transaction inside the `append` of `commit`. */
   transactInCommit?: StoreWriter['transact'];
   /** Only on a shared log: like `commit`, but runs when this process has no other pending batch. */
-  commitAlone?<A>(append: () => A): Promise<A>;
+  commitExclusively?<A>(append: () => A): Promise<A>;
   /** Reads the batches from offset 1 to `last` from the durable log. Undefined unless the log has them all. */
   readOlder(last: number): BatchSequence | undefined;
   close(): void | Promise<void>;

@@ -49,7 +49,7 @@ export type RebuildWriter = LocalWriter | ClusterWriter;
 
 interface LocalWriter extends Pick<StoreWriter, 'commit' | 'readOlder'> {
   /** On a shared log: like `commit`, but with no other batch pending, since a build cannot undo a reverted batch. */
-  commitAlone?<A>(append: () => A): Promise<A>;
+  commitExclusively?<A>(append: () => A): Promise<A>;
 }
 
 interface ClusterWriter extends Pick<StoreWriter, 'readOlder'> {
@@ -221,7 +221,7 @@ export class ProjectionRebuilder {
     const changes = () => [...finish().comparisons!.values()].flatMap((one) => one.changes());
     if ('replicate' in writer) return writer.replicate(state.definition, changes);
     const append = (): AnyBatch => this.#swap(state, accept, finish());
-    return writer.commitAlone?.(append) ?? writer.commit(append);
+    return writer.commitExclusively?.(append) ?? writer.commit(append);
   }
 
   /** Replaces the tables of a projection with the rebuilt ones, in one batch. If it throws, nothing has changed. */

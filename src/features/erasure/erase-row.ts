@@ -39,7 +39,7 @@ export async function eraseRow(
   options: unknown,
 ): Promise<ErasureReceipt> {
   const request = checkErasure(parts, target, options);
-  return erasureLog.alone(async () => {
+  return erasureLog.runExclusive(async () => {
     const failed = new Set<string>();
     // The online builds of a release can end one after the other, so each may cost an attempt that does not count.
     let rebuildsLeft = parts.settings.projections.length;

@@ -21,11 +21,13 @@ export async function afterLaterBatches(
   work: () => unknown,
 ): Promise<unknown> {
   // On a shared log, do not replay pending batches: they can be reverted, which the fork's copy cannot follow.
-  const mayRevert = (): boolean => writer?.commitAlone !== undefined && committer.pending.length > 0;
+  const mayRevert = (): boolean => writer?.commitExclusively !== undefined && committer.pending.length > 0;
   const attempt = (): unknown => (!mayRevert() && later.finish() ? work() : undefined);
   for (let attempts = 0; attempts < ATTEMPTS_MAX; attempts++) {
     await later.read();
-    const result = await (writer === undefined ? attempt() : (writer.commitAlone?.(attempt) ?? writer.commit(attempt)));
+    const result = await (writer === undefined
+      ? attempt()
+      : (writer.commitExclusively?.(attempt) ?? writer.commit(attempt)));
     if (result !== undefined) return result;
     await committer.waitForPending(false);
   }

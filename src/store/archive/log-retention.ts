@@ -26,7 +26,7 @@ export class LogRetention {
   /** The batches that this process has appended, and their size. */
   readonly #appended = { batches: 0, bytes: 0 };
   /** Runs work while no snapshot, restore or erasure is in progress. Set by `start`. */
-  #alone: ((work: () => Promise<void>) => Promise<void>) | undefined;
+  #runExclusive: ((work: () => Promise<void>) => Promise<void>) | undefined;
   #isBuilding = false;
 
   /** @throws `DefinitionInvalid` */
@@ -63,10 +63,10 @@ export class LogRetention {
     if (this.#isChosen) await this.#parts.log.markKept?.();
   }
 
-  /** Call when the store is open. @param alone see `ErasureLog` */
-  start(alone: (work: () => Promise<void>) => Promise<void>): void {
+  /** Call when the store is open. @param runExclusive see `ErasureLog` */
+  start(runExclusive: (work: () => Promise<void>) => Promise<void>): void {
     const { parts, log } = this.#parts;
-    this.#alone = alone;
+    this.#runExclusive = runExclusive;
     // Do not index a shared log with the default retention: it has few batches beyond those in memory.
     if (this.#isChosen || this.#parts.archive.isSync) log.startIndexing?.();
     if (parts.settings.retain === undefined && !this.#isChosen && 'join' in this.#parts.plan) warnOfStreams(parts);
@@ -161,14 +161,14 @@ export class LogRetention {
 
   async #buildCheckpoints(): Promise<void> {
     const { parts, archive, log } = this.#parts;
-    const alone = this.#alone;
-    if (alone === undefined || this.#isBuilding || !archive.isSync || !this.#isChosen) return;
+    const runExclusive = this.#runExclusive;
+    if (runExclusive === undefined || this.#isBuilding || !archive.isSync || !this.#isChosen) return;
     this.#isBuilding = true;
     await platform.idle();
     const { version } = archive;
     const isOver = (): boolean => !parts.streams.isOpen || archive.version !== version;
     const save = (offset: number, bytes: Uint8Array): Promise<void> =>
-      alone(async () => {
+      runExclusive(async () => {
         if (!isOver()) await log.shelf.save(offset, asChunks(bytes));
       });
     try {

@@ -16,7 +16,7 @@ export async function deleteHistory(
   parts.streams.checkOpen();
   if (before > parts.log.head + 1) throw inFutureError(parts.log, before);
   if (before <= 1) return;
-  await writer.alone(async (saveSnapshot) => {
+  await writer.runExclusive(async (saveSnapshot) => {
     await queue.flush();
     // Save the consumers' positions first, or after a crash they could point into the deleted batches.
     await consumers.save();

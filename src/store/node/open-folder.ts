@@ -37,7 +37,8 @@ export function openFolder({ parts, folder, log, queue, writer, consumers, subsc
     subscribers,
     queue,
     history: historySource(folder, log, () => queue.flush()),
-    stageHistory: (lineage, floor) => writer.alone(() => queue.flush().then(() => folder.stageHistory(lineage, floor))),
+    stageHistory: (lineage, floor) =>
+      writer.runExclusive(() => queue.flush().then(() => folder.stageHistory(lineage, floor))),
     erasure: folder.erasure,
     checkErasure: (row, options) => checkErasure(parts, row, options),
     saveSnapshot: () => writer.saveSnapshot(),

@@ -45,7 +45,7 @@ export function sharedErasureLog(log: ErasureLog, parts: SharedErasureParts): Er
   };
   return {
     ...log,
-    alone: (work) => log.alone(() => attempts(work)),
+    runExclusive: (work) => log.runExclusive(() => attempts(work)),
     repeat: (step) =>
       repeat(() => {
         if (receiver.reloads !== reloads) throw new MemoirError('LineageChanged', 'the log was read again');

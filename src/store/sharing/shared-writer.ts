@@ -45,7 +45,7 @@ export class SharedWriter implements FullWriter {
   #following: Promise<void> = Promise.resolve();
   #closed: Promise<void> | undefined;
   readonly #markers = new SerialQueue();
-  readonly #loneCommits = new SerialQueue();
+  readonly #exclusiveCommits = new SerialQueue();
   #nextMarker: Promise<void> | undefined;
   /** Resolves when the current exclusive call ends. Other calls wait for it. */
   #exclusiveCall: Promise<unknown> | undefined;
@@ -146,7 +146,7 @@ export class SharedWriter implements FullWriter {
   get erasureLog(): ErasureLog | undefined {
     const { writer, log } = this.#parts;
     if (log.rewrite === undefined) return undefined;
-    const repeat = <A>(step: () => Promise<A>): Promise<A> => this.#repeatAlone(step);
+    const repeat = <A>(step: () => Promise<A>): Promise<A> => this.#repeatExclusively(step);
     const sync = (): Promise<void> => this.sync();
     return sharedErasureLog(writer.erasureLog!, { blocks: log, receiver: this.#receiver, repeat, sync });
   }
@@ -223,8 +223,8 @@ export class SharedWriter implements FullWriter {
   }
 
   /** Like `commit`, but first waits until no other batch of this process is pending. */
-  async commitAlone<A>(append: () => A): Promise<A> {
-    return this.#loneCommits.run(() => this.#repeatAlone(() => this.#parts.writer.commit(append)));
+  async commitExclusively<A>(append: () => A): Promise<A> {
+    return this.#exclusiveCommits.run(() => this.#repeatExclusively(() => this.#parts.writer.commit(append)));
   }
 
   async restore(snapshot: Uint8Array | VerifiedSnapshot, options: RestoreOptions): Promise<void> {
@@ -313,12 +313,12 @@ export class SharedWriter implements FullWriter {
   }
 
   /** Runs a transaction, and retries after each conflict. @throws `LogRefused` if another process is the sole writer */
-  #repeat<A>(attempt: () => Promise<A>, isAlone = false): Promise<A> {
+  #repeat<A>(attempt: () => Promise<A>, isExclusive = false): Promise<A> {
     const { election } = this.#parts;
     const call = this.#retryConflicts(() => {
       election.checkWriter();
       return attempt();
-    }, isAlone);
+    }, isExclusive);
     this.#calls.add(call);
     const end = (): void => void this.#calls.delete(call);
     call.then(end, end);
@@ -326,7 +326,7 @@ export class SharedWriter implements FullWriter {
   }
 
   /** Like `#repeat`, for a slow attempt. Other calls wait for it. After a conflict, other processes wait, too. */
-  async #repeatAlone<A>(attempt: () => Promise<A>): Promise<A> {
+  async #repeatExclusively<A>(attempt: () => Promise<A>): Promise<A> {
     // Refuse new calls once `close` has begun, because it would not wait for them.
     if (this.#closed !== undefined) throw new MemoirError('StoreClosed', 'the store is closed');
     const { queue, turns } = this.#parts;
@@ -344,19 +344,19 @@ export class SharedWriter implements FullWriter {
     return call;
   }
 
-  async #retryConflicts<A>(attempt: () => Promise<A>, isAlone = false): Promise<A> {
+  async #retryConflicts<A>(attempt: () => Promise<A>, isExclusive = false): Promise<A> {
     const { turns, log } = this.#parts;
     const place = this.#order.nextPlace();
     let { epoch } = log;
     for (let conflicts = 0; ; conflicts++) {
-      if (this.#hasManyWriters && !isAlone) {
+      if (this.#hasManyWriters && !isExclusive) {
         if (conflicts >= LOSSES_MIN) turns.ask();
         do await this.#order.wait(place);
         while (this.#order.isBlocked);
       } else {
         if (conflicts > 0) await this.#receiver.whenResumed();
         if (this.#hasManyWriters) await turns.ready();
-        else if (this.#exclusiveCall !== undefined && !isAlone) await this.#exclusiveCall;
+        else if (this.#exclusiveCall !== undefined && !isExclusive) await this.#exclusiveCall;
       }
       if (conflicts > 0 && (log.epoch !== epoch || log.isOutdated)) throw rewoundRefusal();
       ({ epoch } = log);

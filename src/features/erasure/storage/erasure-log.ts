@@ -16,7 +16,7 @@ export interface ErasureLog extends BatchSource {
   /** See `ByteLog`. */
   readonly notReached?: readonly string[] | undefined;
   /** Runs an erasure exclusively of other erasures, restores and snapshots. */
-  alone<A>(work: () => Promise<A>): Promise<A>;
+  runExclusive<A>(work: () => Promise<A>): Promise<A>;
   /** Prepares the files of the log, if it has any. */
   rewrite(change: StoredErasure): Promise<LogRewrite | undefined>;
   /** Finds what `rewrite` would find and refuse, without writing anything. */
@@ -27,11 +27,11 @@ export interface ErasureLog extends BatchSource {
   repeat?<A>(step: () => Promise<A>): Promise<A>;
 }
 
-/** The `ErasureLog` of a store in memory. @param alone see `ErasureLog` */
-export function memoryErasureLog(parts: ErasureParts, alone: ErasureLog['alone']): ErasureLog {
+/** The `ErasureLog` of a store in memory. @param runExclusive see `ErasureLog` */
+export function memoryErasureLog(parts: ErasureParts, runExclusive: ErasureLog['runExclusive']): ErasureLog {
   return {
     ...batchesInMemory(parts),
-    alone,
+    runExclusive,
     rewrite: () => Promise.resolve(undefined),
     rehearse: () => Promise.resolve(),
     commit(append) {
@@ -46,13 +46,16 @@ export function durableErasureLog(
   parts: ErasureParts,
   durableLog: ByteLog,
   appender: LogAppender,
-  { alone, commit }: Pick<ErasureLog, 'alone'> & { readonly commit: (append: () => AnyBatch) => Promise<AnyBatch> },
+  {
+    runExclusive,
+    commit,
+  }: Pick<ErasureLog, 'runExclusive'> & { readonly commit: (append: () => AnyBatch) => Promise<AnyBatch> },
 ): ErasureLog {
   const { settings, engine, committer } = parts;
   const current = currentSchema({ ...settings, definitions: definitionsOf(engine) });
   if (durableLog.rewrite === undefined) throw refusedError();
   return {
-    alone,
+    runExclusive,
     notReached: durableLog.notReached,
     floor: () => durableLog.floor,
     batches: (from, to, isWanted) =>
