@@ -3,7 +3,7 @@ import type { EngineDefinitions } from '../engine/tables/engine-definitions.js';
 import type { ProjectionDefinition } from './definition/projection.js';
 import { Engine } from '../engine/tables/engine.js';
 import { StandaloneProjection, tablesForRebuild } from './building/standalone-projection.js';
-import { OnlineBuild, type OnlineBuildPlan } from './building/online-build.js';
+import { OnlineBuild, type OnlineBuildOptions } from './building/online-build.js';
 import { loadLastFolded } from './last-folded.js';
 import type { StoreWriter } from '../core/store-writer.js';
 import type { ProjectionParts } from './projections-feature.js';
@@ -14,7 +14,7 @@ import type { ProjectionParts } from './projections-feature.js';
  */
 const ROUND_BYTES = 2 * 2 ** 20;
 
-export type Pace = Pick<OnlineBuildPlan, 'sliceMs' | 'signal' | 'wait' | 'retryPolicy'>;
+export type Pace = Pick<OnlineBuildOptions, 'sliceMs' | 'signal' | 'wait' | 'retryPolicy'>;
 
 /** The state of a projection before it has folded anything. */
 export function emptyState(

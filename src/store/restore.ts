@@ -7,7 +7,7 @@ import { checkFlag, checkOptions, MemoirError, show } from '../platform/errors.j
 import { definitionsOf, hasSameDefinitions } from '../engine/tables/engine-definitions.js';
 import { Engine } from '../engine/tables/engine.js';
 import { inSlices } from '../platform/scheduling/time-slices.js';
-import { LoadedState, type LoadPlan } from '../features/snapshots/snapshot-loader.js';
+import { LoadedState, type SlicedLoadOptions } from '../features/snapshots/snapshot-loader.js';
 import { sliceMsOf } from '../features/snapshots/snapshot.js';
 import { VerifiedSnapshotFile, type VerifiedSnapshot } from '../features/snapshots/verified-snapshot.js';
 import type { AnyBatch } from '../log/batch.js';
@@ -86,8 +86,13 @@ export class SnapshotRestore {
     sliceMsOf(reading);
     if (given instanceof VerifiedSnapshotFile) return new SnapshotRestore(parts, given, undefined, options);
     const { codec } = parts.settings;
-    const { engine, plan } = createLoadTarget(parts, options);
-    const { snapshot, loaded } = await LoadedState.verified(given as Uint8Array, { codec, ...reading }, engine, plan);
+    const { engine, loadOptions } = createLoadTarget(parts, options);
+    const { snapshot, loaded } = await LoadedState.verified(
+      given as Uint8Array,
+      { codec, ...reading },
+      engine,
+      loadOptions,
+    );
     checkState(loaded, snapshot, parts);
     await updateProjections(loaded, snapshot, parts, options);
     parts.streams.checkOpen();
@@ -144,9 +149,9 @@ export class SnapshotRestore {
   async load(): Promise<void> {
     const { engine: present, streams } = this.#parts;
     if (this.#loaded === undefined || !hasSameDefinitions(present, this.#loaded.engine)) {
-      const { engine, plan } = createLoadTarget(this.#parts, this.#options);
-      plan.beforeRows?.(this.#snapshot.schema);
-      const loaded = await LoadedState.loadInSlices(this.#snapshot, engine, plan);
+      const { engine, loadOptions } = createLoadTarget(this.#parts, this.#options);
+      loadOptions.beforeRows?.(this.#snapshot.schema);
+      const loaded = await LoadedState.loadInSlices(this.#snapshot, engine, loadOptions);
       checkState(loaded, this.#snapshot, this.#parts);
       await updateProjections(loaded, this.#snapshot, this.#parts, this.#options);
       this.#loaded = loaded;
@@ -159,15 +164,15 @@ export class SnapshotRestore {
 function createLoadTarget(
   { engine: present, settings }: FullParts,
   options: RestoreOptions,
-): { readonly engine: Engine; readonly plan: LoadPlan } {
+): { readonly engine: Engine; readonly loadOptions: SlicedLoadOptions } {
   const { freezeRows, filterRows, stateHash } = settings;
   const { version } = present;
   const definitions = definitionsOf(present);
   const releases = settings.releases?.fork();
   const current = currentSchema({ ...settings, definitions, releases });
   const beforeRows = (schema: StoreSchema): void => releases?.startInPlaceOf(settings.releases!, schema);
-  const plan = { freezeRows, stateHash, sliceMs: sliceMsOf(options), scheduler: platform, current, beforeRows };
-  return { engine: new Engine(definitions, filterRows, version), plan };
+  const loadOptions = { freezeRows, stateHash, sliceMs: sliceMsOf(options), scheduler: platform, current, beforeRows };
+  return { engine: new Engine(definitions, filterRows, version), loadOptions };
 }
 
 /** The schema of a store with the tables and the history of a loaded state. */

@@ -42,11 +42,11 @@ export async function loadNewestSnapshot(
     let bytes: Uint8Array | undefined;
     try {
       bytes = await durableLog.shelf.open(offset);
-      const plan = { ...parts, sliceMs: SLICE_MS, isOwn: true };
+      const options = { ...parts, sliceMs: SLICE_MS, isOwn: true };
       const reading = { codec, sliceMs: SLICE_MS };
       const { snapshot, loaded } = await (tables?.offset === offset
-        ? LoadedState.around(tables, bytes, reading, createEngine(), plan)
-        : LoadedState.verified(bytes, reading, createEngine(), plan));
+        ? LoadedState.around(tables, bytes, reading, createEngine(), options)
+        : LoadedState.verified(bytes, reading, createEngine(), options));
       await setDamagedAside(durableLog, damaged);
       parts.onSchema?.(snapshot.schema, 0);
       loaded.snapshotBytes = bytes.length;

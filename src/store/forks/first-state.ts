@@ -51,8 +51,8 @@ export function* convertedState(snapshot: VerifiedSnapshotFile, settings: FullSe
   const { definitions, filterRows, freezeRows, stateHash } = settings;
   settings.releases?.start([snapshot.schema]);
   const current = currentSchema(settings);
-  const plan = { current, freezeRows, stateHash, sliceMs: SLICE_MS, scheduler: platform };
-  const loaded = yield* settled(LoadedState.loadInSlices(snapshot, new Engine(definitions, filterRows), plan));
+  const options = { current, freezeRows, stateHash, sliceMs: SLICE_MS, scheduler: platform };
+  const loaded = yield* settled(LoadedState.loadInSlices(snapshot, new Engine(definitions, filterRows), options));
   adoptProjections(loaded, settings, { written: snapshot.schema, current });
   return loaded;
 }

@@ -34,8 +34,8 @@ export async function initializeLog(
   const { definitions, filterRows, freezeRows, lineage } = settings;
   settings.releases?.start([snapshot.schema]);
   const current = currentSchema(settings);
-  const plan = { current, freezeRows, stateHash: false, sliceMs: SLICE_MS, scheduler: platform };
-  const loaded = await LoadedState.loadInSlices(snapshot, new Engine(definitions, filterRows), plan);
+  const options = { current, freezeRows, stateHash: false, sliceMs: SLICE_MS, scheduler: platform };
+  const loaded = await LoadedState.loadInSlices(snapshot, new Engine(definitions, filterRows), options);
   const upgrades = missingUpgrades(settings.upgrades, loaded);
   checkRelease(settings, snapshot.schema, upgrades);
   if (upgrades.length > 0) {

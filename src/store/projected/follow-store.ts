@@ -42,7 +42,7 @@ import {
   projectionMetadata,
   settingsWithSteps,
   upstreamEntries,
-  type FollowPlan,
+  type FollowPolicy,
   type BatchPin,
   type ProjectedStart,
   type StartState,
@@ -70,7 +70,7 @@ export async function followStore(
   streams.checkOpen();
   const definition = projectionOf('projection', given);
   checkSources('projection', definition, definitionsOf(engine), new Set(settings.events.keys()));
-  const plan = resolveFollowPlan(options, definition, settings.onError);
+  const policy = resolveFollowPolicy(options, definition, settings.onError);
   const { snapshot, catchUp = false } = options;
   if (typeof catchUp !== 'boolean')
     throw new MemoirError('OptionInvalid', `catchUp must be true or false, got ${show(catchUp)}`);
@@ -82,17 +82,17 @@ export async function followStore(
   checkKeep(keep);
   const stamp = log.stamp();
   const build: ProjectedStart['build'] = (one, signal) =>
-    betweenErasures(source, () => buildState(source, older, one, plan, signal));
-  const loaded = snapshot === undefined ? undefined : await loadState(source, older, definition, plan, snapshot);
+    betweenErasures(source, () => buildState(source, older, one, policy, signal));
+  const loaded = snapshot === undefined ? undefined : await loadState(source, older, definition, policy, snapshot);
   const start = loaded ?? (await build(definition));
   try {
     // The source may have closed or been restored while the state was built.
     streams.checkOpen();
     if (stamp.wasRestored) throw buildAborted(definition.name);
     if (snapshot === undefined) warnOfRetention(source, definition);
-    const parts = createProjectionParts(source, start, plan, keep);
+    const parts = createProjectionParts(source, start, policy, keep);
     refuseStaleSources(parts, source, definition);
-    const prepared = { source, older, parts, start, plan, build };
+    const prepared = { source, older, parts, start, policy, build };
     if (!catchUp && !isPipeline) return new ProjectionFollower({ ...prepared, waiter: undefined }, followStore);
     const { promise: caughtUp, resolve, reject } = deferred();
     const follower = new ProjectionFollower({ ...prepared, waiter: { head, resolve, reject } }, followStore);
@@ -139,10 +139,10 @@ async function buildState(
   source: FullParts,
   older: OlderBatches | undefined,
   definition: ProjectionDefinition,
-  plan: FollowPlan,
+  policy: FollowPolicy,
   signal?: AbortSignal,
 ): Promise<StartState> {
-  const request = { source, older, definition, plan, signal };
+  const request = { source, older, definition, policy, signal };
   const isChained = definition.from === 'log' && upstreamIn(source, definition).length > 0;
   if (!isChained || !canBuild(source, older, definition)) return runBuild(request);
   // A projection that can read the logged rows starts at offset 0, and so has a history of its own.
@@ -154,7 +154,7 @@ async function buildState(
     if (stale.every((one) => awaitsRebuild(source, one) && !isReplaced(source, [one]))) return built;
     // The build has read stale rows, and may have folded the rebuild that corrects them like any other batch.
     discard(built);
-    return buildState(source, older, definition, plan, signal);
+    return buildState(source, older, definition, policy, signal);
   });
 }
 
@@ -168,14 +168,14 @@ async function hasUpstreamChanged(source: FullParts, definition: ProjectionDefin
   }
 }
 
-interface BuildRequest extends Pick<ProjectedStart, 'source' | 'older' | 'plan'> {
+interface BuildRequest extends Pick<ProjectedStart, 'source' | 'older' | 'policy'> {
   readonly definition: ProjectionDefinition;
   readonly signal: AbortSignal | undefined;
 }
 
 /** @param chain set to fold the upstream projections again, which `older` does if the source is a projection itself */
 async function runBuild(
-  { source, older, definition, plan, signal }: BuildRequest,
+  { source, older, definition, policy, signal }: BuildRequest,
   chain?: { readonly upstream: Upstream | undefined },
 ): Promise<StartState> {
   const empty = emptyState(source, definition, tablesForFollower(definition, source.engine));
@@ -185,7 +185,7 @@ async function runBuild(
   const stop = (): void => stopped.abort();
   const leave = source.feed.add({ deliver: () => undefined, reset: stop, end: stop });
   const wait = (ms: number): Promise<void> => platform.wait(ms, stopped.signal);
-  const retryPolicy = definition.pipeline === undefined ? plan : undefined;
+  const retryPolicy = definition.pipeline === undefined ? policy : undefined;
   const build = newBuild(source, older, empty, { sliceMs: SLICE_MS, signal, wait, retryPolicy });
   const pin = pinBatches(source, definition, () => build.head);
   const stopListening = onAbort(signal, () => {
@@ -214,7 +214,7 @@ async function loadState(
   source: FullParts,
   older: OlderBatches | undefined,
   definition: ProjectionDefinition,
-  follow: FollowPlan,
+  follow: FollowPolicy,
   snapshot: unknown,
 ): Promise<StartState | undefined> {
   const { engine, log, retained } = source;
@@ -228,7 +228,7 @@ async function loadState(
   const { freezeRows, filterRows, stateHash } = settings;
   const definitions = tablesForFollower(definition, engine);
   const current = currentSchema({ definitions, events: new Map(), migrate: migrationsOf(definitions, settings) });
-  const plan = { current, freezeRows, stateHash, sliceMs: SLICE_MS, scheduler: platform };
+  const options = { current, freezeRows, stateHash, sliceMs: SLICE_MS, scheduler: platform };
   const pin = pinBatches(source, definition, () => offset);
   try {
     const { fingerprint, isCertain } = await checkOrigin(source, snapshot);
@@ -237,7 +237,7 @@ async function loadState(
     if (lacksBatches && !hasWholeLog(retained, older))
       throw compactedError(retained, offset + 1, retained.retainedFrom);
     if (offset > log.head) throw inFutureError(log, offset);
-    const loaded = await LoadedState.loadInSlices(snapshot, new Engine(definitions, filterRows), plan);
+    const loaded = await LoadedState.loadInSlices(snapshot, new Engine(definitions, filterRows), options);
     refuseOutdated([definition], loaded.sequences);
     adoptProjections(loaded, { ...settings, projections: [definition] }, { written: snapshot.schema, current });
     const record = new DependencyRecord(definition, settings);
@@ -294,9 +294,9 @@ function pinBatches({ retention }: FullParts, { name }: ProjectionDefinition, he
 }
 
 /** Makes the parts of the store that has the projection's tables. */
-function createProjectionParts(source: FullParts, start: StartState, plan: FollowPlan, keep: Keep): FullParts {
+function createProjectionParts(source: FullParts, start: StartState, policy: FollowPolicy, keep: Keep): FullParts {
   const { engine, definition } = start.state;
-  const ofSource = settingsWithSteps(source, plan);
+  const ofSource = settingsWithSteps(source, policy);
   const settings: FullSettings = {
     ...source.settings,
     // No schema history is needed: a projection's tables are rebuilt, not converted.
@@ -318,7 +318,7 @@ function createProjectionParts(source: FullParts, start: StartState, plan: Follo
   };
   const log = createLog(source.log.lineage, { head: start.head, lastAt: start.at });
   const metadata = new StoredMetadata(0, settings.stateHash);
-  metadata.reset({ head: start.head, ...projectionMetadata(start, source, plan) });
+  metadata.reset({ head: start.head, ...projectionMetadata(start, source, policy) });
   return createFullParts({ settings, engine, log, metadata, createCommitter: commitToMemory });
 }
 
@@ -338,11 +338,11 @@ function delayOrDefault(name: string, given: unknown, usual: number): number {
   return ms;
 }
 
-function resolveFollowPlan(
+function resolveFollowPolicy(
   { batches, retry = {}, parkedMax, hold = false, migrate = {} }: ProjectOptions,
   { tables }: ProjectionDefinition,
-  onError: FollowPlan['onError'],
-): FollowPlan {
+  onError: FollowPolicy['onError'],
+): FollowPolicy {
   if (typeof retry !== 'object' || (retry as unknown) === null)
     throw new MemoirError('OptionInvalid', `retry must be { times, firstMs }, got ${show(retry)}`);
   checkOptions('retry', retry, ['times', 'firstMs']);

@@ -226,7 +226,7 @@ export class ProjectionFollower<S extends Tables>
 
   /** Waits for a batch. Having folded everything, the projection unpins the batches, unless `hold` is set. */
   async #nextBatch(): Promise<void> {
-    if (!this.#start.plan.hold) this.#pin.release();
+    if (!this.#start.policy.hold) this.#pin.release();
     await new Promise<void>((resolve) => (this.#wake = resolve));
   }
 
@@ -235,10 +235,10 @@ export class ProjectionFollower<S extends Tables>
     return this.#closing.signal.aborted;
   }
 
-  /** Folds up to `plan.batches` batches. While `project` waits, there are no subscribers to run between them. */
+  /** Folds up to `policy.batches` batches. While `project` waits, there are no subscribers to run between them. */
   async #foldSome(): Promise<void> {
     const { retained: log } = this.#start.source;
-    for (let left = this.#start.plan.batches; left > 0 && this.lag > 0 && !this.#isOutdated; left--) {
+    for (let left = this.#start.policy.batches; left > 0 && this.lag > 0 && !this.#isOutdated; left--) {
       if (this.head + 1 < log.floor) return this.#overtaken();
       const folding = this.#erasures.isPending
         ? this.#foldErased()
@@ -260,7 +260,7 @@ export class ProjectionFollower<S extends Tables>
     await this.#rebuild();
   }
 
-  /** Folds a batch, retries as the plan says, and skips it if that fails. A pipeline has only one attempt. */
+  /** Folds a batch, retries as the policy says, and skips it if that fails. A pipeline has only one attempt. */
   #foldNext(batch: AnyBatch, correction?: Correction): Promise<void> | void {
     if (correction === undefined && awaitsSource(this.#start, this.#definition, batch.offset))
       return commitFolded(this.#start, batch, (take) => this.#state.skip(batch, take), undefined);
@@ -282,7 +282,7 @@ export class ProjectionFollower<S extends Tables>
   }
 
   async #retryOrPark(batch: AnyBatch, fold: () => void, first: MemoirError, correction?: Correction): Promise<void> {
-    const tries = retry(this.#start.plan, first, fold);
+    const tries = retry(this.#start.policy, first, fold);
     let next = tries.next();
     for (; next.done !== true; next = tries.next()) {
       await platform.wait(next.value, this.#closing.signal);
@@ -293,11 +293,11 @@ export class ProjectionFollower<S extends Tables>
 
   /** Skips a batch and reports it. */
   #park(batch: AnyBatch, error: MemoirError, correction: Correction | undefined): void {
-    const { plan } = this.#start;
-    this.#progress.parked = withParked(this.#progress.parked, { offset: batch.offset, error }, plan);
+    const { policy } = this.#start;
+    this.#progress.parked = withParked(this.#progress.parked, { offset: batch.offset, error }, policy);
     const sequences = () => ({ ...correction?.sequences?.(), ...parkedSequences([batch.offset]) });
     commitFolded(this.#start, batch, (take) => this.#state.skip(batch, take, correction), sequences);
-    plan.onError(error);
+    policy.onError(error);
   }
 
   /** Called when the source has dropped batches that were yet to be folded. */
@@ -382,8 +382,8 @@ export class ProjectionFollower<S extends Tables>
     this.#state.engine = this.#parts.engine;
     this.#progress.parked = reached.parked;
     const { head, at } = reached;
-    const { source, plan } = this.#start;
-    const metadata = projectionMetadata(reached, source, plan);
+    const { source, policy } = this.#start;
+    const metadata = projectionMetadata(reached, source, policy);
     replaceState(this.#parts, { engine, head, at, ...metadata }, source.log.lineage);
   }
 }

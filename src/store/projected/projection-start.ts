@@ -18,7 +18,7 @@ import { upstreamIn } from '../../projections/chains/source-batches.js';
 import { withSources } from '../../features/erasure/refolding/followers.js';
 
 /** The checked options of a projection that follows a store. */
-export interface FollowPlan extends RetryPolicy {
+export interface FollowPolicy extends RetryPolicy {
   /** Batches folded per turn of the event loop. */
   readonly batches: number;
   /** True to keep the batches in the source that are yet to be folded, even beyond its retention. */
@@ -28,7 +28,7 @@ export interface FollowPlan extends RetryPolicy {
 }
 
 /** The settings of the source, with the migration steps of the projection. */
-export function settingsWithSteps({ settings }: FullParts, { migrate }: FollowPlan): FullParts['settings'] {
+export function settingsWithSteps({ settings }: FullParts, { migrate }: FollowPolicy): FullParts['settings'] {
   return { ...settings, migrate: { ...(settings.migrate as object | undefined), ...migrate } };
 }
 
@@ -55,7 +55,7 @@ export interface ProjectedStart {
   /** The parts of the store that has the projection's tables. */
   readonly parts: FullParts;
   readonly start: StartState;
-  readonly plan: FollowPlan;
+  readonly policy: FollowPolicy;
   /** Set if the caller of `project` waits for the projection to catch up. */
   readonly waiter: CatchUpWaiter | undefined;
   /** Builds a new state from the source. When the signal aborts, it unpins the batches there. */
@@ -97,7 +97,7 @@ export interface BatchPin {
 export function projectionMetadata(
   { state, rows, parked, fingerprint }: ProjectionState,
   source: FullParts,
-  plan: FollowPlan,
+  policy: FollowPolicy,
 ): Omit<MetadataStart, 'head'> {
   const all = [
     versionEntry(state.definition),
@@ -106,7 +106,7 @@ export function projectionMetadata(
     ...Object.entries(parkedSequences(parked.map(({ offset }) => offset))),
   ];
   return {
-    sequences: new Map([...all, ...new DependencyRecord(state.definition, settingsWithSteps(source, plan)).entries]),
+    sequences: new Map([...all, ...new DependencyRecord(state.definition, settingsWithSteps(source, policy)).entries]),
     streams: new Map(),
     unknown: new UnknownTables(),
     ids: [],

@@ -8,7 +8,7 @@ import { MemoryLog } from '../../../../src/log/memory/memory-log.js';
 import { projectionOf } from '../../../../src/projections/definition/projection.js';
 import { resolveStoreOptions } from '../../../../src/store/full-settings.js';
 import { tablesForRebuild, StandaloneProjection } from '../../../../src/projections/building/standalone-projection.js';
-import { OnlineBuild, type OnlineBuildPlan } from '../../../../src/projections/building/online-build.js';
+import { OnlineBuild, type OnlineBuildOptions } from '../../../../src/projections/building/online-build.js';
 import { base, events, paid } from '../../../support/stores/order-projections.js';
 
 const Doubled = t.strict({ id: t.string, cents: t.number });
@@ -36,7 +36,7 @@ function buildOf(writes: (ms: number) => number): { readonly build: OnlineBuild;
   };
   write(BATCHES_BEFORE);
   let since = 0;
-  const plan: OnlineBuildPlan = {
+  const options: OnlineBuildOptions = {
     log: new RetainedLog(log),
     views: undefined as never,
     tables: new Map(),
@@ -61,7 +61,7 @@ function buildOf(writes: (ms: number) => number): { readonly build: OnlineBuild;
       },
     },
   };
-  return { build: new OnlineBuild(new StandaloneProjection({ engine, definition, settings }), plan), log };
+  return { build: new OnlineBuild(new StandaloneProjection({ engine, definition, settings }), options), log };
 }
 
 describe('building a projection during writes', () => {
