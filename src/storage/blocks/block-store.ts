@@ -175,7 +175,7 @@ export interface BlockTransaction extends Pick<BlockStore, 'append' | 'put' | 'g
 export interface ExpectedBlock {
   /** The first bytes of the block, at most 64. */
   readonly prefix: Uint8Array;
-  /** What `timeline` must return, for a store that has it; undefined if it does not matter. */
+  /** If set, the block matches only while `BlockStore.timeline()` returns this value. */
   readonly timeline?: string | undefined;
 }
 

@@ -45,7 +45,10 @@ export function* metadataAt(parts: FullParts, offset: number, pacer: Pacer): Ste
   return { sequences, streams, ids, newest, unknown };
 }
 
-/** Reverts the tables without a definition to their state before `range`. Only stored entries have their changes. */
+/**
+ * Returns the tables without a definition as they were before `range`, and leaves `present` unchanged. Their changes
+ * are only in the stored entries, not in the batches in memory.
+ */
 function* unknownAt(parts: FullParts, present: UnknownTables, range: OffsetRange, pacer: Pacer): Steps<UnknownTables> {
   if (present.isEmpty) return present;
   const { archive } = parts.retained;

@@ -132,7 +132,7 @@ describe.each(kinds)('a script on stores in %s', (_kind, newLogs) => {
     await until(() => expect(sent).toEqual(['Paid a']));
   });
 
-  it('also leaves its events to a newer release that was rolled back', async () => {
+  it('emits events that the effects of a rolled-back release handle when it is deployed again', async () => {
     const { deploy, start } = deployer(newLogs());
     const { sent, release } = mailing();
     await deploy({ tables, events }, ['a']);

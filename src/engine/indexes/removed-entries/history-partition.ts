@@ -14,10 +14,10 @@ const LEAF_FILL = LEAF_MAX - LEAF_MAX / 4;
 /** The most leaves whose entries are allocated together, which takes 448 KiB. */
 const CHUNK_LEAVES = 32;
 
-/** Reads the key and the row of an entry from its source. */
+/** Reads the source of an entry, which is what the entry stores: a row in a field index, a key in other indexes. */
 export interface SourceReader<S> {
   keyOf(source: S): Key;
-  /** The row of the entry, if that is the source. */
+  /** Returns undefined if the index stores keys instead of rows. */
   rowOf(source: S): Row | undefined;
 }
 

@@ -7,8 +7,8 @@ const CHUNK_SIZE = 1 << CHUNK_BITS;
 const CAPACITY_MIN = 32;
 
 /**
- * Unordered entries, by index. They are stored in chunks of 144 KiB, of which only the first grows by copying: with one
- * array that doubled, a load copied every entry and left as much garbage.
+ * Unordered entries, by index. They are stored in chunks of 144 KiB, of which only the first grows by copying. A single
+ * array that doubles would copy every entry during a load, and leave as much garbage.
  */
 export class EntryBuffer {
   readonly #chunks: EntryArray[] = [new EntryArray(0)];

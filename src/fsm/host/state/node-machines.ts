@@ -31,7 +31,7 @@ export interface LoadedMachine {
 
 export interface NodeMachine extends LoadedMachine, FolderMachine, RunningMachine {
   readonly release: NodeRelease;
-  /** Aborted just before its store is closed. An activation in place retires a machine, and keeps the store. */
+  /** Aborted just before its store is closed. The store can outlive the machine, if the next release reuses it. */
   readonly closing: AbortSignal;
 }
 
@@ -75,7 +75,8 @@ export class NodeMachines implements Machines {
     }
     await nodeFolderOf(folder.log).finishHistory();
     const { release: saved = NO_RELEASE, sequences } = (await this.#newestSummary(folder.log)) ?? {};
-    // The process may have ended after an activation in place, and before the next snapshot.
+    // A release with the same store definitions can be activated without reopening the store. If the process ended
+    // before the next snapshot, only the newest schema in the log names that release.
     const writer = nodeReleaseOf(await newestSchema(folder.log));
     const later = releases.all.find(
       ({ number, digests }) =>

@@ -43,7 +43,7 @@ export class StoredRows {
   #replaceableLineage: string | undefined;
   /** The newest state that differs from the one before it in more than its position. */
   #needed: ServerState | undefined;
-  /** The `#needed` state that the timer was started for, once the timer has fired. */
+  /** A state that this tab no longer waits for another tab to store. If it is still missing, this tab writes. */
   #overdue: ServerState | undefined;
   #timer: ReturnType<typeof setTimeout> | undefined;
   /** True if the user has switched to this tab, or its queries have changed. A reload must then find its rows. */

@@ -174,7 +174,7 @@ describe('a running backup', () => {
     expect((await memoir('backup', dir, url, '--every', '1', '--fail-fast')).err).toContain('Region is missing');
   });
 
-  it('ends when its folder turns out to have many stores', async () => {
+  it('fails once `fileLogs` uses its folder as the root of many stores', async () => {
     const root = testFolder();
     const { backup } = start({ dir: root });
     await backup.flush();

@@ -160,7 +160,7 @@ describe.each(['PostgreSQL', 'SQLite'])('a mirror in %s, across releases', (kind
       expect(await site.sql('select a from "A"')).toEqual(['1.50', 'new']);
     });
 
-    it('gives an event type the name of a dropped one', async () => {
+    it('renames the table of an event type that takes the name of a dropped type', async () => {
       const { site, deploy } = await deployed();
       await deploy({ B: newer.B }, ['A']);
       await deploy({ A: event(newer.B, { aliases: ['B'] }) });

@@ -335,7 +335,7 @@ describe('many rows that expire at once', () => {
       for (let i = 0; i < count; i++) tx.locks.insert({ name: `x${i}`, owner: 'ada', until: 5 });
     });
 
-  it('are deleted in several batches before that of a transaction', () => {
+  it('are deleted 1,024 to a batch, and the rest in the batch of the next transaction', () => {
     const { store, clock } = open({ isTimed: true });
     insertMany(store, 3000);
     clock.now = 5;

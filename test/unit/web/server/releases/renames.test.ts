@@ -181,7 +181,7 @@ describe('access rules under former names', () => {
     await expect(client.query(high)).rejects.toMatchObject({ problem: { status: 403 } });
   });
 
-  it('answer for a table without a rule as for one that does not exist', async () => {
+  it('refuse a table without an access rule with the same response as an unknown table', async () => {
     const body = { query: { from: 'cards' }, definitions: described };
     const answer = await ask(deploy(newer, newerRows, { access }).handler, body);
     expect(answer).toEqual(await ask(deploy({ users }, {}, { access }).handler, body));
