@@ -19,7 +19,10 @@ export function logOfReleases(all: readonly ListedRelease[]): LogPlan {
   const before = new ReleaseOrder(listed, current).catchUp({ history: emptyHistory(), recorded: 0, newest: undefined });
   const record = addUpgradingRelease(before.history, current, false);
   const schema = { avro: '', fingerprint: '', notes: schemaNotes({ ...current, record }) };
-  const refuse = (): Promise<never> => Promise.reject(new MemoirError('LogRefused', 'this log has only releases'));
+  const refuse = (): Promise<never> =>
+    Promise.reject(
+      new MemoirError('LogRefused', 'this log only describes the releases of the stores, and has no data'),
+    );
   const log: FollowedLog = {
     lineage: '0'.repeat(32),
     floor: 1,

@@ -87,7 +87,8 @@ function logAheadError(at: number, now: number, consequence: string): MemoirErro
   const minutes = Math.round((at - now) / MINUTE_MS);
   const message =
     `the log is dated ${new Date(at).toISOString()}, ${minutes} minutes ahead of the clock. ${consequence} early ` +
-    'because of that, but tx.at keeps that date, so a time that is computed from it is late by as much. If the ' +
-    'clock is right, compute times from the clock, or close the store and correct its files with repair({ latest })';
+    `because of that, but tx.at keeps that date, so a deadline computed from tx.at is ${minutes} minutes late. If ` +
+    'the clock is right, compute times from the clock, or close the store and correct its files with ' +
+    'repair({ latest })';
   return new MemoirError('OptionInvalid', message, { reason: 'ClockJumped', path: 'clock' });
 }

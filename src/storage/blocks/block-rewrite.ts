@@ -131,7 +131,11 @@ export class BlockRewrite implements LogRewrite {
           async (tx) => (await tx.append(...block)) ?? this.#replaceAll(tx),
         );
         // The caller has stopped waiting, and will not erase the values from memory.
-        if (this.#isCancelled) throw new MemoirError('LineageChanged', 'values may have been erased from the log');
+        if (this.#isCancelled)
+          throw new MemoirError(
+            'LineageChanged',
+            'a cancelled erasure may have changed the log, but not the data in memory',
+          );
         return found;
       } catch (error) {
         if (!(error instanceof UnseenSnapshot)) throw error;

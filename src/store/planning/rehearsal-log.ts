@@ -62,7 +62,7 @@ export class RehearsalLog implements ByteLog {
   }
 
   begin(): Promise<void> {
-    return Promise.reject(new MemoirError('LogRefused', 'a rehearsal cannot reset the log'));
+    return Promise.reject(new MemoirError('LogRefused', 'a dry run cannot replace the contents of the log'));
   }
 
   readonly compact = nothing;

@@ -136,7 +136,8 @@ function copyError(event: string, field: string, offset: number): MemoirError {
 function migrationError(event: string, offset: number): MemoirError {
   const reason = `event ${event}: batch ${offset} is from before a migration step that computes a personal field`;
   const message =
-    `${reason}. Nothing was erased. Erase without \`personal\` on this event, so that its texts are searched. If the ` +
-    'field keeps its name in the step, you can instead declare a replacement that the step leaves unchanged';
+    `${reason}. Nothing was erased. Remove \`personal\` from this event type and erase again: memoir then searches ` +
+    'its data for the erased strings. If the field keeps its name in the step, you can instead declare a ' +
+    'replacement that the step leaves unchanged';
   return new MemoirError('SchemaIncompatible', message, { event, offset, reasons: [reason] });
 }
