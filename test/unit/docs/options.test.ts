@@ -58,8 +58,12 @@ const TABLES: Readonly<Record<string, readonly Declared[]>> = {
   createFsm: [['fsm/fsm-options.ts', 'FsmOptions']],
   mirror: [['tools/mirror/mirror-types.ts', 'MirrorOptions']],
   'Backups in S3': [
-    ...['Bucket', 'BackupRetention', 'BackupSchedule'].map((name) => ['storage/s3/s3-options.ts', `${name}Options`]),
-    ...['Folder', 'Upload', 'Backup'].map((name) => ['tools/s3/backup-options.ts', `${name}Options`]),
+    ['storage/s3/s3-options.ts', 'BucketOptions'],
+    ['storage/s3/s3-options.ts', 'BackupRetentionOptions'],
+    ['storage/s3/s3-options.ts', 'BackupScheduleOptions'],
+    ['tools/s3/backup-options.ts', 'FolderOptions'],
+    ['tools/s3/backup-options.ts', 'UploadOptions'],
+    ['tools/s3/backup-options.ts', 'BackupOptions'],
   ],
   claimedLog: [['storage/s3/claims/claimed-log.ts', 'ClaimedLogOptions']],
   restoreBackup: [
