@@ -129,6 +129,13 @@ export function backfillEntry(projection: string, backfill: keyof typeof BACKFIL
   return [nameOf('partial', projection), BACKFILLS[backfill]];
 }
 
+/** The projections that a batch marks as built from the log, such as the readers that a rebuild includes. */
+export function backfillsIn(sequences: AnySequences): readonly string[] {
+  return entriesUnder(sequences, nameOf('partial', '')).flatMap(([name, value]) =>
+    value === BACKFILLS.done ? name : [],
+  );
+}
+
 /** Records that the rows of a projection equal a new fold of the log again. */
 export function clearKeptRows(tx: CatalogWriter, projection: string): void {
   if (keptRowsCause(tx.storedSequences, projection) !== undefined) tx.setSequence(...backfillEntry(projection, 'done'));

@@ -3,9 +3,11 @@ import type { Tables } from '../../codecs/definitions/table-types.js';
 import { currentSchema } from '../../codecs/evolution/current-schema.js';
 import { isRowMismatch, type RowMismatch } from '../../codecs/evolution/row-converter.js';
 import { nodeReleaseOf } from '../../codecs/schema-history/schema-history.js';
+import type { StoreWriter } from '../../core/store-writer.js';
 import { loadHistory, newestStoredSchema } from '../../features/encoding/log-history.js';
 import { entryDecoder, logReadOptions } from '../../features/encoding/stored-batches.js';
 import { forEachInSlices } from '../../features/erasure/storage/history.js';
+import { rebuiltBy } from '../../projections/building/projection-versions.js';
 import type { Projection } from '../../projections/definition/projection-types.js';
 import { codecChanges } from '../../features/schema-changes/codec-changes.js';
 import { constraintChanges } from '../../features/schema-changes/constraint-changes.js';
@@ -19,8 +21,10 @@ import {
 } from '../../features/schema-changes/release-changes.js';
 import { releaseWarnings } from '../../features/schema-changes/release-warnings.js';
 import { MACHINE } from '../../features/state-machines/machine-settings.js';
+import type { AnyBatch } from '../../log/batch.js';
 import type { FollowedLog, LogPlan } from '../../log/byte-log.js';
 import { skippedBefore, skippedField, type Skipped } from '../../log/history/skipped.js';
+import { backfillsIn } from '../../log/system-catalog/projection-dependencies.js';
 import { messageOf } from '../../platform/error-message.js';
 import { invalidDefinition as invalid, MemoirError, show, showOutline } from '../../platform/errors.js';
 import { isWarning } from '../../platform/warnings.js';
@@ -29,6 +33,7 @@ import type { FullSettings } from '../full-settings.js';
 import { checkPlan, settingsWith } from '../opening/open-log.js';
 import { checkRequiredOptions } from '../opening/required-options.js';
 import { recoverAndUpgrade } from '../opening/open-exclusive-store.js';
+import { buildsToDefer } from '../rebuilds/rebuild-or-defer.js';
 import type { NoTables, OpenOptions, OptionalTables } from '../types/options.js';
 import { comparisonOf } from './check-release.js';
 import { RehearsalLog } from './rehearsal-log.js';
@@ -42,7 +47,10 @@ export interface ReleasePlan {
   readonly problems: readonly string[];
   /** Likely mistakes, and rows that have expired or are not upgraded. They do not affect the verdicts. */
   readonly warnings: readonly string[];
-  /** The differences between this release and the release that last wrote the log. */
+  /**
+   * The differences between this release and the release that last wrote the log. They include each projection that is
+   * built, also if that is only because it reads a rebuilt one.
+   */
   readonly changes: readonly ReleaseChange[];
   /** How safe a rollback is: the worst `goingBack` among `changes`, or `unsafe` if there are `problems`. */
   readonly goingBack: Safety;
@@ -129,6 +137,7 @@ class Rehearsal {
   /** True if the activation of a cluster leaves builds to its leader. */
   hasOnlineBuilds = false;
   readonly #settings: FullSettings;
+  readonly #isOnline: boolean;
   readonly #plan: LogPlan;
   readonly #log: RehearsalLog;
   /** The head before the rehearsal. */
@@ -136,6 +145,8 @@ class Rehearsal {
   readonly #problems = new Set<string>();
   readonly #warnings: Set<string>;
   readonly #changes: ReleaseChange[] = [];
+  /** The names of the projections that the release builds. */
+  readonly #built = new Set<string>();
   readonly #tried = { rows: 0, batches: 0, events: 0 };
   /** The changes that are refused unless their tables are empty. */
   #ofEmptyTables: readonly ReleaseChange[] = [];
@@ -144,6 +155,7 @@ class Rehearsal {
   constructor(settings: FullSettings, plan: LogPlan, source: FollowedLog, warnings: Set<string>) {
     // Force blocking rebuilds, so that the plan finds build failures even if the release builds online.
     this.#settings = { ...settings, rebuild: 'blocking', retain: 'all', keep: { batches: 1 } };
+    this.#isOnline = settings.rebuild === 'online';
     this.#warnings = warnings;
     this.#plan = plan;
     this.#log = new RehearsalLog(source);
@@ -154,7 +166,8 @@ class Rehearsal {
     const start = () => (this.#settings.machine === undefined ? this.#open() : this.#activate());
     for (const step of [() => this.#compare(), start, () => this.#readBatches()])
       await step().catch((error: unknown) => this.#note(error));
-    const changes = this.#changes;
+    const built = this.#settings.projections.filter(({ name }) => this.#built.has(name));
+    const changes = [...this.#changes, ...built.map(({ name }) => buildOf(name))];
     const verdict = (kind: 'goingBack' | 'overlapping'): Safety =>
       this.#problems.size > 0 ? 'unsafe' : worstOf(changes.map((change) => change[kind]));
     return {
@@ -191,14 +204,24 @@ class Rehearsal {
       plan: this.#plan,
       pendingBytesMax: Infinity,
     });
+    if (this.#isOnline) await this.#addOnlineBuilds(parts, writer);
     await this.#checkState(parts);
     await writer.close();
+  }
+
+  /** An online rebuild also includes the readers that only fold its changes in the rehearsal's blocking one. */
+  async #addOnlineBuilds(parts: FullParts, older: Pick<StoreWriter, 'readOlder'>): Promise<void> {
+    const decode = this.#decoder();
+    const names = new Set<string | undefined>();
+    for await (const entry of this.#log.read(this.#head + 1)) names.add(rebuiltBy(decode(entry)));
+    const stale = parts.projector?.definitions.filter(({ name }) => names.has(name)) ?? [];
+    for (const { name } of buildsToDefer(parts, older, stale)) this.#built.add(name);
   }
 
   async #activate(): Promise<void> {
     const { parts, built, hasOnlineBuilds } = await rehearseActivation(this.#settings, this.#log);
     this.hasOnlineBuilds = hasOnlineBuilds;
-    for (const projection of built) this.#addWork({ projection });
+    for (const name of built) this.#built.add(name);
     await this.#checkState(parts);
     parts.streams.close();
     parts.log.close();
@@ -223,33 +246,34 @@ class Rehearsal {
   async #readBatches(): Promise<void> {
     const log = this.#log;
     if (log.floor > log.head) return;
-    const decode = entryDecoder(logReadOptions(this.#settings, log, currentSchema(this.#settings)));
+    const decode = this.#decoder();
     await forEachInSlices(log.read(log.floor), (entry) => {
       if (this.#problems.size >= PROBLEMS_MAX) return;
       try {
         const batch = decode(entry);
         this.#settings.codecCheck.checkBatch(batch);
-        const { offset, events, meta } = batch;
-        if (offset > this.#head) return this.#addWork(meta);
+        if (batch.offset > this.#head) return this.#addWork(batch);
         this.#tried.batches++;
-        this.#tried.events += events.length;
+        this.#tried.events += batch.events.length;
       } catch (error) {
         this.#note(error);
       }
     });
   }
 
-  #addWork({ upgrade, projection }: Readonly<Record<string, unknown>>): void {
-    const add = (change: ReleaseChange): void => {
-      if (!this.#changes.some(({ description }) => description === change.description)) this.#changes.push(change);
-    };
-    if (typeof upgrade === 'string')
-      add(
-        changeOf(`runs the upgrade ${upgrade}`, 'limited', 'rows that the older release writes later are not upgraded'),
-      );
-    if (typeof projection !== 'string') return;
-    const note = 'while both write, reading it can throw ProjectionStale';
-    add({ ...changeOf(`builds the projection ${projection}`, 'safe', note), overlapping: 'limited' });
+  #decoder() {
+    return entryDecoder(logReadOptions(this.#settings, this.#log, currentSchema(this.#settings)));
+  }
+
+  #addWork(batch: AnyBatch): void {
+    const projection = rebuiltBy(batch);
+    if (projection !== undefined)
+      for (const name of [projection, ...backfillsIn(batch.sequences)]) this.#built.add(name);
+    const { upgrade } = batch.meta;
+    if (typeof upgrade !== 'string') return;
+    const note = 'rows that the older release writes later are not upgraded';
+    const change = changeOf(`runs the upgrade ${upgrade}`, 'limited', note);
+    if (!this.#changes.some(({ description }) => description === change.description)) this.#changes.push(change);
   }
 
   /** @throws errors that are about the log, not about the release */
@@ -270,6 +294,11 @@ class Rehearsal {
     if (this.#hasOpened) this.#problems.add(`the release opens the log, but cannot read a part of its past: ${row}`);
     else if (!this.#problems.has(message)) this.#problems.add(this.#problems.size === 0 ? message : row);
   }
+}
+
+function buildOf(projection: string): ReleaseChange {
+  const note = 'while both write, reading it can throw ProjectionStale';
+  return { ...changeOf(`builds the projection ${projection}`, 'safe', note), overlapping: 'limited' };
 }
 
 function worstOf(all: readonly Safety[]): Safety {

@@ -11,8 +11,10 @@ import { ConversionChecks } from '../../features/state-machines/conversion-check
 import type { MachineSettings } from '../../features/state-machines/machine-settings.js';
 import type { ReadableLog } from '../../log/byte-log.js';
 import { activeReleaseIn, type Digests } from '../../log/system-catalog/active-release.js';
+import { validSince } from '../../log/system-catalog/projection-dependencies.js';
 import { isCurrentIn } from '../../log/system-catalog/projection-versions.js';
 import { MemoirError } from '../../platform/errors.js';
+import type { ProjectionDefinition } from '../../projections/definition/projection.js';
 import type { FullParts } from '../full-parts.js';
 import type { FullSettings } from '../full-settings.js';
 import { memoryPartsWith } from '../memory-parts.js';
@@ -51,9 +53,11 @@ export async function rehearseActivation(settings: FullSettings, log: ReadableLo
   parts.streamState.checkOption();
 
   const deferred = projections.filter((one) => !isCurrentIn(state.sequences, one));
-  const built = projections.filter(
-    (one) => deferred.includes(one) || (one.from === 'rows' && !isCurrentIn(stored.sequences, one)),
-  );
+  // The conversion also rebuilds a projection whose dependencies have changed. Its history then begins at the head.
+  const isConverted = (one: ProjectionDefinition): boolean =>
+    !isCurrentIn(stored.sequences, one) ||
+    validSince(state.sequences, one.name) !== validSince(stored.sequences, one.name);
+  const built = projections.filter((one) => deferred.includes(one) || (one.from === 'rows' && isConverted(one)));
   return { parts, built: built.map(({ name }) => name), hasOnlineBuilds: deferred.length > 0 };
 }
 

@@ -24,11 +24,8 @@ export async function rebuildOrDefer(
   if (projector === undefined || settings.rebuild !== 'online') return rebuilder.rebuildStale();
   const stale = rebuilder.suspendStale();
   if (stale.length === 0) return;
-  const affected = withReaders(projector.definitions, (one) => stale.includes(one));
-  // Do not defer if a projection cannot be rebuilt: once it missed a batch, no release could use its rows.
-  const keepsRows = (one: ProjectionDefinition): boolean =>
-    !canBuild(parts, writer, one) || (!stale.includes(one) && keptRowsCause(pending.sequences, one.name) !== undefined);
-  if (affected.some(keepsRows)) return rebuilder.rebuildStale();
+  const affected = buildsToDefer(parts, writer, stale);
+  if (affected.length === 0) return rebuilder.rebuildStale();
 
   guard.activate();
   // Mark projections with an unchanged version as stale in the log, or a snapshot would present their rows as current.
@@ -41,6 +38,20 @@ export async function rebuildOrDefer(
   for (const { name } of stale) projector.resume(name);
   guard.update(log.head);
   parts.rebuilds.defer(affected);
+}
+
+/** What `rebuild: 'online'` builds after opening: the stale projections and all their readers, or none of them. */
+export function buildsToDefer(
+  parts: FullParts,
+  older: Pick<StoreWriter, 'readOlder'>,
+  stale: readonly ProjectionDefinition[],
+): readonly ProjectionDefinition[] {
+  const { projector, pending } = parts;
+  const affected = withReaders(projector?.definitions ?? [], (one) => stale.includes(one));
+  // Do not defer if a projection cannot be rebuilt: once it missed a batch, no release could use its rows.
+  const keepsRows = (one: ProjectionDefinition): boolean =>
+    !canBuild(parts, older, one) || (!stale.includes(one) && keptRowsCause(pending.sequences, one.name) !== undefined);
+  return affected.some(keepsRows) ? [] : affected;
 }
 
 /**

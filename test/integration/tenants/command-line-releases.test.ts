@@ -16,6 +16,7 @@ import * as z from 'zod';
 import { memoir, memoirIn, valuesIn } from '../../../cli/test/support/memoir.js';
 import type { Row, Tx } from '../../model/harness/store-types.js';
 import { testFolder } from '../../support/folders/temporary-folders.js';
+import { builtBy, copiesIn, copyTables, type Copies } from '../../support/projections/copies.js';
 import { sender } from '../../support/servers/recorded-shop.js';
 import { deployer, scheduleIn, upgradeOf, useSets, write } from '../../support/stores/deployed-stores.js';
 import { openRelease, put, rowsOf, rowsWith, text } from '../../support/stores/releases.js';
@@ -280,6 +281,16 @@ describe.each(KINDS)('memoir plan for all stores in %s', (_, newSet) => {
     const ended = await memoir('plan', ...data, ...definitions({ ...upgrading, tables }), '--require-safe');
     expect(ended.code).toBe(7);
     expect(ended.out).toMatch(/^This release\n {2}runs the upgrade shout\n/);
+  });
+
+  it('lists the readers that are rebuilt with a changed projection', async () => {
+    const { data, deploy } = newSet();
+    const chain: Copies = { a: { of: 'orders' }, b: { of: 'a' }, c: { of: 'b' }, other: { of: 'orders' } };
+    const next = { tables: copyTables, projections: copiesIn(2, chain, 'a') };
+    await deploy({ ...next, projections: copiesIn(1, chain) }, ['acme'], put('orders', { id: 'o1', release: 0 }));
+    const { out } = await memoir('plan', ...data, ...definitions(next));
+    expect(out.match(/(?<=builds the projection ).*/g)).toEqual(['a', 'b', 'c']);
+    expect(await deploy(next, ['acme'], (store) => builtBy(2, store.now()))).toEqual([['a', 'b', 'c']]);
   });
 
   it('groups the stores that have missed an upgrade which the release lacks', async () => {
