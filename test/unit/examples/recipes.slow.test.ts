@@ -13,6 +13,7 @@ const programOf = (name: string): string => read(`examples/recipes/${name}.ts`);
 describe('the programs of the recipes', () => {
   it.each([
     ['attachments', () => import('../../../examples/recipes/attachments.js')],
+    ['documents', () => import('../../../examples/recipes/documents.js')],
     ['login', () => import('../../../examples/recipes/login.js')],
     ['permissions', () => import('../../../examples/recipes/permissions.js')],
     ['presence', () => import('../../../examples/recipes/presence.js')],
@@ -27,6 +28,7 @@ describe('the programs of the recipes', () => {
 
   it.each([
     ['attachments', ['attachments']],
+    ['documents', ['documents', 'chunked-text']],
     ['login', ['login', 'permissions']],
     ['presence', ['presence']],
     ['statecharts', ['statecharts']],
