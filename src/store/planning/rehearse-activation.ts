@@ -53,12 +53,23 @@ export async function rehearseActivation(settings: FullSettings, log: ReadableLo
   parts.streamState.checkOption();
 
   const deferred = projections.filter((one) => !isCurrentIn(state.sequences, one));
+  checkHistory(deferred, log);
   // The conversion also rebuilds a projection whose dependencies have changed. Its history then begins at the head.
   const isConverted = (one: ProjectionDefinition): boolean =>
     !isCurrentIn(stored.sequences, one) ||
     validSince(state.sequences, one.name) !== validSince(stored.sequences, one.name);
   const built = projections.filter((one) => deferred.includes(one) || (one.from === 'rows' && isConverted(one)));
   return { parts, built: built.map(({ name }) => name), hasOnlineBuilds: deferred.length > 0 };
+}
+
+/** Unlike a store, a cluster does not let a reader keep its rows if the first batches are gone. */
+function checkHistory(deferred: readonly ProjectionDefinition[], { floor }: ReadableLog): void {
+  const projection = deferred.find(({ from }) => from === 'log')?.name;
+  if (projection === undefined || floor === 1) return;
+  const message =
+    `this node lacks the history to build the projection ${projection}, because its folder begins at offset ${floor}. ` +
+    'The cluster activates the release only if its leader has the whole history';
+  throw new MemoirError('OffsetCompacted', message, { projection });
 }
 
 function checkDrops(checks: ConversionChecks, digests: Digests, { warn }: FullSettings): void {

@@ -109,6 +109,18 @@ describe("the plan for a cluster's node lists the projections that the cluster r
     expect([planned, builtBy(2, view)]).toEqual([[...expected], [...expected]]);
   });
 
+  it('for readers whose history is not retained, which prevent the activation', async () => {
+    const { deploy, log } = deployingCluster();
+    const old = await deploy({ tables, commands, projections: copiesIn(1, firstOfRows) });
+    await old.run('order', 'o1');
+    await old.deleteHistory((await old.run('order', 'o2')).index);
+    const second = { tables, projections: copiesIn(2, firstOfRows, 'a'), rebuild: 'online', onError: ignore } as const;
+    const plan = await planRelease({ ...second, log });
+    const problem = 'lacks the history to build the projection b';
+    expect([plan.problems, buildsIn(plan)]).toEqual([[expect.stringContaining(problem)], []]);
+    await expect(deploy({ ...second, commands })).rejects.toThrow(problem);
+  });
+
   it('for other options with the same version', async () => {
     const counted = groupBy({ name: 'sizes', of: copyTables, by: 'id', measures: { n: count() } });
     const summed = groupBy({ name: 'sizes', of: copyTables, by: 'id', measures: { n: sum('release') } });
