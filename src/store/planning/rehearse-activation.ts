@@ -67,7 +67,7 @@ function checkHistory(deferred: readonly ProjectionDefinition[], { floor }: Read
   const projection = deferred.find(({ from }) => from === 'log')?.name;
   if (projection === undefined || floor === 1) return;
   const message =
-    `this node lacks the history to build the projection ${projection}, because its folder begins at offset ${floor}. ` +
+    `this node lacks the history to build the projection ${projection}: its folder begins at offset ${floor}. ` +
     'The cluster activates the release only if its leader has the whole history';
   throw new MemoirError('OffsetCompacted', message, { projection });
 }
