@@ -1,14 +1,10 @@
-import { join } from 'node:path';
-
 import { playwright } from '@vitest/browser-playwright';
 import { defineConfig, type TestProjectConfiguration } from 'vitest/config';
 
+import { entryAliases } from './test/support/repository/repository.js';
 import { compiledSources } from './test/support/setup/compile-sources.js';
 import { LongestFirst } from './test/support/setup/longest-first.js';
 import { portableTests } from './test/support/setup/portable-tests.js';
-import tsconfig from './tsconfig.json' with { type: 'json' };
-
-const root = import.meta.dirname;
 
 /** How many times the usual number of runs each property gets: `MEMOIR_RUNS=1000` is ten times 100. */
 const effort = Math.max(1, Number(process.env['MEMOIR_RUNS'] ?? 100) / 100);
@@ -72,12 +68,7 @@ type Options = NonNullable<Exclude<TestProjectConfiguration, string | Function |
 
 /** Has all settings itself: `extends` would run this file again for each project, which takes seconds. */
 const project = (name: string, options: Options) => ({
-  resolve: {
-    alias: Object.entries(tsconfig.compilerOptions.paths).map(([entry, [file]]) => ({
-      find: new RegExp(`^${entry}$`),
-      replacement: join(root, file!),
-    })),
-  },
+  resolve: { alias: entryAliases() },
   // found while a browser is already running tests, a dependency would reload the page
   optimizeDeps: {
     include: [
@@ -130,6 +121,7 @@ const inChromium = (): NonNullable<Options['browser']> => ({
 export default defineConfig({
   test: {
     maxWorkers: 2,
+    globalSetup: ['test/support/setup/programs-folder.ts'], // once for all projects
     // Elsewhere, Vitest has the times of earlier runs, and a sequencer would override `--sequence.shuffle.files`.
     sequence: process.env['CI'] === undefined ? {} : { sequencer: LongestFirst },
     // For `npm run coverage`. Only the `compiled` projects count, and source maps lead back to `src`.

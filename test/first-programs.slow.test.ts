@@ -5,16 +5,17 @@ import { spawnSync } from 'node:child_process';
 import { symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-import { build } from 'esbuild';
 import { beforeAll, expect, it } from 'vitest';
 
 import { folderIn, suiteFolder } from './support/folders/temporary-folders.js';
+import { buildPrograms } from './support/processes/build-program.js';
 import { blocksIn } from './support/repository/doc-blocks.js';
 import { filesIn, root } from './support/repository/repository.js';
 
 /** How long a program may run on a busy machine, in ms. */
 const RUN_MS_MAX = 30_000;
 
+const folder = suiteFolder();
 const documents = [
   ...filesIn('.', (path) => path === 'README.md'),
   ...filesIn('docs/start', (path) => path.endsWith('.md')),
@@ -22,25 +23,13 @@ const documents = [
 const programs = documents
   .flatMap((document) => blocksIn(document))
   .filter(({ ignored, code }) => ignored === undefined && !code.includes('.listen('))
-  .map((block, i) => ({ ...block, file: `program-${i}` }));
+  .map((block, index) => ({ ...block, index, source: join(folder, `program-${index}.ts`) }));
+let built: readonly string[];
 
-const folder = suiteFolder();
-
-// One build for all programs takes much less time than tsx on memoir's sources in each process.
 beforeAll(async () => {
   symlinkSync(join(root, 'node_modules'), join(folder, 'node_modules'), 'junction');
-  writeFileSync(join(folder, 'package.json'), '{"type":"module"}');
-  for (const { file, code } of programs) writeFileSync(join(folder, `${file}.ts`), code);
-  await build({
-    entryPoints: programs.map(({ file }) => join(folder, `${file}.ts`)),
-    outdir: folder,
-    tsconfig: join(root, 'tsconfig.json'),
-    bundle: true,
-    packages: 'external',
-    platform: 'node',
-    format: 'esm',
-    target: 'node20',
-  });
+  for (const { source, code } of programs) writeFileSync(source, code);
+  built = await buildPrograms(programs.map(({ source }) => source));
 });
 
 it('finds programs in the README and in docs/start', () => {
@@ -48,8 +37,8 @@ it('finds programs in the README and in docs/start', () => {
   expect(pages).toEqual(expect.arrayContaining(['README.md', 'docs/start/state-machine.md']));
 });
 
-it.each(programs)('$name ends by itself, without an error or a warning', ({ file }) => {
-  const { status, signal, stderr } = spawnSync(process.execPath, [join(folder, `${file}.js`)], {
+it.each(programs)('$name ends by itself, without an error or a warning', ({ index }) => {
+  const { status, signal, stderr } = spawnSync(process.execPath, [built[index]!], {
     cwd: folderIn(folder),
     env: { ...process.env, NODE_ENV: undefined, NODE_OPTIONS: undefined },
     encoding: 'utf8',

@@ -6,7 +6,7 @@ import { beforeAll, describe, expect, it } from 'vitest';
 
 import { freePorts } from '../support/databases/database-cluster.js';
 import { suiteFolder } from '../support/folders/temporary-folders.js';
-import { bundleScript } from '../support/processes/bundle-script.js';
+import { buildProgram } from '../support/processes/build-program.js';
 import type { Sample, Soak } from '../support/processes/starter-soak-process.js';
 import { root } from '../support/repository/repository.js';
 import { buildRaftd } from '../support/state-machines/raft-nodes.js';
@@ -20,7 +20,7 @@ let script: string;
 
 beforeAll(async () => {
   buildRaftd();
-  script = await bundleScript('test/support/processes/starter-soak-process.ts', join(folder, 'bundle'));
+  script = await buildProgram('test/support/processes/starter-soak-process.ts');
 });
 
 describe.each([

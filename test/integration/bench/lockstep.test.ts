@@ -1,15 +1,18 @@
 import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
 
 import { expect, it } from 'vitest';
 
 import { runInLockstep } from '../../../bench/harness/lockstep.js';
+import { buildProgram } from '../../support/processes/build-program.js';
 
 const ROOT = join(import.meta.dirname, '../../..');
+const lockstep = pathToFileURL(await buildProgram('bench/harness/lockstep.ts'));
 
 /** A process whose result has the times at which each section began and ended. */
 function processWith(name: string, sections: readonly string[], end = '') {
   const code = `
-    import { waitForTurn } from './bench/harness/lockstep.ts';
+    import { waitForTurn } from ${JSON.stringify(lockstep.href)};
     const times = [];
     for (const section of ${JSON.stringify(sections)}) {
       waitForTurn(section);
@@ -20,7 +23,7 @@ function processWith(name: string, sections: readonly string[], end = '') {
     }
     ${end}
     console.log(JSON.stringify({ times }));`;
-  return { name, program: process.execPath, args: ['--import', 'tsx', '--input-type=module', '-e', code] };
+  return { name, program: process.execPath, args: ['--input-type=module', '-e', code] };
 }
 
 it('processes run each section one after the other', async () => {

@@ -1,5 +1,4 @@
 // `npm run test:long -- pipelines` runs this with 300,000 events.
-import { join } from 'node:path';
 
 import { openStore, planRelease } from 'memoir';
 import { postgresLog } from 'memoir/log/postgres';
@@ -7,8 +6,7 @@ import { expect, it, onTestFinished } from 'vitest';
 
 import { events, tables } from '../../../examples/shop-analytics.js';
 import { createDatabase } from '../../support/databases/shared-postgres.js';
-import { suiteFolder } from '../../support/folders/temporary-folders.js';
-import { bundleScript } from '../../support/processes/bundle-script.js';
+import { buildProgram } from '../../support/processes/build-program.js';
 import { TestProcess } from '../../support/processes/test-processes.js';
 import { emitAll, naiveViews, shopEvents, viewsIn, type ShopEvent } from '../../support/stores/shop-events.js';
 import { LIVE_EVENTS, releases, type Release } from '../../support/stores/shop-releases.js';
@@ -16,7 +14,6 @@ import { LIVE_EVENTS, releases, type Release } from '../../support/stores/shop-r
 const COUNT = Number(process.env['MEMOIR_EVENTS'] ?? 3000);
 const PER_BATCH = 50;
 const FAILURE = /sales .*batch \d+: no such city/;
-const folder = suiteFolder();
 
 function naivePayments(batches: readonly (readonly ShopEvent[])[]) {
   const cities = new Map<number, string>();
@@ -50,7 +47,7 @@ it(
   { timeout: 240_000 + 10 * COUNT },
   async () => {
     const connectionString = await createDatabase();
-    const script = await bundleScript('test/support/processes/shop-process.ts', join(folder, 'script'));
+    const script = await buildProgram('test/support/processes/shop-process.ts');
     const log = postgresLog({ connectionString, name: 'shop' });
     const optionsOf = (release: Release) =>
       ({ tables, events, projections: releases[release], log, mode: 'production' }) as const;

@@ -3,13 +3,13 @@ import { once } from 'node:events';
 import { readFileSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-import { build } from 'esbuild';
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 
 import { AppProxy } from '../../support/browsers/app-proxy.js';
 import { Browser, BROWSERS, type BrowserName } from '../../support/browsers/browser.js';
 import { TutorialPage } from '../../support/browsers/tutorial-page.js';
 import { suiteFolder } from '../../support/folders/temporary-folders.js';
+import { buildProgram } from '../../support/processes/build-program.js';
 import { root } from '../../support/repository/repository.js';
 
 const cwd = suiteFolder();
@@ -28,24 +28,12 @@ beforeAll(() => {
   writeFileSync(join(cwd, 'tsconfig.json'), JSON.stringify(config));
 });
 
-beforeAll(async () => {
-  await build({
-    absWorkingDir: cwd,
-    entryPoints: ['server.ts'],
-    outfile: 'server.mjs',
-    bundle: true,
-    platform: 'node',
-    target: 'node20',
-    format: 'esm',
-    external: ['esbuild', 'avsc'],
-  });
-});
-
 /** Starts the server without data, and returns the address that it prints. */
 async function startServer(): Promise<string> {
   rmSync(join(cwd, 'data'), { recursive: true, force: true });
   const env = { ...process.env, PORT: '0' };
-  const server = spawn(process.execPath, ['server.mjs'], { cwd, env, stdio: ['ignore', 'pipe', 'inherit'] });
+  const program = await buildProgram(join(cwd, 'server.ts'));
+  const server = spawn(process.execPath, [program], { cwd, env, stdio: ['ignore', 'pipe', 'inherit'] });
   const exited = once(server, 'exit');
   onTestFinished(async () => void (server.kill(), await exited));
   const [printed] = await Promise.race([once(server.stdout, 'data'), exited]);

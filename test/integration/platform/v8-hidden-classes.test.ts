@@ -1,19 +1,14 @@
 import { execFileSync } from 'node:child_process';
-import { join } from 'node:path';
 
 import { expect, it } from 'vitest';
 
-import { suiteFolder } from '../../support/folders/temporary-folders.js';
-import { bundleScript } from '../../support/processes/bundle-script.js';
+import { buildProgram } from '../../support/processes/build-program.js';
 
 const FLAGS = ['--expose-gc', '--trace-deopt', '--trace-deopt-verbose'];
 
-const folder = suiteFolder();
-
 // When a full collection finds no instance of a class, V8 drops all compiled code that depends on the class.
 it('the compiled code of transactions, reads and scans survives a full garbage collection', async () => {
-  // With tsx, the trace of Node 24 also has the loader's functions, such as `get` and `update`.
-  const script = await bundleScript('test/support/processes/trace-dropped-code.ts', join(folder, 'bundle'));
+  const script = await buildProgram('test/support/processes/trace-dropped-code.ts');
   const trace = execFileSync(process.execPath, [...FLAGS, script], { encoding: 'utf8', maxBuffer: 2 ** 28 });
   expect(trace).toContain('== true');
   const rounds = trace.split('== collection').slice(1);

@@ -1,16 +1,12 @@
 import { execFileSync } from 'node:child_process';
-import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 
 import { expect, it } from 'vitest';
 
-import { suiteFolder } from '../../support/folders/temporary-folders.js';
-import { bundleScript } from '../../support/processes/bundle-script.js';
-
-const folder = suiteFolder();
+import { buildProgram } from '../../support/processes/build-program.js';
 
 it('backs off after two forced garbage collections that leave the heap full', async () => {
-  const url = pathToFileURL(await bundleScript('src/platform/runtime/heap.ts', join(folder, 'bundle')));
+  const url = pathToFileURL(await buildProgram('src/platform/runtime/heap.ts'));
   // The heap stays full, and a full collection takes 100 ms of a simulated clock.
   const program = `import('${url.href}').then(({ heap }) => {
     const full = { ...v8.getHeapStatistics(), used_heap_size: heap.limit };

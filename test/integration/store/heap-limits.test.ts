@@ -1,18 +1,15 @@
 import { execFileSync } from 'node:child_process';
 import { totalmem } from 'node:os';
-import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 
 import { beforeAll, expect, it } from 'vitest';
 
-import { suiteFolder } from '../../support/folders/temporary-folders.js';
-import { bundleScript } from '../../support/processes/bundle-script.js';
+import { buildProgram } from '../../support/processes/build-program.js';
 
-const folder = suiteFolder();
 let print: string;
 
 beforeAll(async () => {
-  const url = pathToFileURL(await bundleScript('src/platform/runtime/heap-limits.ts', join(folder, 'bundle')));
+  const url = pathToFileURL(await buildProgram('src/platform/runtime/heap-limits.ts'));
   print = `import('${url.href}').then(({ readHeapLimits }) => console.log(String(readHeapLimits().heap / 2 ** 20)))`;
 });
 

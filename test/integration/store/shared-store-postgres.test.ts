@@ -6,8 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 
-import { suiteFolder } from '../../support/folders/temporary-folders.js';
-import { bundleScript } from '../../support/processes/bundle-script.js';
+import { buildProgram } from '../../support/processes/build-program.js';
 import { PgBouncer, PostgresServer } from '../../support/databases/postgres-server.js';
 import { ProcessGroup } from '../../support/sharing/process-group.js';
 import { TestRandom } from '../../support/random/test-random.js';
@@ -18,12 +17,11 @@ const seed = Number(process.env['MEMOIR_SEED'] ?? 1);
 /** How long a server is paused, in ms. */
 const PAUSE_MS = 1000;
 
-const dir = suiteFolder();
 let script: string;
 let primary: PostgresServer;
 beforeAll(async () => {
   primary = await PostgresServer.start();
-  script = await bundleScript('test/support/sharing/counting-process.ts', dir);
+  script = await buildProgram('test/support/sharing/counting-process.ts');
 });
 afterAll(() => primary.stop());
 

@@ -7,7 +7,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
-import { bundleScript } from '../../support/processes/bundle-script.js';
+import { buildProgram } from '../../support/processes/build-program.js';
 import { DatabaseCluster } from '../../support/databases/database-cluster.js';
 import { ProcessGroup } from '../../support/sharing/process-group.js';
 import { TestRandom } from '../../support/random/test-random.js';
@@ -28,7 +28,7 @@ describe.each(['etcd', 'jetstream'] as const)('processes that share a log in %s'
   let script: string;
   beforeAll(async () => {
     cluster = await DatabaseCluster.start(servers[engine]);
-    script = await bundleScript('test/support/sharing/counting-process.ts', cluster.dir);
+    script = await buildProgram('test/support/sharing/counting-process.ts');
   });
   afterAll(async () => {
     await cluster.stop();

@@ -5,13 +5,13 @@ import { promisify } from 'node:util';
 import { beforeAll, expect, it } from 'vitest';
 
 import { suiteFolder } from '../../support/folders/temporary-folders.js';
-import { bundleScript } from '../../support/processes/bundle-script.js';
+import { buildProgram } from '../../support/processes/build-program.js';
 
 const folder = suiteFolder();
 let script: string;
 
 beforeAll(async () => {
-  script = await bundleScript('test/support/processes/small-heap-process.ts', join(folder, 'bundle'));
+  script = await buildProgram('test/support/processes/small-heap-process.ts');
 });
 
 async function run(scenario: string) {

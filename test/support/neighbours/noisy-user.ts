@@ -4,8 +4,8 @@ import { Agent } from 'node:http';
 import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 
-import { offer } from './child.js';
 import { NOISE, type Noise } from './noise.js';
+import { offer } from './offer.js';
 import { send } from './send.js';
 
 const CONNECTIONS = 100;

@@ -8,7 +8,7 @@ import { join } from 'node:path';
 
 import { nodeHandler } from 'memoir/server/node';
 
-import { offer } from './child.js';
+import { offer } from './offer.js';
 import { serveTracker } from './tracker.js';
 
 const dir = mkdtempSync(join(tmpdir(), 'memoir-neighbours-'));

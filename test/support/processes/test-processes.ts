@@ -3,26 +3,23 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 
 import { OwnedFolder } from '../folders/temporary-folders.js';
-import { bundleScript } from './bundle-script.js';
+import { buildProgram } from './build-program.js';
 
 /** Starts processes that run the same script on logs in a temporary folder. */
 export class TestProcesses {
-  readonly dir: string;
+  readonly #folder = new OwnedFolder();
+  readonly dir = this.#folder.path;
   /** The path of the bundled script. */
   readonly script: string;
-  readonly #folder: OwnedFolder;
   readonly #started: TestProcess[] = [];
 
-  private constructor(folder: OwnedFolder, script: string) {
-    this.#folder = folder;
-    this.dir = folder.path;
+  private constructor(script: string) {
     this.script = script;
   }
 
   /** @param script run as `node SCRIPT LOG ARGUMENT` */
   static async open(script: string): Promise<TestProcesses> {
-    const folder = new OwnedFolder();
-    return new TestProcesses(folder, await bundleScript(script, folder.path));
+    return new TestProcesses(await buildProgram(script));
   }
 
   /** @param argument what to do with the log, or a seed */

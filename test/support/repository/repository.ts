@@ -46,3 +46,14 @@ export function entryFiles(): string[] {
       : [target.default.replace('./dist/', 'src/entries/').replace(/\.js$/, '.ts')],
   );
 }
+
+/** Aliases for Vite that lead from the name of each entry, such as `memoir/fsm`, to its source file. */
+export function entryAliases(): { find: RegExp; replacement: string }[] {
+  const { compilerOptions } = JSON.parse(readFileSync(join(root, 'tsconfig.json'), 'utf8')) as {
+    readonly compilerOptions: { readonly paths: Readonly<Record<string, readonly [string]>> };
+  };
+  return Object.entries(compilerOptions.paths).map(([entry, [file]]) => ({
+    find: new RegExp(`^${entry}$`),
+    replacement: join(root, file),
+  }));
+}

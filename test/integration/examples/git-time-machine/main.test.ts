@@ -14,7 +14,7 @@ import { differences, historyOf, tree } from '../../../../examples/git-time-mach
 import { loadRecordedHistory } from '../../../../examples/git-time-machine/recorded-history.js';
 import { TimeMachine } from '../../../../examples/git-time-machine/time-machine.js';
 import { verifyTrees } from '../../../../examples/git-time-machine/verify.js';
-import { bundleScript } from '../../../support/processes/bundle-script.js';
+import { buildProgram } from '../../../support/processes/build-program.js';
 import { bigRepository } from '../../../support/git/git-big-repository.js';
 import { FastImport, git, initRepository } from '../../../support/git/git-fast-import.js';
 import { fixtureRepository } from '../../../support/git/git-fixture.js';
@@ -29,7 +29,7 @@ let main: string;
 
 beforeAll(async () => {
   await fixtureRepository(folder('odd'));
-  main = await bundleScript('examples/git-time-machine/main.ts', folder('bundle'));
+  main = await buildProgram('examples/git-time-machine/main.ts');
 });
 
 interface Outcome {
@@ -271,8 +271,6 @@ describe('npm start', () => {
 
 describe('npm start without git', () => {
   const tarball = folder.bind(undefined, 'tarball');
-  const startInTarball = (...args: readonly string[]): Promise<Outcome> =>
-    run('npm', ['start', '-s', '--', ...args], tarball());
 
   beforeAll(() => {
     for (const part of ['package.json', 'tsconfig.json', 'src', 'examples/git-time-machine'])
@@ -281,7 +279,7 @@ describe('npm start without git', () => {
   });
 
   it('uses the recorded history, and reports that', async () => {
-    const { out, errors, code } = await startInTarball();
+    const { out, errors, code } = await run('npm', ['start', '-s'], tarball());
     expect(out.toString()).toContain('15 commits by');
     expect(errors).toContain('the recorded one that ships with the example');
     expect(code).toBe(0);
@@ -289,9 +287,12 @@ describe('npm start without git', () => {
 
   it('prints trees of the recorded history, and rejects a verification', async () => {
     const { id } = loadRecordedHistory()[9]!;
+    // The program looks for a repository two folders above itself, and for the recorded history in its own folder.
+    const copy = join(tarball(), 'examples/git-time-machine/main.mjs');
+    cpSync(main, copy);
     const [printed, refused] = await Promise.all([
-      startInTarball('--tree', id.slice(0, 7)),
-      startInTarball('--verify', '3'),
+      run('node', [copy, '--tree', id.slice(0, 7)], tarball()),
+      run('node', [copy, '--verify', '3'], tarball()),
     ]);
     expectSameBytes(printed.out, git(folder('odd'), 'ls-tree', '-r', id), id);
     expect(refused).toEqual({ out: Buffer.of(), errors: expect.stringContaining('there is no git'), code: 1 });

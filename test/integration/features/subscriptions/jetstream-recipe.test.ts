@@ -1,39 +1,30 @@
-import { readFileSync, symlinkSync } from 'node:fs';
+import { readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 import { jetstreamManager } from '@nats-io/jetstream';
 import { connect } from '@nats-io/transport-node';
-import { build } from 'esbuild';
 import { expect, it, onTestFinished } from 'vitest';
 
 import { DatabaseCluster, freePorts } from '../../../support/databases/database-cluster.js';
 import { LossyProxy } from '../../../support/databases/lossy-proxy.js';
 import { testFolder } from '../../../support/folders/temporary-folders.js';
+import { buildPrograms } from '../../../support/processes/build-program.js';
 import { TestProcess } from '../../../support/processes/test-processes.js';
 import { blocksIn } from '../../../support/repository/doc-blocks.js';
 import { root } from '../../../support/repository/repository.js';
 
 const PAGE = 'docs/recipes/jetstream.md';
 
-/** Bundles each block of the page with the sources of memoir, and returns the paths of the programs. */
-function bundlePrograms(dir: string): Promise<string[]> {
+/** Builds each block of the page, and returns the paths of the programs. */
+function buildRecipe(dir: string): Promise<string[]> {
   symlinkSync(join(root, 'node_modules'), join(dir, 'node_modules'), 'junction');
   const blocks = blocksIn({ path: PAGE, text: readFileSync(join(root, PAGE), 'utf8') });
-  return Promise.all(
-    blocks.map(async ({ code, line }) => {
-      const outfile = join(dir, `line-${line}.mjs`);
-      await build({
-        stdin: { contents: code, loader: 'ts', resolveDir: root },
-        tsconfig: join(root, 'tsconfig.json'),
-        bundle: true,
-        packages: 'external',
-        platform: 'node',
-        format: 'esm',
-        outfile,
-      });
-      return outfile;
-    }),
-  );
+  const sources = blocks.map(({ code, line }) => {
+    const source = join(dir, `line-${line}.ts`);
+    writeFileSync(source, code);
+    return source;
+  });
+  return buildPrograms(sources);
 }
 
 /** Starts a broker, which the publisher reaches through a proxy. Everything ends with the test. */
@@ -44,7 +35,7 @@ async function deploy() {
   const url = broker.urls[0]!;
   const proxy = await LossyProxy.start(url);
   onTestFinished(() => proxy.stop());
-  const [publisher, reader] = await bundlePrograms(dir);
+  const [publisher, reader] = await buildRecipe(dir);
   const [port] = await freePorts(1);
   const start = (program: string, env: NodeJS.ProcessEnv): TestProcess => {
     const started = new TestProcess([program], env);

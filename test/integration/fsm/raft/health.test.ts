@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { beforeAll, expect, it } from 'vitest';
 
 import { certificate } from '../../../support/network/certificate.js';
-import { root } from '../../../support/repository/repository.js';
+import { buildProgram } from '../../../support/processes/build-program.js';
 import {
   buildRaftd,
   leaderOf,
@@ -58,7 +58,7 @@ it('explains failing handshakes, which a renewal ends without a restart', async 
 
 it('names a command that kills the process at every start, and starts once it is rejected', async () => {
   const options = { ...(await raftNodes()).optionsOf('a'), bootstrap: true, electionMs: 50 };
-  const program = ['--import', 'tsx', join(root, 'test/support/processes/crashing-node.ts'), JSON.stringify(options)];
+  const program = [await buildProgram('test/support/processes/crashing-node.ts'), JSON.stringify(options)];
   const run = (step: string, rejected = '') => {
     const env = { ...process.env, MEMOIR_REJECT_ENTRIES: rejected };
     return spawnSync(process.execPath, [...program, step], { env, encoding: 'utf8', timeout: 30_000 });

@@ -8,7 +8,7 @@ import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 
 import { hashicorpRaft } from '../../../../src/entries/raft.js';
 import { certificate } from '../../../support/network/certificate.js';
-import { root } from '../../../support/repository/repository.js';
+import { buildProgram } from '../../../support/processes/build-program.js';
 import {
   ask,
   buildRaftd,
@@ -140,8 +140,8 @@ describe('leadership', () => {
   it('is handed over on SIGTERM to the process group, and both processes end', async () => {
     const nodes = await raftNodes();
     const options = JSON.stringify({ ...nodes.optionsOf('a'), bootstrap: true, electionMs: 1000 });
-    const script = join(root, 'test/support/processes/raft-process.ts');
-    const child = spawn(process.execPath, ['--import', 'tsx', script, options], { cwd: root, detached: true });
+    const script = await buildProgram('test/support/processes/raft-process.ts');
+    const child = spawn(process.execPath, [script, options], { detached: true });
     onTestFinished(() => void child.kill('SIGKILL'));
     await once(child.stdout, 'data');
     const joined = await Promise.all((['b', 'c'] as const).map((id) => nodes.start(id, { join: [nodes.addresses.a] })));

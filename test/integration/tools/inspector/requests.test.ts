@@ -1,13 +1,13 @@
 import { execFile } from 'node:child_process';
 import { Agent, createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { join } from 'node:path';
 import { promisify } from 'node:util';
 
 import { openReplica } from 'memoir';
 import { inspector, serveInspector, type InspectorHandler } from 'memoir/inspector';
 import { describe, expect, it, onTestFinished } from 'vitest';
 
+import { buildProgram } from '../../../support/processes/build-program.js';
 import { createInspectedStore, send, serveStore, tables } from '../../../support/stores/inspected-store.js';
 
 const WRITE = { 'x-memoir-inspector': '1' };
@@ -66,8 +66,8 @@ describe('a served inspector', () => {
   });
 
   it('has a port of its own in each worker of a cluster', async () => {
-    const program = join(import.meta.dirname, '../../../support/processes/inspector-cluster.ts');
-    const { stdout } = await promisify(execFile)(process.execPath, ['--import', 'tsx', program]);
+    const program = await buildProgram('test/support/processes/inspector-cluster.ts');
+    const { stdout } = await promisify(execFile)(process.execPath, [program]);
     expect(JSON.parse(stdout)).toEqual({ ports: 2, statuses: [200] });
   });
 

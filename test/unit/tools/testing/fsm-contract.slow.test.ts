@@ -5,8 +5,7 @@ import { describe, expect, it } from 'vitest';
 
 import type { Entry } from '../../../../src/entries/fsm.js';
 import { fsmContract, type Check } from '../../../../src/entries/testing.js';
-import { suiteFolder } from '../../../support/folders/temporary-folders.js';
-import { bundleScript } from '../../../support/processes/bundle-script.js';
+import { buildProgram } from '../../../support/processes/build-program.js';
 import { create, createWithPid } from '../../../support/state-machines/contract-machine.js';
 import { payingMachine } from '../../../support/state-machines/paying-machine.js';
 import * as clockReadingMachines from '../../../support/state-machines/clock-reading-machines.js';
@@ -18,11 +17,11 @@ const commands = {
   add: fc.record({ id, tags: fc.array(fc.string({ unit: 'binary' }), { maxLength: 3 }) }),
   drop: fc.record({ id }),
 };
+/** The one test of `execArgv`: this process loads the TypeScript module itself. */
 const otherProcess = {
   module: new URL('../../../support/state-machines/contract-machine.ts', import.meta.url),
   execArgv: ['--import', 'tsx'],
 };
-const dir = suiteFolder();
 
 const contract = (factory: () => Machine) =>
   fsmContract({ create: factory, commands, runs: 12, entriesMax: 12, seed: 7 });
@@ -132,17 +131,12 @@ describe('the contract fails if', () => {
     expect(await failing(only(AT_ANY_TIME, () => create(fault)))).toEqual([AT_ANY_TIME]);
   });
 
-  // One file, which each of the processes loads much faster than the sources.
-  let clockReaders: Promise<string> | undefined;
   // On Windows, a process cannot be given another locale.
   const isDetectable = (name: string) => name !== 'byLanguage' || process.platform !== 'win32';
   it.each(Object.entries(clockReadingMachines).filter(([name]) => isDetectable(name)))(
     'the module kept a reference to a clock when it was loaded: %s',
     async (name, createMachine) => {
-      const module = await (clockReaders ??= bundleScript(
-        'test/support/state-machines/clock-reading-machines.ts',
-        dir,
-      ));
+      const module = await buildProgram('test/support/state-machines/clock-reading-machines.ts');
       const checks = fsmContract({
         create: createMachine,
         commands,
@@ -250,7 +244,7 @@ describe('the contract fails if', () => {
     const checks = fsmContract({
       create: createWithPid,
       commands,
-      otherProcess: { module: await bundleScript(fileURLToPath(otherProcess.module), dir), name: 'createWithPid' },
+      otherProcess: { module: await buildProgram(fileURLToPath(otherProcess.module)), name: 'createWithPid' },
       runs: 12,
       // Few logs are tested, and with some seeds they contain no accepted command.
       seed: 7,
