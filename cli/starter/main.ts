@@ -9,7 +9,15 @@ import { nodeHandler } from 'memoir/server/node';
 import { areSubscriptionsRunning, openApp } from './app.js';
 import { describeStart, isBackedUp, logWithBackup } from './backup.js';
 import { deployedConfig, developmentConfig } from './config.js';
-import { isSupervised, reportFailedStart, standbyOptions, stopWithSupervisor, tellSupervisor } from './deploy/child.js';
+import {
+  isSupervised,
+  reportFailedStart,
+  standbyOptions,
+  stopWithSupervisor,
+  tellSupervisor,
+  waitForTurn,
+} from './deploy/child.js';
+import './ignore-closed-output.js';
 import './stop-early.mjs';
 
 process.umask(0o077); // only this user can read the data
@@ -20,6 +28,7 @@ const handleSignals = () => process.on('SIGINT', () => stopping.abort()).on('SIG
 if (isSupervised) stopWithSupervisor();
 
 const log = await logWithBackup(config, stopping);
+if (isSupervised) await waitForTurn(); // connect to other services above this line, where a hang blocks no restart
 if (log) handleSignals(); // a server that has the claim must close its store, even if it is stopped while it starts
 const { store, handler } = await openApp(config, log, standbyOptions(stopping.signal)).catch(async (error: unknown) => {
   if (error instanceof MemoirError && error.code === 'WaitAborted') process.exit();

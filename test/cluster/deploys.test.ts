@@ -1,7 +1,8 @@
 // The starter's supervisor deploys releases on one folder, under load. Each test continues after the previous one.
+// cli/test/supervisor.slow.test.ts has the cases that need no store.
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdirSync, readFileSync, realpathSync, statSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, realpathSync, writeFileSync } from 'node:fs';
 import { Agent, request, type IncomingMessage } from 'node:http';
 import { join } from 'node:path';
 import { buffer, text } from 'node:stream/consumers';
@@ -58,7 +59,7 @@ function runScript(release: string, script: string, flags: readonly string[] = [
   running.add(child);
   let output = '';
   for (const stream of [child.stdout, child.stderr]) stream.on('data', (chunk) => (output += chunk));
-  // The supervisor's children share its output, so `close` also waits for them.
+  // The supervisor's children share its output, so `close` also waits for them, unless that is closed.
   const ended = once(child, 'close').then(() => {
     running.delete(child);
     return { code: child.exitCode, output };
@@ -111,6 +112,7 @@ beforeAll(async () => {
   clients = new Clients(url);
   supervisor = supervise();
   await supervisor.prints(' serves ');
+  supervisor.child.stdout.destroy(); // the servers share it, and must work without it
   clients.start();
   await clients.moreWrites();
 }, 600_000);
@@ -128,7 +130,8 @@ afterAll(async () => {
 });
 
 it('keeps idle connections, waiting requests and stalled clients through a deploy, and ends streams', async () => {
-  const deploying = deploy('second', [projections('points'), answeringRoute, pauseBefore('warmUp')], '--require-safe');
+  const changes = [projections('points'), optionalField, answeringRoute, pauseBefore('warmUp')];
+  const deploying = deploy('second', changes, '--require-safe');
   await deploying.prints('paused');
   const agent = new Agent({ keepAlive: true });
   await text((await get('/health', agent)).answer);
@@ -148,19 +151,9 @@ it('keeps idle connections, waiting requests and stalled clients through a deplo
   agent.destroy();
 });
 
-it('permits one supervisor and one deploy at a time, and only to its own user', async () => {
-  const deploying = deploy('tags', [projections('points'), optionalField, pauseBefore('warmUp')], '--skip-plan');
-  await deploying.prints('paused');
-  await expectFailed(runScript('first', 'deploy'), 1, 'Another deploy is running');
-  await expectFailed(supervise(), 1, 'Another supervisor');
-  expect(statSync(join(scratch, 'deploy.sock')).mode & 0o077).toBe(0);
-  proceed('tags');
-  await expectDeployed('tags', deploying);
-});
-
 it('rolls back', async () => {
-  await expectDeployed('second', runScript('second', 'deploy'));
-  await expectFailed(runScript('second', 'deploy', ['--skip-plan']), 1, 'is already serving');
+  await expectDeployed('first', runScript('first', 'deploy'));
+  await expectFailed(runScript('first', 'deploy', ['--skip-plan']), 1, 'is already serving');
 });
 
 it('migrates, and answers more waiting requests than a user may have open', async () => {
@@ -192,26 +185,17 @@ it('keeps the old process if a release cannot warm up, such as one from before t
   expect(await serving()).toEqual(old);
 });
 
-it('keeps the old process if the command is interrupted during the warm-up', async () => {
-  const old = await serving();
-  const deploying = deploy('interrupted', [...LATER, pauseBefore('warmUp')], '--skip-plan');
-  await deploying.prints('paused');
-  const start = supervisor.output().length;
-  deploying.child.kill('SIGINT');
-  await expect.poll(() => supervisor.output().slice(start), PATIENCE).toContain('is still serving');
-  expect(await serving()).toEqual(old);
-});
-
 it('starts the old release again if an upgrade throws in the takeover', async () => {
   await expectFailed(deploy('upgrade', [...LATER, throwingUpgrade]), 1, 'the upgrade is broken', 'is serving again');
   expect(await serving()).toMatchObject({ release: folderOf('later') });
 });
 
-it('does not restart a release that is killed during a deploy', async () => {
+it('does not restart a release that is killed during the warm-up of the next', async () => {
   const deploying = deploy('successor', [...LATER, pauseBefore('warmUp')], '--skip-plan');
   await deploying.prints('paused');
   const start = supervisor.output().length;
   process.kill((await serving()).pid, 'SIGKILL');
+  await deploying.prints('No release serves');
   proceed('successor');
   await expectDeployed('successor', deploying);
   await allowRetries();
@@ -230,13 +214,10 @@ it('restarts the current release after a kill of the server, and of the supervis
   await allowRetries();
 });
 
-it('says that a migration forbids the old release, and continues with the new one after a restart', async () => {
+it('says that a migration forbids the old release, and tries the new one again', async () => {
   const deploying = deploy('failing', [migration(2), projections('points2'), failureAfterWrite], '--skip-plan');
   await expectFailed(deploying, 1, 'NO RELEASE IS SERVING', 'the data have been migrated');
-  supervisor.child.kill('SIGKILL');
-  await supervisor.ended;
   proceed('failing');
-  supervisor = supervise();
   expect(await serving()).toMatchObject({ release: folderOf('failing') });
   await allowRetries();
 });

@@ -1,10 +1,9 @@
-// DEPLOY_DIR holds the supervisor's socket, and two links to releases:
-// - `current` is the release that has served last.
-// - `next` is the release of an unfinished deploy. It may have migrated the data already, so a restart tries it first.
-import { closeSync, existsSync, fsyncSync, openSync, readlinkSync, renameSync, rmSync, symlinkSync } from 'node:fs';
+// DEPLOY_DIR holds the supervisor's socket, and says which releases to start:
+// - The link `current` leads to the release that has served last.
+// - The file `unfinished` lists the releases that deploys have let open the data since then. Any of them may have
+//   migrated the data, so that `current` cannot start.
+import * as fs from 'node:fs';
 import { join, resolve } from 'node:path';
-
-type Link = 'current' | 'next';
 
 /** `sun_path` has 104 bytes on macOS, with a final zero. Node 20 silently truncates a longer path. */
 const SOCKET_PATH_BYTES_MAX = 103;
@@ -15,43 +14,50 @@ export class DeployFolder {
 
   constructor(dir = process.env['DEPLOY_DIR']) {
     if (process.platform === 'win32') throw new Error('The supervisor does not run on Windows. Use "npm run start".');
-    if (!dir || !existsSync(dir)) throw new Error('Set DEPLOY_DIR to an existing folder, such as /srv/tasks.');
+    if (!dir || !fs.existsSync(dir)) throw new Error('Set DEPLOY_DIR to an existing folder, such as /srv/tasks.');
     this.#dir = resolve(dir);
     this.socket = join(this.#dir, 'deploy.sock');
     if (Buffer.byteLength(this.socket) > SOCKET_PATH_BYTES_MAX) throw new Error('DEPLOY_DIR is too long for a socket.');
   }
 
-  get(link: Link): string | undefined {
-    try {
-      return resolve(this.#dir, readlinkSync(join(this.#dir, link)));
-    } catch (error) {
-      if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
-      return undefined;
-    }
+  current(): string | undefined {
+    const link = join(this.#dir, 'current');
+    return fs.lstatSync(link, { throwIfNoEntry: false }) && resolve(this.#dir, fs.readlinkSync(link));
   }
 
-  /** Changes a link atomically. */
-  set(link: Link, release: string): void {
-    const temporary = join(this.#dir, `${link}.tmp`);
-    rmSync(temporary, { force: true });
-    symlinkSync(release, temporary);
-    renameSync(temporary, join(this.#dir, link));
+  /** The oldest comes first. */
+  unfinished(): readonly string[] {
+    const file = join(this.#dir, 'unfinished');
+    return fs.existsSync(file) ? fs.readFileSync(file, 'utf8').split('\n').filter(Boolean) : [];
+  }
+
+  addUnfinished(release: string): void {
+    const releases = new Set([...this.unfinished(), release]);
+    this.#replace('unfinished', (path) => fs.writeFileSync(path, `${[...releases].join('\n')}\n`, { flush: true }));
+  }
+
+  /** Records that a release serves, so that no unfinished one is needed. */
+  settle(release: string): void {
+    if (this.current() !== release) this.#replace('current', (path) => fs.symlinkSync(release, path));
+    fs.rmSync(join(this.#dir, 'unfinished'), { force: true });
     this.#sync();
   }
 
-  /** Records that a release serves, which ends an unfinished deploy. */
-  settle(release: string): void {
-    if (this.get('current') !== release) this.set('current', release);
-    rmSync(join(this.#dir, 'next'), { force: true });
+  /** Replaces a file or a link atomically. */
+  #replace(name: string, create: (path: string) => void): void {
+    const temporary = join(this.#dir, `${name}.tmp`);
+    fs.rmSync(temporary, { force: true });
+    create(temporary);
+    fs.renameSync(temporary, join(this.#dir, name));
     this.#sync();
   }
 
   #sync(): void {
-    const descriptor = openSync(this.#dir, 'r');
+    const descriptor = fs.openSync(this.#dir, 'r');
     try {
-      fsyncSync(descriptor);
+      fs.fsyncSync(descriptor);
     } finally {
-      closeSync(descriptor);
+      fs.closeSync(descriptor);
     }
   }
 }

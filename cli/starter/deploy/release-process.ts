@@ -17,7 +17,9 @@ export type Report = (line: string) => void;
 export class ReleaseProcess {
   /** The release's folder, which has package.json. */
   readonly release: string;
-  /** True when the process is ready to take over the folder, or has opened it. False if it exits first. */
+  /** True when the process waits for `open`. False if it exits first. */
+  readonly ready: Promise<boolean>;
+  /** True when the process can take over the folder, or has opened it. False if it exits first. */
   readonly warm: Promise<boolean>;
   /** True when the process takes requests. False if it exits first. */
   readonly listening: Promise<boolean>;
@@ -53,6 +55,7 @@ export class ReleaseProcess {
       // `close` also waits for the last output, but never comes while a process that the server started has its pipes.
       child.on('exit', () => setTimeout(resolve, 1000).unref());
     });
+    this.ready = this.#reports('ready');
     this.listening = this.#reports('listening');
     this.warm = Promise.race([this.#reports('warm'), this.listening]);
   }
@@ -67,6 +70,11 @@ export class ReleaseProcess {
 
   get stopping(): AbortSignal {
     return this.#stopping.signal;
+  }
+
+  /** Lets the process open the folder, as a standby if another one has it. */
+  open(): void {
+    void this.ready.then((isReady) => isReady && this.#child.send('open', () => {}));
   }
 
   /** Resolves when the head of the answer has arrived. */
@@ -91,6 +99,10 @@ export class ReleaseProcess {
     await Promise.race([Promise.allSettled(this.#unanswered), sleep(DRAIN_MS_MAX, undefined, { ref: false })]);
     this.#child.kill('SIGTERM');
     await Promise.race([this.exited, sleep(STOP_MS_MAX, undefined, { ref: false })]);
+    await this.kill();
+  }
+
+  async kill(): Promise<void> {
     this.#child.kill('SIGKILL');
     await this.exited;
   }

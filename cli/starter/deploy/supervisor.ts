@@ -1,6 +1,10 @@
 // Keeps one release serving, and replaces it in a deploy.
-// Restarts and deploys take turns, so at most one process waits for the folder: a release that crashes during a deploy
-// does not come back as a second standby.
+// - Restarts and deploys take turns, so at most one process waits for the folder: a release that crashes during a
+//   warm-up does not come back as a second standby.
+// - A deploy takes its turn only when its process is ready to open the folder. If it hangs earlier, restarts continue.
+// - The handover begins when the new release is warm, or when the old process has exited, since the new one then takes
+//   the folder anyway. Until then, a deploy can be cancelled.
+// - The release of a failed deploy starts again only if the current one cannot.
 import { EventEmitter, once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 
@@ -39,11 +43,8 @@ export class Supervisor {
   /** Starts a release unless one is serving, and tries again until that succeeds. */
   keepServing(): void {
     const restart = async () => {
-      for (const link of ['next', 'current'] as const) {
-        const release = this.#folder.get(link);
-        if (release !== undefined && this.serving === undefined)
-          await this.#activate(this.#spawn(release, console.error), console.error);
-      }
+      for (const release of [this.#folder.current()!, ...this.#folder.unfinished()])
+        if (this.serving === undefined) await this.#start(release, console.error);
     };
     void this.#inTurn(restart)
       .catch((error: unknown) => this.#stopping.signal.aborted || console.error(error))
@@ -55,39 +56,55 @@ export class Supervisor {
    *
    * @param cancelled ends the deploy, unless the handover has begun
    */
-  deploy(release: string, report: Report, cancelled: Promise<unknown>): Promise<void> {
-    return this.#inTurn(async () => {
-      if (release === this.serving?.release)
-        throw new Error(`${release} is already serving. Put each release into a folder of its own.`);
-      this.#folder.set('next', release);
-      const next = this.#spawn(release, report);
-      if (await Promise.race([next.warm, cancelled.then(() => false)])) {
-        report('The new release is warm, and takes over.');
-        const [isActive] = await Promise.all([this.#activate(next, report), this.#active?.stop()]);
-        if (isActive) return;
-      }
-      await next.stop();
+  async deploy(release: string, report: Report, cancelled: AbortSignal): Promise<void> {
+    if (release === this.serving?.release)
+      throw new Error(`${release} is already serving. Put each release into a folder of its own.`);
+    const next = this.#spawn(release, report);
+    const cancellation = once(cancelled, 'abort').then(() => false);
+    const isReady = await Promise.race([next.ready, cancellation]);
+    await this.#inTurn(async () => {
+      if (isReady && !cancelled.aborted && (await this.#takeOver(next, report, cancellation))) return;
+      await next.kill(); // it has exited, or has written nothing
       throw new Error(`The deploy has failed. ${await this.#fallBack(report)}`);
     });
   }
 
   async stop(): Promise<void> {
-    this.#stopping.abort(new Error('The supervisor is stopping. Its next start continues an unfinished deploy.'));
+    this.#stopping.abort(new Error('The supervisor is stopping. Its next start tries the old release first.'));
     this.#events.emit('change');
     await Promise.all([...this.#children].map((child) => child.stop()));
   }
 
+  /** Warms a process up, and hands over to it. Returns whether it serves. */
+  async #takeOver(next: ReleaseProcess, report: Report, cancellation: Promise<boolean>): Promise<boolean> {
+    this.#folder.addUnfinished(next.release);
+    next.open();
+    const isFolderFree = this.#active?.exited.then(() => true) ?? true;
+    if (!(await Promise.race([next.warm, isFolderFree, cancellation]))) return false;
+    report(this.serving ? 'The new release is warm, and takes over.' : 'No release serves, so the new one takes over.');
+    const [isActive] = await Promise.all([this.#activate(next, report), this.#active?.stop()]);
+    return isActive;
+  }
+
   /** Returns to the old release after a failed deploy, and describes the result. */
   async #fallBack(report: Report): Promise<string> {
-    const release = this.#folder.get('current')!;
+    const release = this.#folder.current()!;
     if (this.serving !== undefined) {
       this.#folder.settle(release);
       return `The new release did not warm up, and ${release} is still serving.`;
     }
-    const old = this.#spawn(release, report);
-    if (await this.#activate(old, report)) return `The new release did not take over, and ${release} is serving again.`;
+    const old = await this.#start(release, report);
+    if (old === this.#active) return `The new release did not take over, and ${release} is serving again.`;
     const cause = old.isTooOld ? 'cannot start, because the data have been migrated' : 'does not start either';
     return `NO RELEASE IS SERVING: ${release} ${cause}. Deploy a fix, or restore a backup.`;
+  }
+
+  /** Resolves when the process serves, or has exited. */
+  async #start(release: string, report: Report): Promise<ReleaseProcess> {
+    const child = this.#spawn(release, report);
+    child.open();
+    await this.#activate(child, report);
+    return child;
   }
 
   #spawn(release: string, report: Report): ReleaseProcess {

@@ -10,5 +10,9 @@ export function runPlan(dir: string, flags: readonly string[]): number {
   const schema = join(import.meta.dirname, '../schema.ts');
   console.error(`Checking the schema against ${dir}`);
   const args = ['--import', 'tsx', memoir, 'plan', dir, '--definitions', schema, ...flags];
-  return spawnSync(process.execPath, args, { stdio: 'inherit' }).status ?? 1;
+  // The plan gets a pipe of its own. If this process's output is closed, it would exit early and without its verdict.
+  const plan = spawnSync(process.execPath, args, { stdio: ['inherit', 'pipe', 'inherit'], maxBuffer: Infinity });
+  if (plan.error) throw plan.error;
+  process.stdout.write(plan.stdout);
+  return plan.status ?? 1;
 }

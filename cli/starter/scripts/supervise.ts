@@ -8,6 +8,7 @@ import { DeployFolder } from '../deploy/deploy-folder.js';
 import { listenForDeploys } from '../deploy/deploy-socket.js';
 import { createProxy } from '../deploy/proxy.js';
 import { Supervisor } from '../deploy/supervisor.js';
+import '../ignore-closed-output.js';
 
 process.umask(0o077); // only this user can deploy
 const config = deployedConfig();
@@ -19,7 +20,7 @@ const deploys = await listenForDeploys(folder.socket, supervisor, config.dir);
 const proxy = createProxy(supervisor);
 await once(proxy.listen(config.port, config.host), 'listening');
 console.log(`The supervisor listens on http://${config.host}:${(proxy.address() as AddressInfo).port}`);
-if (folder.get('current') === undefined) folder.set('current', join(import.meta.dirname, '../..'));
+if (folder.current() === undefined) folder.settle(join(import.meta.dirname, '../..'));
 supervisor.keepServing();
 
 await stopRequested;

@@ -51,14 +51,18 @@ function route(path: string, code: string): Change {
 
 const testRoutes = all(
   route('/process', 'response.end(JSON.stringify({ pid: process.pid, release: process.cwd() }))'),
+  before('main.ts', 'const api = ', "process.stdout.write('This fails if the output is closed.\\n');"),
   route('/large', `response.end(Buffer.alloc(${LARGE_BYTES}))`),
 );
 
 /** A request that waits until the handler closes, as a query for a future position does. */
-export const waitingRoute = route('/waiting', "process.once('message', () => answer(false))");
+export const waitingRoute = all(
+  before('main.ts', 'const api = ', "const draining = once(process, 'message');"),
+  route('/waiting', 'void draining.then(() => answer(false))'),
+);
 export const answeringRoute = route('/waiting', 'answer(true)');
 
-const STEPS = { warmUp: 'const log = ', listening: 'const api = ' };
+const STEPS = { warmUp: 'if (log) handleSignals', listening: 'const api = ' };
 
 /** Runs code in the server before one of its steps. */
 function runBefore(step: keyof typeof STEPS, code: string): Change {

@@ -1,0 +1,218 @@
+// The starter's supervisor and deploy command, with fake servers. test/cluster/deploys.test.ts has real ones.
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import {
+  existsSync,
+  mkdirSync,
+  readFileSync,
+  realpathSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
+import { delimiter, dirname, join } from 'node:path';
+
+import { transformSync } from 'esbuild';
+import { beforeEach, expect, it, onTestFinished, vi } from 'vitest';
+
+import { testFolder } from '../../test/support/folders/temporary-folders.js';
+import { serverStarter } from '../src/starter.js';
+
+const PATIENCE = { timeout: 120_000, interval: 25 };
+const starter = serverStarter('server');
+const fakeServer = readFileSync(join(import.meta.dirname, 'support/fake-server.ts'), 'utf8');
+
+/** Compiled once, because tsx would take most of each process's time. */
+const compiled = starter.files
+  .filter(({ path }) => path.endsWith('.ts'))
+  .map(({ path, text }) => {
+    const source = path === 'main.ts' ? fakeServer.replace('../../starter/', './') : text;
+    return { path, code: transformSync(source, { loader: 'ts' }).code };
+  });
+
+const PROJECT = {
+  'package.json': '{ "type": "module" }',
+  'node_modules/tsx/package.json': '{ "exports": "./index.js" }',
+  'node_modules/tsx/index.js': '',
+  'node_modules/memoir/package.json': '{ "type": "module", "main": "index.js", "bin": { "memoir": "plan.js" } }',
+  'node_modules/memoir/index.js': 'export class MemoirError extends Error {}',
+  // This plan always fails. Like memoir's command line, it exits with 0 if its output is closed.
+  'node_modules/memoir/plan.js': "process.stdout.write('unsafe', (error) => process.exit(error ? 0 : 3));",
+};
+
+let dir: string;
+let supervisor: Program;
+
+type Program = ReturnType<typeof run>;
+
+function write(path: string, text = ''): void {
+  mkdirSync(dirname(join(dir, path)), { recursive: true });
+  writeFileSync(join(dir, path), text);
+}
+
+const remove = (path: string) => rmSync(join(dir, path));
+
+/** @param controls the names of the files that control the fake server */
+function createRelease(name: string, ...controls: string[]): void {
+  for (const { path, code } of compiled) {
+    const file = join(name, 'server', path.replace(/\.ts$/, '.js'));
+    write(file, code);
+    symlinkSync(join(dir, file), join(dir, name, 'server', path)); // the scripts name the .ts files
+  }
+  for (const control of controls) write(join(name, control));
+}
+
+/** Runs a line in a shell, as npm does. */
+function run(release: string, line: string) {
+  const env = {
+    PATH: dirname(process.execPath) + delimiter + process.env['PATH'],
+    DEPLOY_DIR: dir,
+    DATA_DIR: dir,
+    APP_ENV: 'production',
+    MEMOIR_SECRET: 'secret',
+    API_TOKENS: `ada:${'a'.repeat(32)}`,
+    HOST: '127.0.0.1',
+    PORT: '0',
+  };
+  const child = spawn('sh', ['-c', line], { cwd: join(dir, release), env });
+  let output = '';
+  for (const stream of [child.stdout, child.stderr]) stream.on('data', (chunk) => (output += chunk));
+  // `close` also waits for the processes that share the output.
+  const ended = once(child, 'close').then(() => ({ code: child.exitCode, output }));
+  const stop = (signal: NodeJS.Signals) => {
+    child.kill(signal);
+    return ended;
+  };
+  onTestFinished(async () => void (await stop('SIGKILL')));
+  return {
+    child,
+    ended,
+    stop,
+    output: () => output,
+    prints: (wanted: string) => vi.waitFor(() => expect(output).toContain(wanted), PATIENCE),
+    closeOutput: () => [child.stdout, child.stderr].forEach((stream) => stream.destroy()),
+  };
+}
+
+const DEPLOY = `${starter.scripts['deploy']} --skip-plan`;
+const deploy = (release: string) => run(release, DEPLOY);
+/** The outer shell stands for npm: it stays as the command's parent. */
+const deployWithParent = (release: string, variables = '') => run(release, `sh -c '${variables} ${DEPLOY}'; exit`);
+
+async function startSupervisor(): Promise<void> {
+  supervisor = run('old', starter.scripts['supervise']!);
+  await supervisor.prints('The supervisor listens');
+  await supervisor.prints(' serves ');
+}
+
+async function serving(): Promise<{ name: string; pid: number }> {
+  const response = await fetch(/http:\S+/.exec(supervisor.output())![0]);
+  return (await response.json()) as { name: string; pid: number };
+}
+
+async function expectEnd({ ended }: Program, exitCode: number | null, message = ''): Promise<void> {
+  const { code, output } = await ended;
+  expect(output).toContain(message);
+  expect(code, output).toBe(exitCode);
+}
+
+beforeEach(async () => {
+  dir = realpathSync(testFolder());
+  for (const [path, text] of Object.entries(PROJECT)) write(path, text);
+  createRelease('old');
+  await startSupervisor();
+}, 240_000);
+
+it('permits one supervisor and one deploy, only to its user, and finishes a handover despite a signal', async () => {
+  createRelease('new', 'pause-takeOver');
+  const deploying = deploy('new');
+  await deploying.prints('takes over');
+  await expectEnd(deploy('old'), 1, 'Another deploy is running');
+  await expectEnd(run('old', starter.scripts['supervise']!), 1, 'Another supervisor');
+  expect(statSync(join(dir, 'deploy.sock')).mode & 0o077).toBe(0);
+
+  deploying.child.kill('SIGINT');
+  await Promise.race([deploying.prints('Cancelling'), deploying.ended]);
+  remove('new/pause-takeOver');
+  await expectEnd(deploying, 0);
+  expect(await serving()).toMatchObject({ name: 'new' });
+});
+
+it('obeys the plan and deploys when the output of the supervisor and of the command is closed', async () => {
+  supervisor.closeOutput();
+  createRelease('new');
+  const runWithoutOutput = (line: string) => {
+    const program = run('new', `read go; ${line}`);
+    program.closeOutput();
+    program.child.stdin.end('\n');
+    return program;
+  };
+  await expectEnd(runWithoutOutput(DEPLOY), 0);
+  await expectEnd(runWithoutOutput(starter.scripts['deploy']!), 3);
+  expect(await serving()).toMatchObject({ name: 'new' });
+});
+
+it('cancels a deploy whose command loses its parent, in the warm-up or while Node starts', async () => {
+  const old = await serving();
+  createRelease('new', 'pause-warmUp');
+  const warming = deployWithParent('new');
+  await warming.prints('paused');
+  warming.child.kill('SIGKILL');
+  await warming.prints('is still serving');
+
+  write('new/wait.cjs', "console.error('paused'); while (require('node:fs').existsSync('pause-warmUp'));");
+  const starting = deployWithParent('new', 'NODE_OPTIONS=--require=./wait.cjs');
+  await starting.prints('paused');
+  starting.child.kill('SIGHUP');
+  await once(starting.child, 'exit');
+  remove('new/pause-warmUp');
+  await expectEnd(starting, null, 'nothing was deployed');
+  expect(await serving()).toEqual(old);
+});
+
+it('kills and forgets a cancelled release, and returns to the old one if it stops during a deploy', async () => {
+  const old = await serving();
+  createRelease('busy', 'pause-warmUp', 'ignores-SIGTERM');
+  const cancelled = deploy('busy');
+  await cancelled.prints('paused');
+  cancelled.child.kill('SIGTERM');
+  await expectEnd(cancelled, 1, 'is still serving');
+  expect(cancelled.output()).not.toContain('ignored SIGTERM');
+  expect(existsSync(join(dir, 'unfinished'))).toBe(false);
+  expect(await serving()).toEqual(old);
+
+  createRelease('new', 'pause-warmUp');
+  const deploying = deploy('new');
+  await deploying.prints('paused');
+  await supervisor.stop('SIGKILL');
+  await expectEnd(deploying, 1, 'The supervisor has stopped');
+  remove('new/pause-warmUp');
+  await startSupervisor();
+  expect(await serving()).toMatchObject({ name: 'old' });
+});
+
+it('remembers the release that has migrated the data when a fix fails', async () => {
+  createRelease('migrated', 'migrates', 'fail-takeOver');
+  createRelease('fix', 'migrates', 'fail-warmUp');
+  await expectEnd(deploy('migrated'), 1, 'the data have been migrated');
+  await expectEnd(deploy('fix'), 1, 'NO RELEASE IS SERVING');
+  await supervisor.stop('SIGKILL');
+  remove('migrated/fail-takeOver');
+  remove('fix/fail-warmUp');
+  await startSupervisor();
+  expect(await serving()).toMatchObject({ name: 'migrated' });
+});
+
+it('restarts a server that crashes while the new release hangs in its start', async () => {
+  const { pid } = await serving();
+  createRelease('new', 'pause-start');
+  const deploying = deploy('new');
+  await deploying.prints('paused');
+  process.kill(pid, 'SIGKILL');
+  await expect.poll(serving, PATIENCE).toEqual({ name: 'old', pid: expect.toSatisfy((other) => other !== pid) });
+
+  remove('new/pause-start');
+  await expectEnd(deploying, 0);
+  expect(await serving()).toMatchObject({ name: 'new' });
+});
