@@ -30,7 +30,7 @@ export function setup(project: TestProject): () => void {
   npm(['exec', '--offline', '--', 'memoir-raftd', 'build']);
   const entryPoints = ['program.ts', 'shop-program.ts', 'client.ts'].map((name) => join(import.meta.dirname, name));
   // Without the paths of tsconfig.json, which lead to the sources.
-  const options = { bundle: true, format: 'esm', packages: 'external', tsconfigRaw: {} } as const;
+  const options = { bundle: true, format: 'esm', packages: 'external', target: 'node20', tsconfigRaw: {} } as const;
   buildSync({ ...options, entryPoints, outdir: folder });
   buildReleased('7e9f0c6d', join(folder, '0.5'), ['--modules']);
   buildReleased('6a2800aa', join(folder, '0.6'), []);

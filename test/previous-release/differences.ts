@@ -45,9 +45,20 @@ const PRIVATE_RECOVERY: Difference = {
   reason: 'It imports `recoverRaft`, which is not public. The stage `cluster` runs the same test.',
 };
 
+const STARTER_TEXT: Difference = {
+  name:
+    'test/cluster/starter.test.ts > ' +
+    'goes through a handler fix, a new field and a rollback under load, with no failed command',
+  reason:
+    "It inserts code before the first export of the starter's schema, but `memoir init` writes the current starter, " +
+    'which exports `edition` first. The stage `cluster` runs the same test.',
+};
+
+const SINCE_0_8: readonly Difference[] = [PRIVATE_RECOVERY, STARTER_TEXT];
+
 const SINCE_0_7: readonly Difference[] = [
+  ...SINCE_0_8,
   refoldedSource('projections'),
-  PRIVATE_RECOVERY,
   ...[
     'serves its folder while the bucket is unavailable, and reports that the backup is late',
     'does not start on an empty folder while the bucket is unavailable',
@@ -92,7 +103,7 @@ const SINCE_0_5: readonly Difference[] = [
 
 /** By version. The first is the default. */
 export const RELEASES: ReadonlyMap<string, PreviousRelease> = new Map([
-  ['0.8', { commit: 'b1932b68', projects: [...PROJECTS, 'webdriver'], differences: [] }],
+  ['0.8', { commit: 'b1932b68', projects: [...PROJECTS, 'webdriver'], differences: SINCE_0_8 }],
   ['0.7', { commit: 'aea08c07', projects: [...PROJECTS, 'webdriver'], differences: SINCE_0_7 }],
   ['0.6', { commit: '6a2800aa', projects: [...PROJECTS, 'webdriver'], differences: SINCE_0_6 }],
   ['0.5', { commit: '7e9f0c6d', projects: PROJECTS, differences: SINCE_0_5 }],

@@ -16,7 +16,7 @@ const EXAMPLES = [
   'npx tsc -p examples',
   'npx tsc -p examples/helpdesk/page',
   'npm start',
-  'npm run example:helpdesk',
+  'npm run example:helpdesk -- helpdesk-data', // the default folder may have the data of another version
   'npm run example:raft',
   'npm run example:cluster',
   'npm run example:cluster postgres',
