@@ -4,6 +4,7 @@ import type { OffsetRange } from '../log/history/archive.js';
 import type { Steps } from '../platform/async/steps.js';
 import type { Pacer } from '../platform/scheduling/pacer.js';
 import type { AnyRowChange } from '../engine/history/row-history.js';
+import { discontinuitiesBetween } from './building/discontinuities.js';
 
 /**
  * Removes the changes from a row's history that date from when its projection was stale, if a rebuild had to correct
@@ -35,7 +36,8 @@ export function* withoutStaleChanges(
   if (corrected !== undefined && isExplicit) throw corrected;
   const atFirst = changes.length === 0 ? undefined : states.known(changes[0]!.offset);
   const stale = corrected ?? atEnd ?? atFirst ?? (yield* states.inspect(from));
-  if (stale !== undefined) states.warn('history', stale);
+  const doubt = stale ?? (yield* states.discontinuity(from - 1, to));
+  if (doubt !== undefined) states.warn('history', doubt);
   return corrected === undefined ? changes : changes.filter(({ offset }) => states.known(offset) === undefined);
 }
 
@@ -45,7 +47,8 @@ export function* warnOfStaleDiff(parts: ProjectionParts, from: number, to: numbe
   for (const { name, tables } of parts.settings.projections) {
     for (const table of tables.keys()) {
       const states = new StaleStates(parts, name, table, pacer);
-      const stale = (yield* states.inspect(from)) ?? (yield* states.inspect(to));
+      const stale =
+        (yield* states.inspect(from)) ?? (yield* states.inspect(to)) ?? (yield* states.discontinuity(from, to));
       if (stale === undefined) continue;
       states.warn('diff', stale);
       break;
@@ -83,7 +86,14 @@ class StaleStates {
     return error && (yield* archive.storedForm(this.table, offset, this.pacer)) !== 'absent' ? error : undefined;
   }
 
-  warn(method: 'history' | 'diff', { message }: MemoirError): void {
+  /** Describes a batch between two states that follows a readable state, and may lack changes of the table. */
+  *discontinuity(from: number, to: number): Steps<{ readonly message: string } | undefined> {
+    const all = yield* discontinuitiesBetween(this.parts, [from, to], this.pacer, [this.table]);
+    const found = all.find(({ offset }) => this.known(offset - 1) === undefined);
+    return found && { message: `batch ${found.offset} may not continue from the earlier rows of ${this.projection}` };
+  }
+
+  warn(method: 'history' | 'diff', { message }: { readonly message: string }): void {
     const { table, projection } = this;
     const text = `\`${method}\` may lack changes of ${show(table)}, or show outdated rows: ${message}`;
     this.parts.settings.warn('HistoryIncomplete', { path: method, table, projection }, () => text);

@@ -78,14 +78,17 @@ export function createFullParts<C extends Committer>(init: FullPartsInit<C>): Fu
     const parts = { ...core, ...encodings, settings, log, metadata, pending, allMetadata, erasures };
     addEncoding(parts);
     addReferences(parts);
-    const full = {
+    const withProjections = {
       ...parts,
-      ...addPastStates(parts),
       ...addEvents(parts),
       ...addQuotas(parts),
       ...addExpiry(parts),
       ...addTimers(parts),
       ...addProjections(parts, init.gaps),
+    };
+    const full = {
+      ...withProjections,
+      ...addPastStates({ ...parts, discontinuities: withProjections.discontinuities }),
       ...addEffects(parts),
       consumers: new Consumers({ ...parts, onError: settings.onError }),
       writes: new WriteMetrics(),

@@ -72,6 +72,18 @@ export function canReadTable(mapping: SchemaMapping, name: string): boolean {
   });
 }
 
+/** True if the writer of `later` could read a projection's table as `earlier` stores it. Both must have the table. */
+export function couldReadTable(earlier: SchemaMapping, later: SchemaMapping, name: string): boolean {
+  const sideOf = (mapping: SchemaMapping) => {
+    const schema = mapping.written.tables.find((table) => mapping.tableOf(table.name)?.name === name)!;
+    return { schema, resolved: mapping.asWritten(schema) };
+  };
+  const from = sideOf(earlier);
+  const to = sideOf(later);
+  if (from.schema.version !== to.schema.version) return from.schema.version < to.schema.version;
+  return fits(from, to, equalPlain(from.resolved.ids, to.resolved.ids) ? undefined : fieldIncompatibilities);
+}
+
 function tableFaults(mapping: SchemaMapping, written: TableSchema, now: CurrentTableSchema): readonly string[] {
   const faults = rowFaults(mapping, written, now);
   if (written.version !== now.version) return faults;
@@ -136,10 +148,10 @@ interface Side {
   readonly resolved: ResolvedDefinition;
 }
 
-function fits(from: Side, to: Side): boolean {
+function fits(from: Side, to: Side, compare?: typeof fieldIncompatibilities): boolean {
   const sides = { writer: from.resolved, reader: to.resolved };
   const hasSameKey = isSameKey(sides, from.schema.primaryKey ?? [], to.schema.primaryKey ?? []);
-  return hasSameKey && typeFaults(sides, '').length === 0;
+  return hasSameKey && typeFaults(sides, '', compare).length === 0;
 }
 
 type Sides = Readonly<Record<'writer' | 'reader', ResolvedDefinition>>;

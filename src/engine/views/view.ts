@@ -17,6 +17,8 @@ export interface PinnedState {
   readonly tables: Engine['tables'];
   /** Overrides the table reader, for a state whose rows differ from those in `tables` at `version`. */
   readonly readerOf?: (table: TableState, context: ReadContext) => UntypedTableReader;
+  /** Throws for a table whose rows could not be reconstructed. */
+  readonly checkTable?: ((table: string) => void) | undefined;
   release(): void;
 }
 
@@ -83,6 +85,7 @@ export class PinnedView implements ReadContext {
   #check(table: string): void {
     try {
       this.checkTable?.(table, this.offset);
+      this.state.checkTable?.(table);
     } catch (error) {
       (this.refusedTables ??= new Set()).add(table);
       throw error;

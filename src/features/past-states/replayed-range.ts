@@ -1,4 +1,4 @@
-import type { BatchReader } from '../../log/history/archive.js';
+import type { BatchReader, Discontinuity } from '../../log/history/archive.js';
 import type { AnyBatch } from '../../log/batch.js';
 import type { Steps } from '../../platform/async/steps.js';
 import { heap, HEAP_SHARE } from '../../platform/runtime/heap.js';
@@ -7,6 +7,7 @@ import type { PinnedState } from '../../engine/views/view.js';
 import type { Engine } from '../../engine/tables/engine.js';
 import { applyBatch, revertBatch } from '../../engine/tables/apply-batch.js';
 import { approximateBytes } from '../encoding/stored-batches.js';
+import { checkReplayed } from '../../projections/building/discontinuities.js';
 
 /** While states are skipped, their row versions are dropped after this many batches. */
 const BATCHES_PER_TRIM = 1024;
@@ -19,12 +20,14 @@ const bytesMax = (): number => (HEAP_SHARE * heap.limit) / 2;
  * direction: forwards by applying batches, or backwards by undoing them. Each step is a new version of the engine, so
  * in a backward range a later version is an earlier offset.
  *
- * The log must have the batches that a range is extended by.
+ * The log must have the batches that a range is extended by. A range that is read must contain no discontinuity.
  */
 export class ReplayedRange {
   readonly engine: Engine;
   /** The indexes of the store's engine to which those of this engine correspond. */
   readonly indexes: readonly TableIndex[];
+  /** What the replay to this range has crossed. These tables are wrong in all its states. */
+  obstacles: readonly Discontinuity[] = [];
   #start: number;
   readonly #isForward: boolean;
   /** The engine version of each state, by its distance from `#start`. */
@@ -74,7 +77,8 @@ export class ReplayedRange {
 
   /** A state of this range. Nothing needs to be released. */
   stateAt(offset: number): PinnedState {
-    return { version: this.versionOf(offset), offset, tables: this.engine.tables, release: () => {} };
+    const checkTable = (table: string): void => checkReplayed(this.obstacles, table, offset);
+    return { version: this.versionOf(offset), offset, tables: this.engine.tables, checkTable, release: () => {} };
   }
 
   /** Extends the range to `offset`. If a batch fails, the range keeps the states before that batch. */
@@ -87,12 +91,13 @@ export class ReplayedRange {
     while (!this.has(offset)) {
       const left = Math.abs(offset - this.#end);
       const isSkipped = left === length || (left > length && this.#versions.length > BATCHES_PER_TRIM);
-      if (isSkipped || this.#bytes > bytesMax() / 2) this.#keepOnlyEnd();
+      if (isSkipped || this.#bytes > bytesMax() / 2) this.keepOnlyEnd();
       this.#step(yield* batches.at(this.#nextBatch));
     }
   }
 
-  #keepOnlyEnd(): void {
+  /** Drops all states but the last, of a range that nobody reads yet. */
+  keepOnlyEnd(): void {
     this.engine.trim(this.engine.version, Infinity);
     this.#start = this.#end;
     this.#versions = [this.engine.version];

@@ -18,10 +18,12 @@ import { TableCache } from './partial/table-cache.js';
 import {
   fromFirstUsable,
   oldestSource,
+  preferContinuous,
   stateSources,
   type StateSource,
   type StateSourceParts,
 } from './state-sources.js';
+import { discontinuitiesBetween, replayObstacles } from '../../projections/building/discontinuities.js';
 
 export interface StateReconstructionParts extends CheckpointParts, StateSourceParts {
   readonly feed: Feed;
@@ -146,6 +148,8 @@ export class StateReconstruction implements Listener {
     if (near === undefined) return yield* this.#newRange(offset, checkpointEvery, pacer);
     // Take the range out of the cache, so that no other reader extends it meanwhile.
     this.#ranges = this.#ranges.filter((other) => other !== near);
+    if (yield* this.#hasDiscontinuity(near.oldest, offset, pacer))
+      return yield* this.#newRange(offset, checkpointEvery, pacer);
     yield* near.extendTo(offset, this.#batchReader(pacer));
     return near;
   }
@@ -166,11 +170,22 @@ export class StateReconstruction implements Listener {
     );
     const batches = this.#batchReader(pacer);
     return yield* fromFirstUsable(
-      sources,
+      yield* preferContinuous(this.parts, sources, offset, pacer),
       offset,
       (source) => this.#load(source, indexes, offset),
-      (range) => range.skipTo(offset, length, batches),
+      (range) => this.#replay(range, offset, range.skipTo(offset, length, batches), pacer),
     );
+  }
+
+  /** Runs the replay of a new range to an offset, and records which tables it gets wrong. */
+  *#replay(range: ReplayedRange, offset: number, replay: Steps<void>, pacer: Pacer): Steps<void> {
+    range.obstacles = yield* replayObstacles(this.parts, [range.oldest, offset], pacer);
+    yield* replay;
+    if (yield* this.#hasDiscontinuity(range.oldest, range.newest, pacer)) range.keepOnlyEnd();
+  }
+
+  *#hasDiscontinuity(from: number, to: number, pacer: Pacer): Steps<boolean> {
+    return (yield* discontinuitiesBetween(this.parts, [from, to], pacer)).length > 0;
   }
 
   #batchReader(pacer: Pacer): BatchReader {

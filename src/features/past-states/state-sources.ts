@@ -2,7 +2,6 @@ import { toMemoirError } from '../../codecs/bytes/value-error.js';
 import type { CurrentSchema } from '../../codecs/evolution/current-schema.js';
 import type { ByteCodec } from '../../codecs/schema/byte-codec.js';
 import type { SnapshotSink } from '../../log/format/snapshot-decoder.js';
-import type { RetainedLog } from '../../log/history/retained-log.js';
 import { rebuildsIn } from '../../log/system-catalog/projection-dependencies.js';
 import { MemoirError } from '../../platform/errors.js';
 import type { Pacer } from '../../platform/scheduling/pacer.js';
@@ -16,10 +15,10 @@ import type { ReplayedRange } from './replayed-range.js';
 import type { Retention } from '../../engine/history/retention.js';
 import { copyRowsInSteps } from '../../engine/tables/copy-rows.js';
 import { noStreams } from '../../log/format/snapshot-streams.js';
+import { replayObstacles, type DiscontinuityParts } from '../../projections/building/discontinuities.js';
 
-export interface StateSourceParts {
+export interface StateSourceParts extends DiscontinuityParts {
   readonly engine: Engine;
-  readonly retained: RetainedLog;
   readonly retention: Retention;
   readonly metadata: { readonly sequences: ReadonlyMap<string, number> };
   readonly codec: ByteCodec;
@@ -57,10 +56,15 @@ export function* stateSources(
   const sources: StateSource[] = [
     { offset: 0, load: (to) => paced(copyRowsInSteps(new Map(), 0, to), pacer) },
     oldestInMemory(parts, pacer),
-    ...ranges.map((range): StateSource => {
-      const at = Math.max(range.oldest, Math.min(range.newest, offset));
-      return { offset: at, load: (to) => paced(copyRowsInSteps(range.engine.tables, range.versionOf(at), to), pacer) };
-    }),
+    ...ranges
+      .filter(({ obstacles }) => obstacles.length === 0)
+      .map((range): StateSource => {
+        const at = Math.max(range.oldest, Math.min(range.newest, offset));
+        return {
+          offset: at,
+          load: (to) => paced(copyRowsInSteps(range.engine.tables, range.versionOf(at), to), pacer),
+        };
+      }),
     ...encoded.map((state): StateSource => ({
       ...state,
       *load(to) {
@@ -80,6 +84,31 @@ export function* stateSources(
 export function oldestSource({ retained, metadata }: StateSourceParts, offset: number, pacer: Pacer): number {
   const rebuilds = rebuildsIn(metadata.sequences).flatMap(([, since]) => (since <= offset ? since : []));
   return Math.max(retained.floorFor(pacer) - 1, ...rebuilds);
+}
+
+/**
+ * Puts the source first from which a replay gives the correct rows of the most tables, and otherwise keeps the order.
+ *
+ * @param tables default: all
+ */
+export function* preferContinuous<S extends Pick<StateSource, 'offset'>>(
+  parts: StateSourceParts,
+  sources: readonly S[],
+  offset: number,
+  pacer: Pacer,
+  tables?: readonly string[],
+): Steps<readonly S[]> {
+  const tried: { readonly source: S; readonly wrongTables: number }[] = [];
+  for (const source of sources) {
+    // A source beyond one that was tried has at least the same obstacles.
+    const isOnTheWay = (other: number): boolean => (other - offset) * (source.offset - other) > 0;
+    if (tried.some((one) => isOnTheWay(one.source.offset))) continue;
+    const obstacles = yield* replayObstacles(parts, [source.offset, offset], pacer, tables);
+    tried.push({ source, wrongTables: new Set(obstacles.map(({ table }) => table)).size });
+    if (obstacles.length === 0) break;
+  }
+  const best = tried.sort((a, b) => a.wrongTables - b.wrongTables)[0]?.source;
+  return best === undefined ? sources : [best, ...sources.filter((source) => source !== best)];
 }
 
 /** A checkpoint in memory, or a snapshot beside the log. */

@@ -117,10 +117,25 @@ export interface Archive {
   snapshot(offset: number, pacer: Pacer): Steps<Uint8Array>;
   /** Call before the state at an offset is read: finds out whether it has the tables of all projections. */
   inspectState(offset: number, pacer: Pacer): Steps<void>;
+  /**
+   * The discontinuities of a range that the store has not seen itself, and possibly others.
+   *
+   * @param tables the tables of interest; default: all
+   */
+  discontinuities(range: OffsetRange, pacer: Pacer, tables?: readonly string[]): Steps<readonly Discontinuity[]>;
   /** How a batch has stored a table; undefined if that is not known. */
   storedForm(table: string, offset: number, pacer: Pacer): Steps<StoredForm | undefined>;
   /** Clears the archive's caches. Call when values were erased from the log. */
   forget(): void;
+}
+
+/** A batch whose changes of a projection's table may not continue from the rows of the state before it. */
+export interface Discontinuity {
+  readonly offset: number;
+  readonly projection: string;
+  readonly table: string;
+  /** True if both its writer and this store ignore the earlier rows, so that a forward replay is correct. */
+  readonly startsEmpty: boolean;
 }
 
 export function* offsetsIn({ from, to }: OffsetRange): Generator<number> {

@@ -3,9 +3,7 @@ import { MemoirError } from '../../platform/errors.js';
 import type { FullParts } from '../full-parts.js';
 import { EntryDecoders } from './entry-decoders.js';
 import type { ArchivedLog } from './log-archive.js';
-
-/** Limits the search for a projection's rebuild batch, which directly follows a schema change and its upgrades. */
-const SEARCHED_BATCHES_MAX = 100_000;
+import { SEARCHED_BATCHES_MAX } from './older-discontinuities.js';
 
 /**
  * Records where the batches that recovery does not load were written without a projection. Only their schemas are read,
@@ -19,16 +17,17 @@ export async function addOlderGaps(
   const { gaps, settings } = parts;
   if (settings.projections.length === 0) return;
   const decoders = new EntryDecoders(parts);
+  const needsBatches = (): boolean => gaps.awaitsRebuild || gaps.discontinuities.needsBatches;
   const findRebuilds = async ({ from, to }: SchemaRange): Promise<void> => {
     for await (const entry of log.read(from, Math.min(to, firstLoaded - 1, from + SEARCHED_BATCHES_MAX))) {
       gaps.addBatch(decoders.decodeAsWritten(entry));
-      if (!gaps.awaitsRebuild) return;
+      if (!needsBatches()) return;
     }
   };
   for (const range of log.schemas?.() ?? []) {
     if (range.from >= firstLoaded) return;
     gaps.addSchema(decoders.schemaOf(range.schema).written, decoders.current, range.from);
-    if (!gaps.awaitsRebuild) continue;
+    if (!needsBatches()) continue;
     await findRebuilds(range).catch((error: unknown) => {
       // Unreadable batches must not prevent opening. A later read of them reports the error.
       if (!(error instanceof MemoirError)) throw error;

@@ -5,6 +5,7 @@ import {
   type ArchivedStream,
   type BatchReader,
   type BatchToUndo,
+  type Discontinuity,
   type FoundBatches,
   type OffsetRange,
   type ScannedStream,
@@ -25,6 +26,7 @@ import type { FullParts } from '../full-parts.js';
 import { parentStream } from './parent-stream.js';
 import { batchToUndo } from './past-metadata.js';
 import type { BatchSequence } from '../../log/history/batch-sequence.js';
+import { discontinuitiesBetween } from '../../projections/building/discontinuities.js';
 
 /** The history of a fork up to its origin, read from its parent. It pins none of the parent's batches. */
 export class ParentArchive implements Archive, StoredBatches {
@@ -182,6 +184,15 @@ export class ParentArchive implements Archive, StoredBatches {
   *inspectState(offset: number, pacer: Pacer): Steps<void> {
     const { archive } = this.#parent.retained;
     if (archive !== undefined && offset <= this.#origin) yield* archive.inspectState(offset, pacer);
+  }
+
+  *discontinuities(
+    { from, to }: OffsetRange,
+    pacer: Pacer,
+    tables?: readonly string[],
+  ): Steps<readonly Discontinuity[]> {
+    if (from > this.#origin || this.isReplaced) return [];
+    return yield* discontinuitiesBetween(this.#parent, [from - 1, Math.min(to, this.#origin)], pacer, tables);
   }
 
   *storedForm(table: string, offset: number, pacer: Pacer): Steps<StoredForm | undefined> {

@@ -24,6 +24,7 @@ import type { FullParts } from '../full-parts.js';
 import { canTakeBack, reachOf } from './near-past.js';
 import { metadataAt } from './past-metadata.js';
 import { copyRowsInSteps } from '../../engine/tables/copy-rows.js';
+import { replayObstacles } from '../../projections/building/discontinuities.js';
 
 /** The rows and the metadata of a store at one offset. */
 export interface WholeState extends MetadataContent {
@@ -71,7 +72,7 @@ function* fromNearest(parts: FullParts, stored: ReadableLog, pacer: Pacer): Step
   } catch (error) {
     if (!isUnreadable(error)) throw error;
   }
-  return yield* fromStoredLog(parts, stored);
+  return yield* fromStoredLog(parts, stored, pacer);
 }
 
 function* fromPresent(parts: FullParts, offset: number, pacer: Pacer): Steps<WholeState> {
@@ -92,7 +93,9 @@ function* rowsAt(parts: FullParts, offset: number, pacer: Pacer): Steps<Rows> {
   const { retention, retained, reconstruction, engine: present } = parts;
   const distance = retention.oldestInMemory - offset;
   if (distance <= 0) return { pinned: retention.pinState(offset, 'fork()') };
-  if (distance > reachOf(parts)) return { pinned: yield* reconstruction.rebuild(offset, pacer) };
+  const isFar = distance > reachOf(parts);
+  if (isFar || (yield* replayObstacles(parts, [retention.oldestInMemory, offset], pacer)).length > 0)
+    return { pinned: yield* reconstruction.rebuild(offset, pacer) };
   const engine = new Engine(definitionsOf(present, offset), present.filterRows);
   trackDuplicates(engine);
   const later = retention.pinState(retention.oldestInMemory, 'fork()');
@@ -114,11 +117,33 @@ function ownRows(engine: Engine, offset: number): Rows {
 }
 
 /** Recovers a state as opening does, from the snapshot before it. */
-function* fromStoredLog({ settings, engine }: FullParts, log: ReadableLog): Steps<WholeState> {
+function* fromStoredLog(parts: FullParts, log: ReadableLog, pacer: Pacer): Steps<WholeState> {
+  const { settings, engine } = parts;
   // Fields that only old rows have must not become part of what the store writes.
   const unknownFields = settings.unknownFields.copy();
   const state = yield* settled(readState({ engine, settings: { ...settings, unknownFields, stateHash: false } }, log));
-  return { ...state, ...ownRows(state.engine, log.head), unknownFields };
+  const start = Math.max(0, ...(yield* settled(log.shelf.list())));
+  const obstacles = yield* replayObstacles(parts, [start, log.head], pacer);
+  if (obstacles.length === 0) return { ...state, ...ownRows(state.engine, log.head), unknownFields };
+  // Recovery has got the rows of these tables wrong.
+  const correct = yield* parts.reconstruction.rebuild(log.head, pacer);
+  for (const name of new Set(obstacles.map(({ table }) => table)))
+    yield* paced(replaceRowsInSteps(correct, name, state.engine), pacer);
+  const { pinned } = ownRows(state.engine, log.head);
+  return { ...state, engine: state.engine, pinned: { ...pinned, checkTable: correct.checkTable }, unknownFields };
+}
+
+/** Makes a table of an engine equal to that of a state. */
+function* replaceRowsInSteps({ tables, version }: PinnedState, name: string, engine: Engine): Generator<undefined> {
+  const from = tables.get(name)!;
+  const into = engine.tables.get(name)!;
+  engine.begin();
+  for (let slot = 0; slot < into.rows.length; slot++) {
+    if (into.rowAt(slot, Infinity) !== undefined) engine.load(into, slot, undefined);
+    yield undefined;
+  }
+  engine.endTransaction();
+  yield* copyRowsInSteps(new Map([[name, from]]), version, engine);
 }
 
 /** The stored log as if it ended at an offset; undefined unless a state can be recovered from that. */
@@ -143,7 +168,10 @@ function withoutStaleProjections({ settings, views }: FullParts, state: WholeSta
   const check = views.tableCheck!();
   for (const { name, tables } of settings.projections) {
     try {
-      for (const table of tables.keys()) check(table, state.pinned.offset);
+      for (const table of tables.keys()) {
+        check(table, state.pinned.offset);
+        state.pinned.checkTable?.(table);
+      }
     } catch (error) {
       if (!(error instanceof MemoirError) || error.code !== 'ProjectionStale') throw error;
       forgetVersion(sequences, name);

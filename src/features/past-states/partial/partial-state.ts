@@ -19,6 +19,7 @@ import type { PastTable } from './past-table.js';
 import { Suspension } from './suspension.js';
 import { TableLoader, type WantedTables } from './table-loader.js';
 import { THRESHOLDS } from './thresholds.js';
+import { checkReplayed, discontinuitiesBetween } from '../../../projections/building/discontinuities.js';
 
 /** About how long one unit of the loader's costs takes, in ms. */
 const MS_PER_COST = 0.005;
@@ -48,6 +49,8 @@ export class PartialState implements PastRows {
   readonly #lookedUp = new Map<string, LookedUp>();
   readonly #suspension = new Suspension();
   #stamp: HistoryStamp;
+  /** The offset of the loaded tables and rows. */
+  #offset = 0;
   /** Set while a state is open that is not in the store's memory. */
   #loader: TableLoader | undefined;
   /** When the present run began, or its last lookup ended. */
@@ -147,16 +150,19 @@ export class PartialState implements PastRows {
 
   row(table: TableState, key: Key): Row | undefined {
     const past = this.#tables.get(table.name);
-    if (past !== undefined) return past.get(key, this.#loader!.base);
+    if (past !== undefined) return checked(past).get(key, this.#loader!.base);
     const id = rowId('', key);
     const rows = this.#lookedUp.get(table.name)?.rows;
-    return rows?.has(id) === true ? rows.get(id) : this.#suspension.now(this.#lookUp(table, key, id));
+    if (rows?.has(id) === true) return rows.get(id);
+    const found = this.#suspension.now(this.#lookUp(table, key, id));
+    // The lookup may have loaded the table, which must be checked.
+    return this.#tables.has(table.name) ? this.row(table, key) : found;
   }
 
   table(table: TableState, index?: TableIndex): PastTable {
     const past = this.#tables.get(table.name);
     const isReady = index === undefined || this.#preloaded.includes(table.name) || past?.isSorted(index) === true;
-    return past !== undefined && isReady ? past : this.#suspension.now(this.#loadTable(table, index));
+    return checked(past !== undefined && isReady ? past : this.#suspension.now(this.#loadTable(table, index)));
   }
 
   *#runOnce<A>(work: (state: PinnedState) => Steps<A>, state: PinnedState): Steps<A> {
@@ -169,6 +175,14 @@ export class PartialState implements PastRows {
   }
 
   *#move(changes: Iterable<AnyChange>): Steps<void> {
+    const { offset } = this.#loader!;
+    const { parts } = this.#reconstruction;
+    // The changes do not lead across a discontinuity, so such a table is loaded again.
+    for (const { table } of yield* discontinuitiesBetween(parts, [this.#offset, offset], this.#pacer, this.names)) {
+      this.#tables.delete(table);
+      this.#lookedUp.delete(table);
+    }
+    this.#offset = offset;
     yield* this.#loader!.move([...this.#tables.values()], changes);
     if (this.#lookedUp.size === 0) return;
     for (const change of changes) {
@@ -222,6 +236,7 @@ export class PartialState implements PastRows {
   *#rowAt(table: TableState, key: Key): ReturnType<typeof rowAt> {
     const { offset, base } = this.#loader!;
     try {
+      if ((yield* this.#loader!.obstaclesFrom(base.offset, [table.name])).length > 0) return undefined;
       return yield* rowAt(this.#reconstruction.parts.retained, { table, key, offset }, base, this.#pacer);
     } catch (error) {
       if (isUnreadable(error)) return undefined;
@@ -254,4 +269,10 @@ export class PartialState implements PastRows {
     this.#endTurn?.();
     this.#endTurn = undefined;
   }
+}
+
+/** @throws `ProjectionStale` if the table has wrong rows */
+function checked(past: PastTable): PastTable {
+  if (past.obstacles.length > 0) checkReplayed(past.obstacles, past.name, past.offset);
+  return past;
 }

@@ -12,6 +12,7 @@ import type { TableState } from '../../../engine/tables/table-state.js';
 import type { PinnedState } from '../../../engine/views/view.js';
 import { rowsAfter, sharedKeyError } from './shared-keys.js';
 import type { AnyChange } from '../../../log/batch.js';
+import type { Discontinuity } from '../../../log/history/archive.js';
 
 /** A move to another offset commits after this many writes, so that no commit blocks for long. */
 const WRITES_PER_COMMIT = 2 ** 12;
@@ -33,6 +34,8 @@ export class PastTable {
   own: TableState;
   /** The number of base rows that scans have skipped. */
   skipped = 0;
+  /** What the moves of this table have crossed. With any, its rows are wrong. */
+  obstacles: readonly Discontinuity[] = [];
   #engine: Engine;
   /** The rows of the base that do not exist at the offset. */
   readonly #absent = new Set<string>();

@@ -14,6 +14,7 @@ import type { PastStateParts } from '../past-states-feature.js';
 import { PartialState } from './partial-state.js';
 import { TableBatches } from './table-batches.js';
 import { PastChanges } from './shared-keys.js';
+import { discontinuitiesBetween } from '../../../projections/building/discontinuities.js';
 
 /** A function of a view. */
 export type AnyQuery = (view: never) => unknown;
@@ -102,6 +103,7 @@ export class StateWalk {
       this.#pass(batch);
       if (this.#reads.firstConflict(batch) !== undefined) return batch;
       if (this.#refusable.some(([table, wasReadable]) => this.#isReadable(table) !== wasReadable)) return batch;
+      if (isWatching && (yield* this.#isDiscontinuous(batch))) return batch;
     }
     this.offset = last;
     return undefined;
@@ -127,6 +129,12 @@ export class StateWalk {
 
   #next(last: number): Steps<AnyBatch | undefined> {
     return this.#batches.first(this.offset + 1, last);
+  }
+
+  /** True if rows of the last evaluation may have changed without a change in the batch. */
+  *#isDiscontinuous({ offset }: AnyBatch): Steps<boolean> {
+    const tables = this.#refusable.map(([table]) => table);
+    return (yield* discontinuitiesBetween(this.#parts, [offset - 1, offset], this.#pacer, tables)).length > 0;
   }
 
   #isReadable(table: string): boolean {

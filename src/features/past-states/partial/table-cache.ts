@@ -48,10 +48,14 @@ export class TableCache {
     return this.#tables.length < length;
   }
 
-  /** Caches a table, unless an erasure or a restore has outdated it. @param stamp taken before the table was read */
+  /**
+   * Caches a table, unless its rows are wrong, or an erasure or a restore has outdated it.
+   *
+   * @param stamp taken before the table was read
+   */
   add(table: PastTable, stamp: HistoryStamp): void {
     const { engine, retained } = this.#parts;
-    if (!stamp.isValid || retained.isErasing) return;
+    if (!stamp.isValid || retained.isErasing || table.obstacles.length > 0) return;
     retained.usage.beforeCaching();
     if (this.#stamp?.isValid === false) this.clear();
     this.#stamp = stamp;

@@ -15,6 +15,7 @@ import {
   isUnreadable,
   oldestSource,
   paced,
+  preferContinuous,
   type EncodedSource,
 } from '../state-sources.js';
 import { PastTable } from './past-table.js';
@@ -22,6 +23,7 @@ import { TableBatches } from './table-batches.js';
 import { THRESHOLDS } from './thresholds.js';
 import { equalPlain } from '../../../codecs/values/equality.js';
 import { PastChanges } from './shared-keys.js';
+import { replayObstacles } from '../../../projections/building/discontinuities.js';
 
 // Costs are estimates, in units of one batch that is read and applied.
 
@@ -61,6 +63,7 @@ export class TableLoader {
     const [source] = this.#usable(this.#inMemory(wanted, 1, 0));
     if (source === undefined || source.cost > THRESHOLDS.cheap) return undefined;
     try {
+      if ((yield* this.obstaclesFrom(source.offset, [...wanted.keys()])).length > 0) return undefined;
       return yield* this.load([source]);
     } catch (error) {
       if (isUnreadable(error)) return undefined;
@@ -68,7 +71,7 @@ export class TableLoader {
     }
   }
 
-  /** All sources, the cheapest first. */
+  /** All sources, the cheapest first, unless a replay from there gives wrong rows. */
   *sources(wanted: WantedTables): Steps<readonly TableSource[]> {
     const { parts, checkpoints } = this.#reconstruction;
     const names = [...wanted.keys()];
@@ -84,7 +87,13 @@ export class TableLoader {
     parts.retained.checkState(this.offset, this.#pacer);
     // If an earlier snapshot exists, add a cost per row to starting empty: inserting rows from batches is slower.
     const inserting = encoded.some(({ offset }) => offset <= this.offset) ? rows : 0;
-    return this.#usable([...this.#inMemory(wanted, share, inserting), ...decoded]);
+    const usable = this.#usable([...this.#inMemory(wanted, share, inserting), ...decoded]);
+    return yield* preferContinuous(parts, usable, this.offset, this.#pacer, names);
+  }
+
+  /** What makes a replay of some tables from a state to this offset give wrong rows. */
+  obstaclesFrom(start: number, tables: readonly string[]): ReturnType<typeof replayObstacles> {
+    return replayObstacles(this.#reconstruction.parts, [start, this.offset], this.#pacer, tables);
   }
 
   /** Loads the tables from the first usable source. They may lack indexes that did not exist at its offset. */
@@ -106,12 +115,15 @@ export class TableLoader {
     const { base, offset } = this;
     const overlays = tables.filter((table) => table.base !== undefined && table.base !== base.offset);
     if (overlays.length > 0) {
+      // The overlays get the old rows of the base from the batches, as in a backward replay.
+      yield* this.#noteObstacles(overlays, base.offset, overlays[0]!.base!);
       const differences = yield* this.#diff(overlays, overlays[0]!.base!, base.offset);
       yield* this.#write(overlays, differences, 'keep');
       for (const table of overlays) table.base = base.offset;
     }
     if (tables.length === 0) return;
     if (tables[0]!.offset === offset) return yield* this.#write(tables, [], 'set');
+    yield* this.#noteObstacles(tables, tables[0]!.offset, offset);
     for (const table of tables) {
       // Keep only the indexes that existed at the offset: older rows may not fit a later index.
       const indexes = this.#readable(table.name, table.indexes, offset);
@@ -122,6 +134,14 @@ export class TableLoader {
     }
     yield* this.#write(tables, changes ?? (yield* this.#diff(tables, tables[0]!.offset, offset)), 'set');
     for (const table of tables) table.offset = offset;
+  }
+
+  *#noteObstacles(tables: readonly PastTable[], from: number, to: number): Steps<void> {
+    const names = tables.map(({ name }) => name);
+    for (const found of yield* replayObstacles(this.#reconstruction.parts, [from, to], this.#pacer, names)) {
+      const table = tables.find(({ name }) => name === found.table)!;
+      table.obstacles = [...table.obstacles, found];
+    }
   }
 
   *#diff(tables: readonly PastTable[], from: number, to: number): Steps<Iterable<AnyChange>> {

@@ -1,0 +1,188 @@
+import * as t from 'io-ts';
+import { describe, expect, it } from 'vitest';
+
+import { MemoirError, openStore, projection, readAt, table, timeline } from '../../../../src/entries/index.js';
+import { fileLog } from '../../../../src/entries/log-file.js';
+import type { LogPlan } from '../../../../src/log/byte-log.js';
+import { sharedLog } from '../../../../src/storage/blocks/shared-log.js';
+import { testFolder } from '../../../support/folders/temporary-folders.js';
+import { BlockMedium } from '../../../support/logs/memory-block-store.js';
+import { TestRandom } from '../../../support/random/test-random.js';
+
+function inFolder(): LogPlan {
+  return fileLog({ dir: testFolder() });
+}
+
+function inDatabase(): LogPlan {
+  const medium = new BlockMedium();
+  return sharedLog(() => Promise.resolve(medium.open()), { name: 'test', writers: 'many' });
+}
+
+const Item = t.strict({ id: t.number, n: t.number });
+type Item = t.TypeOf<typeof Item>;
+const items = table(Item, { primaryKey: 'id' });
+const IDS = [0, 1, 2, 3];
+
+/** A projection that copies the items, typed as in the first release. */
+function copyWith(version: number, row: t.Mixed, convert: (item: Item) => object | undefined) {
+  return projection({
+    name: 'copy',
+    version,
+    from: 'rows',
+    sources: { items },
+    tables: { copy: table(row as typeof Item, { primaryKey: 'id' }) },
+    on: {
+      changes: {
+        items(tx, { before, after }) {
+          const copy = after && convert(after);
+          const { id } = after ?? before;
+          if (copy !== undefined) tx.copy.put(copy as Item);
+          else if (tx.copy.has(id)) tx.copy.delete(id);
+        },
+      },
+    },
+  });
+}
+
+const Longer = t.strict({ id: t.number, n: t.number, x: t.number });
+const RELEASES = {
+  first: [copyWith(1, Item, (item) => item)],
+  newFold: [copyWith(2, Item, ({ id, n }) => ({ id, n: -n }))],
+  newField: [copyWith(3, Longer, (item) => ({ ...item, x: 1 }))],
+  newFieldAndFewerRows: [copyWith(4, Longer, (item) => (item.id % 2 === 0 ? { ...item, x: 1 } : undefined))],
+  newType: [copyWith(5, t.strict({ id: t.number, n: t.string }), ({ id, n }) => ({ id, n: String(n) }))],
+  removedField: [copyWith(6, t.strict({ id: t.number }), ({ id }) => ({ id }))],
+  noProjection: [],
+};
+type Release = keyof typeof RELEASES;
+const OTHERS = Object.keys(RELEASES).slice(1) as Release[];
+
+function open(log: LogPlan, release: Release, onError: (error: unknown) => void = () => undefined) {
+  const projections = RELEASES[release] as typeof RELEASES.first;
+  return openStore({ tables: { items }, projections, log, retain: 'all', keep: { batches: 2 }, onError });
+}
+type Store = Awaited<ReturnType<typeof open>>;
+type View = Pick<ReturnType<Store['now']>, 'items' | 'copy'>;
+
+const REFUSED = 'refused';
+const fieldsOf = ({ id, n }: Item): Item => ({ id, n });
+
+function copyIn(db: View): readonly Item[] | typeof REFUSED {
+  try {
+    return Array.from(db.copy.scan(), fieldsOf);
+  } catch (error) {
+    if (error instanceof MemoirError && error.code === 'ProjectionStale') return REFUSED;
+    throw error;
+  }
+}
+
+/** What the writer of each offset has read there. */
+type States = { readonly items: readonly Item[]; readonly copy: ReturnType<typeof copyIn> }[];
+
+/** Runs a release, and adds its states. @param snapshots the probability of a snapshot after each batch */
+async function run(store: Store, release: Release, states: States, random: TestRandom, snapshots: number) {
+  for (let left = 5; left >= 0; left--) {
+    states[store.head] ??= store.read((db) => ({
+      items: [...db.items.scan()],
+      copy: release === 'noProjection' ? REFUSED : copyIn(db),
+    }));
+    if (store.head > 0 && random.bool(snapshots)) await store.saveSnapshot();
+    const id = random.pick(IDS);
+    const isDeleted = store.read((db) => db.items.has(id)) && random.bool(0.6);
+    if (left > 0)
+      await store.transact((tx) => void (isDeleted ? tx.items.delete(id) : tx.items.put({ id, n: states.length })));
+  }
+}
+
+/** Reads all states in every way, and returns the offsets at which the projection was refused. */
+async function readAll(store: Store, states: States, random: TestRandom): Promise<ReadonlySet<number>> {
+  const refused = new Set<number>();
+  const check = (how: string, offset: number, copy: ReturnType<typeof copyIn>): void => {
+    if (copy === REFUSED) refused.add(offset);
+    else expect(copy, `${how} at ${offset}`).toEqual(states[offset]!.copy);
+  };
+  const checkView = (how: string, offset: number, db: View): void => {
+    expect([...db.items.scan()]).toEqual(states[offset]!.items);
+    check(how, offset, copyIn(db));
+  };
+  const byKey = (db: View) => copyIn({ copy: { scan: () => IDS.flatMap((id) => db.copy.get(id) ?? []) } } as never);
+  const shuffled = states.map((_, offset) => ({ offset, rank: random.below(100) })).sort((a, b) => a.rank - b.rank);
+  for (const { offset } of shuffled) check('get', offset, await readAt(store, offset, byKey));
+  for (const { offset } of shuffled) {
+    check('scan', offset, await readAt(store, offset, copyIn));
+    using view = await store.asOfAsync(offset);
+    checkView('asOf', offset, view);
+  }
+  for (const range of [{ from: 1 }, { from: store.head, to: 1 }])
+    for await (const { batch, view } of store.stepsAsync(range)) checkView('steps', batch.offset, view);
+  for (const query of [copyIn, byKey]) {
+    const points = new Map<number, ReturnType<typeof copyIn>>();
+    await timeline(store, query, { from: 1, to: store.head }).forEach(({ offset, value }) => points.set(offset, value));
+    for (let offset = 1, value = points.get(1)!; offset <= store.head; offset++)
+      check('timeline', offset, (value = points.get(offset) ?? value));
+  }
+  for (const { offset } of shuffled.slice(0, 6)) {
+    using forked = await store.fork({ at: offset });
+    // A fork rebuilds a projection that is refused.
+    if (forked.head > offset) expect(forked.read(copyIn)).toEqual(states[offset]!.items);
+    else checkView('fork', offset, forked.now());
+    const earlier = random.below(offset + 1);
+    check('past of a fork', earlier, await readAt(forked, earlier, copyIn));
+  }
+  return refused;
+}
+
+/** Runs the releases, and then the first one again, whose store it returns. */
+async function deploy(log: LogPlan, releases: readonly Release[], random: TestRandom, snapshots: () => number) {
+  const states: States = [];
+  for (const release of releases) {
+    await using store = await open(log, release);
+    await run(store, release, states, random, snapshots());
+  }
+  const store = await open(log, 'first');
+  await run(store, 'first', states, random, snapshots());
+  return { store, states };
+}
+
+describe.each([
+  ['a folder', inFolder],
+  ['a shared log', inDatabase],
+])('the past of a projection after a rollback, in %s', (_, newLog) => {
+  const rolledBack = ['newField', 'newFieldAndFewerRows', 'newType', 'noProjection'] as const;
+  it.each(rolledBack)('has the states of the first release, before and after %s', async (release) => {
+    const log = newLog();
+    const random = new TestRandom(1);
+    const snapshots = [0, 1, 0];
+    const { store, states } = await deploy(log, ['first', release], random, () => snapshots.shift()!);
+    const ownOffsets = [1, 2, 3, 4, 5, ...states.map((_state, offset) => offset).slice(-6)];
+    await store.close();
+    await using reopened = await open(log, 'first');
+    const refused = await readAll(reopened, states, random);
+    expect(ownOffsets.filter((offset) => refused.has(offset))).toEqual([]);
+  });
+
+  it.each([3, 24])('is right or refused after random releases (seed %i)', async (seed) => {
+    const log = newLog();
+    const random = new TestRandom(seed);
+    const releases = ['first', random.pick(OTHERS), random.pick([...OTHERS, 'first', 'first']), random.pick(OTHERS)];
+    const { store, states } = await deploy(log, releases as Release[], random, () => random.pick([0, 0, 0.3]));
+    await using writer = store;
+    expect(await readAll(writer, states, random), releases.join()).not.toContain(writer.head);
+    await writer.close();
+    await using reopened = await open(log, 'first');
+    await readAll(reopened, states, random);
+  });
+
+  it('warns that `diff` and `history` may lack changes across a rebuild that ignored the earlier rows', async () => {
+    const log = newLog();
+    await (await deploy(log, ['first', 'newField'], new TestRandom(1), () => 1)).store.close();
+    const warnings: unknown[] = [];
+    await using store = await open(log, 'first', (error) => warnings.push(error));
+    await store.diffAsync(1, 5);
+    await store.historyAsync('copy', 0, { from: 1, to: 5 });
+    expect(warnings).toEqual([]);
+    await store.diffAsync(5, 6);
+    await store.historyAsync('copy', 0);
+    expect(warnings).toMatchObject(['diff', 'history'].map((path) => ({ reason: 'HistoryIncomplete', path })));
+  });
+});
