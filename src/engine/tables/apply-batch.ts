@@ -47,9 +47,12 @@ export function applyChange(engine: Engine, offset: number, change: AnyChange): 
   const table = tableOf(engine, offset, change);
   const primaryKey = table.toPrimaryKey(change.key);
   const slot = slotFor(table, primaryKey, offset, change);
-  // A stale projection can lack a row that a batch deletes. A slot without any row could never be freed.
-  if (change.after === undefined && (slot < 0 || table.rows.at(slot) === undefined)) return;
-  engine.put(table, primaryKey, slot, change.after);
+  if (!deletesNothing(table, slot, change)) engine.put(table, primaryKey, slot, change.after);
+}
+
+/** A stale projection can lack a row that a batch deletes. Skip it: a slot without any row could never be freed. */
+function deletesNothing(table: TableState, slot: number, { after }: AnyChange): boolean {
+  return after === undefined && (slot < 0 || table.rows.at(slot) === undefined);
 }
 
 /** Applies a batch without undo and history, for loading. After the last batch, call `engine.endTransaction()`. */
@@ -57,7 +60,8 @@ export function loadBatch(engine: Engine, { offset, changes }: Pick<AnyBatch, 'o
   for (const change of changes) {
     const table = tableOf(engine, offset, change);
     const primaryKey = table.toPrimaryKey(change.key);
-    engine.load(table, table.ensureSlot(primaryKey, slotFor(table, primaryKey, offset, change)), change.after);
+    const slot = slotFor(table, primaryKey, offset, change);
+    if (!deletesNothing(table, slot, change)) engine.load(table, table.ensureSlot(primaryKey, slot), change.after);
   }
 }
 
