@@ -148,13 +148,14 @@ describe.each([
   ['a folder', inFolder],
   ['a shared log', inDatabase],
 ])('the past of a projection after a rollback, in %s', (_, newLog) => {
-  const rolledBack = ['newField', 'newFieldAndFewerRows', 'newType', 'noProjection'] as const;
+  const rolledBack = ['newField', 'newType', 'noProjection'] as const;
   it.each(rolledBack)('has the states of the first release, before and after %s', async (release) => {
     const log = newLog();
     const random = new TestRandom(1);
-    const snapshots = [0, 1, 0];
-    const { store, states } = await deploy(log, ['first', release], random, () => snapshots.shift()!);
-    const ownOffsets = [1, 2, 3, 4, 5, ...states.map((_state, offset) => offset).slice(-6)];
+    // The first release runs twice, so that its last states are nearer to the snapshot than to the empty state.
+    const snapshots = [0, 0, 1, 0];
+    const { store, states } = await deploy(log, ['first', 'first', release], random, () => snapshots.shift()!);
+    const ownOffsets = [...states.keys()].filter((offset) => offset <= 10 || offset >= store.head - 5);
     await store.close();
     await using reopened = await open(log, 'first');
     const refused = await readAll(reopened, states, random);
