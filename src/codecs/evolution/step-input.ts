@@ -18,7 +18,7 @@ export function asStored({ row, unknown }: ConvertedRow): StepInput {
 }
 
 /**
- * Returns a function that builds a step's argument, by converting a row to the last definition of its version.
+ * Returns a function that converts a row to what a `migrate` step expects: the newest definition of the same version.
  *
  * @param isStored false for the result of a step, which can have the fields of any definition of its version
  */

@@ -41,7 +41,7 @@ function dropPath(path: string, siblings: readonly Identity[], parts: DropParts)
   );
 }
 
-/** Drops a table or a field that can exist only in files whose schemas the history lacks. */
+/** Records an unknown table or field as dropped, since files whose schemas the history lacks may contain it. */
 function dropUnseen(path: string, { history, defined }: DropParts): void {
   const dropped = history.releases.length - 1;
   const table = history.tables.find((one) => defined.has(one) && path.startsWith(`${one.name}.`));

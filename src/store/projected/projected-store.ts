@@ -358,7 +358,7 @@ export class ProjectionFollower<S extends Tables>
     const before = Math.min(offset - 1, this.head);
     if (this.#parts.incomplete.has(definition.name, before)) return this.#rebuild(definition);
     const earlier = await earlierState(this.#start, definition, before);
-    // If the source was restored in the meantime, the next turn rebuilds the projection with these folds.
+    // Set the definition before the return below, so that a rebuild after a restore of the source uses it.
     this.#hasMixedFolds ||= definition !== this.#definition && before > 0;
     this.#definition = definition;
     streams.checkOpen();

@@ -122,7 +122,7 @@ export function upstreamEntries(source: FullParts, definition: ProjectionDefinit
   for (const store of withSources(source)) {
     const upstream = upstreamIn(store, reader);
     for (const one of upstream) entries.push(versionEntry(one), ...new DependencyRecord(one, store.settings).entries);
-    // A store that follows another has exactly one projection.
+    // If this store follows another, continue with its only projection, which reads that other store.
     reader = upstream[0] ?? reader;
   }
   return entries.length === 0 ? [] : [upstreamEntry(definition.name, digestOf(Object.fromEntries(entries)))];

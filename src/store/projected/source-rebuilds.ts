@@ -49,7 +49,7 @@ export async function correctionAfterRebuild(
   const { source, older, parts } = start;
   if (isErasing(source)) return whenNotErasing(source).then(() => undefined);
   const stamp = stampWithSources(source);
-  // The batch lists only how the stored rows change, which does not correct the copies that an erasure has refolded.
+  // If an erasure has refolded the copies of the sources, replace them too: the batch's changes fit only stored rows.
   const replaced = [...definition.tables.keys(), ...(hasRefoldedSources ? definition.sources.keys() : [])];
   let revision = NO_REVISION;
   let failure: string | undefined;

@@ -128,7 +128,7 @@ class AppliedReplica<S extends Tables, E extends Events> implements Replica<S, E
     }
   }
 
-  /** A custom source may forward its options to a version of memoir without `erasures`, so it gets none by default. */
+  /** Whether to pass the option `erasures`. A custom source needs an opt-in, since it may wrap an older memoir. */
   #asksForErased(source: Source): boolean {
     if (STORE_PARTS in source || this.#parts.settings.erasures === 'handled') return true;
     return internalsOf(source)[SETUP]?.().erasures === 'handled';

@@ -34,7 +34,7 @@ export class WarmState {
     this.#origin = origin;
     this.#control = control;
     if (checked === 'rows') this.#references = new ReferenceWatch(state.engine, settings.references, settings.onError);
-    // The metadata keeps hashes and values of sequences for the batches in memory, and there are none.
+    // A standby keeps no batches in memory. With a floor after the head, the metadata keeps no history either.
     state.metadata.follow({
       get floor() {
         return state.head + 1;

@@ -109,7 +109,7 @@ describe('projections', () => {
     expect([same, mixed, nulls].map((one) => record.differenceFrom(one))).toEqual([undefined, 'mixed', 'countedNulls']);
   });
 
-  it('store rebuilds, reverted rebuilds and skipped backfills', () => {
+  it('record rebuilds, reverted rebuilds and skipped backfills in sequences', () => {
     const rebuilt = expectStored([validSinceEntry('p', 5)], { 'memoir.dependency.since.p': 5 });
     expect(validSince(rebuilt, 'p')).toBe(5);
     const replaced = new Map(expectStored([replacedEntry('p', 2)], { 'memoir.dependency.replaced.p': 2 }));
@@ -271,7 +271,7 @@ describe('a log', () => {
     expect(catalogChanges([...stored]).isOfOpening).toBe(false);
   });
 
-  it('stores only the highest replayed offset', () => {
+  it('never lowers the recorded offset of a replay', () => {
     const replay = (tx: CatalogWriter) => recordReplay(tx, 5);
     expectStored(written(replay), { 'memoir.replayed': 5 });
     expectStored(written(replay, state({ 'memoir.replayed': 6 })), {});

@@ -140,7 +140,7 @@ describe('the cost of one large transaction', () => {
     }),
   );
 
-  it('still shows a scan the rows that were deleted after it was made', async () => {
+  it('lets a scan yield the rows that were deleted after its creation', async () => {
     const store = createStore(options);
     store.transact((tx) => ids(4).map((id) => tx.notes.insert({ id, group: 0 })));
     await store.transactAsync((tx) => {

@@ -89,7 +89,7 @@ describe('a store on a shared log', () => {
     for (const offset of [1, 1500, 6000]) expect(following.batch(offset)).toStrictEqual(writing.batch(offset));
   });
 
-  it('begins with the snapshot of another store', async () => {
+  it('can be initialized from the snapshot of another store', async () => {
     const medium = new BlockMedium();
     const before = createStore({ tables: { accounts } });
     before.transact((tx) => tx.accounts.insert({ id: 'a', balance: 3 }));

@@ -60,7 +60,7 @@ describe.each(['mine', 'memoir.mine', ...SYSTEM_TABLES.map(({ name }) => name)])
       expect(store.now()[name].get('a')).toEqual(row);
     });
 
-    it('is replayed by field', async () => {
+    it('keeps migrated fields when an update is replayed', async () => {
       using store = filled();
       store.transact((tx) => tx[name].update('a', { offset: 2 }));
       const migrate = { [name]: { 2: (old: object) => ({ ...old, user: 'migrated' }) } };

@@ -196,7 +196,7 @@ describe.each([
     expect(JSON.stringify(batches)).not.toContain('buyer-3@');
   });
 
-  it('ends with a restore, which refuses a snapshot from during the build', async () => {
+  it('is ended by a restore, which refuses a snapshot that was taken during the build', async () => {
     const source = await open(newLog(), [spent(2)]);
     await order(source, 3);
     const { store, release } = await building(await filled(newLog()));

@@ -30,7 +30,7 @@ describe.each(['development', 'production'] as const)('a new version of a row in
   });
 });
 
-it('leaves a frozen row as it is', () => {
+it('`reuseUnchanged` does not modify a frozen row', () => {
   const items = many({});
   const row = Object.freeze({ items });
   reuseUnchanged({ items: many({}) }, row);
