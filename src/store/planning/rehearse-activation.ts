@@ -14,6 +14,8 @@ import { activeReleaseIn, type Digests } from '../../log/system-catalog/active-r
 import { validSince } from '../../log/system-catalog/projection-dependencies.js';
 import { isCurrentIn } from '../../log/system-catalog/projection-versions.js';
 import { MemoirError } from '../../platform/errors.js';
+import { readersToRebuild } from '../../projections/building/projection-versions.js';
+import { warnOfKeptReader } from '../../projections/chains/kept-readers.js';
 import type { ProjectionDefinition } from '../../projections/definition/projection.js';
 import type { FullParts } from '../full-parts.js';
 import type { FullSettings } from '../full-settings.js';
@@ -59,10 +61,18 @@ export async function rehearseActivation(settings: FullSettings, log: ReadableLo
     !isCurrentIn(stored.sequences, one) ||
     validSince(state.sequences, one.name) !== validSince(stored.sequences, one.name);
   const built = projections.filter((one) => deferred.includes(one) || (one.from === 'rows' && isConverted(one)));
+  if (settings.machine?.rebuild !== 'online') warnOfKeptReaders(built, settings);
   return { parts, built: built.map(({ name }) => name), hasOnlineBuilds: deferred.length > 0 };
 }
 
-/** Unlike a store, a cluster does not let a reader keep its rows if the first batches are gone. */
+function warnOfKeptReaders(built: readonly ProjectionDefinition[], { projections, warn }: FullSettings): void {
+  const cause = "a cluster does that only with `rebuild: 'online'`";
+  for (const source of built)
+    for (const reader of readersToRebuild(projections, source))
+      if (!built.includes(reader)) warnOfKeptReader(warn, reader, source.name, cause);
+}
+
+/** With `rebuild: 'online'`, a cluster does not let a reader keep its rows if the first batches are gone. */
 function checkHistory(deferred: readonly ProjectionDefinition[], { floor }: ReadableLog): void {
   const projection = deferred.find(({ from }) => from === 'log')?.name;
   if (projection === undefined || floor === 1) return;

@@ -95,7 +95,7 @@ describe("the plan for a cluster's node lists the projections that the cluster r
     const plan = await planRelease({ tables, ...second, log, onError: ignore });
     const node = await deploy({ tables, commands, ...second, onError: ignore });
     await node.waitForRebuilds();
-    return { planned: buildsIn(plan), view: node.store.now() as unknown as Db };
+    return { plan, planned: buildsIn(plan), view: node.store.now() as unknown as Db };
   }
 
   it.each<[string, Copies, string, string]>([
@@ -105,8 +105,10 @@ describe("the plan for a cluster's node lists the projections that the cluster r
     ['a chain of rows', allOfRows, 'online', 'a'],
   ])('for %s', async (_, copies, rebuild, expected) => {
     const second = { projections: copiesIn(2, copies, 'a'), ...(rebuild === 'online' && { rebuild }) };
-    const { planned, view } = await planAndActivate({ projections: copiesIn(1, copies) }, second);
+    const { plan, planned, view } = await planAndActivate({ projections: copiesIn(1, copies) }, second);
     expect([planned, builtBy(2, view)]).toEqual([[...expected], [...expected]]);
+    const kept = plan.warnings.map((warning) => /but (\w) could not be rebuilt/.exec(warning)?.[1]);
+    expect(kept).toEqual(rebuild === 'blocking' ? ['b', 'c'] : []);
   });
 
   it('for readers whose history is not retained, which prevent the activation', async () => {
