@@ -153,6 +153,12 @@ it('obeys the plan and deploys when the output of the supervisor and of the comm
   expect(await serving()).toMatchObject({ name: 'new' });
 });
 
+it('refuses to require a safe plan and to skip it', async () => {
+  createRelease('new');
+  await expectEnd(run('new', `${DEPLOY} --require-safe`), 1, 'needs the plan');
+  expect(await serving()).toMatchObject({ name: 'old' });
+});
+
 it('cancels a deploy whose command loses its parent, in the warm-up or while Node starts', async () => {
   const old = await serving();
   createRelease('new', 'pause-warmUp');

@@ -13,6 +13,7 @@ import { runPlan } from './run-plan.js';
 const { values: flags } = parseArgs({
   options: { 'require-safe': { type: 'boolean' }, 'skip-plan': { type: 'boolean' } },
 });
+if (flags['require-safe'] && flags['skip-plan']) fail('--require-safe needs the plan, so leave out --skip-plan.');
 const parent = Number(process.env['DEPLOY_PARENT'] ?? process.ppid);
 const release = join(import.meta.dirname, '../..');
 const folder = new DeployFolder();
