@@ -2,7 +2,6 @@
  * Three processes that share a log in a cluster of three nodes, while nodes and processes are killed and paused.
  * MEMOIR_SECONDS=3600 npm run test:long -- cluster runs each combination for an hour.
  */
-import { rmSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
@@ -32,7 +31,6 @@ describe.each(['etcd', 'jetstream'] as const)('processes that share a log in %s'
   });
   afterAll(async () => {
     await cluster.stop();
-    rmSync(script, { force: true });
   });
 
   const start = (log: string, writers: 'one' | 'many', clients = 4): ProcessGroup => {
