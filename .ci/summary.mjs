@@ -6,17 +6,17 @@ import { join, relative } from 'node:path';
 /** The elapsed seconds that a stage may take on two idle cores. A stage that takes longer is flagged, but passes. */
 const BUDGETS = {
   build: 30,
-  check: 150,
-  package: 150,
-  quick: 160,
-  slow: 380,
+  check: 170,
+  package: 170,
+  quick: 200,
+  slow: 620,
   browser: 80,
-  integration: 540,
-  cluster: 200,
-  programs: 230,
+  integration: 840,
+  cluster: 380,
+  programs: 310,
 };
 /** For the default stages. It includes `npm ci`, and `check` runs alongside `package`. */
-const TOTAL_BUDGET = 1800;
+const TOTAL_BUDGET = 2700;
 
 const SLOWEST = 20;
 const FAILURES = 10;
