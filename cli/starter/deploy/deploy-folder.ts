@@ -1,7 +1,7 @@
 // DEPLOY_DIR holds the supervisor's socket, and says which releases to start:
 // - The link `current` leads to the release that has served last.
-// - The file `unfinished` lists the releases that deploys have let open the data since then. Any of them may have
-//   migrated the data, so that `current` cannot start.
+// - The file `unfinished` lists the releases that were allowed to open the data, but have not served. Any of them may
+//   have migrated the data, so that `current` cannot start.
 import * as fs from 'node:fs';
 import { join, resolve } from 'node:path';
 

@@ -21,9 +21,9 @@ interface TrackedTable {
   readonly table: string;
   /** The last schema that had the table. */
   stored?: StoreSchema;
-  /** The last one whose rows this release can read. */
+  /** The last schema whose rows this release can read. */
   readable?: StoreSchema;
-  /** The last one whose rows the next release has ignored. */
+  /** The last schema whose rows the release after it could not read. */
   ignored?: StoreSchema;
   /** True if the writer of `stored` has ignored the rows of the `readable` schema before it. */
   ignoresReadable?: boolean;
@@ -152,7 +152,7 @@ function compare(
 
 export interface DiscontinuityParts {
   readonly retained: RetainedLog;
-  /** Those of the batches that the store has loaded or received. */
+  /** The discontinuities among the batches that the store has loaded or received. */
   readonly discontinuities: Discontinuities;
 }
 

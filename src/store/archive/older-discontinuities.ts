@@ -44,7 +44,7 @@ export class OlderDiscontinuities {
     this.#last = last;
   }
 
-  /** Includes at least those of the range. */
+  /** Returns the discontinuities in a range, and possibly some around it. */
   *find({ from, to }: OffsetRange, pacer: Pacer): Steps<readonly Discontinuity[]> {
     const found: Discontinuity[] = [];
     const last = Math.min(to, this.#last);
