@@ -4,27 +4,34 @@
 import { invalidDefinition, show } from '../platform/errors.js';
 
 /**
- * The year of a set of safe defaults. The only one is 2027. The type is not that literal, which TypeScript would widen
+ * The number of a set of safe defaults: 2027 or 2027.1. The type is not those literals, which TypeScript would widen
  * in an object of shared definitions.
  */
 export type Edition = number;
 
 const CORE_2027 = { freezeRows: true, undefinedInPatch: 'refuse', evenEmpty: true, erasures: 'handled' };
 
-/** The defaults of each edition: for `memoir/core`, for the stores of `memoir`, for `serve` and for `connect`. */
+/** The defaults for `memoir/core`, for the stores of `memoir`, for `openNode`, for `serve` and for `connect`. */
+const EDITION_2027 = {
+  core: CORE_2027,
+  store: {
+    ...CORE_2027,
+    requireRetain: true,
+    requireEnvironment: true,
+    requireDropList: true,
+    requirePersonal: true,
+    privateFolders: true,
+  },
+  node: {},
+  serve: { requireAllow: true, hideInResults: true, reconnectMs: 60_000, defaultPast: false },
+  client: { freezeRows: true, undefinedInPatch: 'refuse' },
+};
+
 const EDITIONS = {
-  2027: {
-    core: CORE_2027,
-    store: {
-      ...CORE_2027,
-      requireRetain: true,
-      requireEnvironment: true,
-      requireDropList: true,
-      requirePersonal: true,
-      privateFolders: true,
-    },
-    serve: { requireAllow: true, hideInResults: true, reconnectMs: 60_000, defaultPast: false },
-    client: { freezeRows: true, undefinedInPatch: 'refuse' },
+  2027: EDITION_2027,
+  2027.1: {
+    ...EDITION_2027,
+    store: { ...EDITION_2027.store, projectionPast: 'recomputed' },
   },
 };
 

@@ -21,7 +21,7 @@ import { withExpiryIndex } from '../features/expiry/expiry-index.js';
 import type { BudgetSettings } from '../features/memory-budget/store-window.js';
 import { historySettings } from '../features/past-states/past-states-feature.js';
 import { resolveProjections } from '../projections/definition/projection-dependencies.js';
-import { purityCheckInterval, type ProjectionSettings } from '../projections/projections-feature.js';
+import { projectionPastOf, purityCheckInterval, type ProjectionSettings } from '../projections/projections-feature.js';
 import { quotaSettings, type QuotaSettings } from '../features/quotas/quotas-feature.js';
 import { withMeasuredRows } from '../features/quotas/quotas.js';
 import { TableLinker } from '../features/references/link-table.js';
@@ -95,6 +95,7 @@ export const STORE_OPTIONS = [
   'events',
   'streamsAsState',
   'projections',
+  'projectionPast',
   'checkPurity',
   'effects',
   'environment',
@@ -166,6 +167,7 @@ export function resolveStoreOptions(given: Partial<StoreOptions<Tables, Events>>
     ...importSettings(options),
     upgrades,
     ...erasureSettings(options),
+    projectionPast: projectionPastOf(options.projectionPast),
     purityCheckEvery: purityCheckInterval(options.checkPurity),
     history: historySettings(options.history),
   };

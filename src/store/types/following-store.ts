@@ -13,6 +13,7 @@ export interface FollowingOptions<S extends Tables, E extends Events = NoEvents>
   | 'edition'
   | 'events'
   | 'projections'
+  | 'projectionPast'
   | 'effects'
   | 'environment'
   | 'requireEnvironment'

@@ -41,7 +41,7 @@ describe.each([
   });
 
   it.each([2026, 2028, '2027', null])('is refused if it is %j', (edition) => {
-    expect(() => storeWith({ edition })).toThrow('edition: must be 2027 or left out');
+    expect(() => storeWith({ edition })).toThrow('edition: must be 2027 or 2027.1 or left out');
   });
 
   it.each(['undefinedInPatch', 'evenEmpty', 'erasures'])('refuses an invalid %s', (path) => {
