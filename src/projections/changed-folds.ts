@@ -39,10 +39,14 @@ export async function reportChangedFolds(parts: ProjectionParts, recent: AsyncIt
 }
 
 /** The projections whose stored rows are up to date. The others are rebuilt, or reported for changed dependencies. */
-export function keptProjections({ projector, metadata, gaps }: ProjectionParts): readonly ProjectionDefinition[] {
+export function keptProjections({
+  projector,
+  metadata,
+  projectionPast,
+}: ProjectionParts): readonly ProjectionDefinition[] {
   if (projector === undefined) return [];
   const stale = projector.stale(metadata.sequences);
-  return projector.definitions.filter((one) => !stale.includes(one) && gaps.isUpToDate(one.name));
+  return projector.definitions.filter((one) => !stale.includes(one) && projectionPast.isUpToDate(one.name));
 }
 
 function firstMismatch(parts: ProjectionParts, { definition, steps }: FoldSample): Mismatch | undefined {

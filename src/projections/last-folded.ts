@@ -17,9 +17,9 @@ export function loadLastFolded(
 ): number | undefined {
   // Other projections in the same build need the first batches.
   if (group.length > 1 || upstream !== undefined) return undefined;
-  const { gaps, retention, reconstruction, allMetadata } = parts;
+  const { projectionPast, retention, reconstruction, allMetadata } = parts;
   const { name, version } = definition;
-  const offset = gaps.openSince(name) - 1;
+  const offset = projectionPast.firstMissed(name) - 1;
   const found = storedVersion(allMetadata.at(-1)!.sequences, name);
   if (found !== version || !(offset > 0) || offset < parts.retained.floor - 1) return undefined;
   const past: Pick<PinnedState, 'tables' | 'version' | 'checkTable'> =

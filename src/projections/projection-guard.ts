@@ -5,9 +5,8 @@ import { isCurrentIn, projectionsIn, projectionStatus } from '../log/system-cata
 import type { Sequences } from '../log/system-catalog/sequences.js';
 import type { TransactionHooks } from '../txn/transaction-hooks.js';
 import type { OpenTransaction } from '../txn/transaction.js';
-import type { ProjectionGaps } from './building/projection-gaps.js';
+import type { ProjectionPast } from './past/projection-past.js';
 import { rebuiltBy, withReaders } from './building/projection-versions.js';
-import { StaleRanges } from './building/stale-ranges.js';
 import type { ProjectionDefinition } from './definition/projection.js';
 import type { Projector } from './projector.js';
 
@@ -18,7 +17,7 @@ export interface ProjectionGuardParts {
   readonly feed: Feed;
   readonly hooks: TransactionHooks<OpenTransaction>;
   readonly projector: Projector | undefined;
-  readonly gaps: ProjectionGaps;
+  readonly projectionPast: ProjectionPast;
 }
 
 /**
@@ -28,7 +27,6 @@ export interface ProjectionGuardParts {
  */
 export class ProjectionGuard {
   readonly #parts: ProjectionGuardParts;
-  readonly #ranges = new StaleRanges();
   #isActive = false;
   readonly #unknown = new Set<string>();
   /**
@@ -61,13 +59,13 @@ export class ProjectionGuard {
   /** Recomputes which projections are stale. Clears earlier ranges, so states of an older version stay readable. */
   reset(): void {
     if (!this.#isActive) return;
-    const { log, pending, gaps } = this.#parts;
-    gaps.addState(pending.sequences);
-    this.#ranges.clear();
+    const { log, pending, projectionPast } = this.#parts;
+    projectionPast.addState(pending.sequences);
+    projectionPast.clearStale();
     this.update(log.head);
   }
 
-  /** Must be called for each batch of another process, after `ProjectionGaps.addBatch` and before it is delivered. */
+  /** Must be called for each batch of another process, after `ProjectionPast.addBatch` and before it is delivered. */
   addBatch(batch: AnyBatch): void {
     if (!this.#isActive) return;
     const { offset, sequences } = batch;
@@ -80,32 +78,23 @@ export class ProjectionGuard {
   update(offset: number): void {
     if (!this.#isActive) return;
     const stale = withReaders(this.#definitions, (one) => offset > 0 && this.isStale(one));
-    for (const one of this.#definitions) this.#ranges.set(one, offset, stale.includes(one));
+    for (const one of this.#definitions) this.#parts.projectionPast.setStale(one, offset, stale.includes(one));
   }
 
   /** True if the projection needs a rebuild, ignoring upstream projections. */
   isStale(definition: ProjectionDefinition): boolean {
     const { name } = definition;
-    const { pending, projector, gaps } = this.#parts;
-    if (!isCurrentIn(pending.sequences, definition) || gaps.isOpen(name)) return true;
+    const { pending, projector, projectionPast } = this.#parts;
+    if (!isCurrentIn(pending.sequences, definition) || projectionPast.hasMissedBatches(name)) return true;
     const change = projector!.changeOf(name, pending.sequences);
     return change !== undefined && (change.forbidsUse || this.#diverged.has(name));
   }
 
-  /** The projections that cannot be read at an offset. */
-  staleAt(offset: number): readonly string[] {
-    return this.#ranges.staleAt(offset);
-  }
-
-  /** @throws `ProjectionStale` */
-  check(table: string, offset: number): void {
-    this.#ranges.check(table, offset);
-  }
-
   #checkRead(tx: OpenTransaction, table: string): void {
-    if (!this.#ranges.hasOpenRange) return;
+    const { projectionPast } = this.#parts;
+    if (!projectionPast.hasStale) return;
     const owner = this.#staleIn(tx, this.#rebuiltIn(tx)).find(({ tables }) => tables.has(table));
-    if (owner !== undefined) this.#ranges.check(table, tx.offset - 1);
+    if (owner !== undefined) projectionPast.checkNotStale(table, tx.offset - 1);
   }
 
   /**
@@ -120,11 +109,12 @@ export class ProjectionGuard {
   /** Records a batch of this process. It also gets those of others, which is harmless: `addBatch` has handled them. */
   #addOwnBatch(batch: AnyBatch): void {
     if (batch.sequences === undefined) return;
-    const { pending, projector, gaps } = this.#parts;
+    const { pending, projector, projectionPast } = this.#parts;
     for (const { name } of this.#definitions) {
       const status = projectionStatus(batch.sequences, name);
       if (status === undefined) continue;
-      if (status === 'missed' && projectionStatus(pending.sequences, name) === 'missed') gaps.open(name, batch.offset);
+      if (status === 'missed' && projectionStatus(pending.sequences, name) === 'missed')
+        projectionPast.addMissed(name, batch.offset);
       if (rebuiltBy(batch) === name && projector!.changeOf(name, pending.sequences) === undefined)
         this.#diverged.delete(name);
     }
@@ -135,11 +125,11 @@ export class ProjectionGuard {
   }
 
   #addVersion(name: string, batch: AnyBatch): void {
-    const { pending, projector, gaps } = this.#parts;
+    const { pending, projector, projectionPast } = this.#parts;
     const { offset, sequences = {} } = batch;
     if (projectionStatus(sequences, name) !== 'current' || offset === 1) return;
     // A version without a rebuild comes from an older memoir, which folds even into stale rows. Treat it as a gap.
-    if (rebuiltBy(batch) !== name) return gaps.open(name, offset);
+    if (rebuiltBy(batch) !== name) return projectionPast.addMissed(name, offset);
     // Another process has rebuilt the projection. It may still be suspended here, after a failed rebuild.
     projector!.resume(name);
     const hasChangedRows = validSince(sequences, name) !== undefined;

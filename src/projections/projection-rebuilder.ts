@@ -128,16 +128,16 @@ export class ProjectionRebuilder {
    * @throws `ProjectionStale` if one has become wrong by a change of its dependencies, and cannot be rebuilt
    */
   suspendStale(): readonly ProjectionDefinition[] {
-    const { projector, log, gaps } = this.#parts;
+    const { projector, log, projectionPast } = this.#parts;
     if (projector === undefined || log.head === 0) return [];
     const sequences = this.#sequences;
     const changed = projector.definitions.filter((one) => this.#needsRebuildForDependencies(one));
     const isStale = (one: ProjectionDefinition): boolean =>
-      !isCurrentIn(sequences, one) || gaps.isOpen(one.name) || changed.includes(one);
+      !isCurrentIn(sequences, one) || projectionPast.hasMissedBatches(one.name) || changed.includes(one);
     const stale = projector.definitions.filter(isStale);
-    gaps.addState(sequences);
+    projectionPast.addState(sequences);
     for (const { name } of stale) {
-      if (storedVersion(sequences, name) === undefined) gaps.open(name, log.head);
+      if (storedVersion(sequences, name) === undefined) projectionPast.addMissed(name, log.head);
       projector.suspend(name);
     }
     return stale;
@@ -145,21 +145,21 @@ export class ProjectionRebuilder {
 
   /** If the dependencies have changed and no rebuild is possible, the stored tables are kept or refused here. */
   #needsRebuildForDependencies(definition: ProjectionDefinition): boolean {
-    const { projector, settings, gaps, log } = this.#parts;
+    const { projector, settings, projectionPast, log } = this.#parts;
     const { name, version } = definition;
     const sequences = this.#sequences;
     const record = new DependencyRecord(definition, settings);
     const change = record.changeSince(sequences);
     if (change === undefined) return false;
     if (canBuild(this.#parts, this.#writer, definition)) {
-      if (change.kind === 'migrations' && change.forbidsUse) gaps.startMigration(name);
+      if (change.kind === 'migrations' && change.forbidsUse) projectionPast.addMigration(name);
       if (isCurrentIn(sequences, definition)) this.#changes.set(name, change);
       return true;
     }
     if (projector!.isHandled(name) || storedVersion(sequences, name) !== version) return false;
     record.keepOrRefuse(name, sequences, settings.onError);
     projector!.adopt(name);
-    gaps.endMigration(name, log.head);
+    projectionPast.addKeptRows(name, log.head);
     return false;
   }
 
@@ -256,7 +256,7 @@ export class ProjectionRebuilder {
    * a change of dependencies that made no difference, unless the store has accepted writes before the rebuild.
    */
   #invalidatesPast(name: string, changes: readonly AnyChange[]): boolean {
-    if (this.#parts.gaps.isMigrating(name) || this.#parts.rebuilds.isDeferred(name)) return true;
+    if (this.#parts.projectionPast.isMigrating(name) || this.#parts.rebuilds.isDeferred(name)) return true;
     const change = this.#changes.get(name);
     return change !== undefined && (change.forbidsUse || changes.length > 0);
   }
@@ -268,11 +268,13 @@ export class ProjectionRebuilder {
 }
 
 /** Lets the store fold and read a projection again, from the batch with its rebuilt rows on. */
-export function endRebuild({ projector, gaps, projectionGuard }: ProjectionParts, name: string, batch: AnyBatch): void {
+export function endRebuild(
+  { projector, projectionPast, projectionGuard }: ProjectionParts,
+  name: string,
+  batch: AnyBatch,
+): void {
   projector!.resume(name);
-  gaps.close(name, batch.offset);
-  gaps.endMigration(name, batch.offset);
-  gaps.addRebuilds(batch.sequences);
+  projectionPast.addRebuild(name, batch);
   projectionGuard.update(batch.offset);
 }
 

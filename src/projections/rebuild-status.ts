@@ -7,7 +7,7 @@ import { deferred } from '../platform/async/promises.js';
 import { messageOf } from '../platform/error-message.js';
 import { MemoirError } from '../platform/errors.js';
 import type { ProjectionDefinition } from './definition/projection.js';
-import type { ProjectionGuard } from './projection-guard.js';
+import type { ProjectionPast } from './past/projection-past.js';
 import type { Projector } from './projector.js';
 
 /** A projection whose tables throw `ProjectionStale` until it is rebuilt, or whose build has failed. */
@@ -24,7 +24,7 @@ export interface RebuildStats {
 }
 
 type RebuildStatusParts = Pick<StoreParts, 'log' | 'settings' | 'streams'> & {
-  readonly projectionGuard: ProjectionGuard;
+  readonly projectionPast: ProjectionPast;
   readonly projector: Projector | undefined;
 };
 
@@ -139,8 +139,8 @@ export class RebuildStatus implements Listener {
 
   /** The projections that await a rebuild: stale ones, and those whose build has failed, which may be readable. */
   #pendingAt(offset: number): readonly string[] {
-    const { projectionGuard, projector } = this.#parts;
-    const stale = projectionGuard.staleAt(offset);
+    const { projectionPast, projector } = this.#parts;
+    const stale = projectionPast.staleAt(offset);
     if (this.#failures.size === 0) return stale;
     const failed = [...this.#failures.keys()].filter((name) => projector!.isSuspended(name));
     return [...new Set([...stale, ...failed])];

@@ -4,7 +4,6 @@ import type { OffsetRange } from '../log/history/archive.js';
 import type { Steps } from '../platform/async/steps.js';
 import type { Pacer } from '../platform/scheduling/pacer.js';
 import type { AnyRowChange } from '../engine/history/row-history.js';
-import { discontinuitiesBetween } from './building/discontinuities.js';
 
 /**
  * Removes the changes from a row's history that date from when its projection was stale, if a rebuild had to correct
@@ -67,9 +66,9 @@ class StaleStates {
 
   /** The error of a state known to be stale, without reading the log. Lacking erased rows does not count as stale. */
   known(offset: number): MemoirError | undefined {
-    const { views, incomplete } = this.parts;
+    const { views, projectionPast } = this.parts;
     try {
-      if (offset > 0 && !incomplete.has(this.projection, offset)) views.tableCheck!()(this.table, offset);
+      if (offset > 0 && !projectionPast.isIncomplete(this.projection, offset)) views.tableCheck!()(this.table, offset);
       return undefined;
     } catch (error) {
       if (error instanceof MemoirError && error.code === 'ProjectionStale') return error;
@@ -88,7 +87,7 @@ class StaleStates {
 
   /** Describes a batch between two states that follows a readable state, and may lack changes of the table. */
   *discontinuity(from: number, to: number): Steps<{ readonly message: string } | undefined> {
-    const all = yield* discontinuitiesBetween(this.parts, [from, to], this.pacer, [this.table]);
+    const all = yield* this.parts.projectionPast.discontinuitiesBetween([from, to], this.pacer, [this.table]);
     const found = all.find(({ offset }) => this.known(offset - 1) === undefined);
     return found && { message: `batch ${found.offset} may not continue from the earlier rows of ${this.projection}` };
   }

@@ -47,13 +47,13 @@ export function checkStore(
 
 /** Checks the projections whose tables are in the store, and returns those that it has left out. @throws `Defect` */
 export function checkOwnProjections(parts: FullParts): readonly Skipped[] {
-  const { projector, log, metadata, gaps } = parts;
+  const { projector, log, metadata, projectionPast } = parts;
   // The first batch records the versions of the projections.
   if (log.head === 0) return [];
   return (projector?.definitionsAt(log.head) ?? []).flatMap((definition) => {
     const { name } = definition;
     // A store that only reads may have other folds than the one that writes.
-    if (!isCurrentIn(metadata.sequences, definition) || !gaps.isUpToDate(name))
+    if (!isCurrentIn(metadata.sequences, definition) || !projectionPast.isUpToDate(name))
       return skippedProjection(name, 'Stale', 'whose tables were not written by these folds');
     return checkProjection(definition, parts) ?? [];
   });

@@ -12,7 +12,7 @@ import { addExpiry, type ExpiryParts } from '../features/expiry/expiry-feature.j
 import { addMemoryBudget } from '../features/memory-budget/memory-budget-feature.js';
 import { addPastStates, type PastStateParts } from '../features/past-states/past-states-feature.js';
 import { SlicedRead } from '../features/past-states/sliced-read.js';
-import type { ProjectionGaps } from '../projections/building/projection-gaps.js';
+import type { ProjectionPast } from '../projections/past/projection-past.js';
 import { addProjections, type ProjectionParts } from '../projections/projections-feature.js';
 import { addQuotas } from '../features/quotas/quotas-feature.js';
 import { addRecording } from '../features/recorded-commands/recording-feature.js';
@@ -44,7 +44,7 @@ export interface FullPartsInit<C extends Committer> extends Pick<StorePartsInit,
   readonly settings: FullSettings;
   readonly metadata: StoredMetadata;
   readonly pending?: StoredMetadata;
-  readonly gaps?: ProjectionGaps;
+  readonly projectionPast?: ProjectionPast;
   readonly createCommitter: (parts: CommitterParts) => C;
 }
 
@@ -84,11 +84,11 @@ export function createFullParts<C extends Committer>(init: FullPartsInit<C>): Fu
       ...addQuotas(parts),
       ...addExpiry(parts),
       ...addTimers(parts),
-      ...addProjections(parts, init.gaps),
+      ...addProjections(parts, init.projectionPast),
     };
     const full = {
       ...withProjections,
-      ...addPastStates({ ...parts, discontinuities: withProjections.discontinuities }),
+      ...addPastStates({ ...parts, projectionPast: withProjections.projectionPast }),
       ...addEffects(parts),
       consumers: new Consumers({ ...parts, onError: settings.onError }),
       writes: new WriteMetrics(),

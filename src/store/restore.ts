@@ -286,17 +286,15 @@ export function replaceHistory(parts: FullParts, state: ReplacementState, histor
 }
 
 function replaceContent(parts: FullParts, state: ReplacementState, replaceLog: () => void): void {
-  const { transactions, engine, log, retention, allMetadata, feed, projector, gaps } = parts;
+  const { transactions, engine, log, retention, allMetadata, feed, projector, projectionPast } = parts;
   transactions.checkNotNested();
   projector?.rollBackTo(log.head);
   engine.adopt(state.engine);
   if (state.releases !== undefined) parts.settings.releases?.adopt(state.releases);
   replaceLog();
-  gaps.reset();
   parts.reconstruction.forget();
   for (const metadata of allMetadata) metadata.reset(state);
-  // The states before a rebuild can still be read if the same log was read again.
-  gaps.addRebuilds(parts.metadata.sequences);
+  projectionPast.addRestore(parts.metadata.sequences);
   parts.projectionGuard.reset();
   feed.reset();
   retention.trim();

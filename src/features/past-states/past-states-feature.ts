@@ -8,18 +8,18 @@ import type { EncodingParts } from '../encoding/encoding-feature.js';
 import { StateReconstruction } from './state-reconstruction.js';
 import { unlessAborted } from '../../platform/async/abort.js';
 import { readAbortedError } from './sliced-read.js';
-import type { DiscontinuityParts } from '../../projections/building/discontinuities.js';
+import type { ProjectionPast } from '../../projections/past/projection-past.js';
 
 interface PastStates {
   readonly reconstruction: StateReconstruction;
 }
 
-export type PastStateParts = EncodingParts &
-  DiscontinuityParts &
-  PastStates & { readonly erasures: Pick<Erasures, 'isRunning' | 'whenIdle'> };
+type Needed = EncodingParts & { readonly projectionPast: ProjectionPast };
+
+export type PastStateParts = Needed & PastStates & { readonly erasures: Pick<Erasures, 'isRunning' | 'whenIdle'> };
 
 /** Lets views show states whose row versions are no longer in memory. */
-export function addPastStates(parts: EncodingParts & DiscontinuityParts): PastStates {
+export function addPastStates(parts: Needed): PastStates {
   const { settings, views, retention } = parts;
   const { history, codec, freezeRows, onError } = settings;
   const reconstruction = new StateReconstruction({

@@ -23,7 +23,6 @@ import {
   type StateSource,
   type StateSourceParts,
 } from './state-sources.js';
-import { discontinuitiesBetween, replayObstacles } from '../../projections/building/discontinuities.js';
 
 export interface StateReconstructionParts extends CheckpointParts, StateSourceParts {
   readonly feed: Feed;
@@ -179,13 +178,13 @@ export class StateReconstruction implements Listener {
 
   /** Runs the replay of a new range to an offset, and records which tables it gets wrong. */
   *#replay(range: ReplayedRange, offset: number, replay: Steps<void>, pacer: Pacer): Steps<void> {
-    range.obstacles = yield* replayObstacles(this.parts, [range.oldest, offset], pacer);
+    range.obstacles = yield* this.parts.projectionPast.replayObstacles([range.oldest, offset], pacer);
     yield* replay;
     if (yield* this.#hasDiscontinuity(range.oldest, range.newest, pacer)) range.keepOnlyEnd();
   }
 
   *#hasDiscontinuity(from: number, to: number, pacer: Pacer): Steps<boolean> {
-    return (yield* discontinuitiesBetween(this.parts, [from, to], pacer)).length > 0;
+    return (yield* this.parts.projectionPast.discontinuitiesBetween([from, to], pacer)).length > 0;
   }
 
   #batchReader(pacer: Pacer): BatchReader {

@@ -15,9 +15,12 @@ import type { ReplayedRange } from './replayed-range.js';
 import type { Retention } from '../../engine/history/retention.js';
 import { copyRowsInSteps } from '../../engine/tables/copy-rows.js';
 import { noStreams } from '../../log/format/snapshot-streams.js';
-import { replayObstacles, type DiscontinuityParts } from '../../projections/building/discontinuities.js';
+import type { RetainedLog } from '../../log/history/retained-log.js';
+import type { ProjectionPast } from '../../projections/past/projection-past.js';
 
-export interface StateSourceParts extends DiscontinuityParts {
+export interface StateSourceParts {
+  readonly retained: RetainedLog;
+  readonly projectionPast: ProjectionPast;
   readonly engine: Engine;
   readonly retention: Retention;
   readonly metadata: { readonly sequences: ReadonlyMap<string, number> };
@@ -103,7 +106,7 @@ export function* preferContinuous<S extends Pick<StateSource, 'offset'>>(
     // A source beyond one that was tried has at least the same obstacles.
     const isOnTheWay = (other: number): boolean => (other - offset) * (source.offset - other) > 0;
     if (tried.some((one) => isOnTheWay(one.source.offset))) continue;
-    const obstacles = yield* replayObstacles(parts, [source.offset, offset], pacer, tables);
+    const obstacles = yield* parts.projectionPast.replayObstacles([source.offset, offset], pacer, tables);
     tried.push({ source, wrongTables: new Set(obstacles.map(({ table }) => table)).size });
     if (obstacles.length === 0) break;
   }

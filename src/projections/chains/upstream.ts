@@ -198,9 +198,9 @@ export function awaitsRebuild({ projector, projectionGuard }: ProjectionParts, o
 
 /** Like `awaitsRebuild`, but also true if the batch of that rebuild comes after an offset, or is still pending. */
 function isStaleAt(parts: ProjectionParts, one: ProjectionDefinition, offset: number): boolean {
-  const { projector, projectionGuard } = parts;
+  const { projector, projectionPast } = parts;
   const isNewer = !projector!.definitionsAt(offset).includes(one);
-  return isNewer || awaitsRebuild(parts, one) || projectionGuard.staleAt(offset).includes(one.name);
+  return isNewer || awaitsRebuild(parts, one) || projectionPast.staleAt(offset).includes(one.name);
 }
 
 /** True if a rebuild has replaced one of these projections in the store. */

@@ -15,7 +15,6 @@ import type { FullParts } from '../full-parts.js';
 import { readState } from '../../features/snapshots/read-state.js';
 import { bytesBetween, spacingFor, type LogSizes, type SizedSnapshot } from './checkpoint-spacing.js';
 import { runSteps } from '../../platform/async/steps.js';
-import { replayObstacles } from '../../projections/building/discontinuities.js';
 
 /**
  * A gap between checkpoints is filled if it reaches this multiple of the minimum spacing. The snapshots that a store
@@ -77,7 +76,7 @@ async function fillGap(
     const target = binarySearch(start + 1, next.offset, (end) => bytesBetween(start, end, sizes) >= distance);
     if (bytesBetween(target, next.offset, sizes) < spacing) return;
     // Such a checkpoint would store wrong rows of a projection.
-    if ((await runSteps(replayObstacles(builder.parts, [start, target], pacer))).length > 0) return;
+    if ((await runSteps(builder.parts.projectionPast.replayObstacles([start, target], pacer))).length > 0) return;
     const bytes = await encodeStateAt(builder, target, pacer);
     const needed = spacingFor(bytes.length, sizes);
     spacing = Math.max(spacing, needed);

@@ -3,7 +3,7 @@ import type { WrittenSchema } from '../../log/byte-log.js';
 import type { AsyncIndex } from '../../log/stored/indexed-log.js';
 import type { Steps } from '../../platform/async/steps.js';
 import type { Pacer } from '../../platform/scheduling/pacer.js';
-import { Discontinuities } from '../../projections/building/discontinuities.js';
+import { Discontinuities } from '../../projections/past/discontinuities.js';
 import type { ProjectionDefinition } from '../../projections/definition/projection.js';
 import { EntryCursor, type EntrySource } from './entry-cursor.js';
 import type { EntryDecoders } from './entry-decoders.js';

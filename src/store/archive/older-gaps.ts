@@ -10,24 +10,23 @@ import { SEARCHED_BATCHES_MAX } from './older-discontinuities.js';
  * and the first batches after such a gap.
  */
 export async function addOlderGaps(
-  parts: Pick<FullParts, 'gaps' | 'settings' | 'engine'>,
+  parts: Pick<FullParts, 'projectionPast' | 'settings' | 'engine'>,
   log: ArchivedLog,
   firstLoaded: number,
 ): Promise<void> {
-  const { gaps, settings } = parts;
+  const { projectionPast, settings } = parts;
   if (settings.projections.length === 0) return;
   const decoders = new EntryDecoders(parts);
-  const needsBatches = (): boolean => gaps.awaitsRebuild || gaps.discontinuities.needsBatches;
   const findRebuilds = async ({ from, to }: SchemaRange): Promise<void> => {
     for await (const entry of log.read(from, Math.min(to, firstLoaded - 1, from + SEARCHED_BATCHES_MAX))) {
-      gaps.addBatch(decoders.decodeAsWritten(entry));
-      if (!needsBatches()) return;
+      projectionPast.addBatch(decoders.decodeAsWritten(entry));
+      if (!projectionPast.needsBatches) return;
     }
   };
   for (const range of log.schemas?.() ?? []) {
     if (range.from >= firstLoaded) return;
-    gaps.addSchema(decoders.schemaOf(range.schema).written, decoders.current, range.from);
-    if (!needsBatches()) continue;
+    projectionPast.addSchema(decoders.schemaOf(range.schema).written, decoders.current, range.from);
+    if (!projectionPast.needsBatches) continue;
     await findRebuilds(range).catch((error: unknown) => {
       // Unreadable batches must not prevent opening. A later read of them reports the error.
       if (!(error instanceof MemoirError)) throw error;

@@ -136,7 +136,7 @@ async function bringUpToRelease(parts: FullParts, writer: ForkWriter, snapshot: 
   const { settings, engine, streamState } = parts;
   streamState.checkOption();
   if (snapshot !== undefined) {
-    parts.gaps.addOlderSchema(snapshot.schema, currentSchema(settings), snapshot.offset - 1);
+    parts.projectionPast.addOlderSchema(snapshot.schema, currentSchema(settings), snapshot.offset - 1);
     runUpgradesNow(parts, writer, snapshot);
     await checkReferencesInSlices(engine, settings);
   }

@@ -26,7 +26,6 @@ import type { FullParts } from '../full-parts.js';
 import { parentStream } from './parent-stream.js';
 import { batchToUndo } from './past-metadata.js';
 import type { BatchSequence } from '../../log/history/batch-sequence.js';
-import { discontinuitiesBetween } from '../../projections/building/discontinuities.js';
 
 /** The history of a fork up to its origin, read from its parent. It pins none of the parent's batches. */
 export class ParentArchive implements Archive, StoredBatches {
@@ -192,7 +191,11 @@ export class ParentArchive implements Archive, StoredBatches {
     tables?: readonly string[],
   ): Steps<readonly Discontinuity[]> {
     if (from > this.#origin || this.isReplaced) return [];
-    return yield* discontinuitiesBetween(this.#parent, [from - 1, Math.min(to, this.#origin)], pacer, tables);
+    return yield* this.#parent.projectionPast.discontinuitiesBetween(
+      [from - 1, Math.min(to, this.#origin)],
+      pacer,
+      tables,
+    );
   }
 
   *storedForm(table: string, offset: number, pacer: Pacer): Steps<StoredForm | undefined> {
@@ -207,7 +210,7 @@ export class ParentArchive implements Archive, StoredBatches {
 
   /** Before the origin, a projection is also out of date wherever it is in the parent. */
   #tableCheck(): (table: string, offset: number) => void {
-    const own = this.#parts.incomplete.tableCheck();
+    const own = this.#parts.projectionPast.tableCheck();
     if (this.isReplaced) return own;
     const inherited = this.#parent.views.tableCheck!();
     return (table, offset) => {

@@ -24,7 +24,6 @@ import type { FullParts } from '../full-parts.js';
 import { canTakeBack, reachOf } from './near-past.js';
 import { metadataAt } from './past-metadata.js';
 import { copyRowsInSteps } from '../../engine/tables/copy-rows.js';
-import { replayObstacles } from '../../projections/building/discontinuities.js';
 
 /** The rows and the metadata of a store at one offset. */
 export interface WholeState extends MetadataContent {
@@ -94,7 +93,7 @@ function* rowsAt(parts: FullParts, offset: number, pacer: Pacer): Steps<Rows> {
   const distance = retention.oldestInMemory - offset;
   if (distance <= 0) return { pinned: retention.pinState(offset, 'fork()') };
   const isFar = distance > reachOf(parts);
-  if (isFar || (yield* replayObstacles(parts, [retention.oldestInMemory, offset], pacer)).length > 0)
+  if (isFar || (yield* parts.projectionPast.replayObstacles([retention.oldestInMemory, offset], pacer)).length > 0)
     return { pinned: yield* reconstruction.rebuild(offset, pacer) };
   const engine = new Engine(definitionsOf(present, offset), present.filterRows);
   trackDuplicates(engine);
@@ -123,7 +122,7 @@ function* fromStoredLog(parts: FullParts, log: ReadableLog, pacer: Pacer): Steps
   const unknownFields = settings.unknownFields.copy();
   const state = yield* settled(readState({ engine, settings: { ...settings, unknownFields, stateHash: false } }, log));
   const start = Math.max(0, ...(yield* settled(log.shelf.list())));
-  const obstacles = yield* replayObstacles(parts, [start, log.head], pacer);
+  const obstacles = yield* parts.projectionPast.replayObstacles([start, log.head], pacer);
   if (obstacles.length === 0) return { ...state, ...ownRows(state.engine, log.head), unknownFields };
   // Recovery has got the rows of these tables wrong.
   const correct = yield* parts.reconstruction.rebuild(log.head, pacer);

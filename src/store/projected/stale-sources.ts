@@ -13,10 +13,7 @@ export function refuseStaleSources(
   const derived = [...sources.keys()].filter((name) => source.settings.derivedTables.has(name));
   if (derived.length === 0) return;
   const checkSources = (offset: number): void => {
-    for (const name of derived) {
-      source.projectionGuard.check(name, offset);
-      source.gaps.check(name, offset);
-    }
+    for (const name of derived) source.projectionPast.checkUpToDate(name, offset);
   };
   const isStaleNow = (): boolean => {
     try {
@@ -34,7 +31,7 @@ export function refuseStaleSources(
       if (isStaleNow()) checkSources(offset);
       // The projection has skipped the batches of an online build.
       else if (from === 'log' && source.settings.rebuild === 'online')
-        for (const name of derived) source.projectionGuard.check(name, offset);
+        for (const name of derived) source.projectionPast.checkNotStale(name, offset);
     };
   };
 }

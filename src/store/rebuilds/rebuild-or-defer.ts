@@ -3,7 +3,7 @@ import { keptRowsCause } from '../../log/system-catalog/projection-dependencies.
 import { isCurrentIn, markMissed } from '../../log/system-catalog/projection-versions.js';
 import { assert } from '../../platform/assert.js';
 import { SLICE_MS } from '../../platform/scheduling/time-slices.js';
-import { ProjectionGaps } from '../../projections/building/projection-gaps.js';
+import { ProjectionPast } from '../../projections/past/projection-past.js';
 import { withReaders } from '../../projections/building/projection-versions.js';
 import type { ProjectionDefinition } from '../../projections/definition/projection.js';
 import { canBuild, emptyGroup, newBuild } from '../../projections/new-build.js';
@@ -61,9 +61,9 @@ export function buildsToDefer(
  */
 export async function checkRebuilds(parts: FullParts, older: Pick<StoreWriter, 'readOlder'>): Promise<boolean> {
   const settings = { ...parts.settings, onError: () => undefined };
-  const gaps = new ProjectionGaps(settings.projections);
+  const projectionPast = new ProjectionPast(settings.projections);
   const writer = { readOlder: (last: number) => older.readOlder(last), commit: refuseCommit };
-  const stale = new ProjectionRebuilder({ ...parts, settings, gaps }, writer).suspendStale();
+  const stale = new ProjectionRebuilder({ ...parts, settings, projectionPast }, writer).suspendStale();
   for (const one of stale) {
     if (canBuild(parts, older, one)) continue;
     await newBuild(parts, older, emptyGroup(parts, [one], false), { sliceMs: SLICE_MS }).begin();

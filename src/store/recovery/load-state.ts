@@ -51,7 +51,7 @@ export async function loadState(settings: FullSettings, log: ArchivedLog, option
   const firstKept = firstToKeep(state.snapshot && state);
   const firstRead = Math.min(firstKept, state.head + 1);
   if (readsOnDemand(settings, log))
-    await addOlderGaps({ gaps: state.gaps, engine: state.engine, settings }, log, firstRead);
+    await addOlderGaps({ projectionPast: state.projectionPast, engine: state.engine, settings }, log, firstRead);
   const count = schedule?.startAfter(state.head, state.snapshot?.bytes ?? 0);
   const read = (entry: LogEntry): StoredBatch => {
     options.beforeEntry?.();

@@ -14,7 +14,7 @@ import type { LoadedTables } from '../../features/snapshots/loaded-tables.js';
 import { loadNewestSnapshot } from '../../features/snapshots/newest-snapshot.js';
 import type { AnyBatch } from '../../log/batch.js';
 import type { LogEntry, ReadableLog } from '../../log/byte-log.js';
-import { ProjectionGaps } from '../../projections/building/projection-gaps.js';
+import { ProjectionPast } from '../../projections/past/projection-past.js';
 import { settleVersions } from '../../projections/building/projection-versions.js';
 import type { FullSettings } from '../full-settings.js';
 import { StoredSchemas } from './stored-schemas.js';
@@ -27,7 +27,7 @@ export class RecoveredState {
   /** Set by `loadSnapshot`. */
   engine!: Engine;
   readonly metadata: StoredMetadata;
-  readonly gaps: ProjectionGaps;
+  readonly projectionPast: ProjectionPast;
   readonly schemas: StoredSchemas;
   /** The offset of the newest batch that the rows include, and its commit time. */
   head = 0;
@@ -38,7 +38,7 @@ export class RecoveredState {
   readonly read: (entry: LogEntry) => StoredBatch;
   readonly #settings: FullSettings;
   readonly #reading: LogReadOptions;
-  /** The newest batch that `gaps` and `schemas` know. */
+  /** The newest batch that `projectionPast` and `schemas` know. */
   #noted = 0;
   #entries = 0;
   #entryBytes = 0;
@@ -47,7 +47,7 @@ export class RecoveredState {
     const current = currentSchema(settings);
     this.#settings = settings;
     this.metadata = new StoredMetadata(settings.idWindow, settings.stateHash);
-    this.gaps = new ProjectionGaps(settings.projections);
+    this.projectionPast = new ProjectionPast(settings.projections);
     this.schemas = new StoredSchemas(current);
     this.#reading = logReadOptions(settings, log, current, this.metadata);
     const read = entryReader({
@@ -93,10 +93,10 @@ export class RecoveredState {
     const hashed = this.metadata.hash && withReplacedRows(this.engine, batch);
     write(this.engine, batch);
     this.metadata.recover(batch, logHead, hashed);
-    const restarted = this.gaps.discontinuities.restartedBy(batch);
+    const restarted = this.projectionPast.restartedBy(batch);
     this.noteBatch(batch);
     for (const { projection, table } of restarted)
-      if (!this.#hasInsertedAll(batch, table)) this.gaps.open(projection, batch.offset);
+      if (!this.#hasInsertedAll(batch, table)) this.projectionPast.addMissed(projection, batch.offset);
     this.head = batch.offset;
     this.at = batch.at;
   }
@@ -112,11 +112,11 @@ export class RecoveredState {
   /** Records which projections a batch was written without. */
   noteBatch(batch: AnyBatch): void {
     if (batch.offset <= this.#noted) return;
-    this.gaps.addBatch(batch);
+    this.projectionPast.addBatch(batch);
     this.#noted = batch.offset;
   }
 
-  /** Call before older batches are read again, since `gaps` and `schemas` must get them in order. */
+  /** Call before older batches are read again, since `projectionPast` and `schemas` must get them in order. */
   stopNotingPast(): void {
     this.#noted = this.head;
   }
@@ -124,6 +124,6 @@ export class RecoveredState {
   #noteSchema(written: StoreSchema, from: number): void {
     if (from <= this.#noted) return;
     this.schemas.add(written, from);
-    this.gaps.addSchema(written, this.schemas.current, from);
+    this.projectionPast.addSchema(written, this.schemas.current, from);
   }
 }

@@ -157,10 +157,10 @@ export class LogFollower {
   }
 
   async #applyAll(): Promise<void> {
-    const { log, settings, engine, metadata, gaps } = this.parts;
+    const { log, settings, engine, metadata, projectionPast } = this.parts;
     const source = this.#source;
     const current = currentSchema({ ...settings, definitions: definitionsOf(engine) });
-    const onSchema = (written: StoreSchema, from: number): void => gaps.addSchema(written, current, from);
+    const onSchema = (written: StoreSchema, from: number): void => projectionPast.addSchema(written, current, from);
     const recovery = {
       ...logReadOptions(settings, source, current, metadata),
       onSchema,
@@ -172,7 +172,7 @@ export class LogFollower {
       // Delay notifications until the batch is recorded, so that live queries know which projections are stale.
       this.parts.feed.after(() => {
         this.#applier.apply(batch);
-        gaps.addBatch(batch);
+        projectionPast.addBatch(batch);
         this.parts.projectionGuard.addBatch(batch);
       });
       this.parts.retention.trim();

@@ -1,4 +1,3 @@
-import { incompleteAt } from '../../projections/building/incomplete-states.js';
 import { assert } from '../../platform/assert.js';
 import type { FullParts } from '../full-parts.js';
 import type { FullSettings } from '../full-settings.js';
@@ -10,7 +9,7 @@ import type { FullSettings } from '../full-settings.js';
 export interface ReadRestrictions {
   /** The tables to load. Views refuse the others, and batches lack their changes. Default: all. */
   readonly onlyTables?: readonly string[] | undefined;
-  /** Throws if a view must not show a table. @param incomplete see `incompleteAt` */
+  /** Throws if a view must not show a table. @param incomplete see `ProjectionPast.incompleteAt` */
   readonly checkTable?: (table: string, offset: number, incomplete: ReadonlyMap<string, number>) => void;
 }
 
@@ -25,7 +24,7 @@ export function withLoadedTables(settings: FullSettings, plan: object): FullSett
   return { ...settings, loadedTables };
 }
 
-export function restrictViews({ views, settings, metadata }: FullParts, plan: object): void {
+export function restrictViews({ views, settings, projectionPast }: FullParts, plan: object): void {
   const { onlyTables, checkTable } = plan as ReadRestrictions;
   if (onlyTables === undefined && checkTable === undefined) return;
   const tableCheck = views.tableCheck!;
@@ -34,7 +33,7 @@ export function restrictViews({ views, settings, metadata }: FullParts, plan: ob
     return (table, offset) => {
       assert(settings.loadedTables?.has(table) !== false, 'a store reads only the tables that it has loaded');
       ownCheck(table, offset);
-      checkTable?.(table, offset, incompleteAt(metadata.sequences, offset));
+      checkTable?.(table, offset, projectionPast.incompleteAt(offset));
     };
   };
 }

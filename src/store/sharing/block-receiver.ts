@@ -251,7 +251,7 @@ export class BlockReceiver {
       for (const [i, batch] of batches.entries()) {
         this.#applier.apply(batch);
         parts.log.keepBytes(block.bodies[i]!, block.schema!);
-        parts.gaps.addBatch(batch);
+        parts.projectionPast.addBatch(batch);
         parts.projectionGuard.addBatch(batch);
       }
     });
@@ -283,9 +283,9 @@ export class BlockReceiver {
 
   #createDecoder(): (entry: LogEntry) => AnyBatch {
     const { log, parts } = this.#parts;
-    const { settings, engine, metadata, gaps } = parts;
+    const { settings, engine, metadata, projectionPast } = parts;
     const current = currentSchema({ ...settings, definitions: definitionsOf(engine) });
-    const onSchema = (written: StoreSchema, from: number): void => gaps.addSchema(written, current, from);
+    const onSchema = (written: StoreSchema, from: number): void => projectionPast.addSchema(written, current, from);
     return entryDecoder({
       ...logReadOptions(settings, log, current, metadata),
       onSchema,

@@ -220,14 +220,18 @@ function rowScrubber(scrubbers: readonly Scrubber[]) {
 }
 
 /** Replaces all tables by those that were folded again, before the batch is folded. */
-function replacement(refold: Refold, scrubbers: readonly Scrubber[], { incomplete, log }: ErasureParts): Correction {
+function replacement(
+  refold: Refold,
+  scrubbers: readonly Scrubber[],
+  { projectionPast, log }: ErasureParts,
+): Correction {
   return {
     before(tx, batch) {
       refold.replaceTables(tx, refold.tables);
       return rebased(batch, tx.engine);
     },
     after: (tx) => changesOf(tx, scrubbers),
-    sequences: () => incomplete.sequencesFor(refold.incomplete, log.head + 1),
+    sequences: () => projectionPast.incompleteSequences(refold.incomplete, log.head + 1),
   };
 }
 

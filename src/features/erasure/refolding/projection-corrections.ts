@@ -152,7 +152,7 @@ export class ProjectionCorrections {
   /** Corrects the projections in the erasure's transaction. @param own that transaction's batch, scrubbed */
   write(tx: OpenTransaction, own: AnyBatch, scrubber: Scrubber): void {
     const { engine } = tx;
-    const { projector, incomplete } = this.#parts;
+    const { projector, projectionPast } = this.#parts;
     this.#refold?.replaceTables(tx);
     for (const change of this.#refold?.preview(own) ?? []) applyChange(engine, tx.offset, change);
     for (const { name, tables } of this.searched) {
@@ -163,7 +163,7 @@ export class ProjectionCorrections {
         tx.setSequence(...backfillEntry(name, 'searched'));
     }
     for (const { name } of this.#refolded) clearKeptRows(tx, name);
-    for (const [name, last] of Object.entries(incomplete.sequencesFor(this.incomplete, tx.offset) ?? {}))
+    for (const [name, last] of Object.entries(projectionPast.incompleteSequences(this.incomplete, tx.offset) ?? {}))
       tx.recordSequence(name, last);
   }
 

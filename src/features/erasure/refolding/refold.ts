@@ -179,7 +179,7 @@ export class Refold {
   #addIncomplete(table: string, offset: number | undefined): void {
     const { parts, scrubber } = this.#parts;
     const projection = this.#owners.get(table)!;
-    if (offset !== undefined && parts.incomplete.has(projection, offset)) return;
+    if (offset !== undefined && parts.projectionPast.isIncomplete(projection, offset)) return;
     const since = this.#since.get(projection)!;
     scrubber.findings.touchTable(table, since);
     if (!this.incomplete.has(projection)) this.incomplete.set(projection, since);

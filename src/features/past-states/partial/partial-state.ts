@@ -19,7 +19,7 @@ import type { PastTable } from './past-table.js';
 import { Suspension } from './suspension.js';
 import { TableLoader, type WantedTables } from './table-loader.js';
 import { THRESHOLDS } from './thresholds.js';
-import { checkReplayed, discontinuitiesBetween } from '../../../projections/building/discontinuities.js';
+import { checkReplayed } from '../../../projections/past/projection-past.js';
 
 /** About how long one unit of the loader's costs takes, in ms. */
 const MS_PER_COST = 0.005;
@@ -178,7 +178,11 @@ export class PartialState implements PastRows {
     const { offset } = this.#loader!;
     const { parts } = this.#reconstruction;
     // The changes do not lead across a discontinuity, so such a table is loaded again.
-    for (const { table } of yield* discontinuitiesBetween(parts, [this.#offset, offset], this.#pacer, this.names)) {
+    for (const { table } of yield* parts.projectionPast.discontinuitiesBetween(
+      [this.#offset, offset],
+      this.#pacer,
+      this.names,
+    )) {
       this.#tables.delete(table);
       this.#lookedUp.delete(table);
     }

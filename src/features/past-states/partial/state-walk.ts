@@ -14,7 +14,6 @@ import type { PastStateParts } from '../past-states-feature.js';
 import { PartialState } from './partial-state.js';
 import { TableBatches } from './table-batches.js';
 import { PastChanges } from './shared-keys.js';
-import { discontinuitiesBetween } from '../../../projections/building/discontinuities.js';
 
 /** A function of a view. */
 export type AnyQuery = (view: never) => unknown;
@@ -134,7 +133,9 @@ export class StateWalk {
   /** True if rows of the last evaluation may have changed without a change in the batch. */
   *#isDiscontinuous({ offset }: AnyBatch): Steps<boolean> {
     const tables = this.#refusable.map(([table]) => table);
-    return (yield* discontinuitiesBetween(this.#parts, [offset - 1, offset], this.#pacer, tables)).length > 0;
+    return (
+      (yield* this.#parts.projectionPast.discontinuitiesBetween([offset - 1, offset], this.#pacer, tables)).length > 0
+    );
   }
 
   #isReadable(table: string): boolean {

@@ -1,6 +1,7 @@
 import type { IndexDefinition } from '../../../codecs/definitions/index-definition.js';
 import type { AnyChange } from '../../../log/batch.js';
 import type { SnapshotSink } from '../../../log/format/snapshot-decoder.js';
+import type { Discontinuity } from '../../../log/history/archive.js';
 import { freezePlain } from '../../../codecs/values/plain-data.js';
 import { settled, type Steps } from '../../../platform/async/steps.js';
 import type { Pacer } from '../../../platform/scheduling/pacer.js';
@@ -23,7 +24,6 @@ import { TableBatches } from './table-batches.js';
 import { THRESHOLDS } from './thresholds.js';
 import { equalPlain } from '../../../codecs/values/equality.js';
 import { PastChanges } from './shared-keys.js';
-import { replayObstacles } from '../../../projections/building/discontinuities.js';
 
 // Costs are estimates, in units of one batch that is read and applied.
 
@@ -92,8 +92,8 @@ export class TableLoader {
   }
 
   /** What makes a replay of some tables from a state to this offset give wrong rows. */
-  obstaclesFrom(start: number, tables: readonly string[]): ReturnType<typeof replayObstacles> {
-    return replayObstacles(this.#reconstruction.parts, [start, this.offset], this.#pacer, tables);
+  obstaclesFrom(start: number, tables: readonly string[]): Steps<readonly Discontinuity[]> {
+    return this.#reconstruction.parts.projectionPast.replayObstacles([start, this.offset], this.#pacer, tables);
   }
 
   /** Loads the tables from the first usable source. They may lack indexes that did not exist at its offset. */
@@ -138,7 +138,11 @@ export class TableLoader {
 
   *#noteObstacles(tables: readonly PastTable[], from: number, to: number): Steps<void> {
     const names = tables.map(({ name }) => name);
-    for (const found of yield* replayObstacles(this.#reconstruction.parts, [from, to], this.#pacer, names)) {
+    for (const found of yield* this.#reconstruction.parts.projectionPast.replayObstacles(
+      [from, to],
+      this.#pacer,
+      names,
+    )) {
       const table = tables.find(({ name }) => name === found.table)!;
       table.obstacles = [...table.obstacles, found];
     }

@@ -10,7 +10,7 @@ import type { ProjectionDefinition } from '../definition/projection.js';
 import type { HistoryStamp } from '../../log/history/history-stamp.js';
 
 /** Throws if a table cannot be read at an offset. */
-type CheckTable = (table: string, offset: number) => void;
+export type CheckTable = (table: string, offset: number) => void;
 
 export interface IncompleteStatesParts {
   readonly log: { stamp(): HistoryStamp };

@@ -8,12 +8,8 @@ import { SchemaMapping } from '../../codecs/evolution/schema-mapping.js';
 import type { StoreSchema } from '../../codecs/schema/store-schema.js';
 import type { AnyBatch, AnyChange } from '../../log/batch.js';
 import type { Discontinuity } from '../../log/history/archive.js';
-import type { RetainedLog } from '../../log/history/retained-log.js';
 import { projectionStatus } from '../../log/system-catalog/projection-versions.js';
 import { isCounter } from '../../log/system-catalog/timers.js';
-import type { Steps } from '../../platform/async/steps.js';
-import { MemoirError } from '../../platform/errors.js';
-import type { Pacer } from '../../platform/scheduling/pacer.js';
 import type { ProjectionDefinition } from '../definition/projection.js';
 
 interface TrackedTable {
@@ -148,47 +144,4 @@ function compare(
   const isRollback = readsIgnored || (later.written.record?.release ?? -1) < (earlier.written.record?.release ?? -1);
   const isBroken = wasReadable !== canReadTable(later, table) || (isRollback && !couldReadTable(later, earlier, table));
   return isBroken ? { startsEmpty: false } : undefined;
-}
-
-export interface DiscontinuityParts {
-  readonly retained: RetainedLog;
-  /** The discontinuities among the batches that the store has loaded or received. */
-  readonly discontinuities: Discontinuities;
-}
-
-/** The discontinuities of the batches between two states, in any order. @param tables default: all */
-export function* discontinuitiesBetween(
-  { retained, discontinuities }: DiscontinuityParts,
-  states: readonly [number, number],
-  pacer: Pacer,
-  tables?: readonly string[],
-): Steps<readonly Discontinuity[]> {
-  const range = { from: Math.min(...states) + 1, to: Math.max(...states) };
-  if (range.from > range.to) return [];
-  const older = retained.archive && (yield* retained.archive.discontinuities(range, pacer, tables));
-  return [...(older ?? []), ...discontinuities.all].filter(
-    ({ offset, table }) => range.from <= offset && offset <= range.to && tables?.includes(table) !== false,
-  );
-}
-
-/** The discontinuities that make a replay from one state to another give wrong rows. @param tables default: all */
-export function* replayObstacles(
-  parts: DiscontinuityParts,
-  [from, to]: readonly [number, number],
-  pacer: Pacer,
-  tables?: readonly string[],
-): Steps<readonly Discontinuity[]> {
-  const all = yield* discontinuitiesBetween(parts, [from, to], pacer, tables);
-  return from > to ? all : all.filter(({ startsEmpty }) => !startsEmpty);
-}
-
-/** @throws `ProjectionStale` if one of the obstacles that the replay to `offset` has crossed concerns the table */
-export function checkReplayed(obstacles: readonly Discontinuity[], table: string, offset: number): void {
-  const found = obstacles.find((one) => one.table === table);
-  if (found === undefined) return;
-  const { projection } = found;
-  const message =
-    `table ${table} cannot be reconstructed at offset ${offset}, because batch ${found.offset} was written with an ` +
-    `incompatible table of the projection ${projection}, and no snapshot lies between: read it at another offset`;
-  throw new MemoirError('ProjectionStale', message, { table, projection, offset });
 }

@@ -9,9 +9,8 @@ import type { AnySequences } from '../../log/system-catalog/sequences.js';
 import { getOrInsert } from '../../platform/collections/maps.js';
 import { MemoirError } from '../../platform/errors.js';
 import { hasInput, type ProjectionDefinition } from '../definition/projection.js';
-import { Discontinuities } from './discontinuities.js';
-import { derivedTablesOf } from './projection-versions.js';
-import { hasMigratedInput, type Schemas } from './stored-projections.js';
+import { derivedTablesOf } from '../building/projection-versions.js';
+import { hasMigratedInput, type Schemas } from '../building/stored-projections.js';
 
 interface Gap {
   readonly from: number;
@@ -26,7 +25,6 @@ interface Gap {
  * wrote the batches, or because what it depends on has changed since.
  */
 export class ProjectionGaps {
-  readonly discontinuities: Discontinuities;
   readonly #projections: readonly ProjectionDefinition[];
   /** The gaps of each projection, in ascending order. */
   readonly #gaps = new Map<string, Gap[]>();
@@ -40,12 +38,10 @@ export class ProjectionGaps {
 
   constructor(projections: readonly ProjectionDefinition[]) {
     this.#projections = projections;
-    this.discontinuities = new Discontinuities(projections);
   }
 
   /** Records the schema of the batches from an offset on, in the order of their offsets. */
   addSchema(written: StoreSchema, current: CurrentSchema, offset: number): void {
-    this.discontinuities.addSchema(written, current, offset);
     this.#missing = this.#missingIn(written, current);
     // What came before the oldest batch is unknown, so the gap may be longer.
     for (const name of this.#missing) this.open(name, this.#isFirst ? 0 : offset);
@@ -137,7 +133,6 @@ export class ProjectionGaps {
   /** Updates the gaps. A batch with a projection's version has its rebuilt tables, unless it marks them as missed. */
   addBatch(batch: AnyBatch): void {
     const { offset, sequences } = batch;
-    if (this.discontinuities.needsBatches) this.discontinuities.addBatch(batch);
     if (sequences === undefined && this.#missing.length === 0) return;
     this.addRebuilds(sequences);
     for (const projection of this.#projections) {
@@ -167,7 +162,6 @@ export class ProjectionGaps {
 
   /** Reopens the gaps that were closed after `head`, because those batches were discarded. */
   rollBackTo(head: number): void {
-    this.discontinuities.rollBackTo(head);
     for (const gaps of this.#gaps.values()) {
       const first = gaps.findIndex(({ to }) => to >= head);
       if (first < 0) continue;
@@ -201,7 +195,6 @@ export class ProjectionGaps {
 
   /** Forgets all gaps. Call it when the state has been replaced by one without gaps. */
   reset(): void {
-    this.discontinuities.rollBackTo(0);
     this.#gaps.clear();
     this.#validFrom.clear();
   }

@@ -1,0 +1,237 @@
+import type { CurrentSchema } from '../../codecs/evolution/current-schema.js';
+import type { StoreSchema } from '../../codecs/schema/store-schema.js';
+import type { AnyBatch } from '../../log/batch.js';
+import type { Discontinuity } from '../../log/history/archive.js';
+import type { RetainedLog } from '../../log/history/retained-log.js';
+import type { Steps } from '../../platform/async/steps.js';
+import { MemoirError } from '../../platform/errors.js';
+import type { Pacer } from '../../platform/scheduling/pacer.js';
+import type { Schemas } from '../building/stored-projections.js';
+import type { ProjectionDefinition } from '../definition/projection.js';
+import { Discontinuities } from './discontinuities.js';
+import { incompleteAt, IncompleteStates, type CheckTable, type IncompleteStatesParts } from './incomplete-states.js';
+import { ProjectionGaps } from './projection-gaps.js';
+import { StaleRanges } from './stale-ranges.js';
+
+export interface ProjectionPastParts extends Pick<IncompleteStatesParts, 'log' | 'metadata'> {
+  readonly retained: RetainedLog;
+}
+
+/** The offsets of two states. */
+type States = readonly [from: number, to: number];
+
+/**
+ * Decides whether a projection's table can be read at an offset, and from which states a replay reaches its rows.
+ * Recovery, followers and rebuilds report what they see, and every reader asks here.
+ */
+export class ProjectionPast {
+  readonly #gaps: ProjectionGaps;
+  readonly #stale = new StaleRanges();
+  readonly #discontinuities: Discontinuities;
+  readonly #projections: readonly ProjectionDefinition[];
+  #parts!: ProjectionPastParts;
+  #incomplete!: IncompleteStates;
+
+  constructor(projections: readonly ProjectionDefinition[]) {
+    this.#projections = projections;
+    this.#gaps = new ProjectionGaps(projections);
+    this.#discontinuities = new Discontinuities(projections);
+  }
+
+  /** Call before any question about the past. Recovery reports facts earlier, when there is no store yet. */
+  attach(parts: ProjectionPastParts): void {
+    const check: CheckTable = (table, offset) => this.checkUpToDate(table, offset);
+    this.#parts = parts;
+    this.#incomplete = new IncompleteStates({ ...parts, projections: this.#projections, check });
+  }
+
+  // Facts from the log
+
+  /** Records the schema of the batches from an offset on. Schemas and batches must come in the order of the log. */
+  addSchema(written: StoreSchema, current: CurrentSchema, offset: number): void {
+    this.#discontinuities.addSchema(written, current, offset);
+    this.#gaps.addSchema(written, current, offset);
+  }
+
+  /** False if recovery may skip the batches up to the next schema. */
+  get needsBatches(): boolean {
+    return this.#gaps.awaitsRebuild || this.#discontinuities.needsBatches;
+  }
+
+  /** Records a batch that another process has written. */
+  addBatch(batch: AnyBatch): void {
+    if (this.#discontinuities.needsBatches) this.#discontinuities.addBatch(batch);
+    this.#gaps.addBatch(batch);
+  }
+
+  /** The tables that a batch rebuilds without the rows that this release has read so far. Call before `addBatch`. */
+  restartedBy(batch: AnyBatch): readonly Discontinuity[] {
+    return this.#discontinuities.restartedBy(batch);
+  }
+
+  /** Records the schema of all states up to an offset, which is before the recorded batches. */
+  addOlderSchema(written: StoreSchema, current: CurrentSchema, offset: number): void {
+    this.#gaps.addOlderSchema(written, current, offset);
+  }
+
+  /** Records the schema of one state before the recorded batches. */
+  addOlderState(written: StoreSchema, current: CurrentSchema, offset: number): void {
+    this.#gaps.addOlderState(written, current, offset);
+  }
+
+  /** Records the state at which recovery has ended. */
+  addRecoveredState(schemas: Schemas, sequences: ReadonlyMap<string, number>, offset: number): void {
+    this.#gaps.addMigrations(schemas, offset);
+    this.#gaps.addRebuilds(sequences);
+    this.#gaps.addConversions(sequences);
+  }
+
+  /** Records the state that precedes the next batches. */
+  addState(sequences: ReadonlyMap<string, number>): void {
+    this.#gaps.addState(sequences);
+  }
+
+  /** Records that another state has replaced the store's state and its history. */
+  addRestore(sequences: ReadonlyMap<string, number>): void {
+    this.#discontinuities.rollBackTo(0);
+    this.#gaps.reset();
+    // The states before a rebuild can still be reached if the same log was read again.
+    this.#gaps.addRebuilds(sequences);
+  }
+
+  /** Records that the batches after `head` were discarded. */
+  rollBackTo(head: number): void {
+    this.#discontinuities.rollBackTo(head);
+    this.#gaps.rollBackTo(head);
+  }
+
+  // Facts from this process
+
+  /** Records that the rows of a projection are out of date from an offset until its next rebuild. */
+  addMissed(projection: string, from: number): void {
+    this.#gaps.open(projection, from);
+  }
+
+  /** Records that all rows so far were folded from input that this release migrates. */
+  addMigration(projection: string): void {
+    this.#gaps.startMigration(projection);
+  }
+
+  /** Records that the rows at an offset are accepted without a rebuild, although their dependencies have changed. */
+  addKeptRows(projection: string, offset: number): void {
+    this.#gaps.endMigration(projection, offset);
+  }
+
+  addRebuild(projection: string, { offset, sequences }: AnyBatch): void {
+    this.#gaps.close(projection, offset);
+    this.#gaps.endMigration(projection, offset);
+    this.#gaps.addRebuilds(sequences);
+  }
+
+  /** Records whether a projection awaits a rebuild with the definitions of this process, from an offset on. */
+  setStale(projection: ProjectionDefinition, offset: number, isStale: boolean): void {
+    this.#stale.set(projection, offset, isStale);
+  }
+
+  /** Forgets all calls of `setStale`. */
+  clearStale(): void {
+    this.#stale.clear();
+  }
+
+  // Questions about the head
+
+  /** True if a projection has neither missed batches nor unmigrated input. */
+  isUpToDate(projection: string): boolean {
+    return this.#gaps.isUpToDate(projection);
+  }
+
+  hasMissedBatches(projection: string): boolean {
+    return this.#gaps.isOpen(projection);
+  }
+
+  /** The first batch that a projection has missed since it was last up to date; NaN if there is none. */
+  firstMissed(projection: string): number {
+    return this.#gaps.openSince(projection);
+  }
+
+  isMigrating(projection: string): boolean {
+    return this.#gaps.isMigrating(projection);
+  }
+
+  /** True if any projection awaits a rebuild with the definitions of this process. */
+  get hasStale(): boolean {
+    return this.#stale.hasOpenRange;
+  }
+
+  // Questions about a state
+
+  /** All checks, for a view that is opened now. Later erasures do not change it: the view keeps what it shows. */
+  tableCheck(): CheckTable {
+    return this.#incomplete.tableCheck();
+  }
+
+  /** Like `tableCheck`, but accepts a state that lacks erased rows. @throws `ProjectionStale` */
+  checkUpToDate(table: string, offset: number): void {
+    this.#stale.check(table, offset);
+    this.#gaps.check(table, offset);
+  }
+
+  /** @throws `ProjectionStale` if the table belongs to one of the projections of `staleAt` */
+  checkNotStale(table: string, offset: number): void {
+    this.#stale.check(table, offset);
+  }
+
+  /** The projections that awaited a rebuild with the definitions of this process at an offset. */
+  staleAt(offset: number): readonly string[] {
+    return this.#stale.staleAt(offset);
+  }
+
+  /** True if an erasure has removed rows of a projection from the state at an offset. */
+  isIncomplete(projection: string, offset: number): boolean {
+    return this.#incomplete.has(projection, offset);
+  }
+
+  /** The projections that are incomplete at an offset, defined or not, each with its next complete state. */
+  incompleteAt(offset: number): ReadonlyMap<string, number> {
+    return incompleteAt(this.#parts.metadata.sequences, offset);
+  }
+
+  /**
+   * The sequences by which the batch at `offset` records that states before it are incomplete; undefined if none is.
+   *
+   * @param since the first incomplete state, by projection
+   */
+  incompleteSequences(since: ReadonlyMap<string, number>, offset: number): AnyBatch['sequences'] {
+    return this.#incomplete.sequencesFor(since, offset);
+  }
+
+  // Questions about a replay
+
+  /** The discontinuities of the batches between two states, in any order. @param tables default: all */
+  *discontinuitiesBetween(states: States, pacer: Pacer, tables?: readonly string[]): Steps<readonly Discontinuity[]> {
+    const { archive } = this.#parts.retained;
+    const range = { from: Math.min(...states) + 1, to: Math.max(...states) };
+    if (range.from > range.to) return [];
+    const older = archive && (yield* archive.discontinuities(range, pacer, tables));
+    return [...(older ?? []), ...this.#discontinuities.all].filter(
+      ({ offset, table }) => range.from <= offset && offset <= range.to && tables?.includes(table) !== false,
+    );
+  }
+
+  /** The discontinuities that make a replay from one state to another give wrong rows. @param tables default: all */
+  *replayObstacles([from, to]: States, pacer: Pacer, tables?: readonly string[]): Steps<readonly Discontinuity[]> {
+    const all = yield* this.discontinuitiesBetween([from, to], pacer, tables);
+    return from > to ? all : all.filter(({ startsEmpty }) => !startsEmpty);
+  }
+}
+
+/** @throws `ProjectionStale` if one of the obstacles that the replay to `offset` has crossed concerns the table */
+export function checkReplayed(obstacles: readonly Discontinuity[], table: string, offset: number): void {
+  const found = obstacles.find((one) => one.table === table);
+  if (found === undefined) return;
+  const { projection } = found;
+  const message =
+    `table ${table} cannot be reconstructed at offset ${offset}, because batch ${found.offset} was written with an ` +
+    `incompatible table of the projection ${projection}, and no snapshot lies between: read it at another offset`;
+  throw new MemoirError('ProjectionStale', message, { table, projection, offset });
+}
