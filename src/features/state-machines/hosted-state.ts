@@ -25,6 +25,7 @@ import { checkReferencesInSlices } from '../references/check-stored-references.j
 import type { LoadedTables } from '../snapshots/loaded-tables.js';
 import { digestsOf, type DigestedDefinitions, type DigestedSettings } from './active-release.js';
 import { ConversionChecks } from './conversion-checks.js';
+import { keptTables } from './kept-tables.js';
 import { MemoirError } from '../../platform/errors.js';
 import type { Warn } from '../../platform/warnings.js';
 
@@ -153,6 +154,13 @@ export class HostedState {
 
   conversionFrom(written: StoreSchema): ConversionChecks {
     return new ConversionChecks(written, this.#parts.settings);
+  }
+
+  /** As `keptTables`, for the activation of this release. */
+  tablesKeptFrom(active: HostedState, skipBackfill: readonly string[]): readonly string[] {
+    const { mapping } = this.conversionFrom(active.schema);
+    const next = { ...this.#parts.settings, releases: mapping.current.releases };
+    return keptTables(mapping, active.#parts.settings, next, skipBackfill);
   }
 
   /**

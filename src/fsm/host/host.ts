@@ -40,6 +40,7 @@ export interface HostSettings extends Pick<NodeMachinesParts, 'folder'> {
   readonly newest: ReleaseOptions;
   readonly previous: ReleaseOptions | undefined;
   readonly leader: LeaderSettings;
+  readonly inactiveReads: 'allow' | 'refuse';
   readonly staleAfterMs: number;
   readonly rejected: RejectedEntries;
   readonly runtime: Runtime;

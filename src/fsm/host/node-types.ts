@@ -95,6 +95,12 @@ export interface NodeOptions<
   /** `automatic`: as soon as all members have the release. `manual`: by `node.activate()`. Default: `automatic`. */
   readonly activation?: 'automatic' | 'manual';
   /**
+   * `refuse`: until the activation, `read` and `watch` throw for a table that the release adds, converts or rebuilds.
+   * Afterwards, those of `previous` do. Default: `allow`, which gives the rows of the active release, whatever their
+   * types say; `refuse` from the edition 2027.1 on.
+   */
+  readonly inactiveReads?: 'allow' | 'refuse';
+  /**
    * The folder in which the node keeps its state and history: `fileLog({ dir })` from `memoir/log/file`. Without it,
    * each start begins at the newest snapshot of the consensus library. Default: none.
    */
@@ -265,7 +271,8 @@ export interface ReleaseMethods<S extends Tables, C extends Commands<S, E>, E ex
   ): Promise<Committed<AnswerOf<Pick<C, N>>>>;
   /**
    * A linearizable read: the query sees every command that any node has answered before this call.
-   * @throws (rejects) `LogRefused` if no leader answers in time, or this node has halted; what the query throws
+   * @throws (rejects) `LogRefused` if no leader answers in time, this node has halted, or `inactiveReads` refuses a
+   *   table; what the query throws
    */
   read<A>(query: (view: ReturnType<ReadableStore<S, E>['now']>) => A, options?: RequestOptions): Promise<A>;
 }
@@ -279,7 +286,7 @@ type MethodsOf<R> = R extends { readonly tables: infer S extends Tables; readonl
   : never;
 
 type WithCommands<S extends Tables, C, E extends EventSchemas> =
-  C extends Commands<S, E> ? ReleaseMethods<S, C, E> : never;
+  C extends Commands<S, E> ? ReleaseMethods<S, C, E> & Pick<Fsm<S, C, E>, 'watch'> : never;
 
 /** A node of a replicated state machine, as `openNode` returns it. */
 export interface ClusterNode<

@@ -4,6 +4,7 @@ import {
   MemoirError,
   platform,
   show,
+  withEdition,
   type EventSchemas,
   type NoEvents,
   type Tables,
@@ -56,12 +57,14 @@ export async function openNode<
   return new Node(host) as unknown as ClusterNode<S & TablesOf<P>, C, E, K, R>;
 }
 
-type AnyOptions = NodeOptions<Consensus, AnyRelease> & AnyRelease & { readonly [RUNTIME]?: Runtime };
+type AnyOptions = NodeOptions<Consensus, AnyRelease> &
+  AnyRelease & { readonly edition?: unknown; readonly [RUNTIME]?: Runtime };
 
 const NODE_OPTIONS: readonly string[] = [
   'consensus',
   'previous',
   'activation',
+  'inactiveReads',
   'log',
   'retain',
   'clockSkewMax',
@@ -83,14 +86,17 @@ function settingsOf(options: AnyOptions): HostSettings {
     log,
     retain,
     activation = 'automatic',
+    inactiveReads = 'allow',
     clockSkewMax = 10_000,
     staleAfterMs = 10_000,
-  } = options;
+  } = withEdition('node', options.edition, options);
   if (typeof (consensus as Partial<typeof consensus> | undefined)?.start !== 'function')
     throw invalid('consensus', 'hashicorpRaft({ … }) from memoir/raft, or another ConsensusPlan', consensus);
   if (previous !== undefined && (typeof previous !== 'object' || (previous as unknown) === null))
     throw invalid('previous', 'an object such as { release, tables, commands }', previous);
   if (!['automatic', 'manual'].includes(activation)) throw invalid('activation', "'automatic' or 'manual'", activation);
+  if (!['allow', 'refuse'].includes(inactiveReads))
+    throw invalid('inactiveReads', "'allow' or 'refuse'", inactiveReads);
   for (const [name, ms] of Object.entries<unknown>({ clockSkewMax, staleAfterMs }))
     if (typeof ms !== 'number' || !(ms > 0)) throw invalid(name, 'a number of ms above 0', ms);
   if (log === undefined && retain !== undefined) throw invalid('retain', 'left out without `log`: use `keep`', retain);
@@ -102,6 +108,7 @@ function settingsOf(options: AnyOptions): HostSettings {
     previous: previous && releaseOptions(previous, local),
     folder: log && { log, ...(retain !== undefined && { retain }) },
     leader: { activation, clockSkewMax, hasLineage: options.lineage !== undefined },
+    inactiveReads,
     staleAfterMs,
     rejected: parseRejectedEntries(options.rejectEntries),
     runtime: options[RUNTIME] ?? REAL_RUNTIME,

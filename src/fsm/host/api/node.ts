@@ -17,6 +17,7 @@ import type {
   RequestOptions,
   NodeRunOptions,
 } from '../node-types.js';
+import { InactiveReads } from '../releases/inactive-reads.js';
 import type { NodeRelease } from '../releases/releases.js';
 import { commandEncodings } from '../releases/translate-command.js';
 import { failureAfter } from '../requests/proposals.js';
@@ -35,6 +36,7 @@ export class Node {
   readonly #host: Host;
   readonly #deadlines: Deadlines;
   readonly #previous: object | undefined;
+  readonly #inactiveReads: InactiveReads | undefined;
 
   constructor(host: Host) {
     const { machines, releases, state } = host;
@@ -43,10 +45,13 @@ export class Node {
     this.#deadlines = new Deadlines(host.runtime, () => (state.isClosed ? Infinity : state.activation.idleMs));
     this.store = host.store;
     this.effects = nodeEffects(host);
+    if (previous !== undefined && host.settings.inactiveReads === 'refuse')
+      this.#inactiveReads = new InactiveReads(releases, machines);
     this.#previous = previous && {
       store: this.store,
       run: this.#run.bind(this, previous),
-      read: this.read.bind(this),
+      read: this.#read.bind(this, previous),
+      watch: this.#watch.bind(this, previous),
     };
     this[NODE] = {
       machines,
@@ -117,10 +122,14 @@ export class Node {
     return committed(await this.#host.proposeEncoded(encode, deadline));
   }
 
-  async read<A>(query: (view: View) => A, options: RequestOptions = {}): Promise<A> {
+  read<A>(query: (view: View) => A, options?: RequestOptions): Promise<A> {
+    return this.#read(this.#host.releases.newest, query, options);
+  }
+
+  async #read<A>(release: NodeRelease, query: (view: View) => A, options: RequestOptions = {}): Promise<A> {
     using deadline = this.#deadline(options);
     await this.#host.reads.catchUp(deadline);
-    return this.#fsm.store.read(query);
+    return this.#fsm.store.read(this.#inactiveReads?.guard(release, query) ?? query);
   }
 
   async waitFor(index: number, options: WaitOptions = {}): Promise<void> {
@@ -154,7 +163,11 @@ export class Node {
     return correct(this.#host, 'merge', fork, options);
   }
 
-  async watch<A>(query: (view: View) => A, options: WatchOptions): Promise<Watched<A>> {
+  watch<A>(query: (view: View) => A, options: WatchOptions): Promise<Watched<A>> {
+    return this.#watch(this.#host.releases.newest, query, options);
+  }
+
+  async #watch<A>(release: NodeRelease, query: (view: View) => A, options: WatchOptions): Promise<Watched<A>> {
     checkOptions('watch', options, ['since', 'timeoutMs', 'signal']);
     const { state, machines, runtime } = this.#host;
     const { since, signal } = options;
@@ -169,7 +182,8 @@ export class Node {
       const leftMs = options.timeoutMs > 0 ? Math.max(0, options.timeoutMs - (runtime.elapsed() - start)) : undefined;
       const wait = isOver ? { since: fsm.appliedIndex, timeoutMs: 0 } : { timeoutMs: leftMs ?? options.timeoutMs };
       try {
-        const watched = await fsm.watch(query, { ...options, ...wait });
+        const guarded = this.#inactiveReads?.guard(release, query) ?? query;
+        const watched = await fsm.watch(guarded, { ...options, ...wait });
         // A halted node must throw, because its frozen state would look like an unchanged result.
         state.checkRunning();
         return watched;
@@ -181,7 +195,10 @@ export class Node {
 
   /** True for an index that not even the leader has, such as one that a restore has discarded. */
   async #isUnknownIndex({ since, ...options }: WatchOptions): Promise<boolean> {
-    if (!(since > this.appliedIndex && options.timeoutMs > 0)) return false;
+    // A starting node catches up too, or it could refuse the tables of a release that is already active.
+    const mayRefuse = this.#inactiveReads !== undefined && !this.#host.state.freshness.hasStarted;
+    const needsLeader = since > this.appliedIndex || mayRefuse;
+    if (!(needsLeader && options.timeoutMs > 0)) return false;
     using deadline = new Deadline(this.#host.runtime, options);
     // If no leader answers, treat the index as valid, so that the watch waits for it.
     const [caughtUp] = await Promise.allSettled([this.#host.reads.catchUp(deadline)]);
