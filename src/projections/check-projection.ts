@@ -4,23 +4,41 @@ import type { RetainedLog } from '../log/history/retained-log.js';
 import type { Skipped } from '../log/history/skipped.js';
 import { erasureOffset } from '../log/system-catalog/erasures.js';
 import { keptRowsCause, lacksBackfill } from '../log/system-catalog/projection-dependencies.js';
+import { runStepsNow, settled, type Steps } from '../platform/async/steps.js';
 import { MemoirError, show } from '../platform/errors.js';
-import { withScope, type ProjectionDefinition } from './definition/projection.js';
+import type { ProjectionDefinition } from './definition/projection.js';
 import type { TableState } from '../engine/tables/table-state.js';
-import { insertBatches, tablesForRebuild, type StandaloneProjection } from './building/standalone-projection.js';
-import { emptyState } from './new-build.js';
+import { insertBatches } from './building/standalone-projection.js';
+import { CheckFold } from './check-fold.js';
 import type { ProjectionParts } from './projections-feature.js';
 import { findUpstreamChange } from './chains/source-batches.js';
 import { LoggedRowsNeeded, newUpstream, type Upstream } from './chains/upstream.js';
-import { foldError } from './building/fold-retry.js';
-import { differences, firstSignificant, howItDiffers, rowsAt, type Difference } from './row-differences.js';
+import { isFoldError } from './building/fold-retry.js';
+import { differences, howItDiffers, isClose, rowsAt, type Difference } from './row-differences.js';
+
+/** The most rows that a comparison returns. */
+const DIFFERENCES_MAX = 3;
+
+/** Passes batches to `fold` in order, in one call or in several. */
+type Input = (fold: (batches: Iterable<AnyBatch>) => void) => Steps<void>;
+
+export interface CheckedLog extends Pick<RetainedLog, 'floor' | 'retainedFrom'> {
+  /** The batches from the first one to `last`. */
+  read(last: number): Input;
+}
+
+interface Check {
+  readonly definition: ProjectionDefinition;
+  /** The store that has the tables. */
+  readonly owner: ProjectionParts;
+  /** The store whose batches are folded. */
+  readonly source: ProjectionParts;
+  readonly log: CheckedLog;
+}
 
 /**
- * Folds a projection again and compares the result with its tables. Returns the reason if the check is skipped or
- * inconclusive.
+ * Runs `compareProjection` synchronously. Returns the reason if the check is skipped or inconclusive.
  *
- * @param owner the store that has the tables
- * @param source the store whose batches are folded
  * @throws `Defect`; `ProjectionFailed`, `ImpureFold`
  */
 export function checkProjection(
@@ -28,48 +46,65 @@ export function checkProjection(
   owner: ProjectionParts,
   source = owner,
 ): Skipped | undefined {
+  const { retained } = source;
+  const { floor, retainedFrom } = retained;
+  const log: CheckedLog = { floor, retainedFrom, read: (last) => inputOf(retained.read(1, last)) };
+  const found = runStepsNow(compareProjection({ definition, owner, source, log }));
+  if ('reason' in found) return found;
+  if (found.length > 0) throw differenceError(definition.name, found[0]!);
+  return undefined;
+}
+
+/**
+ * Folds a projection again and compares the result with its tables. Neither store may change meanwhile.
+ *
+ * @returns the first rows that differ, or why the check is skipped or inconclusive
+ * @throws `Defect` if a pipeline has state outside its tables; `ProjectionFailed`, `ImpureFold`
+ */
+export function* compareProjection(check: Check): Steps<readonly Difference[] | Skipped> {
+  const { definition, owner, source, log } = check;
   const { name } = definition;
-  const { retained: log, metadata } = source;
-  const compare = (batches: Iterable<AnyBatch>): Difference | undefined =>
-    source.transactions.forbidDuring(() => compareWithFold(definition, owner, batches));
-  const compareWithLog = (): Difference | undefined => compare(log.read(1, owner.log.head));
-  const compareChain = (): ChainResult => compareWithUpstream(definition, source, owner.log.head, compare);
-  const isErased = erasureOffset(metadata.sequences) !== undefined;
-  if (definition.from === 'rows') {
-    // Also replay the log: inserting each row once cannot reveal state that a pipeline keeps per row.
-    if (definition.pipeline !== undefined && log.floor === 1 && !isErased) compareWithLog();
-    const difference = compare(insertsOf(definition, owner));
-    // Folds from rows may depend on the order of their input, so agreeing with the log is enough.
-    if (difference === undefined) return undefined;
-    if (log.floor === 1 && !isErased && (compareChain() === 'equal' || compareWithLog() === undefined))
-      return undefined;
-    throw differenceError(name, difference);
-  }
+  const isErased = erasureOffset(source.metadata.sequences) !== undefined;
+  if (definition.from === 'rows') return yield* compareWithRows(check, log.floor === 1 && !isErased);
   if (lacksBackfill(owner.metadata.sequences, name))
     return skippedProjection(name, 'NoBackfill', 'which `skipBackfill` has applied only to later batches');
   if (log.floor > 1) return skippedForBatches(name, log);
-  const chain = compareChain();
-  if (chain === 'equal') return undefined;
+  const chain = yield* compareWithUpstream(check);
+  if (chain === 'equal') return [];
   const ofChain = source.settings.machine === undefined || owner !== source ? skippedChain(name, chain) : undefined;
-  if (isErased) return checkAfterErasure(name, compareWithLog) ?? ofChain;
+  if (isErased) return (yield* checkAfterErasure(check)) ?? ofChain ?? [];
   if (chain === 'unverifiable' && ofChain !== undefined) return ofChain;
   // Version 0.7 builds from the logged rows of upstream projections, so rows that agree with those only get a warning.
-  const difference = compareWithLog();
-  if (difference !== undefined) throw differenceError(name, difference);
-  return ofChain;
+  const found = yield* compareWithLog(check);
+  return found.length > 0 ? found : (ofChain ?? []);
+}
+
+function* compareWithRows(check: Check, canReplay: boolean): Steps<readonly Difference[]> {
+  const { definition, owner } = check;
+  // Also replay the log: inserting each row once cannot reveal state that a pipeline keeps per row.
+  if (definition.pipeline !== undefined && canReplay) yield* compareWithLog(check);
+  const found = yield* compareWithFold(check, inputOf(insertsOf(definition, owner)));
+  if (found.length === 0 || !canReplay) return found;
+  // Folds from rows may depend on the order of their input, so agreeing with the log is enough.
+  if ((yield* compareWithUpstream(check)) === 'equal') return [];
+  return (yield* compareWithLog(check)).length === 0 ? [] : found;
+}
+
+function compareWithLog(check: Check): Steps<readonly Difference[]> {
+  return compareWithFold(check, check.log.read(check.owner.log.head));
+}
+
+function inputOf(batches: Iterable<AnyBatch>): Input {
+  return (fold) => settled(fold(batches));
 }
 
 /** Undefined if there is no upstream projection to fold. `unverifiable`: the log does not reproduce the rows of one. */
 type ChainResult = 'equal' | 'different' | 'unverifiable' | undefined;
 
 /** Compares a projection with a new fold of itself and of the projections that it reads. */
-function compareWithUpstream(
-  definition: ProjectionDefinition,
-  source: ProjectionParts,
-  last: number,
-  compare: (batches: Iterable<AnyBatch>) => Difference | undefined,
-): ChainResult {
-  const { retained: log, metadata, engine, retention, settings } = source;
+function* compareWithUpstream(check: Check): Steps<ChainResult> {
+  const { definition, owner, source, log } = check;
+  const { metadata, engine, retention, settings } = source;
   if (settings.isFollower === true)
     return [...findUpstreamChange(source, definition)].includes(true) ? 'unverifiable' : undefined;
   const upstream = newUpstream(
@@ -78,16 +113,16 @@ function compareWithUpstream(
     ({ name }) => keptRowsCause(metadata.sequences, name) !== undefined,
   );
   if (upstream === undefined) return undefined;
-  let difference: Difference | undefined;
+  const logged = log.read(owner.log.head);
+  const refolded: Input = (fold) => logged((batches) => fold(converted(batches, upstream)));
   try {
-    if (foldError(() => (difference = compare(converted(log.read(1, last), upstream)))) !== undefined)
-      return 'different';
+    if ((yield* compareWithFold(check, refolded)).length === 0) return 'equal';
   } catch (error) {
     if (error instanceof LoggedRowsNeeded) return 'unverifiable';
+    if (isFoldError(error)) return 'different';
     throw error;
   }
-  if (difference === undefined) return 'equal';
-  const stored = { tables: engine.tables, version: retention.versions.at(log.head) };
+  const stored = { tables: engine.tables, version: retention.versions.at(source.log.head) };
   return upstream.agreesWith(stored) ? 'different' : 'unverifiable';
 }
 
@@ -108,7 +143,7 @@ export function skippedProjection(name: string, reason: Skipped['reason'], why: 
   return { reason, message: `the projection ${name}, ${why}`, name };
 }
 
-function skippedForBatches(name: string, { floor, retainedFrom }: RetainedLog): Skipped {
+function skippedForBatches(name: string, { floor, retainedFrom }: CheckedLog): Skipped {
   const isRetained = retainedFrom === 1;
   const to = (isRetained ? floor : retainedFrom) - 1;
   const why = isRetained
@@ -118,9 +153,10 @@ function skippedForBatches(name: string, { floor, retainedFrom }: RetainedLog): 
 }
 
 /** An erasure may have edited the rows instead of folding them again, so a difference does not prove a fault. */
-function checkAfterErasure(name: string, compare: () => Difference | undefined): Skipped | undefined {
+function* checkAfterErasure(check: Check): Steps<Skipped | undefined> {
+  const { name } = check.definition;
   try {
-    const difference = compare();
+    const [difference] = yield* compareWithLog(check);
     if (difference === undefined) return undefined;
     const why = `whose table ${difference.table.name} differs from a new fold, because of an erasure or a fault`;
     return skippedProjection(name, 'Erased', `${why}: \`rebuild\` corrects it`);
@@ -146,50 +182,33 @@ function* insertsOf({ sources, pipeline }: ProjectionDefinition, owner: Projecti
   }
 }
 
-/** Folds batches into empty tables. @throws `Defect` if a pipeline has state outside its tables */
-export function foldAgain(
-  definition: ProjectionDefinition,
-  owner: ProjectionParts,
-  batches: Iterable<AnyBatch>,
-): StandaloneProjection {
-  const tables = tablesForRebuild(definition, owner.engine);
-  const state = emptyState(owner, definition, tables);
-  if (definition.pipeline === undefined) {
-    for (const batch of batches) state.buildFold(batch);
-    return state;
-  }
-  const continuous = emptyState(owner, withScope(definition, 'build'), tables);
-  try {
-    definition.pipeline.compareRuns(continuous, state, batches);
-    return state;
-  } finally {
-    state.unsubscribe();
-    continuous.unsubscribe();
-  }
-}
-
-function compareWithFold(
-  definition: ProjectionDefinition,
-  owner: ProjectionParts,
-  batches: Iterable<AnyBatch>,
-): Difference | undefined {
+function* compareWithFold({ definition, owner, source }: Check, input: Input): Steps<readonly Difference[]> {
   const { engine, retention, log } = owner;
-  const state = foldAgain(definition, owner, batches);
+  using fold = new CheckFold(definition, owner);
+  yield* input((batches) => source.transactions.forbidDuring(() => fold.add(batches)));
   const version = retention.versions.at(log.head);
+  const found: Difference[] = [];
   for (const name of definition.tables.keys()) {
-    const found = firstSignificant(differences(engine.tables.get(name)!, version, state.engine.tables.get(name)!));
-    if (found !== undefined) return found;
+    for (const one of differences(engine.tables.get(name)!, version, fold.state.engine.tables.get(name)!)) {
+      if (one !== undefined && !isClose(one.stored, one.folded)) found.push(one);
+      if (found.length === DIFFERENCES_MAX) return found;
+    }
   }
-  return undefined;
+  return found;
 }
 
-function differenceError(projection: string, { table, stored, folded }: Difference): MemoirError {
+export function differenceText({ table, stored, folded }: Difference): string {
+  const key = table.keyOf((stored ?? folded)!);
+  return `${table.name} ${key.map(show).join(', ')} ${howItDiffers(stored, folded)}`;
+}
+
+function differenceError(projection: string, difference: Difference): MemoirError {
+  const { table, stored, folded } = difference;
   const key = table.keyOf((stored ?? folded)!);
   return new MemoirError(
     'Defect',
-    `the projection ${projection} differs from a new fold of its input: ${table.name} ${key.map(show).join(', ')} ` +
-      `${howItDiffers(stored, folded)}. Raise its version or call \`rebuild\`; if it differs again, ` +
-      "its folds are not pure, or need `from: 'log'`",
+    `the projection ${projection} differs from a new fold of its input: ${differenceText(difference)}. ` +
+      "Raise its version or call `rebuild`; if it differs again, its folds are not pure, or need `from: 'log'`",
     { reason: 'ProjectionDiffers', projection, table: table.name, key },
   );
 }

@@ -1,6 +1,6 @@
 import type { AnyBatch } from '../log/batch.js';
 import { MemoirError } from '../platform/errors.js';
-import { foldAgain } from './check-projection.js';
+import { CheckFold } from './check-fold.js';
 import { hasInput, type ProjectionDefinition } from './definition/projection.js';
 import type { ProjectionParts } from './projections-feature.js';
 
@@ -37,7 +37,8 @@ function isPipeline({ pipeline }: ProjectionDefinition): boolean {
 function warnOfHiddenState(parts: ProjectionParts, definition: ProjectionDefinition, last: number): void {
   const { transactions, log, settings } = parts;
   try {
-    transactions.forbidDuring(() => foldAgain(definition, parts, log.read(1, last)));
+    using fold = new CheckFold(definition, parts);
+    transactions.forbidDuring(() => fold.add(log.read(1, last)));
   } catch (error) {
     if (!(error instanceof MemoirError)) throw error;
     // Other errors do not indicate hidden state: an erasure may have removed a row that the operators read.

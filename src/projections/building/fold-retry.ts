@@ -65,10 +65,13 @@ export function foldError(fold: () => void): MemoirError | undefined {
     fold();
     return undefined;
   } catch (error) {
-    if (!(error instanceof MemoirError)) throw error;
-    if (error.code !== 'ProjectionFailed' && error.code !== 'ImpureFold') throw error;
+    if (!isFoldError(error)) throw error;
     return error;
   }
+}
+
+export function isFoldError(error: unknown): error is MemoirError {
+  return error instanceof MemoirError && (error.code === 'ProjectionFailed' || error.code === 'ImpureFold');
 }
 
 /** The longest wait between attempts, unless `firstMs` is longer. */

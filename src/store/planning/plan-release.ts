@@ -3,11 +3,13 @@ import type { Tables } from '../../codecs/definitions/table-types.js';
 import { currentSchema } from '../../codecs/evolution/current-schema.js';
 import { isRowMismatch, type RowMismatch } from '../../codecs/evolution/row-converter.js';
 import { nodeReleaseOf } from '../../codecs/schema-history/schema-history.js';
+import { flagOrDefault } from '../../core/store-settings.js';
 import type { StoreWriter } from '../../core/store-writer.js';
 import { loadHistory, newestStoredSchema } from '../../features/encoding/log-history.js';
 import { entryDecoder, logReadOptions } from '../../features/encoding/stored-batches.js';
 import { forEachInSlices } from '../../features/erasure/storage/history.js';
 import { rebuiltBy } from '../../projections/building/projection-versions.js';
+import { skippedProjection } from '../../projections/check-projection.js';
 import type { Projection } from '../../projections/definition/projection-types.js';
 import { codecChanges } from '../../features/schema-changes/codec-changes.js';
 import { constraintChanges } from '../../features/schema-changes/constraint-changes.js';
@@ -36,6 +38,7 @@ import { recoverAndUpgrade } from '../opening/open-exclusive-store.js';
 import { buildsToDefer } from '../rebuilds/rebuild-or-defer.js';
 import type { NoTables, OpenOptions, OptionalTables } from '../types/options.js';
 import { comparisonOf } from './check-release.js';
+import { checkedLogOf, checkPlanned, skippedCheck, type ProjectionCheck } from './projection-checks.js';
 import { RehearsalLog } from './rehearsal-log.js';
 import { plannedMachine, rehearseActivation } from './rehearse-activation.js';
 import { timerProblems } from './timer-problems.js';
@@ -60,6 +63,8 @@ export interface ReleasePlan {
   readonly tried: { readonly rows: number; readonly batches: number; readonly events: number };
   /** The batches that it could not try, because the log no longer has them. */
   readonly skipped?: readonly Skipped[];
+  /** With `checkProjections`: the result for each projection. It affects neither `problems` nor the verdicts. */
+  readonly projections?: readonly ProjectionCheck[];
 }
 
 /** The most problems that are reported. A migration step that fails usually does so for many rows. */
@@ -98,11 +103,14 @@ export async function planRelease<const S extends Tables = NoTables, E extends E
   options: OptionalTables<OpenOptions<S, E>, S> & {
     readonly projections?: readonly Projection[];
     readonly skipBackfill?: readonly string[];
+    /** Folds each projection that the release does not rebuild, and compares it with its rows. Default: false. */
+    readonly checkProjections?: boolean;
   },
 ): Promise<ReleasePlan> {
   if (typeof options !== 'object' || (options as unknown) === null)
     throw invalid('options', `must be an object such as { tables, log }, got ${show(options)}`);
-  const { skipBackfill, ...ofStore } = options;
+  const { skipBackfill, checkProjections, ...ofStore } = options;
+  const checks = { checkProjections: flagOrDefault('checkProjections', checkProjections) };
   const all = ofStore as unknown as OpenOptions<Tables>;
   const { log: plan, pendingBytesMax: _, waitForLock: __, standby: ___, ...given } = all;
   checkPlan(plan);
@@ -119,11 +127,11 @@ export async function planRelease<const S extends Tables = NoTables, E extends E
     const active = await newestStoredSchema(source).then(nodeReleaseOf, () => undefined);
     // A node retains everything by default.
     checkRequiredOptions(settings, plan, active === undefined ? given.retain : 'all');
-    if (active === undefined) return await ofOpening.run();
+    if (active === undefined) return await ofOpening.run(checks);
     const rebuild = given.rebuild === 'online' ? 'online' : undefined;
     const ofNode = { ...given, onError, [MACHINE]: plannedMachine({ release: active + 1, skipBackfill, rebuild }) };
     const ofActivation = new Rehearsal(settingsWith(plan, ofNode), plan, source, warnings);
-    const planned = await ofActivation.run();
+    const planned = await ofActivation.run(checks);
     if (planned.problems.length > 0 || !ofActivation.hasOnlineBuilds) return planned;
     // Rehearse a normal opening to test the online builds, since the leader builds projections as a store does.
     const { problems } = await ofOpening.run();
@@ -151,6 +159,8 @@ class Rehearsal {
   /** The changes that are refused unless their tables are empty. */
   #ofEmptyTables: readonly ReleaseChange[] = [];
   #hasOpened = false;
+  /** By projection; undefined without `checkProjections`. */
+  #checks: Map<string, ProjectionCheck> | undefined;
 
   constructor(settings: FullSettings, plan: LogPlan, source: FollowedLog, warnings: Set<string>) {
     // Force blocking rebuilds, so that the plan finds build failures even if the release builds online.
@@ -162,7 +172,8 @@ class Rehearsal {
     this.#head = source.head;
   }
 
-  async run(): Promise<ReleasePlan> {
+  async run({ checkProjections = false } = {}): Promise<ReleasePlan> {
+    if (checkProjections) this.#checks = new Map();
     const start = () => (this.#settings.machine === undefined ? this.#open() : this.#activate());
     for (const step of [() => this.#compare(), start, () => this.#readBatches()])
       await step().catch((error: unknown) => this.#note(error));
@@ -178,6 +189,7 @@ class Rehearsal {
       overlapping: verdict('overlapping'),
       tried: this.#tried,
       ...skippedField(skippedBefore(this.#log.floor)),
+      ...(checkProjections && { projections: this.#settings.projections.map(({ name }) => this.#checkOf(name)) }),
     };
   }
 
@@ -240,6 +252,23 @@ class Rehearsal {
     }
     for (const problem of await timerProblems(parts, PROBLEMS_MAX)) this.#problems.add(problem);
     await this.#settings.codecCheck.checkAllRows(parts);
+    await this.#checkProjections(parts).catch((error: unknown) => this.#note(error));
+  }
+
+  async #checkProjections(parts: FullParts): Promise<void> {
+    if (this.#checks === undefined) return;
+    const decode = this.#decoder();
+    // Find out which projections opening has built.
+    for await (const entry of this.#log.read(this.#head + 1)) this.#addWork(decode(entry));
+    for (const definition of parts.projector?.definitions ?? []) {
+      if (this.#built.has(definition.name)) continue;
+      this.#checks.set(definition.name, await checkPlanned(definition, parts, checkedLogOf(this.#log, decode)));
+    }
+  }
+
+  #checkOf(name: string): ProjectionCheck {
+    const why = this.#built.has(name) ? 'which the release builds' : 'since the release cannot read the data';
+    return this.#checks!.get(name) ?? skippedCheck(skippedProjection(name, 'Stale', why));
   }
 
   /** Reads all batches, including the rehearsal's own, which show what opening has done. */
