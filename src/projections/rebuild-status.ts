@@ -6,6 +6,7 @@ import { onAbort, type Abort } from '../platform/async/abort.js';
 import { deferred } from '../platform/async/promises.js';
 import { messageOf } from '../platform/error-message.js';
 import { MemoirError } from '../platform/errors.js';
+import { errorWithHint } from '../platform/hints.js';
 import type { ProjectionDefinition } from './definition/projection.js';
 import type { ProjectionPast } from './past/projection-past.js';
 import type { Projector } from './projector.js';
@@ -163,5 +164,7 @@ function causeOf({ cause, history }: Failure): unknown {
 function rebuildError(projection: string, cause: unknown): MemoirError {
   const problem = `rebuilding the projection ${projection} has failed. It is tried again with growing pauses`;
   const message = `${problem}: ${messageOf(cause)}`;
-  return new MemoirError('ProjectionStale', message, { reason: 'RebuildFailed', projection, cause });
+  const isRefusal = cause instanceof MemoirError && cause.code === 'ProjectionFailed';
+  const hint = isRefusal ? "Use `rebuild: 'online'`, also in a rollback, until the folds accept this" : undefined;
+  return errorWithHint('ProjectionStale', message, { reason: 'RebuildFailed', projection, cause }, hint);
 }

@@ -2,6 +2,7 @@ import type { StoreWriter } from '../../core/store-writer.js';
 import { keptRowsCause } from '../../log/system-catalog/projection-dependencies.js';
 import { isCurrentIn, markMissed } from '../../log/system-catalog/projection-versions.js';
 import { assert } from '../../platform/assert.js';
+import { MemoirError } from '../../platform/errors.js';
 import { SLICE_MS } from '../../platform/scheduling/time-slices.js';
 import { ProjectionPast } from '../../projections/past/projection-past.js';
 import { withReaders } from '../../projections/building/projection-versions.js';
@@ -21,11 +22,13 @@ export async function rebuildOrDefer(
 ): Promise<void> {
   const { projector, projectionGuard: guard, settings, transactions, pending, log } = parts;
   const rebuilder = new ProjectionRebuilder(parts, writer);
-  if (projector === undefined || settings.rebuild !== 'online') return rebuilder.rebuildStale();
+  const rebuildNow = () =>
+    rebuilder.rebuildStale().catch((error: unknown) => Promise.reject(withWayToOpen(error, parts, writer)));
+  if (projector === undefined || settings.rebuild !== 'online') return rebuildNow();
   const stale = rebuilder.suspendStale();
   if (stale.length === 0) return;
   const affected = buildsToDefer(parts, writer, stale);
-  if (affected.length === 0) return rebuilder.rebuildStale();
+  if (affected.length === 0) return rebuildNow();
 
   guard.activate();
   // Mark projections with an unchanged version as stale in the log, or a snapshot would present their rows as current.
@@ -38,6 +41,20 @@ export async function rebuildOrDefer(
   for (const { name } of stale) projector.resume(name);
   guard.update(log.head);
   parts.rebuilds.defer(affected);
+}
+
+/** Adds advice to the error of a fold that refuses stored data, such as a batch from during an online build. */
+function withWayToOpen(error: unknown, parts: FullParts, older: Pick<StoreWriter, 'readOlder'>): unknown {
+  if (!(error instanceof MemoirError) || error.code !== 'ProjectionFailed') return error;
+  const projector = parts.projector!;
+  const stale = projector.definitions.filter(({ name }) => projector.isSuspended(name));
+  const way =
+    buildsToDefer(parts, older, stale).length > 0
+      ? "with `rebuild: 'online'`, which leaves only the projection and its readers unreadable"
+      : 'without the projection';
+  const { code, name: _, message, cause, ...fields } = error;
+  const advice = `The data are committed, so change the projection to accept them. Until then, open the store ${way}`;
+  return new MemoirError(code, `${message}. ${advice}`, { ...fields, cause });
 }
 
 /** What `rebuild: 'online'` builds after opening: the stale projections and all their readers, or none of them. */
