@@ -55,6 +55,7 @@ export function startOffset(log: ReadOnlyLog, from: number | Position, floor = l
 interface Bounds extends Pick<ReadOnlyLog, 'floor' | 'head'> {
   readonly archive?: Pick<Archive, 'asyncReadError'> | undefined;
   isPending?(offset: number): boolean;
+  adviceFor?(offset: number): string | undefined;
 }
 
 /** The error for a batch that retention has removed, or that cannot be read synchronously. */
@@ -63,7 +64,8 @@ export function compactedError(log: Bounds, requested: number, floor = log.floor
   const needsAsync = archive?.asyncReadError(requested, floor);
   if (needsAsync !== undefined) return needsAsync;
   const reason = requested === 0 ? 'offset 0 has no batch' : `batch ${requested} has been removed`;
-  const message = `${reason}; the oldest readable batch is ${floor}. Start there, or raise \`keep\` or \`retain\``;
+  const advice = log.adviceFor?.(requested) ?? 'Start there, or raise `keep` or `retain`';
+  const message = `${reason}; the oldest readable batch is ${floor}. ${advice}`;
   return new MemoirError('OffsetCompacted', message, { requested, floor, head });
 }
 

@@ -57,6 +57,10 @@ export class RetainedLog implements ReadOnlyLog {
     return this.memory.isPending(offset);
   }
 
+  adviceFor(offset: number): string | undefined {
+    return this.memory.adviceFor(offset);
+  }
+
   get lastAt(): number {
     return this.memory.lastAt;
   }

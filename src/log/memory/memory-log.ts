@@ -39,6 +39,8 @@ export class MemoryLog implements Log {
   origin: number;
   /** Whether the batch at an offset after the head is waiting to become durable. */
   isPending: (offset: number) => boolean = () => false;
+  /** Replaces the advice of `OffsetCompacted` for a batch that more retention would not have kept. */
+  adviceFor: (offset: number) => string | undefined = () => undefined;
   #floor: number;
   #head: number;
   #lastAt: number;

@@ -36,6 +36,7 @@ import {
 } from '../../features/erasure/refolding/followers.js';
 import type { ProjectOptions } from '../types/readable-store.js';
 import { batchAt, checkOrigin, fingerprintOf } from './fingerprint.js';
+import { adviceForEarlierStates, olderThanKept } from './own-history.js';
 import { ProjectionFollower } from './projected-store.js';
 import {
   discard,
@@ -78,8 +79,7 @@ export async function followStore(
   if (isPipeline && (options.retry ?? options.parkedMax) !== undefined)
     throw new MemoirError('OptionInvalid', 'retry and parkedMax do not apply to a pipeline, which stops at an error');
   const { head } = log;
-  const keep = options.keep === undefined ? settings.keep : copyGraph(options.keep);
-  checkKeep(keep);
+  const keep = policy.keep ?? settings.keep;
   const stamp = log.stamp();
   const build: ProjectedStart['build'] = (one, signal) =>
     betweenErasures(source, () => buildState(source, older, one, policy, signal));
@@ -93,7 +93,10 @@ export async function followStore(
     const parts = createProjectionParts(source, start, policy, keep);
     refuseStaleSources(parts, source, definition);
     const prepared = { source, older, parts, start, policy, build };
-    if (!catchUp && !isPipeline) return new ProjectionFollower({ ...prepared, waiter: undefined }, followStore);
+    // A projection of a long log starts up to date, also if its build has ended early for `keep`.
+    const endsEarly = policy.keep !== undefined && loaded === undefined && source.retained.windowFloor > 1;
+    if (!catchUp && !isPipeline && !endsEarly)
+      return new ProjectionFollower({ ...prepared, waiter: undefined }, followStore);
     const { promise: caughtUp, resolve, reject } = deferred();
     const follower = new ProjectionFollower({ ...prepared, waiter: { head, resolve, reject } }, followStore);
     await caughtUp;
@@ -146,7 +149,8 @@ async function buildState(
   const isChained = definition.from === 'log' && upstreamIn(source, definition).length > 0;
   if (!isChained || !canBuild(source, older, definition)) return runBuild(request);
   // A projection that can read the logged rows starts at offset 0, and so has a history of its own.
-  if (source.retained.windowFloor === 1 && !(await hasUpstreamChanged(source, definition))) return runBuild(request);
+  const first = policy.keep === undefined ? source.retained.windowFloor : source.retained.floor;
+  if (first === 1 && !(await hasUpstreamChanged(source, definition))) return runBuild(request);
   return withUpstream(source, [definition], async (upstream) => {
     const isLogged = (one: ProjectionDefinition): boolean => upstream?.definitions.includes(one) !== true;
     const stale = upstreamIn(source, definition).filter((one) => isLogged(one) && awaitsRebuild(source, one));
@@ -186,7 +190,9 @@ async function runBuild(
   const leave = source.feed.add({ deliver: () => undefined, reset: stop, end: stop });
   const wait = (ms: number): Promise<void> => platform.wait(ms, stopped.signal);
   const retryPolicy = definition.pipeline === undefined ? policy : undefined;
-  const build = newBuild(source, older, empty, { sliceMs: SLICE_MS, signal, wait, retryPolicy });
+  const keep = chain === undefined ? policy.keep : undefined;
+  const toBuild = older && keep ? olderThanKept(source, older, keep) : older;
+  const build = newBuild(source, toBuild, empty, { sliceMs: SLICE_MS, signal, wait, retryPolicy });
   const pin = pinBatches(source, definition, () => build.head);
   const stopListening = onAbort(signal, () => {
     stop();
@@ -317,6 +323,7 @@ function createProjectionParts(source: FullParts, start: StartState, policy: Fol
     upgrades: [],
   };
   const log = createLog(source.log.lineage, { head: start.head, lastAt: start.at });
+  log.adviceFor = (offset) => (offset > 0 && offset <= log.origin ? adviceForEarlierStates(definition) : undefined);
   const metadata = new StoredMetadata(0, settings.stateHash);
   metadata.reset({ head: start.head, ...projectionMetadata(start, source, policy) });
   return createFullParts({ settings, engine, log, metadata, createCommitter: commitToMemory });
@@ -339,7 +346,7 @@ function delayOrDefault(name: string, given: unknown, usual: number): number {
 }
 
 function resolveFollowPolicy(
-  { batches, retry = {}, parkedMax, hold = false, migrate = {} }: ProjectOptions,
+  { batches, keep, retry = {}, parkedMax, hold = false, migrate = {} }: ProjectOptions,
   { tables }: ProjectionDefinition,
   onError: FollowPolicy['onError'],
 ): FollowPolicy {
@@ -348,7 +355,9 @@ function resolveFollowPolicy(
   checkOptions('retry', retry, ['times', 'firstMs']);
   // Throws unless the steps are valid, and belong to the projection's own tables.
   currentSchema({ definitions: tables, events: new Map(), migrate });
+  if (keep !== undefined) checkKeep(keep);
   return {
+    keep: copyGraph(keep),
     batches: Math.max(1, limitOrDefault('batches', batches, 256)),
     times: limitOrDefault('retry.times', retry.times, 3),
     firstMs: delayOrDefault('retry.firstMs', retry.firstMs, 100),

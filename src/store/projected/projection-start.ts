@@ -1,6 +1,7 @@
 import type { StateHash } from '../../codecs/values/state-hash.js';
 import type { MetadataStart } from '../../features/encoding/stored-metadata.js';
 import { UnknownTables } from '../../log/format/unknown-tables.js';
+import type { Keep } from '../../log/retention/retention-options.js';
 import { fingerprintEntry } from '../../log/system-catalog/fingerprints.js';
 import { parkedSequences } from '../../log/system-catalog/parked-batches.js';
 import { versionEntry } from '../../log/system-catalog/projection-versions.js';
@@ -23,6 +24,8 @@ export interface FollowPolicy extends RetryPolicy {
   readonly batches: number;
   /** True to keep the batches in the source that are yet to be folded, even beyond its retention. */
   readonly hold: boolean;
+  /** The history that the caller has asked for, if any. A build leaves those batches to the running projection. */
+  readonly keep: Keep | undefined;
   /** The migration steps of the projection's own tables. */
   readonly migrate: object;
 }

@@ -46,7 +46,11 @@ export interface ProjectOptions {
   readonly catchUp?: boolean;
   /** Batches folded per turn of the event loop. Default: 256. */
   readonly batches?: number;
-  /** How much history the projection keeps. Default: as much as the store. */
+  /**
+   * How much history the projection keeps. A build from the log computes that history, back to the store's `floor`,
+   * unless a projection that it reads was rebuilt or erased. Default: as much as the store, but if the log has outgrown
+   * the store's `keep`, only from the end of the build on.
+   */
   readonly keep?: Keep;
   /**
    * Keeps the store from removing batches that the projection has not folded yet. Default: false, which protects those
