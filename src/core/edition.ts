@@ -36,6 +36,10 @@ const EDITIONS = {
   },
 };
 
+export function newestEdition(): Edition {
+  return Math.max(...Object.keys(EDITIONS).map(Number));
+}
+
 /** The key of a property of stores. It comes from `Symbol.for`, since a server can belong to another copy of memoir. */
 export const EDITION = Symbol.for('memoir.edition');
 

@@ -67,5 +67,5 @@ export { storedConsumers } from '../features/subscriptions/stored-consumers.js';
 export { decodePositions } from '../log/format/consumer-positions.js';
 export { recoveryEntry } from '../fsm/host/applying/recovery.js';
 export { recoverRaft } from '../fsm/raft/recover.js';
-export { withEdition } from '../core/edition.js';
+export { newestEdition, withEdition } from '../core/edition.js';
 export { adoptReleases } from '../tenants/restored-releases.js';
