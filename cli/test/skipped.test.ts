@@ -62,7 +62,8 @@ it('reports nothing skipped for a complete log, except erased data in a diff', a
   expect([verified.err, valuesIn(verified)[0]!['skipped']]).toEqual(['', undefined]);
   await using store = await openTasks(dir);
   await store.erase({ table: 'tasks', key: 't1' });
-  expect((await memoir('diff', dir, '1', '3')).err).toBe('');
+  expect((await memoir('diff', dir, '1', '3', '--table', 'tasks')).err).toBe('');
+  expect((await memoir('diff', dir, '1', '3')).err).toContain('skipped the table perQueue');
   expect((await memoir('diff', dir, '3')).err).toContain('skipped what batch 4 has erased');
 });
 

@@ -101,3 +101,15 @@ it('refuses the states from which an erasure has taken rows, also without the de
   expect(await memoir('rows', dir, 'orders', '--at', '2')).toMatchObject({ code: 0, err: '' });
   expect(await memoir('rows', dir, 'totals')).toMatchObject({ code: 0, err: '' });
 });
+
+it('shows no deletion where an erasure has removed a version, also without the definitions', async () => {
+  const dir = testFolder();
+  const { tables, projections } = migrated;
+  await using store = await openStore({ tables, projections, log: fileLog({ dir, fsync: 'never' }) });
+  for (const id of [1, 2]) await store.transact((tx) => tx.orders.insert({ id, customer: 'lovelace', price: 5 }));
+  await store.erase({ table: 'orders', key: 2 }, { allowIncomplete: true });
+  const history = await memoir('history', dir, 'totals', 'lovelace', '--json');
+  expect(valuesIn(history).map((change) => change['kind'])).toEqual(['insert', 'insert']);
+  expect(history.err).toContain('an erasure has removed versions');
+  expect(await memoir('diff', dir, '1', '2', '--table', 'totals')).toEqual(refusal('read it at offset 3 or later'));
+});

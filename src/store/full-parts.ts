@@ -30,6 +30,7 @@ import type { FullSettings } from './full-settings.js';
 import { addImporting } from '../features/importing/importing.js';
 import { addTimers, type TimerParts } from '../features/timers/timers-feature.js';
 import { warnOfStaleDiff, withoutStaleChanges } from '../projections/stale-history.js';
+import { diffWithoutRemovals, historyWithoutRemovals } from '../projections/past/removed-versions.js';
 import { checkSingleRow, migratedDiff } from '../features/past-states/migrated-changes.js';
 import { checkFirstBatches } from '../projections/first-batches.js';
 
@@ -111,11 +112,12 @@ function pastChecksOf(parts: PastStateParts & ProjectionParts): PastChecks {
     resultLimit: (kind) => new ResultLimit(kind),
     *history(row, range, changes, pacer) {
       yield* checkSingleRow(parts, row, range.from, changes, pacer);
-      return yield* withoutStaleChanges(parts, row.table.name, range, changes, pacer);
+      const current = yield* withoutStaleChanges(parts, row.table.name, range, changes, pacer);
+      return historyWithoutRemovals(parts, row.table.name, range, current);
     },
     *diff(from, to, pacer) {
       yield* warnOfStaleDiff(parts, from, to, pacer);
-      return yield* migratedDiff(parts, from, to, pacer);
+      return diffWithoutRemovals(parts, [from, to], yield* migratedDiff(parts, from, to, pacer));
     },
   };
 }

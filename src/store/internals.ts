@@ -19,7 +19,7 @@ import type { OldEvents } from '../features/events/old-events.js';
 import type { ConsumerAdmin } from '../features/subscriptions/consumer-admin.js';
 import type { TableVersion } from '../features/subscriptions/copy-validity.js';
 import type { VerifiedSnapshot } from '../features/snapshots/verified-snapshot.js';
-import type { AnyBatch } from '../log/batch.js';
+import type { AnyBatch, ChangeKind } from '../log/batch.js';
 import type { CurrentSchema } from '../codecs/evolution/current-schema.js';
 import type { NameTrace } from '../codecs/schema-history/trace-name.js';
 import type { FullParts } from './full-parts.js';
@@ -50,6 +50,8 @@ export interface ReaderInternals {
 export interface PastReads {
   workAt<A>(point: number | Date | Position, work: PastWork<A>, options: PastWorkOptions): Steps<A>;
   batches(from: number, to: number): Promise<readonly AnyBatch[]>;
+  /** True if a logged deletion only marks versions that an erasure has removed. Absent before version 0.10. */
+  isRemoval?(table: string, change: { readonly kind: ChangeKind; readonly offset: number }): boolean;
   timeline(query: (view: never) => unknown, options: TimelineOptions): Observable<TimelinePoint<unknown>>;
 }
 

@@ -31,6 +31,7 @@ import { checkOwnProjections, checkStore } from './check-store.js';
 import { firstWhere } from '../features/past-states/first-where.js';
 import { readDiff, readRowHistory } from '../core/past-reads.js';
 import { workAt } from '../features/past-states/read-at.js';
+import { isRemoval } from '../projections/past/removed-versions.js';
 import { readBatches } from '../features/past-states/read-batches.js';
 import { timelineOf } from '../features/past-states/timeline/timeline.js';
 import { SlicedRead } from '../features/past-states/sliced-read.js';
@@ -253,6 +254,7 @@ export class StoreReader<S extends Tables, E extends Events>
     return {
       workAt: (point, work, options) => workAt(this.#parts, point, work, options),
       batches: (from, to) => readBatches(this.#parts, from, to),
+      isRemoval: (table, change) => isRemoval(this.#parts, table, change),
       timeline: (query, options) => timelineOf(this.#parts, query, options),
     };
   }

@@ -238,7 +238,10 @@ export class Source {
       for (const table of tables) await attempt(table, () => this.checkTable(table, offset));
     }
     // Only a store knows what migrations and erasures mean for a projection.
-    const derived = tables.filter((table) => typeof this.#owners.get(table) === 'string' && !refusals.has(table));
+    const isErased = this.#owners.size === 0 && (await this.#hasErasureAfter(Math.min(...offsets)));
+    const derived = tables.filter(
+      (table) => (isErased || typeof this.#owners.get(table) === 'string') && !refusals.has(table),
+    );
     if (derived.length === 0) return refusals;
     await this.reading(async (store) => {
       for (const table of derived) {
@@ -248,6 +251,10 @@ export class Source {
       }
     }, derived);
     return refusals;
+  }
+
+  #hasErasureAfter(offset: number): Promise<boolean> {
+    return this.reading(({ lastErasure = 0 }) => lastErasure > offset, []);
   }
 
   /** The offset that the user means: itself, or that of the last batch until a time. */

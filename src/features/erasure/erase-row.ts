@@ -170,6 +170,7 @@ function receiptOf(
     offset,
     batches: [...findings.changed].filter((one) => one !== offset).sort((a, b) => a - b),
     refolded: projections.refolded.map(({ name }) => name),
+    lostHistory: projections.lostHistory,
     ...lists,
     kept: cloneData(findings.kept),
     historyFrom: history.floor,

@@ -84,6 +84,17 @@ export interface ErasureReceipt {
   /** The names of the projections that were recomputed from the erased history. */
   readonly refolded: readonly string[];
   /**
+   * What the `refolded` projections lose of their recorded past. A row version goes if it differs from today's fold of
+   * the erased log, since it may hold erased data. After a fold has changed, that includes other people's rows.
+   */
+  readonly lostHistory: readonly {
+    readonly projection: string;
+    /** The number of row versions that are removed from the log. */
+    readonly versions: number;
+    /** The inclusive ranges of offsets at which the recorded rows cannot be read afterwards. */
+    readonly states: readonly { readonly from: number; readonly to: number }[];
+  }[];
+  /**
    * The names of the projections that could not be recomputed, including those started with `store.project`. Their rows
    * were searched for the erased strings instead, which may have replaced too much or too little.
    */

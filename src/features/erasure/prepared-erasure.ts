@@ -54,7 +54,7 @@ export class PreparedErasure {
   readonly #input: PlanInput;
   readonly #referrers: Referrers;
   readonly #plan: ErasurePlan;
-  /** True if an already rewritten batch turned out to contain a projection row that must be removed. */
+  /** True if an already rewritten batch turned out to contain a projection row that must be removed or kept. */
   #isLate = false;
   #rewritten = 0;
 
@@ -142,11 +142,9 @@ export class PreparedErasure {
 
   /** Processes the batches that were appended since the history was read. Yields after each. */
   *catchUp(to = Infinity): Generator<undefined> {
-    const { projections } = this.#attempt;
-    const { removedCount } = projections;
-    const rewritten = this.#rewritten;
-    yield* projections.catchUp(this.scrubber, to);
-    this.#isLate ||= projections.removedSince(removedCount) <= rewritten;
+    yield* this.#attempt.projections.catchUp(this.scrubber, to, (offset) => {
+      this.#isLate ||= offset <= this.#rewritten;
+    });
   }
 
   /**

@@ -1,12 +1,14 @@
 import {
   incompleteRanges,
   newestRangeOffset,
-  rangeSequences,
+  removalRanges,
   type IncompleteRange,
+  type RemovalRange,
 } from '../../log/system-catalog/incomplete-ranges.js';
 import { MemoirError } from '../../platform/errors.js';
 import { groupBy } from '../../platform/collections/maps.js';
 import type { ProjectionDefinition } from '../definition/projection.js';
+import type { OffsetRange } from '../../log/history/archive.js';
 import type { HistoryStamp } from '../../log/history/history-stamp.js';
 
 /** Throws if a table cannot be read at an offset. */
@@ -29,6 +31,7 @@ export class IncompleteStates {
   #stamp: HistoryStamp | undefined;
   #newest: number | undefined;
   #ranges: ReadonlyMap<string, readonly IncompleteRange[]> = new Map();
+  #removals: readonly RemovalRange[] = [];
   #check: CheckTable;
 
   constructor(parts: IncompleteStatesParts) {
@@ -38,7 +41,7 @@ export class IncompleteStates {
 
   /** The check for a view that is opened now. Later erasures do not change it: the view keeps what it shows. */
   tableCheck(): CheckTable {
-    this.#update();
+    if (this.#parts.projections.length > 0) this.#update();
     return this.#check;
   }
 
@@ -47,29 +50,25 @@ export class IncompleteStates {
     return rangeAt(this.#ranges.get(projection), offset) !== undefined;
   }
 
-  /**
-   * The sequences by which a batch records that states before it are incomplete; undefined if none is.
-   *
-   * @param since the first incomplete state, by projection
-   */
-  sequencesFor(since: ReadonlyMap<string, number>, offset: number): Readonly<Record<string, number>> | undefined {
+  hasWithin(projection: string, { from, to }: OffsetRange): boolean {
     this.#update();
-    const ranges = Array.from(since, ([projection, first]) => {
-      const from = rangeAt(this.#ranges.get(projection), first)?.from ?? first;
-      return { projection, from, to: offset - 1 };
-    });
-    return ranges.length === 0 ? undefined : rangeSequences(ranges, offset);
+    return this.#ranges.get(projection)?.some((one) => one.from <= to && from <= one.to) === true;
+  }
+
+  hasRemovals(table: string, offset: number): boolean {
+    this.#update();
+    return this.#removals.some((one) => one.table === table && one.from <= offset && offset <= one.to);
   }
 
   #update(): void {
     const { log, metadata, projections, check } = this.#parts;
-    if (projections.length === 0) return;
     const newest = newestRangeOffset(metadata.sequences);
     if (newest === this.#newest && this.#stamp?.wasRestored === false) return;
     this.#newest = newest;
     this.#stamp = log.stamp();
     const ranges = newest === undefined ? new Map<string, IncompleteRange[]>() : rangesIn(metadata.sequences);
     this.#ranges = ranges;
+    this.#removals = newest === undefined ? [] : removalRanges(metadata.sequences);
     this.#check = (table, offset) => {
       check(table, offset);
       if (newest === undefined || offset >= newest) return;
@@ -104,7 +103,7 @@ function rangeAt(ranges: readonly IncompleteRange[] | undefined, offset: number)
 
 function incompleteError(table: string, projection: string, offset: number, { to }: IncompleteRange): MemoirError {
   const message =
-    `table ${table} is incomplete at offset ${offset}, because rows of the projection ${projection} were made from ` +
-    `values that have been erased: read it at offset ${to + 1} or later`;
+    `table ${table} is incomplete at offset ${offset}, because rows of the projection ${projection} may have been ` +
+    `made from values that have been erased: read it at offset ${to + 1} or later`;
   return new MemoirError('ProjectionStale', message, { table, projection, offset });
 }

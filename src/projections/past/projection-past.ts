@@ -1,7 +1,7 @@
 import type { CurrentSchema } from '../../codecs/evolution/current-schema.js';
 import type { StoreSchema } from '../../codecs/schema/store-schema.js';
 import type { AnyBatch } from '../../log/batch.js';
-import type { Discontinuity } from '../../log/history/archive.js';
+import type { Discontinuity, OffsetRange } from '../../log/history/archive.js';
 import type { RetainedLog } from '../../log/history/retained-log.js';
 import type { Steps } from '../../platform/async/steps.js';
 import { MemoirError } from '../../platform/errors.js';
@@ -196,13 +196,14 @@ export class ProjectionPast {
     return incompleteAt(this.#parts.metadata.sequences, offset);
   }
 
-  /**
-   * The sequences by which the batch at `offset` records that states before it are incomplete; undefined if none is.
-   *
-   * @param since the first incomplete state, by projection
-   */
-  incompleteSequences(since: ReadonlyMap<string, number>, offset: number): AnyBatch['sequences'] {
-    return this.#incomplete.sequencesFor(since, offset);
+  /** Like `isIncomplete`, for any state of a range. */
+  isIncompleteWithin(projection: string, states: OffsetRange): boolean {
+    return this.#incomplete.hasWithin(projection, states);
+  }
+
+  /** True if the deletions from a table in a batch only mark where an erasure has removed versions of rows. */
+  hasRemovals(table: string, offset: number): boolean {
+    return this.#incomplete.hasRemovals(table, offset);
   }
 
   // Questions about a replay

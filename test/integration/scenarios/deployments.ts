@@ -78,8 +78,7 @@ function onLog(onError: OnError, emptyPlace: () => Place): Deployment {
   };
 }
 
-export function onFolder(onError: OnError): Deployment {
-  const root = testFolder();
+export function onFolder(onError: OnError, root = testFolder()): Deployment {
   return onLog(onError, () => {
     const dir = join(root, randomUUID());
     return { log: fileLog({ dir }), args: [dir] };
@@ -139,8 +138,7 @@ export async function realRaft(): Promise<ConsensusOf> {
 }
 
 /** Three nodes with folders. Each deploy is a numbered release that goes node by node. */
-export function onCluster(onError: OnError, consensusOf: ConsensusOf): Deployment {
-  const root = testFolder();
+export function onCluster(onError: OnError, consensusOf: ConsensusOf, root = testFolder()): Deployment {
   const backup = join(root, 'backup');
   let active: (Release & { readonly release: number }) | undefined;
   const open = (id: string, release: Release) =>

@@ -6,7 +6,7 @@ import { deletionSequences } from '../../../src/log/system-catalog/deleted-histo
 import { environmentIn, sequencesToName } from '../../../src/log/system-catalog/environment.js';
 import { correctionSequences, recordErasureOffset } from '../../../src/log/system-catalog/erasures.js';
 import { fingerprintEntry, fingerprintIn } from '../../../src/log/system-catalog/fingerprints.js';
-import { incompleteRanges, rangeSequences } from '../../../src/log/system-catalog/incomplete-ranges.js';
+import { incompleteRanges, lossSequences, removalRanges } from '../../../src/log/system-catalog/incomplete-ranges.js';
 import { catalogChanges, withoutUnknownProjections } from '../../../src/log/system-catalog/kinds.js';
 import { limitsIn, replaceLimits } from '../../../src/log/system-catalog/limits.js';
 import {
@@ -132,9 +132,18 @@ describe('projections', () => {
 
   it('store the start of an incomplete range in its name', () => {
     const ranges = [{ projection: '1.p', from: 2, to: 6 }];
-    const stored = state(rangeSequences(ranges, 7));
-    expectStored(stored, { 'memoir.incomplete.2.1.p': 6, 'memoir.incomplete': 7 });
+    const removals = [{ table: 't', from: 3, to: 4 }];
+    const stored = state(lossSequences({ incomplete: ranges, removals }, new Map(), 7));
+    expectStored(stored, { 'memoir.incomplete.2.1.p': 6, 'memoir.incomplete.removals.3.t': 4, 'memoir.incomplete': 7 });
     expect(incompleteRanges(stored)).toEqual(ranges);
+    expect(removalRanges(stored)).toEqual(removals);
+  });
+
+  it('extend an incomplete range, and never shorten it', () => {
+    const stored = new Map([['memoir.incomplete.2.p', 6]]);
+    const add = (from: number, to: number) =>
+      lossSequences({ incomplete: [{ projection: 'p', from, to }], removals: [] }, stored, 9);
+    expect([add(2, 4), add(4, 8)]).toEqual([{}, { 'memoir.incomplete.2.p': 8, 'memoir.incomplete': 9 }]);
   });
 
   it('lose their catalog entries once they are undefined, while all other entries stay', () => {

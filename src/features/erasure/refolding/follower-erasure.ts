@@ -220,18 +220,14 @@ function rowScrubber(scrubbers: readonly Scrubber[]) {
 }
 
 /** Replaces all tables by those that were folded again, before the batch is folded. */
-function replacement(
-  refold: Refold,
-  scrubbers: readonly Scrubber[],
-  { projectionPast, log }: ErasureParts,
-): Correction {
+function replacement(refold: Refold, scrubbers: readonly Scrubber[], { log }: ErasureParts): Correction {
   return {
     before(tx, batch) {
       refold.replaceTables(tx, refold.tables);
       return rebased(batch, tx.engine);
     },
     after: (tx) => changesOf(tx, scrubbers),
-    sequences: () => projectionPast.incompleteSequences(refold.incomplete, log.head + 1),
+    sequences: () => refold.sequences(log.head + 1),
   };
 }
 

@@ -7,6 +7,7 @@ import type { OpenTransaction } from '../../../txn/transaction.js';
 import { changeOf } from '../../../txn/writes/row-change.js';
 import { eraseCopies } from '../scrubbing/erase-copies.js';
 import type { ErasureParts } from '../erasure-parts.js';
+import type { ErasureReceipt } from '../erasure-types.js';
 import type { History } from '../storage/history.js';
 import { Refold } from './refold.js';
 import type { Scrubber } from '../scrubbing/scrubber.js';
@@ -60,18 +61,8 @@ export class ProjectionCorrections {
     return this.#refolded;
   }
 
-  /** The first state in which a projection has lost rows, by its name. */
-  get incomplete(): ReadonlyMap<string, number> {
-    return this.#refold?.incomplete ?? new Map();
-  }
-
-  /** The earliest offset from which a row was removed, ignoring the first `count` removals. */
-  removedSince(count: number): number {
-    return (this.#refold?.removed.slice(count) ?? []).reduce((first, { from }) => Math.min(first, from!), Infinity);
-  }
-
-  get removedCount(): number {
-    return this.#refold?.removed.length ?? 0;
+  get lostHistory(): ErasureReceipt['lostHistory'] {
+    return this.#refold?.lostHistory ?? [];
   }
 
   /** Refolds the history, which the scrubber must already have scanned. @throws `ProjectionFailed`, `ImpureFold` */
@@ -85,12 +76,15 @@ export class ProjectionCorrections {
       this.#upstream = upstreamOf(this.#all, definitions).map(({ name }) => name);
     await refold.load(history);
     const { upstream, adjustment } = await this.#verifiedUpstream(history, scrubber);
-    await history.forEachBatch((batch) => refold.fold(this.#input(batch, scrubber, upstream), batch.changes));
+    await history.forEachBatch((batch) => {
+      refold.fold(this.#input(batch, scrubber, upstream), batch.changes);
+      return batch.sequences && refold.compareConverted(batch, history);
+    });
     if (adjustment !== undefined) {
       const { folded, copied } = splitAdjustment(adjustment, definitions);
       const last = { offset: history.head, at: this.#parts.log.timeOf(history.head) };
       refold.skip(batchOfChanges(copied, last));
-      refold.fold(batchOfChanges(folded, last), undefined);
+      refold.fold(batchOfChanges(folded, last), []);
     }
     // Old snapshots and replicas can have states before the oldest batch.
     if (history.floor > 1) for (const table of tablesOf(definitions)) scrubber.searched.set(table, history.floor - 1);
@@ -104,7 +98,7 @@ export class ProjectionCorrections {
     if (this.#upstream.length === 0) return {};
     return withUpstream(this.#parts, this.#refolded, async (upstream) => {
       if (upstream === undefined) return {};
-      await history.forEachBatch((batch) => this.#input(batch, scrubber, upstream));
+      await history.forEachBatch((batch) => void this.#input(batch, scrubber, upstream));
       const adjustment = await upstream.compare(history.state);
       return { upstream: new Upstream(this.#parts, upstream.definitions), adjustment };
     });
@@ -115,14 +109,20 @@ export class ProjectionCorrections {
     return upstream === undefined ? scrubbed : this.#parts.transactions.forbidDuring(() => upstream.convert(scrubbed));
   }
 
-  /** Folds the batches up to an offset that were appended since. Yields after each. */
-  *catchUp(scrubber: Scrubber, to: number): Generator<undefined> {
+  /**
+   * Folds the batches up to an offset that were appended since. Yields after each.
+   *
+   * @param onRevision gets the offset of each batch from which on the scrubber treats a row differently
+   */
+  *catchUp(scrubber: Scrubber, to: number, onRevision: (offset: number) => void): Generator<undefined> {
     const { committer } = this.#parts;
     while (this.#last.offset < Math.min(to, committer.head, scrubber.last - 1) && !this.#isReverted) {
       const batch = committer.find(this.#last.offset + 1)!;
       if (this.#rebuildsUpstream(batch)) return;
       const scrubbed = scrubber.batch(batch);
+      const revisions = this.#refold?.revisions;
       this.#refold?.fold(scrubbed, batch.changes);
+      if (this.#refold?.revisions !== revisions) onRevision(batch.offset);
       this.#last = batch;
       yield undefined;
     }
@@ -152,7 +152,7 @@ export class ProjectionCorrections {
   /** Corrects the projections in the erasure's transaction. @param own that transaction's batch, scrubbed */
   write(tx: OpenTransaction, own: AnyBatch, scrubber: Scrubber): void {
     const { engine } = tx;
-    const { projector, projectionPast } = this.#parts;
+    const { projector } = this.#parts;
     this.#refold?.replaceTables(tx);
     for (const change of this.#refold?.preview(own) ?? []) applyChange(engine, tx.offset, change);
     for (const { name, tables } of this.searched) {
@@ -163,8 +163,7 @@ export class ProjectionCorrections {
         tx.setSequence(...backfillEntry(name, 'searched'));
     }
     for (const { name } of this.#refolded) clearKeptRows(tx, name);
-    for (const [name, last] of Object.entries(projectionPast.incompleteSequences(this.incomplete, tx.offset) ?? {}))
-      tx.recordSequence(name, last);
+    for (const [name, last] of Object.entries(this.#refold?.sequences(tx.offset) ?? {})) tx.recordSequence(name, last);
   }
 
   /** The names of the projections that `error` prevents from being refolded. */

@@ -1,5 +1,4 @@
 import type { Row } from '../../../codecs/definitions/index-definition.js';
-import { equalPlain } from '../../../codecs/values/equality.js';
 import type { AnyBatch, AnyChange } from '../../../log/batch.js';
 import { definitionsOf } from '../../../engine/tables/engine-definitions.js';
 import type { ProjectionDefinition } from '../../../projections/definition/projection.js';
@@ -9,42 +8,34 @@ import { insertBatches, transactionFor } from '../../../projections/building/sta
 import { replaceRows } from '../../../projections/building/table-replacement.js';
 import { Projector } from '../../../projections/projector.js';
 import type { OpenTransaction } from '../../../txn/transaction.js';
-import { changeOf } from '../../../txn/writes/row-change.js';
-import type { ErasureParts } from '../erasure-parts.js';
-import { rowId, type RowPatch } from '../targets/erasure-plan.js';
+import { lossSequences } from '../../../log/system-catalog/incomplete-ranges.js';
+import { catalogChanges } from '../../../log/system-catalog/kinds.js';
+import { withReaders } from '../../../projections/building/projection-versions.js';
+import type { BatchSequences } from '../../../log/system-catalog/sequences.js';
+import type { ErasureReceipt } from '../erasure-types.js';
 import { forEachInSlices, type History, type RowsByTable } from '../storage/history.js';
-import type { Scrubber } from '../scrubbing/scrubber.js';
+import { VersionComparison, type VersionComparisonParts } from './version-comparison.js';
 
-export interface RefoldParts {
-  /** The store that has the tables of the projections. */
-  readonly parts: ErasureParts;
+export interface RefoldParts extends VersionComparisonParts {
   /** Sorted so that each comes after those whose tables it reads. */
   readonly definitions: readonly ProjectionDefinition[];
-  /** Gets the patches that remove the affected rows. */
-  readonly scrubber: Scrubber;
   /** Removes the erased values from a row of a source. */
   readonly scrubRow: (table: string, key: unknown, row: Row, offset: number) => Row | undefined;
-  /** The batch that corrects the tables, if it is not that of the erasure. */
-  readonly correctedAt?: number;
 }
 
 /**
  * Folds projections again, from a history without the erased values, and compares the results with the rows that were
- * stored. A stored row that differs was made from erased values: it is removed from that state on.
+ * stored.
  */
 export class Refold {
-  /** The projections whose past states are incomplete, with the first such state. */
-  readonly incomplete = new Map<string, number>();
-  /** The stored rows to remove. */
-  readonly removed: RowPatch[] = [];
   readonly #parts: RefoldParts;
   /** The tables of the projections, and copies of their sources. */
   readonly #engine: Engine;
   readonly #projector: Projector;
   /** The projection that owns each table. */
   readonly #owners = new Map<string, string>();
-  /** By projection, the first state that is compared. Earlier ones have no erased values. */
-  readonly #since = new Map<string, number>();
+  /** By the name of the projection. */
+  readonly #comparisons = new Map<string, VersionComparison>();
 
   constructor(refold: RefoldParts) {
     const { parts, definitions } = refold;
@@ -79,28 +70,36 @@ export class Refold {
   startComparing({ head }: History): void {
     const { definitions, scrubber } = this.#parts;
     for (const definition of definitions) {
-      const upstream = [...definition.sources.keys()].map(
-        (name) => this.#since.get(this.#owners.get(name)!) ?? Infinity,
-      );
-      this.#since.set(definition.name, Math.min(head + 1, scrubber.findings.firstTouched(definition), ...upstream));
+      const upstream = [...definition.sources.keys()].map((name) => this.#comparisonOf(name)?.since ?? Infinity);
+      const since = Math.min(head + 1, scrubber.findings.firstTouched(definition), ...upstream);
+      this.#comparisons.set(definition.name, new VersionComparison(this.#parts, definition, this.#engine, since));
     }
   }
 
   /** Compares the stored and refolded rows as of the start of the history. A differing row may be of any age. */
   async compareOldest(history: History, known?: RowsByTable): Promise<void> {
-    const { floor } = history;
     const oldest = known ?? (await history.oldestRows([...this.#owners.keys()]));
-    for (const [name, projection] of this.#owners) {
-      if (this.#since.get(projection)! >= floor) continue;
-      const table = this.#engine.tables.get(name)!;
-      let count = 0;
-      await forEachInSlices(oldest.get(name)!.values(), (row) => {
-        if (row === undefined) return;
-        count++;
-        if (!equalPlain(row, table.rowByKey(table.keyOf(row)))) this.#remove(changeOf(table, undefined, row), 0);
-      });
-      if (count !== table.rowCountAt(Infinity)) this.#addIncomplete(name, floor - 1);
+    for (const comparison of this.#comparisons.values())
+      await forEachInSlices(comparison.addState(history.floor - 1, oldest, 0));
+  }
+
+  /** Compares the rows that a node has built at a batch without logging them. Call after `fold`. */
+  async compareConverted(batch: AnyBatch, history: History): Promise<void> {
+    const { offset } = batch;
+    for (const comparison of this.#comparisons.values()) {
+      const { definition } = comparison;
+      const isConversion = (one: AnyBatch): boolean => this.#convertedBy(one).includes(definition.name);
+      if (!isConversion(batch)) continue;
+      const rows = await history.convertedRows([...definition.tables.keys()], offset, isConversion);
+      await forEachInSlices(comparison.addState(offset, rows, offset));
     }
+  }
+
+  #convertedBy({ sequences }: AnyBatch): readonly string[] {
+    if (sequences === undefined) return [];
+    const { converted } = catalogChanges(Object.entries(sequences));
+    const all = this.#parts.parts.settings.projections;
+    return withReaders(all, ({ name }) => converted.includes(name)).map(({ name }) => name);
   }
 
   /**
@@ -111,24 +110,31 @@ export class Refold {
   fold(batch: AnyBatch, stored: readonly AnyChange[] | undefined): void {
     const made = this.#fold(batch);
     if (stored === undefined) return;
-    const { offset } = batch;
-    const isCompared = ({ table }: AnyChange): boolean => offset >= this.#since.get(this.#owners.get(table)!)!;
-    const ids = new Set<string>();
-    for (const change of stored.filter(isCompared)) {
-      const { table: name, key, after } = change;
-      const table = this.#engine.tables.get(name)!;
-      ids.add(rowId(name, key));
-      if (equalPlain(after, table.rowByKey(table.toPrimaryKey(key)))) continue;
-      if (after === undefined) this.#addIncomplete(name, offset);
-      else this.#remove(change, offset);
-    }
-    for (const { table, key, before, after } of made.filter(isCompared))
-      if (!ids.has(rowId(table, key)) && !equalPlain(before, after)) this.#addIncomplete(table, offset);
+    for (const comparison of this.#comparisons.values()) comparison.addBatch(batch.offset, stored, made);
+  }
+
+  /** Grows whenever the patches of the scrubber change. */
+  get revisions(): number {
+    return [...this.#comparisons.values()].reduce((sum, { revisions }) => sum + revisions, 0);
+  }
+
+  get lostHistory(): ErasureReceipt['lostHistory'] {
+    return [...this.#comparisons].flatMap(([projection, { removedVersions: versions, incomplete }]) =>
+      incomplete.length === 0 ? [] : { projection, versions, states: incomplete.map(({ from, to }) => ({ from, to })) },
+    );
+  }
+
+  /** The sequences by which the correcting batch records what the history has lost. */
+  sequences(offset: number): BatchSequences {
+    const all = [...this.#comparisons.values()];
+    const loss = { incomplete: all.flatMap((one) => one.incomplete), removals: all.flatMap((one) => one.removals) };
+    return lossSequences(loss, this.#parts.parts.pending.sequences, offset);
   }
 
   /** Applies a batch to the copies of the sources, but does not fold it. */
   skip(batch: AnyBatch): void {
     this.#transact(batch, () => this.#applyToSources(batch));
+    for (const comparison of this.#comparisons.values()) comparison.addBatch(batch.offset, [], []);
   }
 
   /** Ends the subscription of a pipeline. The tables stay readable. */
@@ -141,7 +147,8 @@ export class Refold {
     for (const name of tables) {
       const { savepoint } = tx.engine;
       replaceRows(tx, tx.engine.tables.get(name)!, this.#engine.tables.get(name)!);
-      if (tx.engine.savepoint > savepoint && this.#owners.has(name)) this.#addIncomplete(name, undefined);
+      const since = this.#comparisonOf(name)?.since;
+      if (tx.engine.savepoint > savepoint && since !== undefined) this.#parts.scrubber.findings.touchTable(name, since);
     }
   }
 
@@ -164,25 +171,8 @@ export class Refold {
     }
   }
 
-  #remove({ table, key }: AnyChange, from: number): void {
-    const { scrubber, correctedAt } = this.#parts;
-    if (scrubber.patches.isGone(table, key, from)) return;
-    const patch = correctedAt === undefined ? { table, key, from } : { table, key, from, to: correctedAt };
-    scrubber.patches.add(patch);
-    scrubber.findings.touchTable(table, from);
-    this.removed.push(patch);
-    const projection = this.#owners.get(table)!;
-    this.incomplete.set(projection, Math.min(from, this.incomplete.get(projection) ?? this.#since.get(projection)!));
-  }
-
-  /** Marks a projection's past as incomplete. @param offset a state that lacks a row; ignored if already incomplete */
-  #addIncomplete(table: string, offset: number | undefined): void {
-    const { parts, scrubber } = this.#parts;
-    const projection = this.#owners.get(table)!;
-    if (offset !== undefined && parts.projectionPast.isIncomplete(projection, offset)) return;
-    const since = this.#since.get(projection)!;
-    scrubber.findings.touchTable(table, since);
-    if (!this.incomplete.has(projection)) this.incomplete.set(projection, since);
+  #comparisonOf(table: string): VersionComparison | undefined {
+    return this.#comparisons.get(this.#owners.get(table)!);
   }
 
   #fold(batch: AnyBatch): readonly AnyChange[] {

@@ -80,7 +80,8 @@ export class Scrubber {
   get committed(): CommittedPlan {
     const plan: ErasurePlan = {
       ...this.#plan,
-      patches: [this.#plan.patches[0], ...this.patches.all.slice(1)],
+      // Copy the patches: the plan may be frozen, and a refold can still end one if the commit is retried.
+      patches: [this.#plan.patches[0], ...this.patches.all.slice(1).map((patch) => ({ ...patch }))],
       searched: Array.from(this.searched, ([table, before]) => (before === Infinity ? [table] : [table, before])),
       touched: [...this.findings.touched],
       ownBatches: [...this.#ownBatches],

@@ -2,7 +2,11 @@ import type { Row } from '../../../codecs/definitions/index-definition.js';
 import type { AnyBatch } from '../../../log/batch.js';
 import { platform } from '../../../platform/platform.js';
 import { isThenable } from '../../../platform/async/promises.js';
+import { runSteps } from '../../../platform/async/steps.js';
+import { UntypedTableReader } from '../../../engine/views/table-reader.js';
+import { HEAD_SCOPE } from '../../../projections/building/table-replacement.js';
 import { TimeSlice } from '../../../platform/scheduling/time-slices.js';
+import { stateSources } from '../../past-states/state-sources.js';
 import { EVERYTHING, type ByteSearch } from '../texts/byte-search.js';
 import type { ErasureParts } from '../erasure-parts.js';
 import { keyId } from '../targets/erasure-plan.js';
@@ -84,11 +88,11 @@ export class History {
   }
 
   /** @throws (rejects) `StoreClosed` */
-  async forEachBatch(visit: (batch: AnyBatch) => void, isWanted = EVERYTHING): Promise<void> {
+  async forEachBatch(visit: (batch: AnyBatch) => void | Promise<void>, isWanted = EVERYTHING): Promise<void> {
     if (this.floor > this.head) return;
     await forEachInSlices(this.#source.batches(this.floor, this.head, isWanted), (batch) => {
       this.#parts.streams.checkOpen();
-      visit(batch);
+      return visit(batch);
     });
   }
 
@@ -129,18 +133,55 @@ export class History {
         else if (after === undefined && rows.get(id) === undefined) rows.delete(id);
       }
     });
-    for (const [name, rows] of oldest) {
-      const table = this.#parts.engine.tables.get(name)!;
-      await forEachInSlices(this.rows(name), (row) => {
-        const id = keyId(name, table.keyOf(row));
-        if (!rows.has(id)) rows.set(id, row);
-      });
+    return addUnchanged(oldest, this.state);
+  }
+
+  /**
+   * The rows of tables after a _conversion_: a batch at which a node has replaced them without logging the changes.
+   *
+   * @param isNext true for a batch that converts the same tables
+   */
+  async convertedRows(
+    tables: readonly string[],
+    offset: number,
+    isNext: (batch: AnyBatch) => boolean,
+  ): Promise<RowsByTable> {
+    const { reconstruction } = this.#parts;
+    const rows = new Map(tables.map((table) => [table, new Map<string, Row | undefined>()]));
+    const pacer = new TimeSlice(platform);
+    let last = offset;
+    for await (const batch of this.#source.batches(offset, this.head, EVERYTHING)) {
+      if (batch.offset === offset) continue;
+      if (isNext(batch)) break;
+      for (const { table, key, before } of batch.changes)
+        if (rows.get(table)?.has(keyId(table, key)) === false) rows.get(table)!.set(keyId(table, key), before);
+      last = batch.offset;
+      if (pacer.isDue()) await pacer.pause();
     }
-    return oldest;
+    // The rows that have not changed until the next conversion are only in the snapshots of that time, if any are left.
+    const sources = await runSteps(stateSources(reconstruction.parts, { ranges: [], checkpoints: [] }, offset, pacer));
+    const kept = sources.find((one) => offset <= one.offset && one.offset <= last)?.offset ?? offset;
+    return addUnchanged(rows, last === this.head ? this.state : await runSteps(reconstruction.rebuild(kept, pacer)));
   }
 
   close(): void {
     this.#view.close();
     this.#release();
   }
+}
+
+/** Completes the rows that are known from their next change by the other rows of a later state. */
+async function addUnchanged(
+  known: Map<string, Map<string, Row | undefined>>,
+  { tables, version }: PinnedState,
+): Promise<RowsByTable> {
+  const scope = { ...HEAD_SCOPE, version, snapshotVersion: () => version };
+  for (const [name, rows] of known) {
+    const table = tables.get(name)!;
+    await forEachInSlices(new UntypedTableReader(table, scope).scan(), (row) => {
+      const id = keyId(name, table.keyOf(row));
+      if (!rows.has(id)) rows.set(id, row);
+    });
+  }
+  return known;
 }

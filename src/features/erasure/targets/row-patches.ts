@@ -3,6 +3,8 @@ import type { Shape } from '../../../codecs/shapes/shape.js';
 import { equalPlain } from '../../../codecs/values/equality.js';
 import { copyPlain, getOwn, setOwn } from '../../../codecs/values/plain-data.js';
 import { tupleOf, type AnyChange } from '../../../log/batch.js';
+import { binarySearch } from '../../../platform/collections/binary-search.js';
+import { getOrInsert } from '../../../platform/collections/maps.js';
 import type { OpenTransaction } from '../../../txn/transaction.js';
 import { changeOf } from '../../../txn/writes/row-change.js';
 import { keyId, rowId, type FieldValue, type RowPatch } from './erasure-plan.js';
@@ -13,9 +15,11 @@ const NONE: readonly RowPatch[] = [];
 export class RowPatches {
   readonly all: RowPatch[] = [];
   /** The patches, by table and `keyId`. */
-  readonly #byRow = new Map<string, Map<string, readonly RowPatch[]>>();
+  readonly #byRow = new Map<string, Map<string, RowPatch[]>>();
   /** The patches, by `spellingId`. */
-  readonly #bySpelling = new Map<string, readonly RowPatch[]>();
+  readonly #bySpelling = new Map<string, RowPatch[]>();
+  /** The lists of `#byRow` whose patches do not follow one another. */
+  readonly #unordered = new Set<readonly RowPatch[]>();
 
   constructor(patches: readonly RowPatch[] = []) {
     for (const patch of patches) this.add(patch);
@@ -23,9 +27,11 @@ export class RowPatches {
 
   add(patch: RowPatch): void {
     const { table, key } = patch;
-    const byKey = this.#byRow.get(table) ?? new Map<string, readonly RowPatch[]>();
-    this.#byRow.set(table, byKey.set(keyId(table, key), [...this.of(table, key), patch]));
-    this.#bySpelling.set(spellingId(table, key), [...this.namedBy(table, key), patch]);
+    const byKey = getOrInsert(this.#byRow, table, () => new Map<string, RowPatch[]>());
+    const ofRow = getOrInsert(byKey, keyId(table, key), () => []);
+    if (ofRow.length > 0 && !precedes(ofRow.at(-1)!, patch)) this.#unordered.add(ofRow);
+    ofRow.push(patch);
+    getOrInsert(this.#bySpelling, spellingId(table, key), () => []).push(patch);
     this.all.push(patch);
   }
 
@@ -49,13 +55,21 @@ export class RowPatches {
   /** The patches of a row that apply to the state at an offset. */
   at(table: string, key: unknown, offset: number): readonly RowPatch[] {
     const all = this.of(table, key);
-    return all === NONE ? all : all.filter((patch) => covers(patch, offset));
+    if (all === NONE) return all;
+    if (this.#unordered.has(all)) return all.filter((patch) => covers(patch, offset));
+    // A row of a projection can have a patch for every second version.
+    const last = all[binarySearch(0, all.length, (i) => (all[i]!.from ?? 0) > offset) - 1];
+    return last !== undefined && covers(last, offset) ? [last] : NONE;
   }
 
   /** True if the erasure removes the row from the state at an offset. */
   isGone(table: string, key: unknown, offset: number): boolean {
     return this.at(table, key, offset).some(({ fields }) => fields === undefined);
   }
+}
+
+function precedes({ from = 0, to = Infinity }: RowPatch, next: RowPatch): boolean {
+  return Math.max(from, to) <= (next.from ?? 0);
 }
 
 function spellingId(table: string, key: unknown): string {

@@ -1,4 +1,5 @@
 import { equalPlain, withoutRecording } from '../../../core/facade.js';
+import { internalsOf, PAST } from '../../../store/facade.js';
 import { Buffer } from 'node:buffer';
 
 import type { RowEvent, TextAnswer } from '../answers.js';
@@ -58,6 +59,7 @@ async function readableHistory(source: Source, table: string, key: unknown): Pro
  * enough, and its whole history would take long to read.
  */
 function changesNear(source: Source, table: string, key: unknown, offset: number): readonly AnyRowChange[] {
+  const past = internalsOf(source)[PAST]?.();
   const search = (from: number, to: number, limit: number): readonly AnyRowChange[] => {
     const found: AnyRowChange[] = [];
     const step = from < to ? 1 : -1;
@@ -65,7 +67,8 @@ function changesNear(source: Source, table: string, key: unknown, offset: number
       const batch = source.batch(at);
       searched += batch.changes.length;
       const change = batch.changes.find((one) => one.table === table && equalPlain(one.key, key));
-      if (change !== undefined) found.push({ ...batch, ...change });
+      const version = change && { ...batch, ...change };
+      if (version !== undefined && past?.isRemoval?.(table, version) !== true) found.push(version);
     }
     return found;
   };

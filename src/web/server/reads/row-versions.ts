@@ -8,6 +8,7 @@ import {
   type Steps,
 } from '../../../core/facade.js';
 import { idOfAll } from '../../../query/facade.js';
+import { internalsOf, PAST } from '../../../store/facade.js';
 import type { Row } from '../access/policy.js';
 import type { Charge } from '../resources/memory-account.js';
 import type { Requester } from '../resources/state-reader.js';
@@ -160,7 +161,8 @@ export class RowVersions {
   }
 
   *#scan(first: number): Steps<readonly StoredChange[]> {
-    const { reader, scheduler } = this.#parts;
+    const { store, reader, scheduler } = this.#parts;
+    const past = internalsOf(store)[PAST]?.();
     const id = idOfKey(this.#range.key);
     const isInMemory = reader.states.viewAt(first - 1) !== undefined;
     using batches = new BatchReader(this.#parts, this.#request);
@@ -171,7 +173,7 @@ export class RowVersions {
           if (scheduler.isDue()) yield;
           if (table !== this.#range.table || idOfKey(key) !== id) continue;
           const change = { offset, at, meta, kind, before, after } as StoredChange;
-          this.#hold(change, isInMemory);
+          if (past?.isRemoval?.(table, change) !== true) this.#hold(change, isInMemory);
         }
       }
     }
