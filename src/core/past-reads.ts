@@ -42,13 +42,14 @@ export function* readRowHistory(
   if (to !== undefined) retained.checkState(range.to, pacer);
   const ref = { table, key: table.toPrimaryKey(row.key) };
   const limit = parts.pastChecks?.resultLimit('history');
-  const changes = yield* historyOf(parts, ref, { ...range, limit }, pacer);
+  const changes = yield* (
+    parts.pastChecks?.history(ref, { ...range, limit }, pacer) ?? historyOf(parts, ref, range, pacer)
+  );
   // If the first change in the range inserts the row, assume that the row has no older history.
   const isOlder = changes.length === 0 ? isKnownAt(parts, ref, range.to) : changes[0]!.kind !== 'insert';
   if (from === undefined && isOlder) warnOfMissingHistory(parts, 'history', pacer, row.table);
-  const checked = parts.pastChecks ? yield* parts.pastChecks.history(ref, range, changes, pacer) : changes;
   const forCaller = (part: readonly AnyRowChange[]) => historyForCaller(part, parts.settings.development);
-  return limit?.copy(checked, forCaller) ?? forCaller(checked);
+  return limit?.copy(changes, forCaller) ?? forCaller(changes);
 }
 
 /** Warns if a call without `from` cannot read back to the first batch of the log. */

@@ -186,15 +186,16 @@ function readTracker(
   };
 }
 
+export interface HistoryQuery extends OffsetRange {
+  /** True if the caller has specified the start of the range. */
+  readonly isExplicit: boolean;
+  readonly limit: ResultLimit | undefined;
+}
+
 export interface PastChecks {
   resultLimit(kind: 'history' | 'diff'): ResultLimit;
-  /** @param range `isExplicit` is true if the caller has specified the start of the range */
-  history(
-    row: RowRef,
-    range: OffsetRange & { readonly isExplicit: boolean },
-    changes: readonly AnyRowChange[],
-    pacer: Pacer,
-  ): Steps<readonly AnyRowChange[]>;
+  /** Replaces the plain `historyOf`. */
+  history(row: RowRef, query: HistoryQuery, pacer: Pacer): Steps<readonly AnyRowChange[]>;
   /** Replaces the plain `diff`. */
   diff(from: number, to: number, pacer: Pacer): Steps<readonly AnyChange[]>;
 }

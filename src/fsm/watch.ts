@@ -1,7 +1,7 @@
 import { Subscription } from 'rxjs';
 
-import { equalPlain, MemoirError, onAbort, type Tables } from '../core/facade.js';
-import { readAt, type ReadableStore } from '../store/facade.js';
+import { equalPlain, MemoirError, onAbort, runSteps, type Tables } from '../core/facade.js';
+import { queryWork, workOnPast, type ReadableStore } from '../store/facade.js';
 import type { Watched } from './types.js';
 
 export type View = ReturnType<ReadableStore<Tables>['now']>;
@@ -32,7 +32,7 @@ export async function watch<A>(
 ): Promise<Watched<A>> {
   const watched = (value: A): Watched<A> => ({ index: indexOf(store.head), value });
   // A query can fail in the old state, for example on a missing row. Any result then counts as a change.
-  const before = since === undefined ? NO_RESULT : await readAt(store, since, query).catch(() => NO_RESULT);
+  const before = since === undefined ? NO_RESULT : await resultAt(store, since, query).catch(() => NO_RESULT);
   if (before === NO_RESULT || timeout.aborted) return watched(store.read(query));
   return new Promise<Watched<A>>((resolve, reject) => {
     let current: A | undefined;
@@ -58,4 +58,13 @@ export async function watch<A>(
     subscription.add(results);
     if (signal?.aborted === true) abort();
   });
+}
+
+/** The result that the caller has got at an offset. A recomputed projection could hide that a rebuild has changed it. */
+async function resultAt<A>(
+  store: ReadableStore<Tables>,
+  offset: number,
+  query: BlockingQuery<A>['query'],
+): Promise<unknown> {
+  return runSteps(workOnPast(store, offset, queryWork(query), { label: 'watch()', isRecorded: true }));
 }

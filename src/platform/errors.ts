@@ -105,6 +105,7 @@ export interface ErrorFields {
     | 'NodeFolder'
     | 'SnapshotMissing'
     | 'DependencyChanged'
+    | 'NotRecomputable'
     | 'RebuildFailed'
     | 'ProjectionDiffers'
     | 'LogRewound'

@@ -96,6 +96,11 @@ export class Projector {
     return this.#allAt(head).map(({ definition }) => definition);
   }
 
+  /** Like `definitionsAt`, with the dependencies of each projection. */
+  recordsAt(head: number): readonly Pick<Runnable, 'definition' | 'record'>[] {
+    return this.#allAt(head);
+  }
+
   /** Undoes the replacements after an offset, because their batches were discarded. */
   rollBackTo(head: number): void {
     this.#all = this.#allAt(head);
@@ -228,7 +233,7 @@ export class Projector {
   #recordVersion(one: Runnable, tx: OpenTransaction): void {
     const isSuspended = this.#suspended.has(one.definition.name);
     if (!isSuspended) tx.setSequence(one.version[0], one.version[1]);
-    if (!isSuspended && this.#fitsState(one, tx.storedSequences)) recordDependencies(one, tx);
+    if (!isSuspended && this.#fitsState(one, tx.storedSequences)) one.record.write(tx, false);
     else one.record.markMixed(tx);
   }
 
@@ -250,12 +255,8 @@ export class Projector {
 function recordRebuild(one: Runnable, tx: OpenTransaction): void {
   // Record even an unchanged version: that identifies the batch as a rebuild.
   tx.recordSequence(...one.version);
-  recordDependencies(one, tx);
+  one.record.write(tx, true);
   clearKeptRows(tx, one.definition.name);
-}
-
-function recordDependencies({ record }: Runnable, tx: OpenTransaction): void {
-  for (const [sequence, value] of record.entries) tx.setSequence(sequence, value);
 }
 
 function notRepeatable(offset: number, first: readonly AnyChange[], second: readonly AnyChange[]): MemoirError {

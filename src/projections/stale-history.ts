@@ -42,7 +42,7 @@ export function* withoutStaleChanges(
 
 /** Only warns if a projection is stale at either end of a diff, because the diff is right for the other tables. */
 export function* warnOfStaleDiff(parts: ProjectionParts, from: number, to: number, pacer: Pacer): Steps<void> {
-  if (from === to) return;
+  if (from === to || parts.settings.projectionPast === 'recomputed') return;
   for (const { name, tables } of parts.settings.projections) {
     for (const table of tables.keys()) {
       const states = new StaleStates(parts, name, table, pacer);

@@ -16,7 +16,7 @@ export type { OldEvents } from '../features/events/old-events.js';
 export { nodeReleaseOf } from '../codecs/schema-history/schema-history.js';
 export type { PersonalFields } from '../codecs/definitions/personal-fields.js';
 export type { MergeOptions, MergePreview } from '../features/merge/merge-types.js';
-export type { PastWork } from '../features/past-states/read-at.js';
+export { queryWork, type PastWork } from '../features/past-states/read-at.js';
 export { nextBoundary } from '../features/past-states/timeline/intervals.js';
 export { smallerRecording, type CommandRecorder } from '../features/recorded-commands/command-recorder.js';
 export { createRecorders } from '../features/recorded-commands/create-recorders.js';

@@ -13,7 +13,7 @@ import { addMemoryBudget } from '../features/memory-budget/memory-budget-feature
 import { addPastStates, type PastStateParts } from '../features/past-states/past-states-feature.js';
 import { SlicedRead } from '../features/past-states/sliced-read.js';
 import type { ProjectionPast } from '../projections/past/projection-past.js';
-import { addProjections, type ProjectionParts } from '../projections/projections-feature.js';
+import { addProjections } from '../projections/projections-feature.js';
 import { addQuotas } from '../features/quotas/quotas-feature.js';
 import { addRecording } from '../features/recorded-commands/recording-feature.js';
 import { addReferences } from '../features/references/references-feature.js';
@@ -32,6 +32,9 @@ import { addTimers, type TimerParts } from '../features/timers/timers-feature.js
 import { warnOfStaleDiff, withoutStaleChanges } from '../projections/stale-history.js';
 import { diffWithoutRemovals, historyWithoutRemovals } from '../projections/past/removed-versions.js';
 import { checkSingleRow, migratedDiff } from '../features/past-states/migrated-changes.js';
+import { historyOf } from '../engine/history/row-history.js';
+import { recomputedHistory } from '../features/past-states/recomputed/recomputed-changes.js';
+import { addRecomputedPast } from '../features/past-states/recomputed/recomputed-tables.js';
 import { checkFirstBatches } from '../projections/first-batches.js';
 
 export type CommitterParts = Pick<FullParts, 'log' | 'retained' | 'metadata' | 'feed' | 'retention' | 'written'>;
@@ -102,18 +105,26 @@ export function createFullParts<C extends Committer>(init: FullPartsInit<C>): Fu
     addImporting(full);
     addMemoryBudget(full);
     checkFirstBatches(full);
+    addRecomputedPast(full);
     parts.streams.inSlices = (work) => new SlicedRead(parts, undefined).run(work);
     return Object.assign(full, { pastChecks: pastChecksOf(full) });
   });
 }
 
-function pastChecksOf(parts: PastStateParts & ProjectionParts): PastChecks {
+function pastChecksOf(parts: PastStateParts): PastChecks {
   return {
     resultLimit: (kind) => new ResultLimit(kind),
-    *history(row, range, changes, pacer) {
+    *history(row, query, pacer) {
+      const { from, to } = query;
+      const boundary = parts.projectionPast.boundaries.get(row.table.name) ?? 0;
+      const older =
+        from > boundary ? [] : yield* recomputedHistory(parts, row, { ...query, to: Math.min(to, boundary) }, pacer);
+      if (to <= boundary) return older;
+      const range = { ...query, from: Math.max(from, boundary + 1) };
+      const changes = yield* historyOf(parts, row, range, pacer);
       yield* checkSingleRow(parts, row, range.from, changes, pacer);
       const current = yield* withoutStaleChanges(parts, row.table.name, range, changes, pacer);
-      return historyWithoutRemovals(parts, row.table.name, range, current);
+      return older.concat(historyWithoutRemovals(parts, row.table.name, range, current));
     },
     *diff(from, to, pacer) {
       yield* warnOfStaleDiff(parts, from, to, pacer);

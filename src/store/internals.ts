@@ -6,8 +6,10 @@
 import type { Observable } from 'rxjs';
 
 import type { PastWork, PastWorkOptions } from '../features/past-states/read-at.js';
+import type { BatchConverter } from '../features/past-states/recomputed/recomputed-changes.js';
 import type { TimelineOptions, TimelinePoint } from '../features/past-states/timeline/timeline-types.js';
 import type { Position } from '../log/position.js';
+import type { Abort } from '../platform/async/abort.js';
 import type { Steps } from '../platform/async/steps.js';
 import type { MemoirError } from '../platform/errors.js';
 import type { Warn } from '../platform/warnings.js';
@@ -49,6 +51,9 @@ export interface ReaderInternals {
 /** Reads of the past that load only what they need. */
 export interface PastReads {
   workAt<A>(point: number | Date | Position, work: PastWork<A>, options: PastWorkOptions): Steps<A>;
+  /** By table: the offset before which its states are recomputed. Absent before version 0.10, as is the next. */
+  boundaries?(): ReadonlyMap<string, number>;
+  converter?(signal?: Abort): BatchConverter;
   batches(from: number, to: number): Promise<readonly AnyBatch[]>;
   /** True if a logged deletion only marks versions that an erasure has removed. Absent before version 0.10. */
   isRemoval?(table: string, change: { readonly kind: ChangeKind; readonly offset: number }): boolean;

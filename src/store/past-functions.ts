@@ -12,8 +12,24 @@ import { runSteps, settled, type Steps } from '../platform/async/steps.js';
 import { checkOptions, MemoirError, show } from '../platform/errors.js';
 import type { View } from '../engine/views/view-types.js';
 import type { ViewFacade } from '../engine/views/view.js';
+import type { Projection, TablesOf } from '../projections/definition/projection-types.js';
 import { internalsOf, PAST } from './internals.js';
 import type { ReadableStore } from './types/readable-store.js';
+
+/** The option of `readAt` and `timeline` that asks projections which are not deployed. */
+export interface WithProjections<P extends readonly Projection[]> {
+  /**
+   * Projections that are folded from the log for this read, as if the store had always had them. Nothing is written.
+   * One with the name of a projection of the store replaces it. Pass the same objects again to continue from their
+   * cached states. Default: none.
+   */
+  readonly projections?: P;
+}
+
+/** The tables of a store, and those of further projections. */
+export type TablesWith<S extends Tables, P extends readonly Projection[]> = P extends readonly []
+  ? S
+  : Omit<S, keyof TablesOf<P>> & TablesOf<P>;
 
 /**
  * Runs a query on the state after a batch, or at a time. It loads only the rows, tables and indexes that the query
@@ -34,14 +50,24 @@ import type { ReadableStore } from './types/readable-store.js';
  * @param query a synchronous function of the view, without side effects: it runs again if it has had to wait for rows
  * @throws (rejects) the errors of `asOf`, `WaitAborted`, `LazyResult`, and what the query throws
  */
-export async function readAt<S extends Tables, E extends Events, A>(
+export async function readAt<
+  S extends Tables,
+  E extends Events,
+  A,
+  const P extends readonly Projection[] = readonly [],
+>(
   store: ReadableStore<S, E>,
   at: number | Date | Position,
-  query: (view: View<S>) => A,
-  options: ReadOptions = {},
+  query: (view: View<TablesWith<S, P>>) => A,
+  options: ReadOptions & WithProjections<P> = {},
 ): Promise<A> {
   checkArguments('readAt', store, query);
-  checkOptions('readAt', options, ['signal']);
+  checkOptions('readAt', options, ['signal', 'projections']);
+  if (options.projections !== undefined && internalsOf(store)[PAST]?.().boundaries === undefined)
+    throw new MemoirError(
+      'OptionInvalid',
+      'projections needs the store itself, not a wrapper or one of an older memoir',
+    );
   return (await runSteps(workOnPast(store, at, queryWork(query), { ...options, label: 'readAt()' }))) as A;
 }
 
@@ -68,10 +94,10 @@ export async function readAt<S extends Tables, E extends Events, A>(
  *
  * @param query as for `readAt`; it may read only its view, and its result must not depend on `view.offset`
  */
-export function timeline<S extends Tables, E extends Events, A>(
+export function timeline<S extends Tables, E extends Events, A, const P extends readonly Projection[] = readonly []>(
   store: ReadableStore<S, E>,
-  query: (view: View<S>) => A,
-  options: TimelineOptions = {},
+  query: (view: View<TablesWith<S, P>>) => A,
+  options: TimelineOptions & WithProjections<P> = {},
 ): Observable<TimelinePoint<A>> {
   checkArguments('timeline', store, query);
   const past = internalsOf(store)[PAST]?.();

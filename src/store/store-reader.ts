@@ -33,6 +33,7 @@ import { readDiff, readRowHistory } from '../core/past-reads.js';
 import { workAt } from '../features/past-states/read-at.js';
 import { isRemoval } from '../projections/past/removed-versions.js';
 import { readBatches } from '../features/past-states/read-batches.js';
+import { batchConverter } from '../features/past-states/recomputed/recomputed-changes.js';
 import { timelineOf } from '../features/past-states/timeline/timeline.js';
 import { SlicedRead } from '../features/past-states/sliced-read.js';
 import { stepsInSlices, stepsOf } from '../features/past-states/steps.js';
@@ -253,6 +254,8 @@ export class StoreReader<S extends Tables, E extends Events>
   [PAST](): PastReads {
     return {
       workAt: (point, work, options) => workAt(this.#parts, point, work, options),
+      boundaries: () => this.#parts.projectionPast.boundaries,
+      converter: (signal) => batchConverter(this.#parts, signal),
       batches: (from, to) => readBatches(this.#parts, from, to),
       isRemoval: (table, change) => isRemoval(this.#parts, table, change),
       timeline: (query, options) => timelineOf(this.#parts, query, options),

@@ -67,7 +67,7 @@ export function* historyOf(
     if (change === undefined) continue;
     const previous = (isLastEnough ? older.pop() : older.at(-1))?.after;
     // A change's `before` usually equals the previous `after`. Share that object to save memory.
-    older.push(changeOf(batch, equalRows(previous, change.before) ? previous : change.before, change.after));
+    older.push(rowChangeOf(batch, equalRows(previous, change.before) ? previous : change.before, change.after));
     limit?.add(sizeOf(change.after) + sizeOf(batch.meta));
   }
   return older.concat(newer);
@@ -107,7 +107,7 @@ function changesInRows(
   for (const [offset, row] of byOffset) {
     // Skip an unchanged row, unless the batch lists the change: an erasure can make `before` and `after` equal.
     if (equalPlain(before, row) && changeIn(log.at(offset), table, key) === undefined) continue;
-    changes.push(changeOf(log.at(offset), before, row));
+    changes.push(rowChangeOf(log.at(offset), before, row));
     read.limit?.add();
     before = row;
   }
@@ -118,6 +118,10 @@ export function changeIn({ changes }: AnyBatch, table: TableState, key: Key): An
   return changes.find((one) => one.table === table.name && compareKeys(table.toPrimaryKey(one.key), key) === 0);
 }
 
-function changeOf({ offset, at, id, meta }: AnyBatch, before: Row | undefined, after: Row | undefined): AnyRowChange {
+export function rowChangeOf(
+  { offset, at, id, meta }: AnyBatch,
+  before: Row | undefined,
+  after: Row | undefined,
+): AnyRowChange {
   return { offset, at, id, meta, kind: kindOf(before, after), before, after };
 }

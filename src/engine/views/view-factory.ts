@@ -36,6 +36,8 @@ export class ViewFactory implements Listener {
   shapes: readonly unknown[] = [];
   /** Extension point: rebuilds a state whose row versions have left memory. If unset, all states stay in memory. */
   olderState: ((offset: number, pacer: Pacer) => Steps<PinnedState>) | undefined;
+  /** Extension point: substitutes tables in the state of `asOf`. It releases that state if it throws. */
+  withSubstitutes: ((state: PinnedState, pacer: Pacer) => Steps<PinnedState>) | undefined;
   /** Extension point: creates a new view's `checkTable`, which throws if a table is not up to date at an offset. */
   tableCheck: (() => (table: string, offset: number) => void) | undefined;
   /** Extension point: waits for the batches of a shared log, or of the source of a background projection. */
@@ -83,7 +85,8 @@ export class ViewFactory implements Listener {
     const offset = point instanceof Date ? yield* this.offsetAt(point, pacer) : offsetOf(retained, point);
     retained.checkState(offset, pacer);
     const isInMemory = offset >= retention.oldestInMemory;
-    return this.on(isInMemory ? retention.pinState(offset, label) : yield* this.olderState!(offset, pacer));
+    const state = isInMemory ? retention.pinState(offset, label) : yield* this.olderState!(offset, pacer);
+    return this.on(this.withSubstitutes === undefined ? state : yield* this.withSubstitutes(state, pacer));
   }
 
   /** A view of a state, which it releases when it is closed or garbage-collected. */
@@ -141,7 +144,7 @@ export class ViewFactory implements Listener {
   }
 
   #tracked(view: PinnedView): TrackedView {
-    return { view, facade: this.#facadeOf(view) };
+    return { view, facade: this.#facadeOf(view, view.state.View) };
   }
 
   #keepShapes(): void {

@@ -17,6 +17,10 @@ export interface PinnedState {
   readonly tables: Engine['tables'];
   /** Overrides the table reader, for a state whose rows differ from those in `tables` at `version`. */
   readonly readerOf?: (table: TableState, context: ReadContext) => UntypedTableReader;
+  /** Returns the reader of a table that comes from elsewhere. The checks of stored rows do not apply to it. */
+  readonly substitute?: (table: string, context: ReadContext) => UntypedTableReader | undefined;
+  /** The class of its views, if it has other tables than the store. */
+  readonly View?: typeof ViewFacade;
   /** Throws for a table whose rows could not be reconstructed. */
   readonly checkTable?: ((table: string) => void) | undefined;
   release(): void;
@@ -69,9 +73,7 @@ export class PinnedView implements ReadContext {
     if (this.#reader !== undefined && this.#readerName === name) return this.#reader;
     let reader = this.#readers?.get(name);
     if (reader === undefined) {
-      this.#check(name);
-      const table = this.state.tables.get(name)!;
-      reader = this.state.readerOf?.(table, this) ?? new UntypedTableReader(table, this);
+      reader = this.state.substitute?.(name, this) ?? this.#storedReader(name);
       if (this.#reader !== undefined) {
         this.#readers ??= new Map([[this.#readerName!, this.#reader]]);
         this.#readers.set(name, reader);
@@ -80,6 +82,12 @@ export class PinnedView implements ReadContext {
     this.#readerName = name;
     this.#reader = reader;
     return reader;
+  }
+
+  #storedReader(name: string): UntypedTableReader {
+    this.#check(name);
+    const table = this.state.tables.get(name)!;
+    return this.state.readerOf?.(table, this) ?? new UntypedTableReader(table, this);
   }
 
   #check(table: string): void {

@@ -66,8 +66,8 @@ export function stateBytesOf({ engine, metadata }: EstimatedParts): number {
 }
 
 /** The memory of the cached past states. Rows that they share with the present count again. */
-export function pastStateBytes({ ranges, tables }: StateReconstruction): number {
-  let bytes = 0;
+export function pastStateBytes({ ranges, tables, folds }: StateReconstruction): number {
+  let { bytes } = folds;
   for (const { engine, versionBytes } of ranges) bytes += engineBytes(engine) + versionBytes;
   for (const { own, weight } of tables.all) {
     const absentKeys = weight - own.rowCountAt(Infinity);

@@ -12,6 +12,7 @@ import { ConflictCheck } from '../../engine/views/live/conflict-check.js';
 import { checkCondition, firstWhere, type AnyFirstState, type Condition } from './first-where.js';
 import { evaluate } from './partial/state-walk.js';
 import type { PastStateParts } from './past-states-feature.js';
+import { FoldPlan } from './recomputed/fold-plan.js';
 import { SlicedRead } from './sliced-read.js';
 
 /**
@@ -55,9 +56,11 @@ async function searchReplayed(
   const replay = new Engine(definitionsOf(parts.engine), parts.engine.filterRows);
   // Allow duplicate keys, since an index may have become unique after these batches.
   trackDuplicates(replay);
+  const plan = new FoldPlan(parts);
   let reads!: ConflictCheck;
   const holdsAt = (offset: number): boolean => {
-    const result = evaluate(parts, condition, { version: replay.version, offset, tables: replay.tables, release() {} });
+    const state = { version: replay.version, offset, tables: replay.tables, release() {} };
+    const result = evaluate(parts, condition, plan.withoutFolding(state, 'the store has a `keep` but no `retain`'));
     reads = new ConflictCheck(result.reads);
     return Boolean(result.value);
   };

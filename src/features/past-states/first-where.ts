@@ -31,7 +31,7 @@ export function* firstWhere(
   if (start === undefined) warnOfMissingHistory(parts, 'firstWhere', pacer);
   checkCondition(condition);
   const { head } = retained;
-  const walk = new StateWalk(parts, condition, from, 'firstWhere()', pacer);
+  const walk = new StateWalk(parts, condition, from, { label: 'firstWhere()' }, pacer);
   try {
     if ((yield* walk.evaluate()).value) return { offset: from, batch: undefined };
     for (let batch = yield* walk.toNextChange(head); batch !== undefined; batch = yield* walk.toNextChange(head)) {

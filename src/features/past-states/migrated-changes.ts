@@ -3,7 +3,8 @@ import { sizeOf } from '../../codecs/values/plain-data.js';
 import { PartialState } from './partial/partial-state.js';
 import { mayShareKeys, PastChanges, reverted, rowsAfter, sharedKeyError } from './partial/shared-keys.js';
 import type { PastStateParts } from './past-states-feature.js';
-import type { OffsetRange } from '../../log/history/archive.js';
+import { RecomputedBatches } from './recomputed/recomputed-changes.js';
+import type { BatchReader, OffsetRange } from '../../log/history/archive.js';
 import { kindOf, tupleOf, type AnyChange } from '../../log/batch.js';
 import { NetChanges, rowId } from '../../log/streams/net-changes.js';
 import { ResultLimit } from '../../log/history/result-limit.js';
@@ -43,11 +44,25 @@ export function* migratedDiff(
   pacer: Pacer,
 ): Steps<readonly AnyChange[]> {
   if (from > to) return reverted(yield* migratedDiff(parts, to, from, pacer));
-  const { engine, retained } = parts;
+  const batches = new RecomputedBatches(parts, from, pacer);
+  try {
+    return batches.withoutRefused(yield* netChanges(parts, batches, { from, to }, pacer));
+  } finally {
+    batches.close();
+  }
+}
+
+function* netChanges(
+  parts: PastStateParts,
+  batches: BatchReader,
+  { from, to }: OffsetRange,
+  pacer: Pacer,
+): Steps<readonly AnyChange[]> {
+  const { engine, projectionPast } = parts;
   const ambiguous = new Set<string>();
   for (const table of engine.tables.values())
-    if (yield* isAmbiguous(parts, table, from + 1, pacer)) ambiguous.add(table.name);
-  const batches = retained.reader(pacer);
+    if (!projectionPast.boundaries.has(table.name) && (yield* isAmbiguous(parts, table, from + 1, pacer)))
+      ambiguous.add(table.name);
   const net = new NetChanges();
   const migrated = new PastChanges(engine);
   const limit = new ResultLimit('diff');

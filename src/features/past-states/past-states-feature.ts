@@ -9,6 +9,7 @@ import { StateReconstruction } from './state-reconstruction.js';
 import { unlessAborted } from '../../platform/async/abort.js';
 import { readAbortedError } from './sliced-read.js';
 import type { ProjectionPast } from '../../projections/past/projection-past.js';
+import type { ProjectionParts } from '../../projections/projections-feature.js';
 
 interface PastStates {
   readonly reconstruction: StateReconstruction;
@@ -16,7 +17,9 @@ interface PastStates {
 
 type Needed = EncodingParts & { readonly projectionPast: ProjectionPast };
 
-export type PastStateParts = Needed & PastStates & { readonly erasures: Pick<Erasures, 'isRunning' | 'whenIdle'> };
+export type PastStateParts = Needed &
+  PastStates &
+  ProjectionParts & { readonly erasures: Pick<Erasures, 'isRunning' | 'whenIdle'> };
 
 /** Lets views show states whose row versions are no longer in memory. */
 export function addPastStates(parts: Needed): PastStates {

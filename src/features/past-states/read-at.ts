@@ -5,10 +5,12 @@ import { settled, type Steps } from '../../platform/async/steps.js';
 import type { Pacer } from '../../platform/scheduling/pacer.js';
 import { checkNotLazy } from '../../engine/views/lazy-result.js';
 import type { TrackedView } from '../../engine/views/live/live-queries.js';
-import type { ViewFacade } from '../../engine/views/view.js';
+import type { PinnedState, ViewFacade } from '../../engine/views/view.js';
 import { PartialState } from './partial/partial-state.js';
 import type { AnyQuery } from './partial/state-walk.js';
 import type { PastStateParts } from './past-states-feature.js';
+import { furtherProjections } from './recomputed/further-projections.js';
+import { RecomputedTables } from './recomputed/recomputed-tables.js';
 import { SlicedRead } from './sliced-read.js';
 
 /**
@@ -27,6 +29,10 @@ export interface PastWorkOptions {
   readonly preloaded?: readonly string[];
   /** True if the caller limits `heldBytes` itself. The history that it pins then makes no write fail. */
   readonly isMetered?: boolean;
+  /** The option `projections` of `readAt`, unchecked. */
+  readonly projections?: unknown;
+  /** True if the caller needs the rows that the store has shown at that point. A recomputed table then throws. */
+  readonly isRecorded?: boolean;
 }
 
 /** Runs work on the state at a point, and loads only what it reads. It also begins again after an erasure. */
@@ -38,23 +44,31 @@ function* attempt<A>(
   parts: PastStateParts,
   point: Bound,
   work: PastWork<A>,
-  { label, preloaded = [], isMetered }: PastWorkOptions,
+  { label, preloaded = [], isMetered, projections, isRecorded }: PastWorkOptions,
   pacer: Pacer,
 ): Steps<A> {
   // A caller that has seen the batch of an erasure must not get the erased values.
   while (parts.erasures.isRunning) yield parts.erasures.whenIdle();
   const offset = yield* offsetUntil(parts, point, pacer);
   const past = new PartialState(parts.reconstruction, label, pacer, isMetered);
+  const recomputed = new RecomputedTables(parts, pacer, furtherProjections(parts, projections));
+  const heldBytes = (): number => past.bytes + recomputed.bytes;
+  const onState = (state: PinnedState) => onView(parts.views.trackedOn(state), work, heldBytes);
+  const onRecorded = (state: PinnedState) =>
+    isRecorded === true
+      ? onState(recomputed.plan.withoutFolding(state, 'the reader needs the rows that were shown then'))
+      : recomputed.run(state, onState, preloaded);
   try {
-    return yield* past.run(offset, (state) => onView(parts.views.trackedOn(state), work, past), { preloaded });
+    return yield* past.run(offset, onRecorded, { preloaded: recomputed.recordedAt(offset, preloaded) });
   } finally {
     past.close();
+    recomputed.close();
   }
 }
 
-function* onView<A>({ view, facade }: TrackedView, work: PastWork<A>, past: PartialState): Steps<A> {
+function* onView<A>({ view, facade }: TrackedView, work: PastWork<A>, heldBytes: () => number): Steps<A> {
   try {
-    return yield* work(facade, () => past.bytes);
+    return yield* work(facade, heldBytes);
   } finally {
     view.close();
   }

@@ -12,6 +12,7 @@ import { Engine } from '../../engine/tables/engine.js';
 import { checkEngine } from '../consistency/check-engine.js';
 import { Checkpoints, type CheckpointParts } from './checkpoints.js';
 import { LoadedRows } from './loaded-rows.js';
+import { FoldCache } from './recomputed/fold-cache.js';
 import { ReplayedRange } from './replayed-range.js';
 import type { HistorySettings } from '../../engine/history/retention.js';
 import { TableCache } from './partial/table-cache.js';
@@ -41,6 +42,8 @@ export class StateReconstruction implements Listener {
   readonly checkpoints: Checkpoints;
   /** Past states of single tables, for reads that need no whole state. */
   readonly tables: TableCache;
+  /** Past states of recomputed projections. */
+  readonly folds: FoldCache;
   readonly parts: StateReconstructionParts;
   /** The most recently used one comes first. */
   #ranges: readonly ReplayedRange[] = [];
@@ -52,6 +55,7 @@ export class StateReconstruction implements Listener {
     this.parts = parts;
     this.checkpoints = new Checkpoints(parts);
     this.tables = new TableCache(parts);
+    this.folds = new FoldCache(parts.retained);
     // Without a limit of `history.batches`, all states stay in memory and checkpoints are not needed.
     if (parts.history.batches !== Infinity) parts.feed.add(this.checkpoints);
   }
@@ -102,6 +106,7 @@ export class StateReconstruction implements Listener {
 
   dropCaches(): void {
     this.tables.clear();
+    this.folds.clear();
     this.#keep([]);
   }
 

@@ -13,6 +13,7 @@ import type { PastStateParts } from './past-states-feature.js';
 import { invertChange } from '../../engine/tables/diff.js';
 import { PartialState } from './partial/partial-state.js';
 import type { ViewFacade } from '../../engine/views/view.js';
+import { RecomputedTables } from './recomputed/recomputed-tables.js';
 import { SlicedRead } from './sliced-read.js';
 
 /** `Step` without the types of the tables. */
@@ -104,13 +105,16 @@ function stepper(
   const { engine, reconstruction, retained, settings, views } = parts;
   const isForward = offsets === undefined || offsets.from <= offsets.to;
   const state = new PartialState(reconstruction, 'steps()', pacer);
+  const recomputed = new RecomputedTables(parts, pacer);
   const batches = retained.reader(pacer);
   let last: AnyBatch | undefined;
   return function* (offset) {
     const batch = yield* batches.at(offset);
     const changes = isForward ? batch.changes : (last?.changes.map(invertChange).reverse() ?? []);
+    recomputed.refresh();
     // Preload all tables, because the caller's loop body cannot be restarted to load one.
-    const view = views.on(yield* state.open(offset, changes, [...engine.tables.keys()]));
+    const recorded = yield* state.open(offset, changes, recomputed.recordedAt(offset, engine.tables.keys()));
+    const view = views.on(yield* recomputed.open(recorded));
     last = batch;
     return { batch: batchForCaller(batch, settings.development), view };
   };

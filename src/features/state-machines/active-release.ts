@@ -32,6 +32,7 @@ export function digestsOf({ tables, commands }: DigestedDefinitions, settings: D
   if (settings.updateCopy !== 'deep') described.set('option.updateCopy', settings.updateCopy);
   if (settings.edition !== undefined) described.set('option.edition', settings.edition);
   if (settings.undefinedInPatch !== 'clear') described.set('option.undefinedInPatch', settings.undefinedInPatch);
+  if (settings.projectionPast !== 'recorded') described.set('option.projectionPast', settings.projectionPast);
   if (settings.rebuild === 'online') described.set('option.rebuild', true);
   for (const table of schema.tables.filter(({ name }) => Object.hasOwn(tables, name))) {
     const references = settings.references.all

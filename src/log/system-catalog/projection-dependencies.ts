@@ -17,6 +17,8 @@ export interface Dependencies {
   readonly definitions: number;
   /** The number of migration steps of the projection's own tables. */
   readonly conversions: number;
+  /** A 32-bit digest of the version and the tables. Set only if the store records boundaries. */
+  readonly seal?: number | undefined;
 }
 
 const KINDS = [
@@ -28,7 +30,14 @@ const KINDS = [
   'replaced',
   'partial',
   'upstream',
+  'boundary',
 ] as const;
+
+/**
+ * The seal of a boundary is stored in `conversions`, as a multiple of this number. A writer that does not maintain the
+ * boundary resets that sequence with its first transaction, and thereby removes the seal. See ADR 110.
+ */
+const SEAL_UNIT = 2 ** 16;
 
 /**
  * Values of `definitions` that match no digest. `mixed`: batches were written under other definitions. `countedNulls`:
@@ -48,14 +57,44 @@ export class DependencyEntries {
   readonly #migrations: SequenceEntry;
   readonly #definitions: SequenceEntry;
   readonly #conversions: SequenceEntry;
+  readonly #boundary: string;
+  /** The value of `conversions` with the seal. */
+  readonly #sealed: number | undefined;
 
   constructor(projection: string, values: Dependencies) {
-    const entry = (kind: keyof Dependencies): SequenceEntry => [nameOf(kind, projection), values[kind]];
+    const entry = (kind: Exclude<keyof Dependencies, 'seal'>): SequenceEntry => [
+      nameOf(kind, projection),
+      values[kind],
+    ];
     this.#options = entry('options');
     this.#migrations = entry('migrations');
     this.#definitions = entry('definitions');
     this.#conversions = entry('conversions');
     this.entries = [this.#options, this.#migrations, this.#definitions, this.#conversions];
+    this.#boundary = nameOf('boundary', projection);
+    this.#sealed = values.seal === undefined ? undefined : values.conversions + SEAL_UNIT * (values.seal + 1);
+  }
+
+  /** Records the dependencies, and a new boundary after a rebuild or a writer with another definition. */
+  write(tx: CatalogWriter, isRebuild: boolean): void {
+    const sealed = this.#sealed;
+    for (const entry of this.entries)
+      tx.setSequence(entry[0], entry === this.#conversions ? (sealed ?? entry[1]) : entry[1]);
+    if (sealed === undefined) return;
+    if (isRebuild) tx.setSequence(this.#boundary, tx.offset);
+    else if (this.boundaryIn(tx.storedSequences) === undefined) tx.setSequence(this.#boundary, tx.offset - 1);
+  }
+
+  /** The first state from which only this definition has written the rows; undefined if that is not recorded. */
+  boundaryIn(stored: Sequences): number | undefined {
+    const isSealed = this.#sealed !== undefined && stored.get(this.#conversions[0]) === this.#sealed;
+    return isSealed ? stored.get(this.#boundary) : undefined;
+  }
+
+  /** Adds the dependencies to a state whose rows are kept. A valid boundary stays valid. */
+  addedTo(stored: Sequences): Sequences {
+    const isSealed = this.boundaryIn(stored) !== undefined;
+    return new Map([...stored, ...this.entries.filter((entry) => !isSealed || entry !== this.#conversions)]);
   }
 
   /** The most serious difference between these dependencies and the stored ones; undefined if there is none. */
@@ -71,7 +110,8 @@ export class DependencyEntries {
   /** True if `migrate` converts the stored tables of the projection itself. */
   isConverted(stored: Sequences): boolean {
     const [sequence, steps] = this.#conversions;
-    return steps > (stored.get(sequence) ?? Infinity);
+    const value = stored.get(sequence);
+    return value !== undefined && steps > value % SEAL_UNIT;
   }
 
   markMixed(tx: CatalogWriter): void {

@@ -4,6 +4,7 @@ import type { EventDefinition } from '../../codecs/definitions/event.js';
 import type { TableDefinition } from '../../codecs/definitions/table.js';
 import type { Releases } from '../../codecs/schema-history/releases.js';
 import type { Shape } from '../../codecs/shapes/shape.js';
+import { shapeToJson } from '../../codecs/shapes/shape-json.js';
 import { writeCanonical } from '../../codecs/values/canonical-bytes.js';
 import { getOwn, isPlainObject } from '../../codecs/values/plain-data.js';
 import { DependencyEntries } from '../../log/system-catalog/projection-dependencies.js';
@@ -18,6 +19,7 @@ export interface DependencySources {
   readonly events: ReadonlyMap<string, EventDefinition>;
   readonly migrate: unknown;
   readonly releases?: Releases | undefined;
+  readonly projectionPast?: 'recorded' | 'recomputed';
 }
 
 /** Why stored tables of a projection do not fit the present definitions. */
@@ -41,11 +43,16 @@ export class DependencyRecord extends DependencyEntries {
   constructor(projection: ProjectionDefinition, store: DependencySources) {
     const { name, tables, sources, events, parameters } = projection;
     const eventSteps = [...events.keys()].map((type) => store.events.get(type)?.migrations.length ?? 0);
+    const options = digestOf(parameters.options);
+    const migrations = sum([...stepsOf(sources, store), ...eventSteps]);
+    const hasBoundary = store.projectionPast === 'recomputed';
     super(name, {
-      options: digestOf(parameters.options),
-      migrations: sum([...stepsOf(sources, store), ...eventSteps]),
+      options,
+      migrations,
       definitions: digestOf(describeInput(projection, store)),
       conversions: sum(stepsOf(tables, store)),
+      // Without `definitions`: the source text of callbacks can differ between builds of one release.
+      seal: hasBoundary ? digestOf([projection.version, options, migrations, describeOutput(projection)]) : undefined,
     });
   }
 
@@ -104,6 +111,10 @@ function describeInput(projection: ProjectionDefinition, store: DependencySource
   const ids = inputs.sort().flatMap((input): unknown => store.releases?.of().ids[input] ?? []);
   const parts = [ofTables, ofEvents, ofIndexes].map((list): unknown => Object.fromEntries(list));
   return [...parts, parameters.details, ...ids];
+}
+
+function describeOutput({ tables }: ProjectionDefinition): unknown {
+  return Object.fromEntries(Array.from(tables, ([name, one]) => [name, [one.primaryKey, shapeToJson(one.shape)]]));
 }
 
 function defaultsOf(shape: Shape | undefined): Readonly<Record<string, unknown>> {

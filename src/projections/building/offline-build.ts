@@ -47,7 +47,7 @@ export function* rebuildOutdated(
   for (const definition of ofLog) {
     const record = new DependencyRecord(definition, settings);
     record.keepOrRefuse(definition.name, loaded.sequences, settings.onError);
-    loaded.sequences = new Map([...loaded.sequences, ...record.entries]);
+    loaded.sequences = record.addedTo(loaded.sequences);
   }
   const stale = projector.stale(loaded.sequences);
   for (const { name } of stale) projector.suspend(name);

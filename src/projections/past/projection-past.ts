@@ -3,11 +3,14 @@ import type { StoreSchema } from '../../codecs/schema/store-schema.js';
 import type { AnyBatch } from '../../log/batch.js';
 import type { Discontinuity, OffsetRange } from '../../log/history/archive.js';
 import type { RetainedLog } from '../../log/history/retained-log.js';
+import type { Listener } from '../../log/memory/feed.js';
 import type { Steps } from '../../platform/async/steps.js';
 import { MemoirError } from '../../platform/errors.js';
 import type { Pacer } from '../../platform/scheduling/pacer.js';
 import type { Schemas } from '../building/stored-projections.js';
 import type { ProjectionDefinition } from '../definition/projection.js';
+import type { Projector } from '../projector.js';
+import { Boundaries } from './boundaries.js';
 import { Discontinuities } from './discontinuities.js';
 import { incompleteAt, IncompleteStates, type CheckTable, type IncompleteStatesParts } from './incomplete-states.js';
 import { ProjectionGaps } from './projection-gaps.js';
@@ -16,6 +19,8 @@ import { StaleRanges } from './stale-ranges.js';
 export interface ProjectionPastParts extends Pick<IncompleteStatesParts, 'log' | 'metadata'> {
   readonly retained: RetainedLog;
 }
+
+const NO_BOUNDARIES: ReadonlyMap<string, number> = new Map();
 
 /** The offsets of two states. */
 type States = readonly [from: number, to: number];
@@ -31,6 +36,7 @@ export class ProjectionPast {
   readonly #projections: readonly ProjectionDefinition[];
   #parts!: ProjectionPastParts;
   #incomplete!: IncompleteStates;
+  #boundaries: Boundaries | undefined;
 
   constructor(projections: readonly ProjectionDefinition[]) {
     this.#projections = projections;
@@ -43,6 +49,14 @@ export class ProjectionPast {
     const check: CheckTable = (table, offset) => this.checkUpToDate(table, offset);
     this.#parts = parts;
     this.#incomplete = new IncompleteStates({ ...parts, projections: this.#projections, check });
+  }
+
+  /** Call for `projectionPast: 'recomputed'`, and add the result to the store's feed. */
+  trackBoundaries(projector: Projector): Listener {
+    const { retained: log, metadata } = this.#parts;
+    const isReadable = (name: string): boolean => this.isUpToDate(name) && !this.staleAt(log.head).includes(name);
+    this.#boundaries = new Boundaries({ log, metadata, projector, isReadable });
+    return this.#boundaries;
   }
 
   // Facts from the log
@@ -165,6 +179,11 @@ export class ProjectionPast {
 
   // Questions about a state
 
+  /** By table: the offset before which readers must fold it again. Empty if the past is read as it was recorded. */
+  get boundaries(): ReadonlyMap<string, number> {
+    return this.#boundaries?.byTable ?? NO_BOUNDARIES;
+  }
+
   /** All checks, for a view that is opened now. Later erasures do not change it: the view keeps what it shows. */
   tableCheck(): CheckTable {
     return this.#incomplete.tableCheck();
@@ -213,8 +232,13 @@ export class ProjectionPast {
     const { archive } = this.#parts.retained;
     const range = { from: Math.min(...states) + 1, to: Math.max(...states) };
     if (range.from > range.to) return [];
-    const older = archive && (yield* archive.discontinuities(range, pacer, tables));
-    return [...(older ?? []), ...this.#discontinuities.all].filter(
+    const { boundaries } = this;
+    // After a boundary, one definition has written every batch, so nothing has to be inferred.
+    const isUncertain = (table: string): boolean => range.from <= (boundaries.get(table) ?? Infinity);
+    const older = archive && (yield* archive.discontinuities(range, pacer, tables?.filter(isUncertain)));
+    const inferred = [...(older ?? []), ...this.#discontinuities.all];
+    const found = inferred.filter(({ table }) => isUncertain(table));
+    return [...found, ...(this.#boundaries?.discontinuities ?? [])].filter(
       ({ offset, table }) => range.from <= offset && offset <= range.to && tables?.includes(table) !== false,
     );
   }

@@ -38,7 +38,8 @@ export function diffWithoutRemovals(
   ends: readonly [from: number, to: number],
   changes: readonly AnyChange[],
 ): readonly AnyChange[] {
-  if (ends[0] === ends[1]) return changes;
+  // A recomputed past has no incomplete states.
+  if (ends[0] === ends[1] || parts.settings.projectionPast === 'recomputed') return changes;
   let certain = changes;
   for (const { name, tables } of parts.settings.projections) {
     const [atStart, atEnd] = ends.map((offset) => parts.projectionPast.isIncomplete(name, offset));

@@ -1,6 +1,8 @@
 import { ProjectionRebuilder } from '../../projections/projection-rebuilder.js';
 import { startEffects } from '../../features/effects/start-effects.js';
 import { FORK_LINK, type ForkLink } from '../../features/merge/fork-link.js';
+import { FoldPlan } from '../../features/past-states/recomputed/fold-plan.js';
+import { forgetVersion } from '../../log/system-catalog/projection-versions.js';
 import { readAbortedError, SlicedRead } from '../../features/past-states/sliced-read.js';
 import { checkReferencesInSlices } from '../../features/references/check-stored-references.js';
 import type { VerifiedSnapshotFile } from '../../features/snapshots/verified-snapshot.js';
@@ -116,7 +118,11 @@ interface Origin {
 
 function* loadOrigin(parent: FullParts, { at = parent.log.head, settings, isConverted }: Origin, pacer: Pacer) {
   const head = yield* offsetUntil(parent, at, pacer);
-  const whole = yield* wholeStateAt(parent, head, pacer);
+  parent.retained.checkState(head, pacer);
+  const recomputed = recomputedAt(parent, head, settings);
+  const recorded = yield* wholeStateAt(parent, head, pacer);
+  const whole = { ...recorded, sequences: new Map(recorded.sequences) };
+  for (const { name } of recomputed) forgetVersion(whole.sequences, name);
   try {
     const missing = missingUpgrades(settings.upgrades, { ...whole, head });
     checkRepeatedUpgrades(parent, missing);
@@ -129,6 +135,15 @@ function* loadOrigin(parent: FullParts, { at = parent.log.head, settings, isConv
   } finally {
     whole.pinned.release();
   }
+}
+
+/** The projections that a fork of a past state must build again. @throws `ProjectionStale` if one cannot be */
+function recomputedAt(parent: FullParts, offset: number, { projections }: FullSettings): FullSettings['projections'] {
+  if (offset === 0 || offset === parent.log.head) return [];
+  const plan = new FoldPlan(parent);
+  const owners = plan.foldedAt(offset).map((table) => plan.ownerOf(table)!);
+  const kept = owners.filter(({ name }) => projections.some((one) => one.name === name));
+  return kept.flatMap((one) => plan.membersFor(one, offset).filter((member) => owners.includes(member)));
 }
 
 /** Does what opening a store does after it has loaded its state. @param snapshot that state, if it was converted */

@@ -308,6 +308,8 @@ function createProjectionParts(source: FullParts, start: StartState, policy: Fol
     // No schema history is needed: a projection's tables are rebuilt, not converted.
     releases: undefined,
     isFollower: true,
+    // Its own log has only what today's definition has folded.
+    projectionPast: 'recorded',
     keep,
     hasDefaultKeep: source.settings.hasDefaultKeep && keep === source.settings.keep,
     idWindow: 0,

@@ -30,6 +30,8 @@ export class Comparison {
     for (const target of layout.targets) await this.#createStage(target);
     const { lineage, head, lastErasure } = store;
     const at = store.lastBatch()?.at;
+    // Throw for a stale projection. `asOf` may recompute it, and the later batches would not continue from those rows.
+    store.read((present) => [...layout.tables.keys()].map((name) => present[name]!.size));
     const view = store.asOf(head, { label: LABEL });
     try {
       for (const [name, target] of layout.tables) {

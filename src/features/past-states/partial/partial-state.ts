@@ -261,7 +261,7 @@ export class PartialState implements PastRows {
   *#load(wanted: WantedTables): Steps<void> {
     const loader = this.#loader!;
     let tables = yield* loader.loadIfCheap(wanted);
-    if (tables === undefined && !this.#pacer.isSync) this.#endTurn ??= yield* this.#reconstruction.tables.turn();
+    if (tables === undefined && !this.#pacer.isSync) this.#endTurn ??= yield* this.#reconstruction.tables.turns.take();
     tables ??= yield* loader.load(yield* loader.sources(wanted));
     for (const table of tables) {
       this.#tables.set(table.name, table);

@@ -208,7 +208,7 @@ function engineFor({ name, definition }: TableState, indexes: readonly IndexDefi
   return engine;
 }
 
-function* rowsOf(table: TableState, version: number): Generator<Row> {
+export function* rowsOf(table: TableState, version: number): Generator<Row> {
   for (let slot = 0; slot < table.rows.length; slot++) {
     const row = table.rowAt(slot, version);
     if (row !== undefined) yield row;

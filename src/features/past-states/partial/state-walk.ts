@@ -11,6 +11,8 @@ import { tablesOf } from '../../../engine/views/read-set.js';
 import type { PinnedState } from '../../../engine/views/view.js';
 import { LoadedRows } from '../loaded-rows.js';
 import type { PastStateParts } from '../past-states-feature.js';
+import type { FurtherProjections } from '../recomputed/further-projections.js';
+import { RecomputedTables } from '../recomputed/recomputed-tables.js';
 import { PartialState } from './partial-state.js';
 import { TableBatches } from './table-batches.js';
 import { PastChanges } from './shared-keys.js';
@@ -29,17 +31,19 @@ export interface Evaluation extends ResultSource {
 export function evaluate({ liveQueries, views }: PastStateParts, query: AnyQuery, state: PinnedState): Evaluation {
   let value: unknown;
   const opened: string[] = [];
-  const open: OpenTracked = (readSet) => {
-    const tracked = views.trackedOn(state, readSet);
-    const { checkTable } = tracked.view;
-    tracked.view.checkTable = (table, offset) => {
-      opened.push(table);
-      checkTable?.(table, offset);
-    };
-    return tracked;
+  const substitute: PinnedState['substitute'] = (table, context) => {
+    opened.push(table);
+    return state.substitute?.(table, context);
   };
+  const open: OpenTracked = (readSet) => views.trackedOn({ ...state, substitute }, readSet);
   const reads = liveQueries.readsOf((view) => (value = query(view)), open);
   return { value, reads, opened, tables: state.tables };
+}
+
+interface WalkOptions {
+  /** The reader's name in `store.holders()`. */
+  readonly label: string;
+  readonly further?: FurtherProjections | undefined;
 }
 
 /** Follows a query forwards through the log, in one pass over the batches of the tables that it reads. */
@@ -49,6 +53,9 @@ export class StateWalk {
   readonly #query: AnyQuery;
   readonly #pacer: Pacer;
   readonly #state: PartialState;
+  readonly #recomputed: RecomputedTables;
+  /** The last evaluation's tables that were recomputed, or refused because they cannot be. */
+  #folded: readonly string[] = [];
   /** The changes since the last evaluation. */
   #changes: PastChanges;
   #batches: TableBatches;
@@ -61,13 +68,14 @@ export class StateWalk {
   readonly #allBatches: BatchReader;
   readonly #rows: LoadedRows;
 
-  constructor(parts: PastStateParts, query: AnyQuery, offset: number, label: string, pacer: Pacer) {
+  constructor(parts: PastStateParts, query: AnyQuery, offset: number, { label, further }: WalkOptions, pacer: Pacer) {
     this.offset = offset;
     this.#parts = parts;
     this.#query = query;
     this.#changes = new PastChanges(parts.engine);
     this.#pacer = pacer;
     this.#state = new PartialState(parts.reconstruction, label, pacer);
+    this.#recomputed = new RecomputedTables(parts, pacer, further);
     this.#batches = new TableBatches(parts.retained, [], pacer);
     this.#rows = new LoadedRows(parts.engine);
     this.#allBatches = parts.retained.reader(pacer);
@@ -76,14 +84,19 @@ export class StateWalk {
   /** Runs the query at the present offset. */
   *evaluate(): Steps<Evaluation> {
     if (this.#pacer.isDue()) yield this.#pacer.pause();
-    const work = (state: PinnedState) => settled(evaluate(this.#parts, this.#query, state));
+    const recomputed = this.#recomputed;
+    recomputed.refresh();
+    const query = (state: PinnedState) => settled(evaluate(this.#parts, this.#query, state));
+    const work = (state: PinnedState) => recomputed.run(state, query, this.#folded);
     const result = yield* this.#state.run(this.offset, work, { changes: this.#changes });
     this.#changes = new PastChanges(this.#parts.engine);
     this.#reads = new ConflictCheck(result.reads);
-    this.#refusable = result.opened
+    const recorded = recomputed.recordedAt(this.offset, result.opened);
+    this.#folded = [...new Set(result.opened)].filter((table) => !recorded.includes(table));
+    this.#refusable = recorded
       .map((table) => [table, this.#isReadable(table)] as const)
       .filter(([table, isReadable]) => !isReadable || roleOf(this.#parts, table).owner === 'projection');
-    const tables = [...new Set([...this.#state.names, ...tablesOf(result.reads)])];
+    const tables = [...new Set([...this.#state.names, ...recomputed.recordedAt(this.offset, tablesOf(result.reads))])];
     if (tables.some((name) => !this.#batches.tables.includes(name)))
       this.#batches = new TableBatches(this.#parts.retained, tables, this.#pacer);
     return result;
@@ -92,7 +105,7 @@ export class StateWalk {
   /** Moves to the next batch that may change the result, and returns it; or to `last`, if there is none. */
   *toNextChange(last: number): Steps<AnyBatch | undefined> {
     const { archive } = this.#parts.retained;
-    const isWatching = this.#refusable.length > 0;
+    const isWatching = this.#refusable.length + this.#folded.length > 0;
     while (this.offset < last) {
       const batch = yield* isWatching ? this.#allBatches.at(this.offset + 1) : this.#next(last);
       if (batch === undefined) break;
@@ -100,7 +113,7 @@ export class StateWalk {
       if (isWatching && archive !== undefined && projectionsIn(batch.sequences).length > 0)
         yield* archive.inspectState(batch.offset, this.#pacer);
       this.#pass(batch);
-      if (this.#reads.firstConflict(batch) !== undefined) return batch;
+      if (yield* this.#changesReadRows(batch)) return batch;
       if (this.#refusable.some(([table, wasReadable]) => this.#isReadable(table) !== wasReadable)) return batch;
       if (isWatching && (yield* this.#isDiscontinuous(batch))) return batch;
     }
@@ -124,10 +137,20 @@ export class StateWalk {
 
   close(): void {
     this.#state.close();
+    this.#recomputed.close();
   }
 
   #next(last: number): Steps<AnyBatch | undefined> {
     return this.#batches.first(this.offset + 1, last);
+  }
+
+  *#changesReadRows(batch: AnyBatch): Steps<boolean> {
+    if (this.#folded.length === 0) return this.#reads.firstConflict(batch) !== undefined;
+    // At a boundary, the query must go on with recorded rows. After a refusal, it gets the error, and may catch it.
+    if (this.#recomputed.recordedAt(batch.offset, this.#folded).length > 0) return true;
+    const refused: string[] = [];
+    const converted = yield* this.#recomputed.convert(batch, this.#folded, (_, table) => refused.push(table));
+    return refused.length > 0 || this.#reads.firstConflict(converted) !== undefined;
   }
 
   /** True if rows of the last evaluation may have changed without a change in the batch. */

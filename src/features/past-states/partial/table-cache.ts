@@ -1,17 +1,12 @@
 import type { HistoryStamp } from '../../../log/history/history-stamp.js';
 import type { RetainedLog } from '../../../log/history/retained-log.js';
-import { Cancellation } from '../../../platform/async/abort.js';
-import type { Steps } from '../../../platform/async/steps.js';
-import { platform } from '../../../platform/platform.js';
 import type { Engine } from '../../../engine/tables/engine.js';
+import { Turns } from '../turns.js';
 import type { PastTable } from './past-table.js';
 
 /** The cache holds up to max(`ROWS_MIN`, the store's row count) rows, but always keeps its newest table. */
 const ROWS_MIN = 10_000;
 const TABLES_MAX = 32;
-
-/** How often a reader that waits for its turn checks its abort signal, in ms. */
-const WAKE_MS = 20;
 
 export interface TableCacheParts {
   readonly engine: Engine;
@@ -20,12 +15,11 @@ export interface TableCacheParts {
 
 /** Caches the past tables that no reader is using. The next reader often asks for the same or a nearby offset. */
 export class TableCache {
+  readonly turns = new Turns();
   readonly #parts: TableCacheParts;
   /** The most recently used one comes first. */
   #tables: readonly PastTable[] = [];
   #stamp: HistoryStamp | undefined;
-  /** The queue of readers with a large load. Only the first may load. */
-  readonly #turns = new Set<Cancellation>();
 
   constructor(parts: TableCacheParts) {
     this.#parts = parts;
@@ -72,25 +66,5 @@ export class TableCache {
   clear(): void {
     this.#tables = [];
     this.#stamp = undefined;
-  }
-
-  /**
-   * Waits until the readers that came earlier are done, and returns the function that ends this turn. Concurrent reads
-   * of one state then load it once, and the memory of loads does not add up.
-   */
-  *turn(): Steps<() => void> {
-    const turn = new Cancellation();
-    const end = (): void => {
-      this.#turns.delete(turn);
-      this.#turns.values().next().value?.abort();
-    };
-    if (this.#turns.add(turn).size === 1) return end;
-    try {
-      while (!turn.aborted) yield platform.wait(WAKE_MS, turn);
-      return end;
-    } catch (error) {
-      end();
-      throw error;
-    }
   }
 }

@@ -16,6 +16,7 @@ import { LastResult } from '../../../engine/views/live/last-result.js';
 import { lastErasure } from '../../../txn/metadata/erases.js';
 import { StateWalk, type AnyQuery } from '../partial/state-walk.js';
 import type { PastStateParts } from '../past-states-feature.js';
+import { furtherProjections, type FurtherProjections } from '../recomputed/further-projections.js';
 import { readAbortedError, SlicedRead } from '../sliced-read.js';
 import { parseInterval, pointTimes } from './intervals.js';
 import { parseTimeZone } from './time-zone.js';
@@ -30,14 +31,19 @@ type Point = TimelinePoint<unknown>;
 type Moment = Omit<Point, 'value'>;
 
 /** Implements `timeline`. */
-export function timelineOf(parts: PastStateParts, query: AnyQuery, options: TimelineOptions): Observable<Point> {
-  checkOptions('timeline', options, ['from', 'to', 'every', 'timeZone']);
+export function timelineOf(
+  parts: PastStateParts,
+  query: AnyQuery,
+  options: TimelineOptions & { readonly projections?: unknown },
+): Observable<Point> {
+  checkOptions('timeline', options, ['from', 'to', 'every', 'timeZone', 'projections']);
+  const further = furtherProjections(parts, options.projections);
   const { from, to, every } = options;
   const interval = every === undefined ? undefined : parseInterval(every);
   const zone = parseTimeZone(options.timeZone);
   const timesFrom = interval && ((start: number) => pointTimes(start, !(from instanceof Date), interval, zone));
   return new GuardedObservable<Point>(parts.settings.onError, (sink) => {
-    const timeline = new Timeline(parts, sink);
+    const timeline = new Timeline(parts, sink, further);
     detached(() => timeline.run(query, { from, to }, timesFrom)).then(
       () => sink.complete(),
       (error: unknown) => timeline.fail(error),
@@ -50,6 +56,7 @@ export function timelineOf(parts: PastStateParts, query: AnyQuery, options: Time
 class Timeline {
   readonly #parts: PastStateParts;
   readonly #sink: SafeSink<Point>;
+  readonly #further: FurtherProjections | undefined;
   readonly #stopped = new Cancellation();
   readonly #read: SlicedRead;
   readonly #lineage: string;
@@ -62,9 +69,10 @@ class Timeline {
   /** Ends the present wait. */
   #wake: (() => void) | undefined;
 
-  constructor(parts: PastStateParts, sink: SafeSink<Point>) {
+  constructor(parts: PastStateParts, sink: SafeSink<Point>, further: FurtherProjections | undefined) {
     this.#parts = parts;
     this.#sink = sink;
+    this.#further = further;
     this.#read = new SlicedRead(parts, this.#stopped);
     this.#lineage = parts.log.lineage;
     this.#stamp = parts.log.stamp();
@@ -82,7 +90,13 @@ class Timeline {
     try {
       const start = await this.#step(() => this.#findBounds(bounds));
       if (start === undefined) return;
-      walk = new StateWalk(this.#parts, query, start.offset, LABEL, this.#read.pacer);
+      walk = new StateWalk(
+        this.#parts,
+        query,
+        start.offset,
+        { label: LABEL, further: this.#further },
+        this.#read.pacer,
+      );
       next = () => walk!.offset + 1;
       if (timesFrom === undefined) await this.#atChanges(walk, start.at);
       else await this.#atIntervals(walk, timesFrom(start.at));
