@@ -2,7 +2,7 @@
  * Lets Node load `src` itself, compiled file by file into `.compiled`. Vitest's own loader asks its main process for
  * each file, which takes seconds in each new process, and turns each use of an imported name into a call of a getter.
  */
-import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, renameSync, statSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 
 import { build } from 'esbuild';
@@ -16,11 +16,24 @@ const COMPILED = normalizePath(join(root, '.compiled'));
 const isCompiled = (path: string): boolean =>
   path.startsWith(`${SOURCES}/`) && path.endsWith('.ts') && !path.endsWith('.d.ts');
 
-/** Compiles the present sources, once before all tests. */
+/** A change of one of these files can change every output. */
+const SETTINGS = ['package-lock.json', 'tsconfig.json', 'test/support/setup/compile-sources.ts'];
+
+const outputOf = (source: string): string => COMPILED + source.slice(SOURCES.length).replace(/\.ts$/, '.js');
+
+/** Unlike the time of modification, this one also advances when a file is moved or copied into place. */
+const changedAt = (path: string): number => statSync(path, { throwIfNoEntry: false })?.ctimeMs ?? 0;
+
+/** Compiles the sources that have changed, once before all tests. */
 export async function setup(): Promise<void> {
   const names = readdirSync(SOURCES, { recursive: true, encoding: 'utf8' });
+  const settingsAt = Math.max(...SETTINGS.map((name) => changedAt(join(root, name))));
+  const isOutdated = (path: string): boolean => changedAt(outputOf(path)) <= Math.max(settingsAt, changedAt(path));
   const { outputFiles } = await build({
-    entryPoints: names.map((name) => normalizePath(join(SOURCES, name))).filter(isCompiled),
+    entryPoints: names
+      .map((name) => normalizePath(join(SOURCES, name)))
+      .filter(isCompiled)
+      .filter(isOutdated),
     outbase: SOURCES,
     outdir: COMPILED,
     target: 'node20',
@@ -33,7 +46,6 @@ export async function setup(): Promise<void> {
 
 /** Another run of tests may be reading the file. */
 function update(path: string, text: string): void {
-  if (existsSync(path) && readFileSync(path, 'utf8') === text) return;
   mkdirSync(dirname(path), { recursive: true });
   writeFileSync(`${path}.${process.pid}`, text);
   renameSync(`${path}.${process.pid}`, path);
@@ -47,6 +59,6 @@ export const compiledSources = (): Plugin => ({
   async resolveId(name, importer, options) {
     const found = await this.resolve(name, importer, options);
     if (found === null || !isCompiled(found.id)) return found;
-    return COMPILED + found.id.slice(SOURCES.length).replace(/\.ts$/, '.js');
+    return outputOf(found.id);
   },
 });
