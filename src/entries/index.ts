@@ -26,6 +26,7 @@ export { decodeKey, encodeKey } from '../codecs/keys/key-encoding.js';
 export { bytes, date } from '../codecs/values/date-and-bytes.js';
 export type { EventOrigin } from '../codecs/evolution/migration-steps.js';
 export { planRelease, type ReleasePlan } from '../store/planning/plan-release.js';
+export type { ProjectionCheck } from '../store/planning/projection-checks.js';
 export type { ReleaseChange, Safety } from '../features/schema-changes/release-changes.js';
 export { storedDefinitions, type StoredDefinitions } from '../features/events/stored-definitions.js';
 export type { NoReferences, OnDelete, Reference, ReferenceOptions } from '../codecs/definitions/reference-types.js';
@@ -134,6 +135,8 @@ export type {
   AsyncTransactOptions,
 } from '../features/async-transactions/async-types.js';
 export { decideOn, decider } from '../features/events/decider.js';
+export { deciderStateAt } from '../store/decider-state.js';
+export type { DeciderState, DeciderStateOptions } from '../features/events/past-stream.js';
 export { forgetStream } from '../features/events/stream-state/forget-stream.js';
 export type { MemoryStats } from '../features/memory-budget/memory-estimate.js';
 export type { AnyFact, Decided, DecideOptions, Decider, FactOf } from '../features/events/decider.js';

@@ -18,6 +18,8 @@ import type { HasWrittenBatches } from '../features/undo/actor-stacks.js';
 import type { CommandNames, CommandStacks } from '../features/undo/command-stacks.js';
 import type { HasForkLink } from '../features/merge/fork-link.js';
 import type { OldEvents } from '../features/events/old-events.js';
+import type { DeciderState, StreamFold } from '../features/events/past-stream.js';
+import type { ViewFacade } from '../engine/views/view.js';
 import type { ConsumerAdmin } from '../features/subscriptions/consumer-admin.js';
 import type { TableVersion } from '../features/subscriptions/copy-validity.js';
 import type { VerifiedSnapshot } from '../features/snapshots/verified-snapshot.js';
@@ -55,6 +57,8 @@ export interface PastReads {
   boundaries?(): ReadonlyMap<string, number>;
   converter?(signal?: Abort): BatchConverter;
   batches(from: number, to: number): Promise<readonly AnyBatch[]>;
+  /** Work for `workAt`. Absent before version 0.10. */
+  readonly foldStream?: <S>(view: ViewFacade, fold: StreamFold<S>) => Steps<DeciderState<S>>;
   /** True if a logged deletion only marks versions that an erasure has removed. Absent before version 0.10. */
   isRemoval?(table: string, change: { readonly kind: ChangeKind; readonly offset: number }): boolean;
   timeline(query: (view: never) => unknown, options: TimelineOptions): Observable<TimelinePoint<unknown>>;

@@ -7,6 +7,7 @@ import { traceName } from '../codecs/schema-history/trace-name.js';
 import { environmentMismatch, requireEnvironmentFor } from '../features/effects/environment.js';
 import type { AnyConsumeOptions } from '../features/consumers/consumers.js';
 import { openStream, scanStream } from '../features/events/stream-methods.js';
+import { foldPastStream } from '../features/events/past-stream.js';
 import type { FirstState, ReadOptions, Step, StepsRange } from '../features/past-states/past-types.js';
 import type { Projection } from '../projections/definition/projection-types.js';
 import { readStateHash } from '../features/state-hashes/read-state-hash.js';
@@ -257,6 +258,7 @@ export class StoreReader<S extends Tables, E extends Events>
       boundaries: () => this.#parts.projectionPast.boundaries,
       converter: (signal) => batchConverter(this.#parts, signal),
       batches: (from, to) => readBatches(this.#parts, from, to),
+      foldStream: (view, fold) => foldPastStream(this.#parts, view, fold),
       isRemoval: (table, change) => isRemoval(this.#parts, table, change),
       timeline: (query, options) => timelineOf(this.#parts, query, options),
     };

@@ -152,7 +152,7 @@ export function decideOn<E extends Events, S, C, F extends FactOf<E>>(
 }
 
 /** Refuses a saved state whose position is beyond the stream's head, since it cannot belong to this stream. */
-function checkSavedState(from: object, { name, head }: { readonly name: string; readonly head: number }): void {
+export function checkSavedState(from: object, { name, head }: { readonly name: string; readonly head: number }): void {
   checkOptions('from', from, ['position', 'state']);
   const { position } = from as { readonly position?: unknown };
   if (typeof position !== 'number' || !(position > head)) return;

@@ -29,7 +29,17 @@ export function openStream(parts: EventParts, name: unknown) {
 
 /** Implements `streamAsync`. */
 export async function scanStream(parts: EventParts, name: unknown, signal: Abort | undefined) {
-  const { stream, logged } = openStream(parts, name);
+  const opened = openStream(parts, name);
+  await loadOlderEvents(parts, opened, signal);
+  return opened.stream;
+}
+
+/** Loads the events of an open stream that a shared log cannot read synchronously. */
+export async function loadOlderEvents(
+  parts: EventParts,
+  { stream, logged }: ReturnType<typeof openStream>,
+  signal: Abort | undefined,
+): Promise<void> {
   const { archive } = parts.retained;
   const scanned = new SlicedRead(parts, signal).run(function* (pacer) {
     if (archive === undefined || archive.isSync || stream.floor === 1) return;
@@ -37,5 +47,4 @@ export async function scanStream(parts: EventParts, name: unknown, signal: Abort
   });
   // Watch the signal here too: this scan may be queued behind another caller's scan.
   await unlessAborted(scanned, signal, readAbortedError);
-  return stream;
 }

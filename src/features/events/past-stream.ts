@@ -1,0 +1,85 @@
+import type { Row } from '../../codecs/definitions/index-definition.js';
+import { EVENTS_TABLE, STREAMS_TABLE } from '../../codecs/schema/table-roles.js';
+import type { UntypedTableReader } from '../../engine/views/table-reader.js';
+import type { ViewFacade } from '../../engine/views/view.js';
+import { hasForgottenStream } from '../../log/system-catalog/streams.js';
+import { settled, type Steps } from '../../platform/async/steps.js';
+import { MemoirError } from '../../platform/errors.js';
+import type { ReadOptions } from '../past-states/past-types.js';
+import { checkSavedState, type DecideOptions } from './decider.js';
+import type { EventParts } from './events-feature.js';
+import { skippedCheck } from './skipped-check.js';
+import { loadOlderEvents, openStream } from './stream-methods.js';
+import { StateStream, type AnyStream } from './stream-state/state-stream.js';
+import type { EventRow, StreamRow } from './stream-state/stream-tables.js';
+
+/** Options of `deciderStateAt`. */
+export interface DeciderStateOptions<S> extends ReadOptions, Pick<DecideOptions<S>, 'from'> {}
+
+/** The result of `deciderStateAt`. */
+export interface DeciderState<S> {
+  readonly state: S;
+  /** The position of the last event that the state includes; 0 for a stream without events. */
+  readonly position: number;
+}
+
+export interface StreamFold<S> extends DeciderStateOptions<S> {
+  readonly stream: string;
+  readonly by: { readonly initialState: () => S; readonly evolve: (state: S, event: never) => S };
+}
+
+/** Folds the events that a stream had at the offset of a view. */
+export function* foldPastStream<S>(parts: EventParts, view: ViewFacade, fold: StreamFold<S>): Steps<DeciderState<S>> {
+  const { by, from, signal } = fold;
+  const opened = openStream(parts, fold.stream);
+  yield* settled(loadOlderEvents(parts, opened, signal));
+  const stream = mayHaveLostEvents(parts, opened.stream) ? streamIn(parts, view, opened.logged) : opened.stream;
+  if (from !== undefined) {
+    checkSavedState(from, stream);
+    refuseLaterState(from.position, stream, view.offset);
+  }
+  const start = stream instanceof StateStream ? stream.start : 1;
+  let { state, position } = from ?? { state: by.initialState(), position: start - 1 };
+  const first = position + 1;
+  for (const event of stream.read({ from: first })) {
+    if (event.offset > view.offset) break;
+    state = by.evolve(state, event as never);
+    position = event.position;
+  }
+  skippedCheck(parts.settings)(stream.name, first);
+  return { state, position };
+}
+
+function mayHaveLostEvents({ metadata }: EventParts, stream: AnyStream): boolean {
+  return stream instanceof StateStream && (stream.start > 1 || hasForgottenStream(metadata.sequences));
+}
+
+/** A stream of `streamsAsState` as a past state has it, before later transactions truncated it or reused its name. */
+function streamIn({ settings, metadata }: EventParts, view: ViewFacade, logged: AnyStream): AnyStream {
+  const { name } = logged;
+  const tables = view as unknown as Readonly<Record<string, UntypedTableReader>>;
+  // The log finds events by the name of their stream, which can belong to another stream once it is forgotten.
+  const older = hasForgottenStream(metadata.sequences) ? undefined : logged;
+  const row = tables[STREAMS_TABLE]!.get(name) as StreamRow | undefined;
+  if (row === undefined && older !== undefined) return older;
+  const stored = [...tables[EVENTS_TABLE]!.scan('primaryKey', { prefix: [name] })] as EventRow[];
+  const byPosition = new Map<unknown, Row>(stored.map((event) => [event.position, event]));
+  return new StateStream({
+    name,
+    head: stored.at(-1)?.position ?? (row?.floor ?? 1) - 1,
+    events: settings.events,
+    skippedEvents: settings.skippedEvents,
+    rows: (table, [, position]) => (table === STREAMS_TABLE ? row : byPosition.get(position)),
+    older,
+    own: [],
+    truncated: () => 1,
+  });
+}
+
+function refuseLaterState(position: number, stream: AnyStream, offset: number): void {
+  if (position < stream.floor) return;
+  const [last] = stream.read({ from: position, to: position });
+  if (last === undefined || last.offset <= offset) return;
+  const message = `the saved state includes batch ${last.offset}: pass one from offset ${offset} or earlier`;
+  throw new MemoirError('Conflict', message, { stream: stream.name, requested: position });
+}
