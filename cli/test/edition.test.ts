@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { expect, it } from 'vitest';
 
 import { testFolder } from '../../test/support/folders/temporary-folders.js';
+import { loadDefinitions } from '../src/data/definitions.js';
 import { memoir } from './support/memoir.js';
 import { modulePath, writeTasks } from './support/task-store.js';
 
@@ -32,4 +33,16 @@ it('needs neither an environment nor retain to read, plan, undo and compact', as
   await writeTasks(dir);
   for (const [command, ...args] of [['rows', 'tasks'], ['log'], ['plan'], ['undo', '3'], ['compact', '--keep', '1']])
     expect([command, await memoir(command!, dir, ...args, ...safe)]).toMatchObject([command, { code: 0 }]);
+});
+
+it("takes the options of the edition's rules from the definitions", async () => {
+  const path = join(import.meta.dirname, 'support/own-rules.ts');
+  expect((await loadDefinitions(path)).definitions).toMatchObject({ projectionPast: 'recorded', evenEmpty: false });
+  const dir = join(testFolder(), 'data');
+  await writeTasks(dir);
+  for (const [command, ...args] of [['rows', 'tasks'], ['plan'], ['undo', '3']])
+    expect([command, await memoir(command!, dir, ...args, '--definitions', path)]).toMatchObject([
+      command,
+      { code: 0 },
+    ]);
 });

@@ -14,7 +14,7 @@ import {
 } from 'memoir';
 import { avro } from 'memoir/avro';
 import type { Commands } from 'memoir/commands';
-import { withEdition } from 'memoir/internal';
+import { newestEdition, withEdition } from 'memoir/internal';
 import * as files from 'memoir/log/file';
 import type * as postgres from 'memoir/log/postgres';
 import type * as replay from 'memoir/replay';
@@ -60,8 +60,8 @@ export const OWN_LIBRARY: Library = {
 };
 
 const NAMES = ['tables', 'events', 'projections', 'migrate', 'updateCopy'] as const;
-/** The edition, and the options that override those of its rules that affect a command. */
-const NAMES_OF_EDITION = ['edition', 'freezeRows', 'undefinedInPatch', 'requireDropList', 'privateFolders'] as const;
+/** The rules of the edition that no command follows: it runs no effects, and leaves the retention to the program. */
+const WAIVED_RULES = { requireEnvironment: false, requireRetain: false };
 const NAMES_TO_WRITE = ['upgrades', 'limits', 'rowBytesMax'] as const;
 /** The other options that decide how a release opens a log, and whether it can fire its timers. */
 const NAMES_TO_PLAN = ['drop', 'effects', 'streamsAsState', 'repeats'] as const;
@@ -100,15 +100,14 @@ export async function loadDefinitions(path: string): Promise<Program> {
     );
   const pick = (names: readonly string[]): object =>
     Object.fromEntries(names.filter((name) => exported[name] !== undefined).map((name) => [name, exported[name]]));
-  const rules = pick(NAMES_OF_EDITION) as Pick<StoreOptions<Tables>, (typeof NAMES_OF_EDITION)[number]>;
-  const definitions = { ...pick(NAMES), ...rules } as Definitions;
   const library = await libraryFor(file);
+  const rules: Partial<StoreOptions<Tables>> = pick(['edition', ...exportedRules(exported, library)]);
+  const definitions = { ...pick(NAMES), ...rules } as Definitions;
   // Timers are for the program to fire, with its effects.
   const toWrite = {
     ...definitions,
     ...pick(NAMES_TO_WRITE),
-    // A command runs no effects, and leaves the retention to the program.
-    ...(rules.edition !== undefined && { requireEnvironment: false, requireRetain: false }),
+    ...(rules.edition !== undefined && WAIVED_RULES),
     ...(!isBefore04(library) && { timers: 'manual' as const }),
   };
   return {
@@ -120,6 +119,19 @@ export async function loadDefinitions(path: string): Promise<Program> {
     builds: pick(exported['rebuild'] === 'online' ? ['skipBackfill', 'rebuild'] : ['skipBackfill']),
     ...pick(['commands', 'rebuildBytesMax']),
   };
+}
+
+/** The names of the exports that set a rule of an edition. One of another type is no option, but perhaps a table. */
+function exportedRules(exported: Readonly<Record<string, unknown>>, library: Library): readonly string[] {
+  const defaults = withEdition('store', isBefore010(library) ? 2027 : newestEdition(), {});
+  return Object.entries(defaults)
+    .filter(([name, value]) => typeof exported[name] === typeof value && !(name in WAIVED_RULES))
+    .map(([name]) => name);
+}
+
+/** True for a copy of memoir from before version 0.10, which lacks the edition 2027.1 and `checkProjections`. */
+export function isBefore010(library: Library): boolean {
+  return !('deciderStateAt' in library.memoir);
 }
 
 /** True for a copy of memoir from before version 0.4, which has neither releases nor timers. */
