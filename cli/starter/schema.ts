@@ -5,7 +5,7 @@ import { sessionTables } from 'memoir/server';
 import * as z from 'zod';
 
 // Safe defaults for the store and its server: see node_modules/memoir/docs/reference/edition.md.
-export const edition = 2027;
+export const edition = 2027.1;
 
 const Task = z.object({ id: z.string(), owner: z.string(), title: z.string(), done: z.boolean() });
 
