@@ -1,8 +1,8 @@
-import type { ReleaseChange, ReleasePlan } from 'memoir';
+import type { ProjectionCheck, ReleaseChange, ReleasePlan } from 'memoir';
 
 import { isBefore04, loadDefinitions, type Program } from '../data/definitions.js';
 import { locate, locateStores, type DataOptions } from '../data/locate.js';
-import { planProgram } from '../data/plan-program.js';
+import { planProgram, type PlanOptions } from '../data/plan-program.js';
 import type { StoredLog } from '../data/stored-log.js';
 import { EXIT, Failure, ManyStores, type ExitCode } from '../failure.js';
 import { warnOfSkipped } from '../output/log-facts.js';
@@ -12,7 +12,7 @@ import { findingText } from '../stores/findings.js';
 import { planSet, type SetPlan } from '../stores/set-plan.js';
 import type { StoreSet } from '../stores/store-set.js';
 
-interface Options extends DataOptions {
+interface Options extends DataOptions, PlanOptions {
   readonly definitions: string;
   readonly requireSafe?: boolean;
   readonly json?: boolean;
@@ -27,13 +27,18 @@ export async function runPlan(terminal: Terminal, data: string, options: Options
   const program = await loadDefinitions(definitions);
   if (isBefore04(program.library))
     throw new Failure(EXIT.usage, `${definitions} uses an older version of memoir, which cannot plan: update it`);
-  const planned = await ('logs' in stored ? planAll(terminal, stored, program) : planOne(terminal, stored, program));
+  const planned = await ('logs' in stored
+    ? planAll(terminal, stored, program, options)
+    : planOne(terminal, stored, program, options));
   const { plan, text, exitCode = EXIT.unreadable } = planned;
   await terminal.write(json ? `${JSON.stringify(plan)}\n` : text);
   warnOfSkipped(terminal, plan.skipped);
   if (plan.problems.length > 0) throw new Failure(exitCode, `this release cannot read all data of ${stored.label}`);
   if (requireSafe && (plan.goingBack !== 'safe' || plan.overlapping !== 'safe'))
     throw new Failure(EXIT.unsafe, `going back is ${plan.goingBack}, and overlapping is ${plan.overlapping}`);
+  const different = plan.projections?.filter(({ result }) => result === 'different').map(({ name }) => name) ?? [];
+  if (requireSafe && different.length > 0)
+    throw new Failure(EXIT.unsafe, `the folds of ${different.join(', ')} do not give the stored rows`);
 }
 
 interface Planned {
@@ -43,14 +48,14 @@ interface Planned {
   readonly exitCode?: ExitCode | undefined;
 }
 
-async function planOne(terminal: Terminal, stored: StoredLog, program: Program): Promise<Planned> {
+async function planOne(terminal: Terminal, stored: StoredLog, program: Program, options: Options): Promise<Planned> {
   const { bytes } = new ReadProgress(terminal, `reading ${stored.label}`, (await stored.inspect()).bytes);
-  const plan = await planProgram(program, await stored.toRead(program.library, bytes));
+  const plan = await planProgram(program, await stored.toRead(program.library, bytes), options);
   return { plan, text: planText(plan) };
 }
 
-async function planAll(terminal: Terminal, stores: StoreSet, program: Program): Promise<Planned> {
-  const { plan, exitCode } = await planSet(terminal, stores, program);
+async function planAll(terminal: Terminal, stores: StoreSet, program: Program, options: Options): Promise<Planned> {
+  const { plan, exitCode } = await planSet(terminal, stores, program, options);
   const text = planText({
     ...plan,
     problems: plan.problems.map(findingText),
@@ -59,18 +64,27 @@ async function planAll(terminal: Terminal, stores: StoreSet, program: Program): 
   return { plan, text: `${text}stores       ${plan.tried.stores}\n`, exitCode };
 }
 
-function planText({ problems, warnings, changes, goingBack, overlapping, tried }: ReleasePlan): string {
+function planText(plan: ReleasePlan): string {
+  const { problems, warnings, changes, goingBack, overlapping, tried, projections = [] } = plan;
   const lines = [
     changes.length === 0 ? 'This release changes no stored data.' : 'This release',
     ...changes.flatMap(changeLines),
     '',
     ...warnings.map((warning) => `warning      ${warning}`),
     ...problems.map((problem) => `problem      ${problem}`),
+    ...projections.flatMap(checkLines),
     `tried        rows: ${tried.rows}, batches: ${tried.batches}, events: ${tried.events}`,
     'not compared the checks in schemas and the functions of indexes, which new rows can violate',
     ...(problems.length > 0 ? [] : [`going back   ${goingBack}`, `overlapping  ${overlapping}`]),
   ];
   return `${lines.map(printable).join('\n')}\n`;
+}
+
+function checkLines({ name, result, details }: ProjectionCheck): readonly string[] {
+  if (result === 'skipped') return details.map((detail) => `skipped      ${detail}`);
+  if (result === 'equal') return [`equal        the projection ${name}`];
+  const advice = 'if a fold has changed, raise its `version`';
+  return [`different    the projection ${name}: ${advice}`, ...details.map((detail) => `               ${detail}`)];
 }
 
 function changeLines({ description, overlapping, note }: ReleaseChange): readonly string[] {

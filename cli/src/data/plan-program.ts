@@ -1,13 +1,31 @@
 import type { LogPlan, MemoirError, ReleasePlan } from 'memoir';
 
-import type { Program } from './definitions.js';
+import { isBefore010, type Program } from './definitions.js';
+
+export interface PlanOptions {
+  readonly checkProjections?: boolean;
+}
 
 /** Plans the release of a program on a log that the command line has opened, without the program's options for it. */
-export async function planProgram(program: Program, given: LogPlan): Promise<ReleasePlan> {
+export async function planProgram(
+  program: Program,
+  log: LogPlan,
+  { checkProjections = false }: PlanOptions,
+): Promise<ReleasePlan> {
+  if (!checkProjections) return planWithCodec(program, log, {});
+  if (!isBefore010(program.library)) return planWithCodec(program, log, { checkProjections });
+  const projections = (program.toPlan.projections ?? []).map(({ name }) => {
+    const details = [`the projection ${name}, since the program's memoir is older than 0.10`];
+    return { name, result: 'skipped', details } as const;
+  });
+  return { ...(await planWithCodec(program, log, {})), projections };
+}
+
+async function planWithCodec(program: Program, given: LogPlan, checks: PlanOptions): Promise<ReleasePlan> {
   const { library, toPlan, builds, rebuildBytesMax } = program;
   const log = rebuildBytesMax === undefined ? given : withRebuildLimit(given, rebuildBytesMax);
   const planWith = (codec: LogPlan['codec']): Promise<ReleasePlan> => {
-    const options = { ...toPlan, log: { ...log, codec }, mode: 'production' } as const;
+    const options = { ...toPlan, ...checks, log: { ...log, codec }, mode: 'production' } as const;
     return library.memoir.planRelease({ ...options, ...builds }).catch((error: unknown) => {
       // The program's memoir may be too old for these options.
       const { code, path = '' } = error as Partial<MemoirError>;

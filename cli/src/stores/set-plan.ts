@@ -2,13 +2,14 @@ import type { LogPlan, ReleaseChange, ReleasePlan, Skipped } from 'memoir';
 import { currentIn, logOfReleases, skippedField, type ListedRelease } from 'memoir/internal';
 
 import type { Program } from '../data/definitions.js';
-import { planProgram } from '../data/plan-program.js';
+import { planProgram, type PlanOptions } from '../data/plan-program.js';
 import { failureOf } from '../error-report.js';
 import { EXIT, type ExitCode } from '../failure.js';
 import { countOf } from '../output/log-facts.js';
 import { PROGRESS_INTERVAL_MS } from '../output/read-progress.js';
 import type { Terminal } from '../output/terminal.js';
 import { Findings, type Finding } from './findings.js';
+import { SetChecks } from './set-checks.js';
 import { SetReader, type StoreSet } from './store-set.js';
 import { summaryOf } from './store-summary.js';
 
@@ -20,9 +21,9 @@ export interface SetPlan extends Omit<ReleasePlan, 'problems' | 'warnings' | 'tr
 }
 
 /** Tries a release on one store after the other. `exitCode` is that of the first one that could not be tried. */
-export async function planSet(terminal: Terminal, stores: StoreSet, program: Program) {
+export async function planSet(terminal: Terminal, stores: StoreSet, program: Program, options: PlanOptions) {
   await using reader = await SetReader.open(stores);
-  const planner = new SetPlanner(program, await reader.releases());
+  const planner = new SetPlanner(program, await reader.releases(), options);
   await planner.compare();
   const showProgress = await progressOf(terminal, reader);
   for await (const { name, log } of reader.stores()) {
@@ -48,16 +49,19 @@ async function progressOf(terminal: Terminal, reader: SetReader): Promise<() => 
 class SetPlanner {
   exitCode: ExitCode | undefined;
   readonly #program: Program;
+  readonly #options: PlanOptions;
   readonly #listed: readonly ListedRelease[];
   /** The changes, by their description. */
   readonly #changes = new Map<string, ReleaseChange>();
   readonly #problems = new Findings();
   readonly #warnings = new Findings();
+  readonly #checks = new SetChecks();
   /** Stores whose logs no longer have their first batches. */
   #shortened = 0;
   readonly #tried = { stores: 0, rows: 0, batches: 0, events: 0 };
 
-  constructor(program: Program, listed: readonly ListedRelease[]) {
+  constructor(program: Program, listed: readonly ListedRelease[], options: PlanOptions) {
+    this.#options = options;
     this.#program = program;
     this.#listed = listed;
   }
@@ -72,7 +76,8 @@ class SetPlanner {
   /** @throws what is wrong with the definitions */
   async tryOn(name: string, log: LogPlan): Promise<void> {
     try {
-      const { problems, warnings, changes, tried, skipped } = await this.#plan(log);
+      const { problems, warnings, changes, tried, skipped, projections = [] } = await this.#plan(log, this.#options);
+      this.#checks.add(name, projections);
       this.#problems.add(name, problems);
       this.#warnings.add(name, warnings);
       this.#tried.stores++;
@@ -98,7 +103,8 @@ class SetPlanner {
     const message = `the batches that the logs of ${countOf(this.#shortened, 'store')} no longer have`;
     const skipped: Skipped[] = this.#shortened === 0 ? [] : [{ reason: 'NotRetained', message }];
     const warnings = this.#warnings.all;
-    return { problems, warnings, changes, ...verdicts, tried: this.#tried, ...skippedField(skipped) };
+    const checks = this.#options.checkProjections === true && { projections: this.#checks.all };
+    return { problems, warnings, changes, ...verdicts, tried: this.#tried, ...skippedField(skipped), ...checks };
   }
 
   /** A store that is behind also has the changes of the releases that it has missed, which are deployed already. */
@@ -116,8 +122,8 @@ class SetPlanner {
     return upgrade !== undefined && !currentIn(this.#listed)!.upgrades.includes(upgrade);
   }
 
-  #plan(ofStore: LogPlan): Promise<ReleasePlan> {
+  #plan(ofStore: LogPlan, options: PlanOptions = {}): Promise<ReleasePlan> {
     const log = { ...ofStore, listedReleases: this.#listed };
-    return planProgram(this.#program, log);
+    return planProgram(this.#program, log, options);
   }
 }

@@ -9,7 +9,8 @@ export function planCommand(terminal: Terminal): Command {
     .description('Tell what a new release would change, and try it on the data. Changes nothing.')
     .argument('<data>', 'the data folder, the root folder of many stores, or a PostgreSQL URL')
     .requiredOption('--definitions <module>', 'the definitions of the new release')
-    .option('--require-safe', 'exit with 7 unless going back and overlapping are both safe')
+    .option('--check-projections', 'fold the projections again, to find a changed fold without a new version')
+    .option('--require-safe', 'exit with 7 unless going back and overlapping are safe, and no projection differs')
     .addOption(jsonOption())
     .addHelpText(
       'after',

@@ -34,7 +34,7 @@ for await (const line of createInterface(socket).on('error', lost)) {
 lost();
 
 function plan(dataDir: string): void {
-  const exitCode = runPlan(dataDir, flags['require-safe'] ? ['--require-safe'] : []);
+  const exitCode = runPlan(dataDir, ['--check-projections', ...(flags['require-safe'] ? ['--require-safe'] : [])]);
   if (exitCode !== 0) fail('The plan has failed, so nothing was deployed.', exitCode);
 }
 

@@ -1,0 +1,57 @@
+import { join } from 'node:path';
+
+import { fileLog } from 'memoir/log/file';
+import { openStore } from 'memoir';
+import { fileLogs, openStores } from 'memoir/stores';
+import { expect, it } from 'vitest';
+
+import { testFolder } from '../../test/support/folders/temporary-folders.js';
+import { copiesIn } from '../../test/support/projections/copies.js';
+import { loadDefinitions } from '../src/data/definitions.js';
+import { planProgram } from '../src/data/plan-program.js';
+import { copies, tables } from './support/changed-fold.js';
+import { memoir, valuesIn } from './support/memoir.js';
+
+const definitions = join(import.meta.dirname, 'support/changed-fold.ts');
+const plan = (dir: string, ...flags: string[]) => memoir('plan', dir, '--definitions', definitions, ...flags);
+const row = 'a "o1" differs in release: stored 1, folded 2';
+
+async function folderOf(release: number): Promise<string> {
+  const dir = testFolder();
+  await using store = await openStore({ tables, projections: copiesIn(release, copies) as [], log: fileLog({ dir }) });
+  await store.transact((tx) => tx.orders.insert({ id: 'o1', release }));
+  return dir;
+}
+
+it('shows a changed fold, which fails the plan only with --require-safe', async () => {
+  const dir = await folderOf(1);
+  expect(await plan(dir, '--check-projections')).toMatchObject({ code: 0, out: expect.stringContaining(row) });
+  expect(await plan(dir, '--check-projections', '--require-safe')).toMatchObject({ code: 7 });
+  expect(await plan(dir, '--require-safe')).toMatchObject({ code: 0 });
+  const same = await plan(await folderOf(2), '--check-projections', '--require-safe');
+  expect(same).toMatchObject({ code: 0, out: expect.stringContaining('equal        the projection a') });
+});
+
+it('names the tenants in which a projection differs', async () => {
+  const dir = testFolder();
+  for (const release of [1, 2]) {
+    const projections = copiesIn(release, copies) as [];
+    await using stores = await openStores({ tables, projections, logs: fileLogs({ dir }) });
+    await stores.create(`team${release}`);
+    await stores.use(`team${release}`, (store) => store.transact((tx) => tx.orders.insert({ id: 'o1', release })));
+  }
+  const ended = await plan(dir, '--check-projections', '--require-safe', '--json');
+  const projections = [{ name: 'a', result: 'different', details: [`1 store (team1): ${row}`] }];
+  expect([ended.code, valuesIn(ended)]).toMatchObject([7, [{ projections }]]);
+});
+
+it("skips the check if the program's memoir is too old", async () => {
+  const program = await loadDefinitions(definitions);
+  const { deciderStateAt: _, ...older } = program.library.memoir;
+  const library = { ...program.library, memoir: older as never };
+  const log = fileLog({ dir: await folderOf(1) });
+  const { projections } = await planProgram({ ...program, library }, log, { checkProjections: true });
+  expect(projections).toEqual([
+    { name: 'a', result: 'skipped', details: [expect.stringContaining('older than 0.10')] },
+  ]);
+});
