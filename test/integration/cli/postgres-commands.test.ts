@@ -64,7 +64,7 @@ it('answers as for a folder, to a role that may only select', async () => {
     ['log', '--json'],
     ['diff', '1'],
     ['export', 'tasks'],
-    ['plan', ...DEFINITIONS],
+    ['plan', '--check-projections', ...DEFINITIONS],
     ['import', 'stock', stockFile(), '--dry-run', ...DEFINITIONS],
   ])
     expect(await memoir(command!, reader, ...args, '--log', 'same')).toEqual({

@@ -1,5 +1,5 @@
 // The manual's main tasks. No scenario knows its deployment. Each key is a row of the table in docs/storage/logs.md.
-import { readAt, table, upgrade } from 'memoir';
+import { deciderStateAt, readAt, table, upgrade, type FactOf } from 'memoir';
 import { commandOn } from 'memoir/commands';
 import { replay } from 'memoir/replay';
 import { firstValueFrom, merge, mergeMap, take, tap, toArray } from 'rxjs';
@@ -52,6 +52,22 @@ export const SCENARIOS = {
     expect((await store.firstWhereAsync((db) => db.customers.get('ada')?.email === emails[1]))?.offset).toBe(
       offsets[1],
     );
+  },
+
+  async 'read the past state of a decider'(site) {
+    const pay = commandOn(shop.tables, shop.events)(
+      z.object({ customer: z.string(), amount: z.int() }),
+      (tx, payment) => void tx.emit('Paid', payment, { stream: payment.customer }),
+      { allow: true, personal: [] },
+    );
+    const store = await site.deploy({ ...shop, commands: { ...shop.commands, pay } });
+    const offsets = [];
+    for (const amount of [1, 20, 300, 4000]) offsets.push(await site.run('pay', ada(amount)));
+
+    const evolve = (sum: number, event: FactOf<typeof shop.events>) =>
+      sum + (event.type === 'Paid' ? event.data.amount : 0);
+    const past = await deciderStateAt(store, offsets[1]!, 'ada', { initialState: () => 0, evolve });
+    expect(past).toEqual({ state: 21, position: 2 });
   },
 
   async 'add and change a projection of rows'(site) {
