@@ -13,7 +13,8 @@ export function isRemoval(
   table: string,
   { kind, offset }: Pick<AnyRowChange, 'kind' | 'offset'>,
 ): boolean {
-  if (kind !== 'delete') return false;
+  // The changes up to a boundary are recomputed, so their deletions are real.
+  if (kind !== 'delete' || offset <= (projectionPast.boundaries.get(table) ?? 0)) return false;
   const aliases = engine.tables.get(table)?.definition.aliases ?? [];
   return [table, ...aliases].some((name) => projectionPast.hasRemovals(name, offset));
 }

@@ -5,6 +5,7 @@ import { difference } from '../harness/model.js';
 import { attemptAsync } from '../harness/outcome.js';
 import { step } from '../harness/part.js';
 import type { Store } from '../harness/store-types.js';
+import type { World } from '../harness/world.js';
 import { KEYS } from './rows.js';
 
 /** The synchronous methods that read the past, or those that return promises. They reach back to `oldest`. */
@@ -24,10 +25,11 @@ function pastOf(store: Store, isAsync: boolean, oldestRetained: number) {
 
 type Past = ReturnType<typeof pastOf>;
 
-/** The warning that a diff begins or ends in a state from before a projection was redefined. */
-export function isStaleDiff({ redefinitions }: { readonly redefinitions: number }, error: unknown): boolean {
+/** The warning that a diff begins or ends in a state from before a projection was redefined, or erased from. */
+export function isStaleDiff({ redefinitions, model }: World, error: unknown): boolean {
   const { reason, path, projection } = error as MemoirError;
-  return redefinitions > 0 && reason === 'HistoryIncomplete' && path === 'diff' && projection !== undefined;
+  const mayBeStale = redefinitions > 0 || model.entries.some(({ erased }) => erased !== undefined);
+  return mayBeStale && reason === 'HistoryIncomplete' && path === 'diff' && projection !== undefined;
 }
 
 export const history = feature({
