@@ -19,12 +19,10 @@ it.each(Object.entries(newLogs))(
 
     // A store on a shared log opens, and reports the failure of its build afterwards.
     const failure = await open(1, 'blocking')
-      .then((store) =>
-        store
-          .waitForRebuilds()
-          .catch(({ cause }: Error) => cause)
-          .finally(() => store.close()),
-      )
+      .then(async (opened) => {
+        await using store = opened;
+        return await store.waitForRebuilds().catch(({ cause }: Error) => cause);
+      })
       .catch((error: unknown) => error);
     expect(failure).toMatchObject({
       code: 'ProjectionFailed',
