@@ -107,6 +107,8 @@ export class StoreReader<S extends Tables, E extends Events>
     this.#project = project;
     this.#openFork = openFork;
     this.#close = close;
+    // A user's wrapper hides the internals of a store. A server still reaches its log, and must know the boundaries.
+    if (parts.settings.projectionPast === 'recomputed') Object.assign(parts.log, { [PAST]: () => this[PAST]() });
   }
 
   [STORE_PARTS](): Pick<StoreReaderParts, 'parts'> {

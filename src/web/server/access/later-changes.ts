@@ -6,10 +6,10 @@
 
 import { idBytes, idOfAll } from '../../../query/facade.js';
 import type { HistoryStamp } from '../../../core/facade.js';
-import { platform, type Steps } from '../../../core/facade.js';
-import { BatchReader } from '../reads/batch-reader.js';
+import { platform, type AnyBatch, type Steps } from '../../../core/facade.js';
 import type { ReadParts } from '../reads/read-parts.js';
 import { RowVersions } from '../reads/row-versions.js';
+import { scanBatches, scanRow, type BatchRange, type StoredChange } from '../reads/scan-changes.js';
 import type { Charge } from '../resources/memory-account.js';
 import type { Requester } from '../resources/state-reader.js';
 import { keyIn, type LinkedKey } from './link-keys.js';
@@ -83,14 +83,15 @@ export class LaterChanges {
 
   /** A timeline that has all changes of one key after an offset. */
   *ofKey(table: string, key: readonly unknown[], after: number): Steps<TableTimeline> {
+    const id = idOfAll([table, ...key]);
+    let reading = this.#histories.get(id);
+    if (reading !== undefined && reading.after <= after && reading.last === this.#head) return reading.found;
     const unscanned = this.#scan === undefined ? this.#head - after : this.#scan.after - after;
     const scanMs = Math.max(0, unscanned - SCAN_MIN) * SCAN_MS;
     if (scanMs <= this.#historiesMs) {
       this.#historiesMs -= scanMs;
       return (yield* this.ofAll(after)).tables.get(table)!;
     }
-    const id = idOfAll([table, ...key]);
-    let reading = this.#histories.get(id);
     if (reading === undefined) {
       this.#charge.add(READING_BYTES + idBytes(id));
       this.#histories.set(id, (reading = this.#begin(after, new TableTimeline(this.#needs.get(table)!))));
@@ -118,12 +119,30 @@ export class LaterChanges {
       erasures: [],
     });
     const { found } = this.#scan;
-    yield* this.#extend(this.#scan, after, (from, to) => this.#readBatches(found, from, to));
+    yield* this.#extend(this.#scan, after, (from, to) =>
+      scanBatches(this.#parts, this.#request, { tables: this.#testedTables, from, to }, (batches) =>
+        this.#addBatches(found, batches),
+      ),
+    );
     return found;
   }
 
   [Symbol.dispose](): void {
     this.#charge.release();
+  }
+
+  /** The tables of which the rules read a field. */
+  get #testedTables(): readonly string[] {
+    return [...this.#needs].flatMap(([table, { size }]) => (size > 0 ? table : []));
+  }
+
+  /** How far to extend a reading backwards. If each extension may fold from the first batch, it at least doubles. */
+  #extendedStart(reading: Reading<unknown>, after: number): number {
+    if (after >= reading.after) return reading.after;
+    const { store, reader } = this.#parts;
+    if (store.retainedFrom > 1 || after >= reader.boundaryOf(this.#testedTables)) return after;
+    const length = reading.last - reading.after;
+    return Math.max(0, Math.min(after, reading.after - length));
   }
 
   #begin<A>(after: number, found: A): Reading<A> {
@@ -132,43 +151,54 @@ export class LaterChanges {
   }
 
   *#extend(reading: Reading<unknown>, after: number, read: (from: number, to: number) => Steps<void>): Steps<void> {
+    const start = this.#extendedStart(reading, after);
     try {
-      if (after < reading.after) yield* read(after + 1, reading.after);
+      if (start < reading.after) yield* read(start + 1, reading.after);
       if (reading.last < this.#head) yield* read(reading.last + 1, this.#head);
     } catch (error) {
       // Discard the partial results, or a retry would add the same changes twice.
       this.#forget();
       throw error;
     }
-    reading.after = Math.min(reading.after, after);
+    reading.after = start;
     reading.last = this.#head;
   }
 
-  *#readHistory(timeline: TableTimeline, table: string, parts: readonly unknown[], range: Range): Steps<void> {
-    const { policy, scheduler } = this.#parts;
+  *#readHistory(
+    timeline: TableTimeline,
+    table: string,
+    parts: readonly unknown[],
+    { from, to }: BatchRange,
+  ): Steps<void> {
+    const { policy, reader, scheduler } = this.#parts;
     const start = platform.elapsed();
     const key = policy.allTables.get(table)!.bare ? parts[0] : parts;
-    using versions = new RowVersions(this.#parts, this.#request, { table, key, ...range });
+    const add = (change: StoredChange): void => this.#charge.add(timeline.add(change, key, change));
+    // The order of the changes does not matter here, so fold the recomputed ones in a single pass.
+    const boundary = Math.min(to, reader.boundaryOf([table]));
+    if (from <= boundary) yield* scanRow(this.#parts, this.#request, { table, key, from, to: boundary }, add);
+    using versions = new RowVersions(this.#parts, this.#request, {
+      table,
+      key,
+      from: Math.max(from, boundary + 1),
+      to,
+    });
     for (let changes; (changes = yield* versions.older()) !== undefined;) {
       for (const change of changes) {
         if (scheduler.isDue()) yield;
-        this.#charge.add(timeline.add(change, key, change));
+        add(change);
       }
     }
     this.#historiesMs += platform.elapsed() - start;
   }
 
-  *#readBatches({ tables, erasures }: Scanned, from: number, to: number): Steps<void> {
-    using batches = new BatchReader(this.#parts, this.#request);
-    for (let next = from; next <= to;) {
-      for (const batch of yield* batches.group(next, to)) {
-        next = batch.offset + 1;
-        erasures.push(...erasureIn(batch, this.#parts.policy, this.#needs));
-        for (const change of batch.changes) {
-          if (this.#parts.scheduler.isDue()) yield;
-          const bytes = tables.get(change.table)?.add(batch, change.key, change) ?? 0;
-          if (bytes > 0) this.#charge.add(bytes);
-        }
+  *#addBatches({ tables, erasures }: Scanned, batches: readonly AnyBatch[]): Steps<void> {
+    for (const batch of batches) {
+      erasures.push(...erasureIn(batch, this.#parts, this.#needs));
+      for (const change of batch.changes) {
+        if (this.#parts.scheduler.isDue()) yield;
+        const bytes = tables.get(change.table)?.add(batch, change.key, change) ?? 0;
+        if (bytes > 0) this.#charge.add(bytes);
       }
     }
   }
@@ -180,9 +210,4 @@ export class LaterChanges {
     this.#firstHead = Infinity;
     this.#charge.resize(0);
   }
-}
-
-interface Range {
-  readonly from: number;
-  readonly to: number;
 }

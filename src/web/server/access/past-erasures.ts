@@ -1,5 +1,6 @@
 import { erasesOf, type AnyBatch, type TableDefinition } from '../../../core/facade.js';
 import { projectionsIn } from '../../../store/facade.js';
+import type { ReadParts } from '../reads/read-parts.js';
 import { historyOf } from '../releases/served-definitions.js';
 import type { Policy } from './policy.js';
 import type { TableNeeds } from './table-timeline.js';
@@ -15,9 +16,15 @@ export interface Erasure {
 }
 
 /** Describes the erasure that wrote a batch, if any. Maps the batch's table names to the current ones. */
-export function erasureIn(batch: AnyBatch, { allTables }: Policy, needs: ReadonlyMap<string, TableNeeds>): Erasure[] {
+export function erasureIn(
+  batch: AnyBatch,
+  { policy, reader }: ReadParts,
+  needs: ReadonlyMap<string, TableNeeds>,
+): Erasure[] {
+  const { allTables } = policy;
+  const { boundaries } = reader;
   const erases = erasesOf(batch);
-  if (erases === undefined) return rebuildIn(batch, allTables);
+  if (erases === undefined) return boundaries.size === 0 ? rebuildIn(batch, allTables) : [];
   const { table, fields, others = {} } = erases;
   const targets = tablesNamed(table, allTables);
   const changed = targets.filter(
@@ -25,11 +32,13 @@ export function erasureIn(batch: AnyBatch, { allTables }: Policy, needs: Readonl
   );
   // `others` includes the tables of projections, which an erasure recomputes.
   const tables = [...changed, ...Object.keys(others).flatMap((name) => tablesNamed(name, allTables))];
+  // It cannot name those that a later definition would have filled from the erased values.
+  for (const [name, boundary] of boundaries) if (batch.offset <= boundary) tables.push(name);
   const target = targets.length === 1 ? targets[0] : undefined;
   return [{ offset: batch.offset, isOfRow: fields === undefined, target, tables }];
 }
 
-/** Treats a projection rebuild as an erasure in all derived tables, whose earlier rows may be missing or stale. */
+/** Treats a projection rebuild as an erasure in all derived tables, whose recorded rows may be missing or stale. */
 function rebuildIn({ offset, sequences }: AnyBatch, all: Policy['allTables']): Erasure[] {
   if (projectionsIn(sequences).length === 0) return [];
   const tables = [...all].flatMap(([name, { isDerived }]) => (isDerived === true ? name : []));

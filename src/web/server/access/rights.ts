@@ -44,8 +44,7 @@ export class Rights {
       for (const table of related) void present[table]!.size;
     } catch (error) {
       if (!(error instanceof MemoirError && error.code === 'ProjectionStale')) throw error;
-      const detail = 'an access rule reads a projection that is not up to date: send the request again';
-      throw new ProblemError(503, { code: error.code, detail, retryAfter: 1 }).causedBy(error);
+      throw staleRuleError().causedBy(error);
     }
   }
 
@@ -53,6 +52,11 @@ export class Rights {
   keyOf(table: string, row: Row): unknown[] {
     return this.policy.tables.get(table)!.primaryKey.map((field) => row[field]);
   }
+}
+
+export function staleRuleError(): ProblemError {
+  const detail = 'an access rule reads a projection that is not up to date: send the request again';
+  return new ProblemError(503, { code: 'ProjectionStale', detail, retryAfter: 1 });
 }
 
 /** A row without some fields; the row itself if there are none. */

@@ -132,9 +132,20 @@ const STATUSES: Partial<Record<ErrorCode, ErrorStatus>> = {
   WaitAborted: 503,
 };
 
+/** True if the past of a projection cannot be folded again, so that a retry would fail too. */
+export function isNotRecomputable(error: unknown): boolean {
+  return error instanceof MemoirError && error.reason === 'NotRecomputable';
+}
+
+export function notRecomputableError(path: string): ProblemError {
+  const detail = 'a projection cannot be recomputed at that position: read a later one';
+  return new ProblemError(410, { code: 'ProjectionStale', detail, path });
+}
+
 /** What the caller is told about an error. */
 export function problemOf(error: unknown): Problem {
   if (error instanceof ProblemError) return error.problem;
+  if (isNotRecomputable(error)) return notRecomputableError('from').problem;
   const code = error instanceof MemoirError ? error.code : 'Defect';
   const status = STATUSES[code] ?? 500;
   return { title: TITLES[status], status, code };

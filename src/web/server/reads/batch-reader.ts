@@ -1,4 +1,4 @@
-// Reads batches for the jobs of one request, from memory, a folder or a shared log.
+// Reads recorded batches for the jobs of one request, from memory, a folder or a shared log.
 //
 // Invariants:
 // - It reads only batches that exist, so a job never holds its user's queue while it waits for a write.
@@ -12,6 +12,7 @@ import type { HistoryStamp } from '../../../core/facade.js';
 import { platform, settled, sizeOf, type AnyBatch, type Steps } from '../../../core/facade.js';
 import { closedError } from '../http/problems.js';
 import type { Charge } from '../resources/memory-account.js';
+import type { Scheduler } from '../resources/scheduler.js';
 import type { Requester } from '../resources/state-reader.js';
 import type { ServerParts } from '../route.js';
 
@@ -52,15 +53,8 @@ export class BatchReader {
     this.#next = first;
     const isInMemory = reader.states.viewAt(first - 1) !== undefined;
     const batches = yield* settled(this.#read(this.#follower, last));
-    let bytes = isInMemory ? 0 : READ_AHEAD_BYTES;
-    for (const { changes, events } of batches) {
-      for (const item of [changes, events].flat()) {
-        if (scheduler.isDue()) yield;
-        // Rows of an in-memory state are shared with the store, so count only the overhead of the change.
-        bytes += isInMemory && 'table' in item ? CHANGE_BYTES : sizeOf(item);
-      }
-    }
-    this.#charge.resize(bytes);
+    const bytes = yield* bytesOfBatches(scheduler, batches, isInMemory);
+    this.#charge.resize(isInMemory ? bytes : bytes + READ_AHEAD_BYTES);
     return batches;
   }
 
@@ -97,4 +91,20 @@ export class BatchReader {
     void this.#follower?.return?.();
     this.#follower = undefined;
   }
+}
+
+export function* bytesOfBatches(
+  scheduler: Scheduler,
+  batches: readonly AnyBatch[],
+  isInMemory: boolean,
+): Steps<number> {
+  let bytes = 0;
+  for (const { changes, events } of batches) {
+    for (const item of [changes, events].flat()) {
+      if (scheduler.isDue()) yield;
+      // Rows of an in-memory state are shared with the store, so count only the overhead of the change.
+      bytes += isInMemory && 'table' in item ? CHANGE_BYTES : sizeOf(item);
+    }
+  }
+  return bytes;
 }

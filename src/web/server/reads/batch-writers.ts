@@ -4,6 +4,7 @@ import { toWire } from '../../protocol/wire-values.js';
 import { PastRights, visibleChange } from '../access/past-rights.js';
 import type { Row } from '../access/policy.js';
 import { Rights } from '../access/rights.js';
+import { StreamBoundary } from '../access/stream-boundary.js';
 import type { Versions } from '../access/table-timeline.js';
 import type { RequestContext } from '../request-context.js';
 import type { Charge } from '../resources/memory-account.js';
@@ -21,6 +22,8 @@ export interface Selected {
   /** False if the request names none, and so asks for all that the user may read. */
   readonly isFiltered: boolean;
   readonly lineage: string;
+  /** The last batch that the client already has. */
+  readonly start: number;
   readonly format: StreamFormat;
   readonly metaNames: readonly string[];
 }
@@ -58,14 +61,16 @@ export class ChangeWriter implements BatchWriter {
   readonly #selected: Selected;
   readonly #rights: Rights;
   readonly #past: PastRights;
+  readonly #boundary: StreamBoundary;
   /** The rows of the erasures that the stream has noted and not yet passed, by offset. */
   readonly #erased = new Map<number, { readonly rows: readonly ErasedRow[]; readonly charge: Charge }>();
 
-  /** @throws `ProblemError` if the request names a table whose past is denied, or a rule reads a stale projection */
+  /** @throws `ProblemError` if the request names a table whose past is denied, or a rule cannot read a projection */
   constructor(parts: ReadParts, context: RequestContext, selected: Selected) {
     const rights = new Rights(parts.policy, context.user);
     if (selected.isFiltered) rights.checkPast([...selected.names], 'table');
     const names = new Set([...selected.names].filter((table) => rights.hasPast(table)));
+    this.#boundary = new StreamBoundary(parts.reader, rights, names, selected.start);
     parts.store.read((present) => rights.checkProjections(names, present));
     this.#parts = parts;
     this.#context = context;
@@ -89,6 +94,7 @@ export class ChangeWriter implements BatchWriter {
 
   *write(batch: AnyBatch, output: Output): Steps<void> {
     const { offset } = batch;
+    this.#boundary.check(offset);
     const erased = erasesOf(batch) && (this.#erased.get(offset)?.rows ?? []);
     const message = new BatchMessage(output, this.#selected, batch, 'changes', erased);
     const deletedFrom = new Set<string>();

@@ -87,6 +87,7 @@ function logRoute(parts: ReadParts, contents: Contents): Route {
         names: new Set(asked.length > 0 ? asked : names),
         isFiltered: asked.length > 0,
         lineage: start.lineage,
+        start: start.offset,
         format,
         metaNames: parts.policy.metaNames(context.user),
       });

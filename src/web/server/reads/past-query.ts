@@ -1,8 +1,9 @@
 import { MemoirError, type Position, type Steps, type Tables, type View } from '../../../core/facade.js';
 import type { Selection } from '../../../query/facade.js';
 import { PastRights } from '../access/past-rights.js';
+import { staleRuleError } from '../access/rights.js';
 import type { UserQuery } from '../access/user-query.js';
-import { ProblemError } from '../http/problems.js';
+import { isNotRecomputable, notRecomputableError, ProblemError } from '../http/problems.js';
 import { QueryMeter } from '../resources/query-meter.js';
 import type { Requester } from '../resources/state-reader.js';
 import type { ReadParts } from './read-parts.js';
@@ -34,6 +35,9 @@ export function* readPast<A>(
     );
   } catch (error) {
     if (!(error instanceof MemoirError && error.code === 'ProjectionStale')) throw error;
+    if (isNotRecomputable(error)) throw notRecomputableError('at').causedBy(error);
+    // A recomputed past is never stale, so a rule has read the present rows of a projection that awaits its build.
+    if (reader.boundaries.size > 0) throw staleRuleError().causedBy(error);
     // Rows that a projection lacks in a past state never appear, so a retry would fail too.
     const detail = 'a projection is not up to date in that state';
     throw new ProblemError(410, { code: error.code, detail, path: 'at' });

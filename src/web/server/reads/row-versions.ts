@@ -1,21 +1,10 @@
-import {
-  MemoirError,
-  platform,
-  settled,
-  sizeOf,
-  startTimer,
-  type RowChange,
-  type Steps,
-} from '../../../core/facade.js';
-import { idOfAll } from '../../../query/facade.js';
-import { internalsOf, PAST } from '../../../store/facade.js';
-import type { Row } from '../access/policy.js';
+import { MemoirError, platform, settled, sizeOf, startTimer, type Steps } from '../../../core/facade.js';
+import { isNotRecomputable } from '../http/problems.js';
 import type { Charge } from '../resources/memory-account.js';
 import type { Requester } from '../resources/state-reader.js';
 import type { ServerParts } from '../route.js';
-import { BatchReader, CHANGE_BYTES } from './batch-reader.js';
-
-export type StoredChange = Omit<RowChange<Row>, 'id'>;
+import { CHANGE_BYTES } from './batch-reader.js';
+import { scanRow, type StoredChange } from './scan-changes.js';
 
 /** The changes of one row in a range of batches. */
 export interface RowRange {
@@ -52,6 +41,7 @@ const SAMPLE_DISTANCE = 1021;
 /**
  * Reads the changes of a row backwards, in windows of bounded size. `historyAsync` finds the few changes of a row in a
  * long log quickly, but returns them all at once. So the batches of a row with many changes are scanned instead.
+ * So are those of a recomputed table up to its boundary, since their fold must be charged.
  */
 export class RowVersions {
   readonly #parts: ServerParts;
@@ -75,7 +65,8 @@ export class RowVersions {
     this.#charge = request.charge();
     this.#last = range.to;
     const { states } = parts.reader;
-    const changeBytes = 2 * sizeOf(states.viewAt(states.head)?.[range.table]?.get(range.key));
+    const present = states.head < this.#boundary ? undefined : states.viewAt(states.head);
+    const changeBytes = 2 * sizeOf(present?.[range.table]?.get(range.key));
     this.#length = this.#lengthMin = Math.min(WINDOW_MIN, Math.ceil(HELD_BYTES_MAX / changeBytes));
   }
 
@@ -83,8 +74,10 @@ export class RowVersions {
   *older(): Steps<readonly StoredChange[] | undefined> {
     for (;;) {
       this.#clear();
-      const first = Math.max(this.#range.from ?? this.#parts.store.retainedFrom, this.#last + 1 - this.#length);
-      if (first > this.#last) return undefined;
+      const oldest = Math.max(this.#range.from ?? this.#parts.store.retainedFrom, this.#last + 1 - this.#length);
+      if (oldest > this.#last) return undefined;
+      if (this.#last <= this.#boundary) return yield* this.#recomputedWindow(oldest);
+      const first = Math.max(oldest, this.#boundary + 1);
       const start = platform.elapsed();
       const changes = yield* this.#tryWindow(first);
       if (changes === undefined) continue;
@@ -98,6 +91,27 @@ export class RowVersions {
 
   [Symbol.dispose](): void {
     this.#charge.release();
+  }
+
+  get #boundary(): number {
+    return this.#parts.reader.boundaryOf([this.#range.table]);
+  }
+
+  /** Each such window may fold from the first batch again. So only memory limits their length, and not time. */
+  *#recomputedWindow(first: number): Steps<readonly StoredChange[] | undefined> {
+    try {
+      const changes = yield* this.#scan(first);
+      const reached = this.#isCut ? changes[0]!.offset : first;
+      const growth = Math.min(GROWTH, HELD_BYTES_MAX / this.#charge.bytes);
+      this.#length = Math.ceil((this.#last + 1 - reached) * growth);
+      this.#last = reached - 1;
+      return changes;
+    } catch (error) {
+      if (this.#range.from !== undefined) throw error;
+      if (isOvertaken(error, this.#parts, first)) return [];
+      if (isNotRecomputable(error)) return undefined;
+      throw error;
+    }
   }
 
   #clear(): void {
@@ -131,8 +145,9 @@ export class RowVersions {
     const { reader, scheduler } = this.#parts;
     const { table, key } = this.#range;
     let changed = 0;
-    for (let offset = reader.states.head; offset > 0 && changed < BUSY_SAMPLES; offset -= SAMPLE_DISTANCE) {
+    for (let offset = reader.states.head; changed < BUSY_SAMPLES; offset -= SAMPLE_DISTANCE) {
       if (scheduler.isDue()) yield;
+      if (offset <= this.#boundary) break;
       const before = reader.states.viewAt(offset - 1);
       if (before === undefined) break;
       if (before[table]!.get(key) !== reader.states.viewAt(offset)![table]!.get(key)) changed++;
@@ -161,22 +176,9 @@ export class RowVersions {
   }
 
   *#scan(first: number): Steps<readonly StoredChange[]> {
-    const { store, reader, scheduler } = this.#parts;
-    const past = internalsOf(store)[PAST]?.();
-    const id = idOfKey(this.#range.key);
-    const isInMemory = reader.states.viewAt(first - 1) !== undefined;
-    using batches = new BatchReader(this.#parts, this.#request);
-    for (let next = first; next <= this.#last;) {
-      for (const { offset, at, meta, changes } of yield* batches.group(next, this.#last)) {
-        next = offset + 1;
-        for (const { table, key, kind, before, after } of changes) {
-          if (scheduler.isDue()) yield;
-          if (table !== this.#range.table || idOfKey(key) !== id) continue;
-          const change = { offset, at, meta, kind, before, after } as StoredChange;
-          if (past?.isRemoval?.(table, change) !== true) this.#hold(change, isInMemory);
-        }
-      }
-    }
+    const isInMemory = first > this.#boundary && this.#parts.reader.states.viewAt(first - 1) !== undefined;
+    const range = { ...this.#range, from: first, to: this.#last };
+    yield* scanRow(this.#parts, this.#request, range, (change) => this.#hold(change, isInMemory));
     return this.#held;
   }
 
@@ -193,11 +195,6 @@ export class RowVersions {
     this.#held.push(change);
     this.#charge.resize(bytes);
   }
-}
-
-/** Equal for equal keys, whether they are single values or lists. */
-export function idOfKey(key: unknown): unknown {
-  return idOfAll([key].flat());
 }
 
 /** True if a read has failed because retention has removed the batch at an offset meanwhile. */

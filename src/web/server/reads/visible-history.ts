@@ -6,14 +6,15 @@ import type { Row } from '../access/policy.js';
 import { Rights } from '../access/rights.js';
 import type { Reply } from '../http/exchange.js';
 import { outputReply } from '../http/output-reply.js';
-import { limitExceeded } from '../http/problems.js';
+import { isNotRecomputable, limitExceeded } from '../http/problems.js';
 import type { TableTranslation } from '../releases/table-translation.js';
 import type { RequestContext } from '../request-context.js';
 import type { Charge } from '../resources/memory-account.js';
 import { Output } from '../resources/output.js';
 import { checkedOffset, stateBefore, untimedMeter } from './log-reads.js';
 import { positionOf, type ReadParts } from './read-parts.js';
-import { isOvertaken, RowVersions, type StoredChange } from './row-versions.js';
+import { isOvertaken, RowVersions } from './row-versions.js';
+import type { StoredChange } from './scan-changes.js';
 import { visibleMeta } from './visible-meta.js';
 
 /** The row whose history is read. */
@@ -115,8 +116,9 @@ export class VisibleHistory {
         const visible = yield* past.changeOf(table, stored, stored.offset);
         if (visible !== undefined) found.push([stored, visible]);
       } catch (error) {
-        if (from !== undefined || !isOvertaken(error, this.#parts, stored.offset)) throw error;
-        // Retention has removed this change meanwhile, so drop the older ones, too.
+        const isGone = isOvertaken(error, this.#parts, stored.offset) || isNotRecomputable(error);
+        if (from !== undefined || !isGone) throw error;
+        // Retention has removed this change meanwhile, or the past that its rule reads is gone. Drop the older ones, too.
         found.length = 0;
       }
     }

@@ -29,6 +29,15 @@ type Point = number | Date | Position;
 
 type Work<A> = (view: View<Tables>) => Steps<A>;
 
+interface PastRead<A> {
+  readonly point: Point;
+  readonly work: Work<A>;
+  /** True for the rows that the store has shown at that point, instead of recomputed ones. */
+  readonly isRecorded: boolean;
+}
+
+const NO_BOUNDARIES: ReadonlyMap<string, number> = new Map();
+
 /** Ends work on a state that must not be shown any more. */
 class Outdated extends Error {}
 
@@ -52,6 +61,17 @@ export class StateReader {
     return (this.#states ??= StoreStates.of(this.#store));
   }
 
+  /** By table: the offset before which its states are recomputed. Empty if the past is read as it was recorded. */
+  get boundaries(): ReadonlyMap<string, number> {
+    return this.states.recomputedPast?.boundaries?.() ?? NO_BOUNDARIES;
+  }
+
+  /** The first state in which none of some tables is recomputed. It is Infinity while one of them awaits a build. */
+  boundaryOf(tables: readonly string[]): number {
+    const { boundaries } = this;
+    return tables.reduce((latest, table) => Math.max(latest, boundaries.get(table) ?? 0), 0);
+  }
+
   /** Returns a stamp that detects later erasures and restores. An erasure counts when its batch commits. */
   stamp(): HistoryStamp {
     return new HistoryStamp((this.#changes ??= historyChanges(this.#store, this.states)));
@@ -69,7 +89,12 @@ export class StateReader {
    * @throws the errors of `asOf`
    */
   past<A>(request: Requester, point: Point, work: Work<A>): Steps<A> {
-    return this.#repeated((check) => this.#past(request, point, check, work));
+    return this.#repeated((check) => this.#past(request, { point, work, isRecorded: false }, check));
+  }
+
+  /** Like `past`, for the rows that clients were sent then. A table throws instead of being folded. */
+  recorded<A>(request: Requester, point: Point, work: Work<A>): Steps<A> {
+    return this.#repeated((check) => this.#past(request, { point, work, isRecorded: true }, check));
   }
 
   /**
@@ -83,15 +108,16 @@ export class StateReader {
     this.#endedErasure = lastErasure;
   }
 
-  /** True if `past` may have to wait until another state is loaded. */
+  /** True if `recorded` may have to wait until another state is loaded. */
   wouldWaitFor(position: Position): boolean {
-    return this.#loadingJobs > 0 && !this.#isInMemory(position);
+    return this.#loadingJobs > 0 && !this.#isInMemory(position, true);
   }
 
-  #isInMemory(point: Point): point is number | Position {
+  #isInMemory(point: Point, isRecorded: boolean): point is number | Position {
     if (point instanceof Date) return false;
     const store = this.#store;
     const { lineage, offset } = typeof point === 'number' ? { lineage: store.lineage, offset: point } : point;
+    if (!isRecorded && offset < Math.max(...this.boundaries.values())) return false;
     const isRetained = lineage === store.lineage && offset >= store.floor - 1 && offset <= store.head;
     return isRetained && this.states.viewAt(offset) !== undefined;
   }
@@ -110,17 +136,16 @@ export class StateReader {
     }
   }
 
-  *#past<A>(request: Requester, point: Point, check: () => void, work: Work<A>): Steps<A> {
+  *#past<A>(request: Requester, read: PastRead<A>, check: () => void): Steps<A> {
+    const { point, work, isRecorded } = read;
     yield* this.awaitErasure();
     check();
-    if (this.#isInMemory(point))
+    if (this.#isInMemory(point, isRecorded))
       return yield* this.#inMemory(request, typeof point === 'number' ? point : point.offset, check, work);
     const canLoadParts = internalsOf(this.#store)[PAST] !== undefined;
     this.#loadingJobs++;
     try {
-      return yield* canLoadParts
-        ? this.#partial(request, point, check, work)
-        : this.#rebuilt(request, point, check, work);
+      return yield* canLoadParts ? this.#partial(request, read, check) : this.#rebuilt(request, read, check);
     } finally {
       this.#loadingJobs--;
     }
@@ -141,18 +166,19 @@ export class StateReader {
   }
 
   /** Loads only what the work reads. A table is charged once it is loaded; the store loads one large one at a time. */
-  *#partial<A>(request: Requester, point: Point, check: () => void, work: Work<A>): Steps<A> {
+  *#partial<A>(request: Requester, { point, work, isRecorded }: PastRead<A>, check: () => void): Steps<A> {
     const { signal } = request;
     using charge = request.charge();
     let heldBytes = (): number => 0;
     const onView: PastWork<A> = (view, bytes) => {
       // A date can resolve to an offset whose state is still in memory.
-      if (this.#isInMemory(view.offset)) return this.#inMemory(request, view.offset, check, work);
+      if (this.#isInMemory(view.offset, isRecorded)) return this.#inMemory(request, view.offset, check, work);
       heldBytes = bytes;
       charge.resize(heldBytes());
       return work(view as unknown as View<Tables>);
     };
-    return yield* checked(workOnPast(this.#store, point, onView, { label: LABEL, signal, isMetered: true }), () => {
+    const options = { label: LABEL, signal, isMetered: true, isRecorded };
+    return yield* checked(workOnPast(this.#store, point, onView, options), () => {
       signal.throwIfAborted();
       check();
       charge.resize(heldBytes());
@@ -163,7 +189,7 @@ export class StateReader {
    * Rebuilds a whole past state: the fallback for a wrapped store, or one of memoir 0.4. Only one rebuild runs at a
    * time. Each user has at most one waiting job, so users take turns.
    */
-  *#rebuilt<A>(request: Requester, point: Point, check: () => void, work: Work<A>): Steps<A> {
+  *#rebuilt<A>(request: Requester, { point, work, isRecorded }: PastRead<A>, check: () => void): Steps<A> {
     const previous = this.#lastRebuild;
     let done!: () => void;
     this.#lastRebuild = new Promise((resolve) => (done = resolve));
@@ -180,7 +206,7 @@ export class StateReader {
       using view = yield* settled(opening);
       check();
       const { offset } = view;
-      if (!this.#isInMemory(offset)) {
+      if (!this.#isInMemory(offset, isRecorded)) {
         charge.resize(this.#rebuiltBytes());
         return yield* checked(work(view), check);
       }

@@ -9,7 +9,7 @@ import {
   type Tables,
   type View,
 } from '../../../core/facade.js';
-import type { ReadableStore } from '../../../store/facade.js';
+import { internalsOf, PAST, type PastReads, type ReadableStore } from '../../../store/facade.js';
 
 export type ServedStore = ReadableStore<Tables, EventSchemas>;
 
@@ -53,7 +53,12 @@ export class StoreStates implements Maintainer {
     return this.#host.log.head;
   }
 
-  /** A view that is valid while its state is pinned. Undefined if the state is not in memory or has erased values. */
+  /** Defined if the store recomputes its past, even if it is wrapped. */
+  get recomputedPast(): PastReads | undefined {
+    return internalsOf(this.#host.log)[PAST]?.();
+  }
+
+  /** A view of recorded rows, valid while it is pinned. Undefined if the state is not in memory or has erased values. */
   viewAt(offset: number): View<Tables> | undefined {
     return this.#host.viewAt(offset) as View<Tables> | undefined;
   }

@@ -56,7 +56,7 @@ export function* heldRows(parts: ResumeParts, resume: SyncResume, request: Resum
   const served = queries.filter((query, i) => !held.failed.includes(i) && isServedAsRows(query!.selection));
   const charge = request.charge();
   try {
-    const sets = yield* reader.past(request, position, (view) =>
+    const sets = yield* reader.recorded(request, position, (view) =>
       rowsIn(view, served as UserQuery[], request, parts, charge),
     );
     return checksumOf(sets) === held.checksum ? { position, sets } : undefined;
