@@ -93,7 +93,16 @@ export function oldestBatch(source: Source): number {
   return PAST in source ? source.retainedFrom : source.floor;
 }
 
-/** The batches between two offsets, both inclusive. */
+/** By table: the offset before which its states are recomputed. Empty if the past is read as it was recorded. */
+export function boundariesOf(source: Source): ReadonlyMap<string, number> {
+  return internalsOf(source)[PAST]?.().boundaries?.() ?? new Map();
+}
+
+export function boundaryOf(source: Source, table: string): number {
+  return boundariesOf(source).get(table) ?? 0;
+}
+
+/** The recorded batches between two offsets, both inclusive. */
 export async function batchesIn(source: Source, from: number, to: number): Promise<readonly AnyBatch[]> {
   const past = internalsOf(source)[PAST]?.();
   if (past !== undefined) return past.batches(from, to);

@@ -2,7 +2,7 @@ import { MemoirError, messageOf } from '../../../core/facade.js';
 import type { ProjectionInfo, TableSize } from '../answers.js';
 import { boundsOf, type Answer, type InspectedProjection } from '../inspected.js';
 import { cutText } from '../shown.js';
-import { readAt, sizesIn, type Source } from '../source.js';
+import { boundaryOf, readAt, sizesIn, type Source } from '../source.js';
 
 /** How long a request waits for a new batch, in ms. Proxies end silent connections, often after 30 or 60 seconds. */
 const WAIT_MS = 25_000;
@@ -38,7 +38,8 @@ export const activityAnswer: Answer<'activity'> = async ({ source, projections }
       entries: size.entries,
       bytes: size.bytes + size.pastBytes,
     }));
-    return { name, rows, past, bytes, indexes: sizes, history: rowCounts.map((counts) => counts.get(name) ?? 0) };
+    const history = rowCounts.flatMap((counts) => counts.get(name) ?? (boundaryOf(source, name) > 0 ? [] : 0));
+    return { name, rows, past, bytes, indexes: sizes, history };
   });
   const short = <A extends { readonly label: string }>(one: A): A => ({
     ...one,
@@ -58,7 +59,7 @@ export const activityAnswer: Answer<'activity'> = async ({ source, projections }
   };
 };
 
-/** The number of rows in each table at evenly spaced offsets. */
+/** The number of rows in each table at evenly spaced offsets, except where the table would have to be folded. */
 async function countRows(
   source: Source,
   names: readonly string[],
@@ -66,8 +67,11 @@ async function countRows(
 ): Promise<readonly ReadonlyMap<string, number>[]> {
   const { head } = source;
   const offsets = Array.from({ length: POINTS }, (_, i) => from + Math.round(((head - from) * i) / (POINTS - 1)));
+  const recordedAt = (offset: number) => names.filter((name) => offset >= boundaryOf(source, name));
   return Promise.all(
-    [...new Set(offsets)].map(async (offset) => readAt(source, offset, (moment) => new Map(sizesIn(moment, names)))),
+    [...new Set(offsets)].map(async (offset) =>
+      readAt(source, offset, (moment) => new Map(sizesIn(moment, recordedAt(offset)))),
+    ),
   );
 }
 

@@ -1,10 +1,11 @@
 import type { SeriesAnswer, SeriesPoint } from '../answers.js';
 import type { RequestParameters } from '../request-parameters.js';
-import { batchesFrom, readAt, tableIn, type Moment, type Row, type Source } from '../source.js';
+import { readAt, tableIn, type Moment, type Row, type Source } from '../source.js';
 import type { RowTest } from '../where.js';
 import { WorkLimit } from '../work-limit.js';
 import { CHUNK, readPage } from './row-search.js';
 import type { Span } from './series-span.js';
+import { TableChanges } from './table-changes.js';
 import { affectsProjections, canRead, ignoreStale } from './up-to-date.js';
 
 interface Counted {
@@ -35,15 +36,16 @@ export async function countSeries(
   const points: SeriesPoint[] = [];
   const work = new WorkLimit();
   let at = from;
+  using changes = new TableChanges(source, table);
   while (offset < to) {
     if (!(await work.goOn()))
       return { every, points, next: { from: at, every, to, offset, ...(count !== undefined && { count }) } };
-    for (const batch of await batchesFrom(source, offset + 1, to)) {
+    for (const batch of await changes.from(offset + 1, to, count !== undefined)) {
       for (; at < Math.min(batch.at, end); at += every) points.push(pointAt(at));
       for (const change of batch.changes)
         if (change.table === table && count !== undefined) count += weightOf(change.after) - weightOf(change.before);
       ({ offset } = batch);
-      if (!affectsProjections(batch)) continue;
+      if (!affectsProjections(source, batch)) continue;
       const isReadable = await canRead(source, offset, (moment) => void tableIn(moment, table));
       count = isReadable ? (count ?? (await countAt(offset))) : undefined;
     }

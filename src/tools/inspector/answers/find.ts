@@ -1,9 +1,10 @@
 import type { FindAnswer } from '../answers.js';
 import { conditionOf } from '../condition.js';
 import { tableName, type Answer } from '../inspected.js';
-import { batchesFrom, oldestBatch, readAt, tableIn, type AnyChange } from '../source.js';
+import { oldestBatch, readAt, tableIn, type AnyChange } from '../source.js';
 import { WorkLimit } from '../work-limit.js';
 import { findRows } from './row-search.js';
+import { TableChanges } from './table-changes.js';
 import { affectsProjections, canRead } from './up-to-date.js';
 
 /**
@@ -31,11 +32,14 @@ export const findAnswer: Answer<'find'> = async (inspected, parameters): Promise
   if (from === undefined && isReadable && (await isIn(offset - 1))) return { found: offset - 1 };
   let gaps: FindAnswer = {};
   const fulfils = ({ table, after }: AnyChange): boolean => table === name && after !== undefined && condition(after);
+  using changes = new TableChanges(source, name);
+  // Start the time limit here, or a request whose first state takes long to fold would make no progress.
+  const limit = new WorkLimit();
   while (offset <= source.head) {
-    if (!(await work.goOn())) return { ...gaps, next: offset };
-    for (const batch of await batchesFrom(source, Math.max(offset, oldestBatch(source)), source.head)) {
+    if (!(await limit.goOn())) return { ...gaps, next: offset };
+    for (const batch of await changes.from(Math.max(offset, oldestBatch(source)), source.head, isReadable)) {
       const wasReadable = isReadable;
-      if (affectsProjections(batch)) isReadable = await isReadableAt(batch.offset);
+      if (affectsProjections(source, batch)) isReadable = await isReadableAt(batch.offset);
       if (!wasReadable || !isReadable) gaps = { hasGaps: true };
       if (isReadable && (wasReadable ? batch.changes.some(fulfils) : await isIn(batch.offset)))
         return { ...gaps, found: batch.offset };

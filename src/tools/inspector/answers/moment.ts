@@ -4,34 +4,41 @@ import { MemoirError, systemTable } from '../../../core/facade.js';
 import type { StoreStats } from '../../../store/facade.js';
 import type { TableInfo } from '../answers.js';
 import { boundsOf, offsetAsked, type Answer } from '../inspected.js';
-import { batchAt, oldestBatch, readAt, sizesIn, tableIn, type Source } from '../source.js';
+import { batchAt, boundaryOf, oldestBatch, readAt, sizesIn, tableIn, type Moment, type Source } from '../source.js';
 import { batchLine } from './batches.js';
 
 /** The tables with their keys and indexes, and the queries. */
 export const schemaAnswer: Answer<'schema'> = async ({ source, title, canUndo, queries, sql }) => {
   const { tables } = source.stats();
-  return readAt(source, source.head, (moment) => ({
+  const described = Object.entries(tables).map(([name, { indexes }]) => {
+    // A projection that is not built has to be folded, which takes no time for the first state.
+    const offset = boundaryOf(source, name) === Infinity && oldestBatch(source) === 1 ? 0 : source.head;
+    return readAt(source, offset, (moment) => tableInfo(moment, name, Object.keys(indexes)));
+  });
+  return {
     title,
     canUndo,
     hasSql: sql !== undefined,
     queries: [...queries.keys()],
     schemaId: schemaId(tables),
-    tables: Object.keys(tables).map((name): TableInfo => {
-      const table = tableIn(moment, name);
-      const indexes = Object.keys(tables[name]!.indexes).filter((index) => index !== 'primaryKey');
-      const key = table.explain('primaryKey').order;
-      return {
-        name,
-        key,
-        ...(systemTable({ name, primaryKey: key }) && { isSystem: true }),
-        indexes: indexes.map((index) => {
-          const { order, partial, kind } = table.explain(index);
-          return { name: index, order, partial: partial || kind !== 'on' };
-        }),
-      };
-    }),
-  }));
+    tables: await Promise.all(described),
+  };
 };
+
+function tableInfo(moment: Moment, name: string, indexes: readonly string[]): TableInfo {
+  const table = tableIn(moment, name);
+  const key = table.explain('primaryKey').order;
+  const secondary = indexes.filter((index) => index !== 'primaryKey');
+  return {
+    name,
+    key,
+    ...(systemTable({ name, primaryKey: key }) && { isSystem: true }),
+    indexes: secondary.map((index) => {
+      const { order, partial, kind } = table.explain(index);
+      return { name: index, order, partial: partial || kind !== 'on' };
+    }),
+  };
+}
 
 /** What the batch at an offset or a time did, and the sizes of the tables after it. */
 export const momentAnswer: Answer<'moment'> = async (inspected, parameters) => {
@@ -39,8 +46,9 @@ export const momentAnswer: Answer<'moment'> = async (inspected, parameters) => {
   const time = parameters.count('time', undefined);
   const offset = time === undefined ? offsetAsked(inspected, parameters) : await offsetAt(source, time);
   const { tables, history } = source.stats();
-  // For a state that is not in memory, count only the table being viewed: each other one would have to be loaded.
-  const counted = Object.keys(tables).filter((name) => offset >= history.from || name === parameters.text('table'));
+  // Of the tables that would have to be loaded or folded, count only the one being viewed.
+  const isInMemory = (name: string): boolean => offset >= Math.max(history.from, boundaryOf(source, name));
+  const counted = Object.keys(tables).filter((name) => isInMemory(name) || name === parameters.text('table'));
   const sizes = await readAt(source, offset, (moment) => sizesIn(moment, counted));
   return {
     ...boundsOf(source),

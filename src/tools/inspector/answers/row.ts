@@ -6,7 +6,7 @@ import type { RowEvent, TextAnswer } from '../answers.js';
 import { offsetAsked, tableName, type Answer } from '../inspected.js';
 import { RequestProblem } from '../request-parameters.js';
 import { CELL, changedFields, cutText, DETAIL, entriesOf, keyFromText, shownFields, shownKey } from '../shown.js';
-import { readAt, tableIn, type AnyRowChange, type Source } from '../source.js';
+import { boundaryOf, readAt, tableIn, type AnyRowChange, type Source } from '../source.js';
 import { linkFinder } from './links.js';
 import { keyArgument } from './rows.js';
 import { ignoreStale } from './up-to-date.js';
@@ -32,7 +32,7 @@ export const rowAnswer: Answer<'row'> = async (inspected, parameters) => {
     const argument = keyArgument(table, parts);
     return { key: argument, row: table.get(argument) };
   });
-  const near = offset < source.floor - 1 ? [] : changesNear(source, name, key, offset);
+  const near = changesNear(source, name, key, offset);
   const isHot = near.length === CHANGES_MAX;
   const all = isHot ? near : (await readableHistory(source, name, key)).toReversed();
   const later = all.filter((change) => change.offset > offset).length;
@@ -59,6 +59,8 @@ async function readableHistory(source: Source, table: string, key: unknown): Pro
  * enough, and its whole history would take long to read.
  */
 function changesNear(source: Source, table: string, key: unknown, offset: number): readonly AnyRowChange[] {
+  const oldest = Math.max(source.floor - 1, boundaryOf(source, table));
+  if (offset < oldest) return [];
   const past = internalsOf(source)[PAST]?.();
   const search = (from: number, to: number, limit: number): readonly AnyRowChange[] => {
     const found: AnyRowChange[] = [];
@@ -72,7 +74,7 @@ function changesNear(source: Source, table: string, key: unknown, offset: number
     }
     return found;
   };
-  const before = search(offset, Math.max(source.floor - 1, offset - BATCHES_MAX), CHANGES_MAX);
+  const before = search(offset, Math.max(oldest, offset - BATCHES_MAX), CHANGES_MAX);
   const after = search(offset + 1, Math.min(source.head, offset + BATCHES_MAX) + 1, CHANGES_MAX - before.length);
   return [...after.toReversed(), ...before];
 }

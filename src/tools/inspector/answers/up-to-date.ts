@@ -1,6 +1,6 @@
 import { MemoirError } from '../../../core/facade.js';
 import { projectionsIn } from '../../../store/facade.js';
-import { batchesFrom, oldestBatch, readAt, type AnyBatch, type Moment, type Source } from '../source.js';
+import { batchesFrom, boundariesOf, oldestBatch, readAt, type AnyBatch, type Moment, type Source } from '../source.js';
 import { WorkLimit } from '../work-limit.js';
 
 /** A `catch` handler that turns `ProjectionStale` into undefined, and rethrows other errors. */
@@ -9,8 +9,9 @@ export function ignoreStale(error: unknown): undefined {
   throw error;
 }
 
-/** True if a batch builds a projection, or is the first batch that a projection has missed. */
-export function affectsProjections({ sequences }: AnyBatch): boolean {
+/** True if a batch builds a projection, is its boundary, or is the first batch that a projection has missed. */
+export function affectsProjections(source: Source, { offset, sequences }: AnyBatch): boolean {
+  if ([...boundariesOf(source).values()].includes(offset)) return true;
   return sequences !== undefined && projectionsIn(sequences).length > 0;
 }
 
@@ -27,7 +28,7 @@ export async function firstReadable(source: Source, last: number, read: (moment:
     await work.takeTurns();
     for (const batch of await batchesFrom(source, offset + 1, last)) {
       ({ offset } = batch);
-      if (affectsProjections(batch) && (await canRead(source, offset, read))) return offset;
+      if (affectsProjections(source, batch) && (await canRead(source, offset, read))) return offset;
     }
   }
   return last;
