@@ -27,10 +27,14 @@ export async function runDiff(
   const lines = new LineWriter(terminal);
   refuseMissing(source, Math.min(from, to), Math.max(from, to));
   const stale = await staleTables(terminal, source, options.table, [Math.min(from, to), Math.max(from, to)]);
-  const changes = await differences(terminal, source, options.table, from, to);
+  const isShown = (table: string): boolean => !stale.has(table) && table === (options.table ?? table);
+  const changes = [
+    ...(await recordedDifferences(terminal, source, options.table, from, to)),
+    ...(await recomputedDifferences(source, source.recomputed.filter(isShown), from, to)),
+  ];
   const isForPerson = terminal.columns !== undefined && options.json !== true;
   for (const change of isForPerson ? systemChangesLast(changes) : changes) {
-    if (stale.has(change.table) || (options.table !== undefined && change.table !== options.table)) continue;
+    if (!isShown(change.table)) continue;
     await lines.line(
       options.json === true ? JSON.stringify(json.change(change)) : printable(changeText(terminal, change)),
     );
@@ -64,8 +68,19 @@ async function staleTables(
   return new Set(refusals.keys());
 }
 
-/** The net changes from one state to another, which may be older. */
-async function differences(
+async function recomputedDifferences(
+  source: Source,
+  tables: readonly string[],
+  from: number,
+  to: number,
+): Promise<readonly AnyChange[]> {
+  if (tables.length === 0) return [];
+  const changes = await source.reading((store) => store.diffAsync(from, to), tables);
+  return (changes as readonly AnyChange[]).filter(({ table }) => tables.includes(table));
+}
+
+/** The net changes of the tables that are not recomputed, from one state to another, which may be older. */
+async function recordedDifferences(
   terminal: Terminal,
   source: Source,
   named: string | undefined,
@@ -80,7 +95,7 @@ async function differences(
       if (batch.offset > end) break;
       if (erasesOf(batch) !== undefined)
         warnOfSkipped(terminal, [{ message: `what batch ${batch.offset} has erased, which both states lack` }]);
-      const changes = changesOf(batch);
+      const changes = changesOf(batch).filter(({ table }) => !source.recomputed.includes(table));
       for (const { table, key, before, after } of changes) {
         const id = `${table}\0${keyId(key)}`;
         net.set(id, { table, key, before: net.has(id) ? net.get(id)!.before : before, after });

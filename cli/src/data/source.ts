@@ -20,6 +20,7 @@ import { ReadProgress } from '../output/read-progress.js';
 import { parseSchema, type Row, type RowSchema, type StoreSchema, type TableSchema } from './schema.js';
 import { storedSchema } from './stored-schema.js';
 import { ProjectionHistory } from './projection-history.js';
+import { recomputedTables, withRecordedPast } from './recomputed-tables.js';
 import { gapsIn, incompleteError, isStaleError, staleError, type DefinedOwners, type Gap } from './stale-tables.js';
 import { printable, type Terminal } from '../output/terminal.js';
 import { startOfDay, timeOf } from '../options/time.js';
@@ -28,6 +29,11 @@ export type AnyBatch = Batch<Tables, Events>;
 
 /** The batches of a shared log that a following store keeps in memory, where they are quick to step through. */
 const RECENT_BATCHES = 1000;
+
+interface SourceOptions extends DataOptions {
+  /** Reads the rows that each release wrote, even if the definitions recompute the past. */
+  readonly recorded?: boolean;
+}
 
 interface BatchOptions {
   /** Default: the oldest batch. */
@@ -42,6 +48,8 @@ export class Source {
   readonly stored: StoredLog;
   readonly summary: Contents;
   readonly schema: StoreSchema;
+  /** The tables whose states do not follow from `batches`, and have no gaps. */
+  readonly recomputed: readonly string[];
   readonly #terminal: Terminal;
   readonly #library: Library;
   readonly #definitions: Definitions;
@@ -64,17 +72,21 @@ export class Source {
     this.#library = library;
     this.#definitions = definitions;
     this.#owners = owners;
-    const { tables, events } = parseSchema(library.memoir.describeSchema(definitions));
+    const recomputed = recomputedTables(definitions);
+    this.recomputed = Object.keys(recomputed);
+    const described = { ...definitions, tables: { ...definitions.tables, ...recomputed } };
+    const { tables, events } = parseSchema(library.memoir.describeSchema(described));
     this.schema = { tables: [...tables, ...derivedTables(summary, tables)], events };
   }
 
-  static async open(terminal: Terminal, data: string, options: DataOptions): Promise<Source> {
+  static async open(terminal: Terminal, data: string, options: SourceOptions): Promise<Source> {
     const stored = await locate(data, options);
     const summary = await stored.inspect();
     if (summary.schemas.length === 0) throw new Failure(EXIT.unreadable, `${stored.label} has no batches yet`);
     if (options.definitions !== undefined) {
       const program = await loadDefinitions(options.definitions);
-      const definitions = definitionsToRead(program, stored);
+      const exported = definitionsToRead(program, stored);
+      const definitions = options.recorded === true ? withRecordedPast(exported) : exported;
       return new Source(terminal, stored, summary, { ...program, definitions }, ownersIn(definitions));
     }
     warnOfMigrations(terminal, summary);
@@ -173,7 +185,7 @@ export class Source {
 
   /** Prepares `checkTable` for some tables in the states between two offsets. */
   async findGaps(tables: readonly string[], from: number, to: number): Promise<void> {
-    const unsure = tables.filter((table) => this.#owners.get(table) !== null);
+    const unsure = tables.filter((table) => this.#owners.get(table) !== null && !this.recomputed.includes(table));
     if (unsure.length > 0 && (await this.#withEntries((log) => this.#history.mayHaveGaps(log, unsure, from, to))))
       await this.updateGaps();
   }
@@ -185,7 +197,9 @@ export class Source {
       throw new Failure(EXIT.unreadable, `${this.stored.label} has lost the batch ${from} while it was read`);
     };
     await this.#withEntries((log) => this.#history.read(log, batchAt), hasProgress);
-    this.#gaps = gapsIn(this.#history.transitions, this.#owners);
+    this.#gaps = gapsIn(this.#history.transitions, this.#owners).filter(
+      ({ table }) => !this.recomputed.includes(table),
+    );
   }
 
   gapAt(table: string, offset: number): Gap | undefined {

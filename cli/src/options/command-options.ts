@@ -9,6 +9,13 @@ export function definitionsOption(): Option {
   return new Option('--definitions <module>', "the program's definitions, which know what it has renamed or migrated");
 }
 
+export function recordedOption(): Option {
+  return new Option(
+    '--recorded',
+    'show projections as each release wrote them, even if the definitions recompute them',
+  );
+}
+
 export function controlOption(): Option {
   return new Option('--control <dir>', "with a URL: the folder of the running program's control socket");
 }

@@ -1,7 +1,7 @@
 import { Command } from 'commander';
 
 import { lazyAction } from '../lazy-action.js';
-import { definitionsOption, examples, jsonOption } from '../options/command-options.js';
+import { definitionsOption, examples, jsonOption, recordedOption } from '../options/command-options.js';
 import type { Terminal } from '../output/terminal.js';
 
 export function historyCommand(terminal: Terminal): Command {
@@ -11,6 +11,7 @@ export function historyCommand(terminal: Terminal): Command {
     .argument('<table>', 'the name of the table')
     .argument('<key...>', 'the primary key, each part as an argument')
     .addOption(definitionsOption())
+    .addOption(recordedOption())
     .addOption(jsonOption())
     .addHelpText(
       'after',

@@ -21,7 +21,10 @@ export class FoldPlan {
   constructor(parts: ProjectionParts, further: Definitions = []) {
     const { projector, projectionPast, settings, log } = parts;
     // The log of a background projection lacks the events that it has folded, so its tables count as ordinary ones.
-    const deployed = settings.isFollower === true ? [] : (projector?.definitionsAt(log.head) ?? []);
+    const defined = settings.isFollower === true ? [] : (projector?.definitionsAt(log.head) ?? []);
+    // A projection that is not loaded may lack its sources, so that its fold would fail.
+    const isLoaded = (table: string): boolean => settings.loadedTables?.has(table) !== false;
+    const deployed = defined.filter(({ tables }) => [...tables.keys()].every(isLoaded));
     const kept = deployed.filter(({ name }) => !further.some((one) => one.name === name));
     this.projections = further.length === 0 ? deployed : sortByDependency([...kept, ...further]);
     this.#parts = parts;
