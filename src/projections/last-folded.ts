@@ -23,7 +23,7 @@ export function loadLastFolded(
   const found = storedVersion(allMetadata.at(-1)!.sequences, name);
   if (found !== version || !(offset > 0) || offset < parts.retained.floor - 1) return undefined;
   const past: Pick<PinnedState, 'tables' | 'version' | 'checkTable'> =
-    offset >= retention.oldestInMemory
+    offset >= retention.oldestInMemory && !projectionPast.isWrongInMemory(offset)
       ? { tables: parts.engine.tables, version: retention.versions.at(offset) }
       : reconstruction.stateAt(offset);
   for (const table of definition.tables.keys()) past.checkTable?.(table);

@@ -58,10 +58,15 @@ export class ProjectionGuard {
 
   /** Recomputes which projections are stale. Clears earlier ranges, so states of an older version stay readable. */
   reset(): void {
+    this.#parts.projectionPast.clearStale();
+    this.addState();
+  }
+
+  /** Records which projections are stale in a state that was just loaded. */
+  addState(): void {
     if (!this.#isActive) return;
     const { log, pending, projectionPast } = this.#parts;
     projectionPast.addState(pending.sequences);
-    projectionPast.clearStale();
     this.update(log.head);
   }
 

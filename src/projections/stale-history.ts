@@ -1,4 +1,5 @@
-import { MemoirError, show } from '../platform/errors.js';
+import { show, type MemoirError } from '../platform/errors.js';
+import { refusalOf } from './past/projection-past.js';
 import type { ProjectionParts } from './projections-feature.js';
 import type { OffsetRange } from '../log/history/archive.js';
 import type { Steps } from '../platform/async/steps.js';
@@ -7,7 +8,7 @@ import type { AnyRowChange } from '../engine/history/row-history.js';
 
 /**
  * Removes the changes from a row's history that date from when its projection was stale, if a rebuild had to correct
- * the row. Otherwise they may be right, so they stay, with a warning.
+ * the row. Otherwise they may be right, so they stay, with a warning. It also warns of any time without rows.
  *
  * @returns the changes without the wrong ones
  * @throws `ProjectionStale` instead of leaving out a part of an explicit range
@@ -33,26 +34,45 @@ export function* withoutStaleChanges(
     if (pacer.isDue()) yield pacer.pause();
   }
   if (corrected !== undefined && isExplicit) throw corrected;
-  const atFirst = changes.length === 0 ? undefined : states.known(changes[0]!.offset);
-  const stale = corrected ?? atEnd ?? atFirst ?? (yield* states.inspect(from));
+  // On a shared log, an old gap is known only once a state in it was inspected. A rebuild may be the end of one.
+  const beforeRebuilds = changes.flatMap(({ offset, meta }) => (meta['projection'] === undefined ? [] : offset - 1));
+  const suspects = [from, to, ...beforeRebuilds, ...parts.projectionPast.startsOfGaps(projection.name)];
+  const stale = corrected ?? (yield* states.firstRefusal(suspects.filter((one) => from <= one && one <= to)));
   const doubt = stale ?? (yield* states.discontinuity(from - 1, to));
-  if (doubt !== undefined) states.warn('history', doubt);
+  if (doubt !== undefined) warnOfMissingRows(parts, 'history', states, doubt);
   return corrected === undefined ? changes : changes.filter(({ offset }) => states.known(offset) === undefined);
 }
 
-/** Only warns if a projection is stale at either end of a diff, because the diff is right for the other tables. */
+/** Only warns if a projection has no rows at either end of a diff, because the diff is right for the other tables. */
 export function* warnOfStaleDiff(parts: ProjectionParts, from: number, to: number, pacer: Pacer): Steps<void> {
   if (from === to || parts.settings.projectionPast === 'recomputed') return;
   for (const { name, tables } of parts.settings.projections) {
     for (const table of tables.keys()) {
       const states = new StaleStates(parts, name, table, pacer);
-      const stale =
-        (yield* states.inspect(from)) ?? (yield* states.inspect(to)) ?? (yield* states.discontinuity(from, to));
+      const stale = (yield* states.firstRefusal([from, to])) ?? (yield* states.discontinuity(from, to));
       if (stale === undefined) continue;
-      states.warn('diff', stale);
+      warnOfMissingRows(parts, 'diff', states, stale);
       break;
     }
   }
+}
+
+/** Warns if a search skips a state in which one of the tables that it reads has no rows. */
+export function warnIfStale(parts: ProjectionParts, tables: readonly string[], offset: number): void {
+  for (const table of tables) {
+    const error = refusalOf(parts.views.tableCheck!(), table, offset);
+    if (error !== undefined) warnOfMissingRows(parts, 'firstWhere', { table, projection: error.projection! }, error);
+  }
+}
+
+function warnOfMissingRows(
+  { settings }: ProjectionParts,
+  method: 'history' | 'diff' | 'firstWhere',
+  { table, projection }: { readonly table: string; readonly projection: string },
+  { message }: { readonly message: string },
+): void {
+  const text = `\`${method}\` may lack changes of ${show(table)}, or show outdated rows: ${message}`;
+  settings.warn('HistoryIncomplete', { path: method, table, projection }, () => text);
 }
 
 /** The states in which a release has left a projection's table out of date, each with the error that a view throws. */
@@ -67,13 +87,19 @@ class StaleStates {
   /** The error of a state known to be stale, without reading the log. Lacking erased rows does not count as stale. */
   known(offset: number): MemoirError | undefined {
     const { views, projectionPast } = this.parts;
-    try {
-      if (offset > 0 && !projectionPast.isIncomplete(this.projection, offset)) views.tableCheck!()(this.table, offset);
-      return undefined;
-    } catch (error) {
-      if (error instanceof MemoirError && error.code === 'ProjectionStale') return error;
-      throw error;
+    if (offset === 0 || projectionPast.isIncomplete(this.projection, offset)) return undefined;
+    return refusalOf(views.tableCheck!(), this.table, offset);
+  }
+
+  /** The error of the first of some states in which the table was stale, or did not exist. */
+  *firstRefusal(offsets: readonly number[]): Steps<MemoirError | undefined> {
+    const { archive } = this.parts.retained;
+    for (const offset of offsets) {
+      if (archive !== undefined) yield* archive.inspectState(offset, this.pacer);
+      const error = this.known(offset);
+      if (error !== undefined) return error;
     }
+    return undefined;
   }
 
   /** Like `known`, but also reads the state's schema. A table that did not exist yet does not count as stale. */
@@ -87,14 +113,12 @@ class StaleStates {
 
   /** Describes a batch between two states that follows a readable state, and may lack changes of the table. */
   *discontinuity(from: number, to: number): Steps<{ readonly message: string } | undefined> {
-    const all = yield* this.parts.projectionPast.discontinuitiesBetween([from, to], this.pacer, [this.table]);
+    const all = yield* this.parts.projectionPast.discontinuitiesBetween(
+      [Math.min(from, to), Math.max(from, to)],
+      this.pacer,
+      [this.table],
+    );
     const found = all.find(({ offset }) => this.known(offset - 1) === undefined);
     return found && { message: `batch ${found.offset} may not continue from the earlier rows of ${this.projection}` };
-  }
-
-  warn(method: 'history' | 'diff', { message }: { readonly message: string }): void {
-    const { table, projection } = this;
-    const text = `\`${method}\` may lack changes of ${show(table)}, or show outdated rows: ${message}`;
-    this.parts.settings.warn('HistoryIncomplete', { path: method, table, projection }, () => text);
   }
 }

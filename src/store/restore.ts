@@ -256,10 +256,23 @@ function checkLineage(lineage: unknown): string {
  */
 export function replaceState(parts: FullParts, state: ReplacementState, lineage: string, isReplaced = false): void {
   replaceContent(parts, state, () => {
-    parts.settings.skippedEvents.forget(() => true);
-    parts.log.reset(lineage, { head: state.head, lastAt: state.at }, isReplaced);
-    parts.retention.reset();
+    resetLog(parts, state, lineage, isReplaced);
+    parts.projectionPast.addRestore(state.sequences);
   });
+}
+
+/** Like `replaceState`, for a later state of the same log. The store keeps what it knows of the earlier states. */
+export function skipToState(parts: FullParts, state: ReplacementState, isReplaced = false): void {
+  replaceContent(parts, state, () => {
+    resetLog(parts, state, parts.log.lineage, isReplaced);
+    parts.projectionPast.addSkip(state.sequences, state.head);
+  });
+}
+
+function resetLog(parts: FullParts, { head, at }: ReplacementState, lineage: string, isReplaced: boolean): void {
+  parts.settings.skippedEvents.forget(() => true);
+  parts.log.reset(lineage, { head, lastAt: at }, isReplaced);
+  parts.retention.reset();
 }
 
 /**
@@ -286,7 +299,7 @@ export function replaceHistory(parts: FullParts, state: ReplacementState, histor
 }
 
 function replaceContent(parts: FullParts, state: ReplacementState, replaceLog: () => void): void {
-  const { transactions, engine, log, retention, allMetadata, feed, projector, projectionPast } = parts;
+  const { transactions, engine, log, retention, allMetadata, feed, projector } = parts;
   transactions.checkNotNested();
   projector?.rollBackTo(log.head);
   engine.adopt(state.engine);
@@ -294,8 +307,7 @@ function replaceContent(parts: FullParts, state: ReplacementState, replaceLog: (
   replaceLog();
   parts.reconstruction.forget();
   for (const metadata of allMetadata) metadata.reset(state);
-  projectionPast.addRestore(parts.metadata.sequences);
-  parts.projectionGuard.reset();
+  parts.projectionGuard.addState();
   feed.reset();
   retention.trim();
 }

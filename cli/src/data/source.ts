@@ -148,6 +148,8 @@ export class Source {
 
   /** All changes of a row, oldest first. */
   async history(table: string, key: unknown): Promise<readonly RowChange<Row>[]> {
+    // With definitions, the store warns itself.
+    if (!this.#owners.has(table)) await this.#warnOfGap(table);
     return this.reading(
       async (store) => {
         const from = store.retainedFrom;
@@ -230,6 +232,13 @@ export class Source {
       if (!this.schema.tables.some(({ name }) => name === projection)) this.#warnOnce(table, error);
     }
   };
+
+  async #warnOfGap(table: string): Promise<void> {
+    const { floor, head } = this.summary;
+    await this.findGaps([table], floor, head);
+    const gap = this.#gaps.find((one) => one.table === table && one.to >= floor && one.isGuess !== true);
+    if (gap !== undefined) this.#warnOnce(table, staleError(gap, Math.max(gap.from, floor)));
+  }
 
   #warnOnce(table: string, error: MemoirError): void {
     if (!this.#warnedOf.has(table)) this.#terminal.warn(printable(`memoir: ${error.message}`));

@@ -1,3 +1,5 @@
+import type { Row } from '../../codecs/definitions/index-definition.js';
+import type { TableState } from './table-state.js';
 import type { Engine } from './engine.js';
 
 /** Loads the rows that other tables had at a version into an empty engine. Both share the row objects. */
@@ -24,4 +26,29 @@ export function* copyRowsInSteps(from: Engine['tables'], version: number, engine
     }
   }
   engine.endTransaction();
+}
+
+/** Replaces all rows of a table, one per step, in an engine whose earlier versions nobody reads. */
+export function* replaceRowsInSteps(engine: Engine, name: string, rows: Iterable<Row>): Generator<undefined> {
+  const table = engine.tables.get(name)!;
+  engine.begin();
+  for (let slot = 0; slot < table.rows.length; slot++) {
+    if (table.rowAt(slot, Infinity) !== undefined) engine.remove(table, slot);
+    yield;
+  }
+  for (const row of rows) {
+    const key = table.keyOf(row);
+    table.prepare(row);
+    engine.put(table, key, table.slotOf(key), row);
+    yield;
+  }
+  engine.trim(engine.endTransaction(), Infinity);
+}
+
+/** The rows of a table at a version, in any order. */
+export function* rowsOf(table: TableState, version: number): Generator<Row> {
+  for (let slot = 0; slot < table.rows.length; slot++) {
+    const row = table.rowAt(slot, version);
+    if (row !== undefined) yield row;
+  }
 }

@@ -36,6 +36,8 @@ export class ViewFactory implements Listener {
   shapes: readonly unknown[] = [];
   /** Extension point: rebuilds a state whose row versions have left memory. If unset, all states stay in memory. */
   olderState: ((offset: number, pacer: Pacer) => Steps<PinnedState>) | undefined;
+  /** Extension point: true for a state that needs `olderState` although its row versions are in memory. */
+  isWrongInMemory: ((offset: number) => boolean) | undefined;
   /** Extension point: substitutes tables in the state of `asOf`. It releases that state if it throws. */
   withSubstitutes: ((state: PinnedState, pacer: Pacer) => Steps<PinnedState>) | undefined;
   /** Extension point: creates a new view's `checkTable`, which throws if a table is not up to date at an offset. */
@@ -84,7 +86,7 @@ export class ViewFactory implements Listener {
     const { retained, retention } = this.#parts;
     const offset = point instanceof Date ? yield* this.offsetAt(point, pacer) : offsetOf(retained, point);
     retained.checkState(offset, pacer);
-    const isInMemory = offset >= retention.oldestInMemory;
+    const isInMemory = offset >= retention.oldestInMemory && this.isWrongInMemory?.(offset) !== true;
     const state = isInMemory ? retention.pinState(offset, label) : yield* this.olderState!(offset, pacer);
     return this.on(this.withSubstitutes === undefined ? state : yield* this.withSubstitutes(state, pacer));
   }

@@ -1,3 +1,4 @@
+import type { StoreSchema } from '../../codecs/schema/store-schema.js';
 import { toMemoirError } from '../../codecs/bytes/value-error.js';
 import type { CurrentSchema } from '../../codecs/evolution/current-schema.js';
 import { migratingReaders } from '../../codecs/evolution/schema-readers.js';
@@ -36,6 +37,10 @@ export class Checkpoint {
     readonly bytes: Uint8Array,
     readonly codec: ByteCodec,
   ) {}
+
+  get schema(): StoreSchema {
+    return readSnapshotHeader(this.bytes, [this.codec, json]).schema;
+  }
 
   /** Passes the rows to `sink`, converted to the current tables, one per step. */
   decode(current: CurrentSchema, sink: SnapshotSink): Generator<undefined> {

@@ -9,6 +9,7 @@ import { definitionsOf } from '../../engine/tables/engine-definitions.js';
 import { Engine } from '../../engine/tables/engine.js';
 import type { StoreWriter } from '../../core/store-writer.js';
 import { ConflictCheck } from '../../engine/views/live/conflict-check.js';
+import { warnIfStale } from '../../projections/stale-history.js';
 import { checkCondition, firstWhere, type AnyFirstState, type Condition } from './first-where.js';
 import { evaluate } from './partial/state-walk.js';
 import type { PastStateParts } from './past-states-feature.js';
@@ -58,10 +59,12 @@ async function searchReplayed(
   trackDuplicates(replay);
   const plan = new FoldPlan(parts);
   let reads!: ConflictCheck;
+  let opened: readonly string[] = [];
   const holdsAt = (offset: number): boolean => {
     const state = { version: replay.version, offset, tables: replay.tables, release() {} };
     const result = evaluate(parts, condition, plan.withoutFolding(state, 'the store has a `keep` but no `retain`'));
     reads = new ConflictCheck(result.reads);
+    ({ opened } = result);
     return Boolean(result.value);
   };
   if (holdsAt(0)) return { offset: 0, batch: undefined };
@@ -71,6 +74,7 @@ async function searchReplayed(
     replay.trim(replay.version, Infinity);
     if (reads.firstConflict(batch) !== undefined && holdsAt(batch.offset))
       return { offset: batch.offset, batch: batchForCaller(batch, parts.settings.development) };
+    warnIfStale(parts, opened, batch.offset);
     if (pacer.isDue()) await pacer.pause();
   }
   return undefined;

@@ -37,6 +37,7 @@ export function addPastStates(parts: Needed): PastStates {
     schema: (definitions) => ({ ...currentSchema({ ...settings, definitions }), unknownFields: undefined }),
   });
   views.olderState = (offset, pacer) => reconstruction.rebuild(offset, pacer);
+  views.isWrongInMemory = (offset) => parts.projectionPast.isWrongInMemory(offset);
   retention.onCompacted = () => reconstruction.trim();
   return { reconstruction };
 }

@@ -1,11 +1,13 @@
 import type { BatchReader } from '../../log/history/archive.js';
 import type { Feed, Listener } from '../../log/memory/feed.js';
+import { groupBy } from '../../platform/collections/maps.js';
 import { MemoirError } from '../../platform/errors.js';
 import { SYNC, type Pacer } from '../../platform/scheduling/pacer.js';
 import { runStepsNow, type Steps } from '../../platform/async/steps.js';
 import { readableAt, type IndexRegistry } from '../../engine/indexes/index-registry.js';
 import type { TableIndex } from '../../engine/indexes/table-index.js';
 import type { PinnedState } from '../../engine/views/view.js';
+import { replaceRowsInSteps, rowsOf } from '../../engine/tables/copy-rows.js';
 import { trackDuplicates } from '../../engine/tables/duplicates-after-load.js';
 import { definitionsOf } from '../../engine/tables/engine-definitions.js';
 import { Engine } from '../../engine/tables/engine.js';
@@ -16,9 +18,11 @@ import { FoldCache } from './recomputed/fold-cache.js';
 import { ReplayedRange } from './replayed-range.js';
 import type { HistorySettings } from '../../engine/history/retention.js';
 import { TableCache } from './partial/table-cache.js';
+import { TableLoader } from './partial/table-loader.js';
 import {
   fromFirstUsable,
   oldestSource,
+  paced,
   preferContinuous,
   stateSources,
   type StateSource,
@@ -183,9 +187,30 @@ export class StateReconstruction implements Listener {
 
   /** Runs the replay of a new range to an offset, and records which tables it gets wrong. */
   *#replay(range: ReplayedRange, offset: number, replay: Steps<void>, pacer: Pacer): Steps<void> {
-    range.obstacles = yield* this.parts.projectionPast.replayObstacles([range.oldest, offset], pacer);
+    const onTheWay = yield* this.parts.projectionPast.replayObstacles([range.oldest, offset], pacer);
+    range.obstacles = [...range.obstacles, ...onTheWay];
     yield* replay;
-    if (yield* this.#hasDiscontinuity(range.oldest, range.newest, pacer)) range.keepOnlyEnd();
+    if (range.obstacles.length > 0) yield* this.#correct(range, offset, pacer);
+    if (yield* this.#hasDiscontinuity(range.newest, range.oldest, pacer)) range.keepOnlyEnd();
+  }
+
+  /** Replaces the wrong tables at the end of a new range, where the log determines their rows. */
+  *#correct(range: ReplayedRange, offset: number, pacer: Pacer): Steps<void> {
+    const { retention } = this.parts;
+    const base = retention.pinState(Math.max(offset, retention.oldestKept), 'the rebuild of a past state');
+    try {
+      const loader = new TableLoader(this, offset, base, pacer);
+      for (const [table, obstacles] of groupBy(range.obstacles, (one) => one.table)) {
+        const replayed = rowsOf(range.engine.tables.get(table)!, Infinity);
+        const rows = yield* loader.recordedRows({ table, offset, obstacles, rows: replayed });
+        if (rows === undefined) continue;
+        yield* paced(replaceRowsInSteps(range.engine, table, rows), pacer);
+        range.keepOnlyEnd();
+        range.obstacles = range.obstacles.filter((one) => one.table !== table);
+      }
+    } finally {
+      base.release();
+    }
   }
 
   *#hasDiscontinuity(from: number, to: number, pacer: Pacer): Steps<boolean> {
@@ -213,7 +238,9 @@ export class StateReconstruction implements Listener {
     // An index may have become unique after this offset, so rows that share a key are allowed.
     trackDuplicates(engine);
     yield* source.load(engine);
-    return new ReplayedRange(engine, indexes, start, offset);
+    const range = new ReplayedRange(engine, indexes, start, offset);
+    if (source.isFromMemory === true) range.obstacles = this.parts.projectionPast.obstaclesInMemory(start);
+    return range;
   }
 
   /** The indexes of all tables that a view at an offset can read. */

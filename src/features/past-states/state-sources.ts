@@ -1,3 +1,5 @@
+import type { Discontinuity } from '../../log/history/archive.js';
+import { SchemaMapping } from '../../codecs/evolution/schema-mapping.js';
 import { toMemoirError } from '../../codecs/bytes/value-error.js';
 import type { CurrentSchema } from '../../codecs/evolution/current-schema.js';
 import type { ByteCodec } from '../../codecs/schema/byte-codec.js';
@@ -35,6 +37,8 @@ export interface StateSource {
   readonly offset: number;
   /** True for a snapshot beside the log, which may be damaged, gone, or of an incompatible schema. */
   readonly isStored?: boolean;
+  /** True if its rows come from the row versions of the store's own tables. */
+  readonly isFromMemory?: boolean;
   /** Writes the rows of the state into an empty engine. */
   readonly load: (engine: Engine) => Steps<void>;
 }
@@ -89,29 +93,50 @@ export function oldestSource({ retained, metadata }: StateSourceParts, offset: n
   return Math.max(retained.floorFor(pacer) - 1, ...rebuilds);
 }
 
+export type ReplayStart = Pick<StateSource, 'offset' | 'isFromMemory'>;
+
+/** What makes a replay from a source to an offset give wrong rows. @param tables default: all */
+export function* obstaclesFrom(
+  { projectionPast }: StateSourceParts,
+  { offset: start, isFromMemory }: ReplayStart,
+  offset: number,
+  pacer: Pacer,
+  tables?: readonly string[],
+): Steps<readonly Discontinuity[]> {
+  const inSource = isFromMemory === true ? projectionPast.obstaclesInMemory(start) : [];
+  const onTheWay = yield* projectionPast.replayObstacles([start, offset], pacer, tables);
+  return [...inSource.filter(({ table }) => tables?.includes(table) !== false), ...onTheWay];
+}
+
 /**
  * Puts the source first from which a replay gives the correct rows of the most tables, and otherwise keeps the order.
  *
  * @param tables default: all
  */
-export function* preferContinuous<S extends Pick<StateSource, 'offset'>>(
+export function* preferContinuous<S extends ReplayStart>(
   parts: StateSourceParts,
   sources: readonly S[],
   offset: number,
   pacer: Pacer,
   tables?: readonly string[],
 ): Steps<readonly S[]> {
-  const tried: { readonly source: S; readonly wrongTables: number }[] = [];
+  const tried: { readonly source: S; readonly faults: number }[] = [];
   for (const source of sources) {
     // A source beyond one that was tried has at least the same obstacles.
     const isOnTheWay = (other: number): boolean => (other - offset) * (source.offset - other) > 0;
     if (tried.some((one) => isOnTheWay(one.source.offset))) continue;
-    const obstacles = yield* parts.projectionPast.replayObstacles([source.offset, offset], pacer, tables);
-    tried.push({ source, wrongTables: new Set(obstacles.map(({ table }) => table)).size });
+    const obstacles = yield* obstaclesFrom(parts, source, offset, pacer, tables);
+    const ofRows = obstacles.filter(({ fields }) => fields === undefined);
+    // Wrong rows count twice, since they are harder to correct than wrong fields.
+    tried.push({ source, faults: countTables(obstacles) + countTables(ofRows) });
     if (obstacles.length === 0) break;
   }
-  const best = tried.sort((a, b) => a.wrongTables - b.wrongTables)[0]?.source;
+  const best = tried.sort((a, b) => a.faults - b.faults)[0]?.source;
   return best === undefined ? sources : [best, ...sources.filter((source) => source !== best)];
+}
+
+function countTables(obstacles: readonly Discontinuity[]): number {
+  return new Set(obstacles.map(({ table }) => table)).size;
 }
 
 /** A checkpoint in memory, or a snapshot beside the log. */
@@ -119,28 +144,37 @@ export interface EncodedSource extends Omit<StateSource, 'load'> {
   readonly read: () => Steps<Checkpoint>;
 }
 
+/** @param wantsAll true to list the snapshots even if all batches are in memory */
 export function* encodedStates(
-  { retained, codec }: StateSourceParts,
+  parts: StateSourceParts,
   checkpoints: readonly Checkpoint[],
   pacer: Pacer,
+  wantsAll = false,
 ): Steps<EncodedSource[]> {
+  const { retained } = parts;
   const { archive } = retained;
-  const isNeeded = archive !== undefined && retained.floorFor(pacer) < retained.memory.floor;
-  const stored = isNeeded ? yield* archive.snapshots(pacer) : [];
+  const isNeeded = wantsAll || retained.floorFor(pacer) < retained.memory.floor;
+  const isReadable = archive !== undefined && (archive.isSync || !pacer.isSync);
+  const stored = isNeeded && isReadable ? yield* archive.snapshots(pacer) : [];
   return [
-    ...checkpoints.map((one) => ({ offset: one.offset, read: () => settled(one) })),
-    ...stored.map((offset) => ({
-      offset,
-      isStored: true,
-      *read(): Steps<Checkpoint> {
-        return new Checkpoint(offset, yield* archive!.snapshot(offset, pacer), codec);
-      },
-    })),
+    ...checkpoints.map((one) => ({ offset: one.offset, isFromMemory: true, read: () => settled(one) })),
+    ...stored.map((offset) => ({ offset, isStored: true, read: () => readSnapshot(parts, offset, pacer) })),
   ];
+}
+
+/** @throws `ProjectionStale` if a replay must not start from the snapshot */
+function* readSnapshot(parts: StateSourceParts, offset: number, pacer: Pacer): Steps<Checkpoint> {
+  const { retained, codec, projectionPast, schema, engine } = parts;
+  const snapshot = new Checkpoint(offset, yield* retained.archive!.snapshot(offset, pacer), codec);
+  const mapping = SchemaMapping.of(snapshot.schema, schema(definitionsOf(engine)));
+  if (!(yield* projectionPast.isLossy(mapping, offset, pacer))) return snapshot;
+  const message = `the snapshot at offset ${offset} was saved by a release with another table of a projection`;
+  throw new MemoirError('ProjectionStale', message, { offset });
 }
 
 function oldestInMemory({ retention }: StateSourceParts, pacer: Pacer): StateSource {
   return {
+    isFromMemory: true,
     // A getter, because the oldest offset advances while other sources are tried.
     get offset(): number {
       return retention.oldestInMemory;

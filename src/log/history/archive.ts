@@ -1,3 +1,4 @@
+import type { SchemaMapping } from '../../codecs/evolution/schema-mapping.js';
 import type { Key } from '../../codecs/keys/key.js';
 import type { MemoirError } from '../../platform/errors.js';
 import type { Pacer } from '../../platform/scheduling/pacer.js';
@@ -123,6 +124,8 @@ export interface Archive {
    * @param tables the tables of interest; default: all
    */
   discontinuities(range: OffsetRange, pacer: Pacer, tables?: readonly string[]): Steps<readonly Discontinuity[]>;
+  /** The schema of a batch; undefined if that is not known. */
+  schemaAt(offset: number, pacer: Pacer): Steps<SchemaMapping | undefined>;
   /** How a batch has stored a table; undefined if that is not known. */
   storedForm(table: string, offset: number, pacer: Pacer): Steps<StoredForm | undefined>;
   /** Clears the archive's caches. Call when values were erased from the log. */
@@ -134,8 +137,10 @@ export interface Discontinuity {
   readonly offset: number;
   readonly projection: string;
   readonly table: string;
-  /** True if both its writer and this store ignore the earlier rows, so that a forward replay is correct. */
-  readonly startsEmpty: boolean;
+  /** True if a forward replay is correct, as when both its writer and this store ignore the earlier rows. */
+  readonly allowsForward: boolean;
+  /** The paths of the affected fields, if the rows continue otherwise. */
+  readonly fields?: readonly string[];
 }
 
 export function* offsetsIn({ from, to }: OffsetRange): Generator<number> {

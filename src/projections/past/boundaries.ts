@@ -43,7 +43,7 @@ export class Boundaries implements Listener {
   get discontinuities(): readonly Discontinuity[] {
     const { byTable } = this;
     return this.#parts.projector.definitions.flatMap(({ name: projection, tables }) =>
-      Array.from(tables.keys(), (table) => ({ projection, table, offset: byTable.get(table)!, startsEmpty: false })),
+      Array.from(tables.keys(), (table) => ({ projection, table, offset: byTable.get(table)!, allowsForward: false })),
     );
   }
 

@@ -102,9 +102,8 @@ export class ProjectionGaps {
     if (this.isMigrating(projection)) this.#validFrom.set(projection, from);
   }
 
-  /** True if the tables can be read at the head. */
-  isUpToDate(projection: string): boolean {
-    return !this.isOpen(projection) && !this.isMigrating(projection);
+  startsOf(projection: string): readonly number[] {
+    return this.#gaps.get(projection)?.map(({ from }) => from) ?? [];
   }
 
   isMigrating(projection: string): boolean {

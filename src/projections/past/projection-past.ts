@@ -1,9 +1,12 @@
+import type { Engine } from '../../engine/tables/engine.js';
+import { SchemaMapping } from '../../codecs/evolution/schema-mapping.js';
 import type { CurrentSchema } from '../../codecs/evolution/current-schema.js';
 import type { StoreSchema } from '../../codecs/schema/store-schema.js';
 import type { AnyBatch } from '../../log/batch.js';
 import type { Discontinuity, OffsetRange } from '../../log/history/archive.js';
 import type { RetainedLog } from '../../log/history/retained-log.js';
 import type { Listener } from '../../log/memory/feed.js';
+import { isCurrentIn } from '../../log/system-catalog/projection-versions.js';
 import type { Steps } from '../../platform/async/steps.js';
 import { MemoirError } from '../../platform/errors.js';
 import type { Pacer } from '../../platform/scheduling/pacer.js';
@@ -11,10 +14,11 @@ import type { Schemas } from '../building/stored-projections.js';
 import type { ProjectionDefinition } from '../definition/projection.js';
 import type { Projector } from '../projector.js';
 import { Boundaries } from './boundaries.js';
-import { Discontinuities } from './discontinuities.js';
 import { incompleteAt, IncompleteStates, type CheckTable, type IncompleteStatesParts } from './incomplete-states.js';
 import { ProjectionGaps } from './projection-gaps.js';
+import { SeenBatches } from './seen-batches.js';
 import { StaleRanges } from './stale-ranges.js';
+import { TableShape } from './table-shape.js';
 
 export interface ProjectionPastParts extends Pick<IncompleteStatesParts, 'log' | 'metadata'> {
   readonly retained: RetainedLog;
@@ -32,8 +36,11 @@ type States = readonly [from: number, to: number];
 export class ProjectionPast {
   readonly #gaps: ProjectionGaps;
   readonly #stale = new StaleRanges();
-  readonly #discontinuities: Discontinuities;
   readonly #projections: readonly ProjectionDefinition[];
+  #seen: SeenBatches;
+  /** The schema and the offset of the newest batch of another process. */
+  #foreignSchema: SchemaMapping | undefined;
+  #foreignHead = 0;
   #parts!: ProjectionPastParts;
   #incomplete!: IncompleteStates;
   #boundaries: Boundaries | undefined;
@@ -41,7 +48,7 @@ export class ProjectionPast {
   constructor(projections: readonly ProjectionDefinition[]) {
     this.#projections = projections;
     this.#gaps = new ProjectionGaps(projections);
-    this.#discontinuities = new Discontinuities(projections);
+    this.#seen = new SeenBatches(projections);
   }
 
   /** Call before any question about the past. Recovery reports facts earlier, when there is no store yet. */
@@ -63,24 +70,31 @@ export class ProjectionPast {
 
   /** Records the schema of the batches from an offset on. Schemas and batches must come in the order of the log. */
   addSchema(written: StoreSchema, current: CurrentSchema, offset: number): void {
-    this.#discontinuities.addSchema(written, current, offset);
+    if (this.#projections.length === 0) return;
+    this.#foreignSchema = SchemaMapping.of(written, current);
+    this.#seen.addSchema(this.#foreignSchema, offset);
     this.#gaps.addSchema(written, current, offset);
   }
 
   /** False if recovery may skip the batches up to the next schema. */
   get needsBatches(): boolean {
-    return this.#gaps.awaitsRebuild || this.#discontinuities.needsBatches;
+    return this.#gaps.awaitsRebuild || this.#seen.discontinuities.needsBatches;
   }
 
-  /** Records a batch that another process has written. */
-  addBatch(batch: AnyBatch): void {
-    if (this.#discontinuities.needsBatches) this.#discontinuities.addBatch(batch);
+  /** Records a batch of another process. @param engine the store's tables, if it was just applied to them */
+  addBatch(batch: AnyBatch, engine?: Engine): void {
+    this.#foreignHead = batch.offset;
+    // This process may have written the batch before it.
+    if (this.#foreignSchema !== undefined) this.#seen.addSchema(this.#foreignSchema, batch.offset);
+    this.#seen.addBatch(batch, engine);
     this.#gaps.addBatch(batch);
   }
 
-  /** The tables that a batch rebuilds without the rows that this release has read so far. Call before `addBatch`. */
-  restartedBy(batch: AnyBatch): readonly Discontinuity[] {
-    return this.#discontinuities.restartedBy(batch);
+  /** Records a committed batch as written by this process, unless `addBatch` has got it. */
+  addOwnBatch(batch: AnyBatch, schema: () => SchemaMapping): void {
+    if (batch.offset <= this.#foreignHead) return;
+    this.#seen.addSchema(schema(), batch.offset, false);
+    this.#seen.addBatch(batch);
   }
 
   /** Records the schema of all states up to an offset, which is before the recorded batches. */
@@ -107,15 +121,22 @@ export class ProjectionPast {
 
   /** Records that another state has replaced the store's state and its history. */
   addRestore(sequences: ReadonlyMap<string, number>): void {
-    this.#discontinuities.rollBackTo(0);
+    this.#seen = new SeenBatches(this.#projections);
+    this.#foreignHead = 0;
+    this.#stale.clear();
     this.#gaps.reset();
     // The states before a rebuild can still be reached if the same log was read again.
     this.#gaps.addRebuilds(sequences);
   }
 
+  /** Records that a later state of the same log has replaced the store's, without the batches in between. */
+  addSkip(sequences: ReadonlyMap<string, number>, head: number): void {
+    this.#gaps.addRebuilds(sequences);
+    for (const one of this.#projections) if (isCurrentIn(sequences, one)) this.addRebuild(one.name, { offset: head });
+  }
+
   /** Records that the batches after `head` were discarded. */
   rollBackTo(head: number): void {
-    this.#discontinuities.rollBackTo(head);
     this.#gaps.rollBackTo(head);
   }
 
@@ -136,7 +157,8 @@ export class ProjectionPast {
     this.#gaps.endMigration(projection, offset);
   }
 
-  addRebuild(projection: string, { offset, sequences }: AnyBatch): void {
+  addRebuild(projection: string, { offset, sequences }: Pick<AnyBatch, 'offset' | 'sequences'>): void {
+    this.#seen.leftOverSince.delete(projection);
     this.#gaps.close(projection, offset);
     this.#gaps.endMigration(projection, offset);
     this.#gaps.addRebuilds(sequences);
@@ -156,16 +178,16 @@ export class ProjectionPast {
 
   /** True if a projection has neither missed batches nor unmigrated input. */
   isUpToDate(projection: string): boolean {
-    return this.#gaps.isUpToDate(projection);
+    return !this.hasMissedBatches(projection) && !this.isMigrating(projection);
   }
 
   hasMissedBatches(projection: string): boolean {
-    return this.#gaps.isOpen(projection);
+    return this.#gaps.isOpen(projection) || this.#seen.leftOverSince.has(projection);
   }
 
   /** The first batch that a projection has missed since it was last up to date; NaN if there is none. */
   firstMissed(projection: string): number {
-    return this.#gaps.openSince(projection);
+    return this.#seen.leftOverSince.get(projection) ?? this.#gaps.openSince(projection);
   }
 
   isMigrating(projection: string): boolean {
@@ -193,6 +215,25 @@ export class ProjectionPast {
   checkUpToDate(table: string, offset: number): void {
     this.#stale.check(table, offset);
     this.#gaps.check(table, offset);
+    // Earlier states are reconstructed, but the head is always read from memory.
+    if (this.#seen.leftOverSince.size === 0 || offset < this.#parts.retained.head) return;
+    const projection = this.#ownerOf(table);
+    if (projection !== undefined && this.#seen.leftOverSince.has(projection))
+      throw leftOverError(table, projection, offset);
+  }
+
+  /** True if views show the recorded rows of a table at an offset, provided that those can be reconstructed. */
+  isRecorded(table: string, offset: number): boolean {
+    return offset >= (this.boundaries.get(table) ?? 0) && refusalOf(this.tableCheck(), table, offset) === undefined;
+  }
+
+  /** The first offset of each known period in which a projection was missing or stale, in any order. */
+  startsOfGaps(projection: string): readonly number[] {
+    return [...this.#gaps.startsOf(projection), ...this.#stale.startsOf(projection)];
+  }
+
+  #ownerOf(table: string): string | undefined {
+    return this.#projections.find(({ tables }) => tables.has(table))?.name;
   }
 
   /** @throws `ProjectionStale` if the table belongs to one of the projections of `staleAt` */
@@ -227,7 +268,36 @@ export class ProjectionPast {
 
   // Questions about a replay
 
-  /** The discontinuities of the batches between two states, in any order. @param tables default: all */
+  /** The schema that a batch was written with; undefined if that is not known. */
+  *schemaAt(offset: number, pacer: Pacer): Steps<SchemaMapping | undefined> {
+    const { archive } = this.#parts.retained;
+    return this.#seen.schemaAt(offset) ?? (archive && (yield* archive.schemaAt(offset, pacer)));
+  }
+
+  /** What makes tables wrong in the state that the store's row versions have for an offset. */
+  obstaclesInMemory(offset: number): readonly Discontinuity[] {
+    // Rows before a boundary are never read, and one definition has written those after it.
+    return this.#boundaries === undefined ? this.#seen.obstaclesInMemory(offset) : [];
+  }
+
+  /** True if a past state must be reconstructed even while its row versions are in memory. */
+  isWrongInMemory(offset: number): boolean {
+    return offset < this.#parts.retained.head && this.obstaclesInMemory(offset).length > 0;
+  }
+
+  /** True if a snapshot lacks recorded rows or values, because another release than the state's writer saved it. */
+  *isLossy(snapshot: SchemaMapping, offset: number, pacer: Pacer): Steps<boolean> {
+    for (const table of this.#projections.flatMap(({ tables }) => [...tables.keys()])) {
+      const saved = TableShape.of(snapshot, table);
+      if (saved === undefined || saved.isCurrent || !this.isRecorded(table, offset)) continue;
+      const schema = yield* this.schemaAt(offset, pacer);
+      const recorded = schema && TableShape.of(schema, table);
+      if (recorded?.isReadable === true && !saved.preserves(recorded)) return true;
+    }
+    return false;
+  }
+
+  /** The discontinuities on the way from one state to another, in any order. @param tables default: all */
   *discontinuitiesBetween(states: States, pacer: Pacer, tables?: readonly string[]): Steps<readonly Discontinuity[]> {
     const { archive } = this.#parts.retained;
     const range = { from: Math.min(...states) + 1, to: Math.max(...states) };
@@ -236,17 +306,21 @@ export class ProjectionPast {
     // After a boundary, one definition has written every batch, so nothing has to be inferred.
     const isUncertain = (table: string): boolean => range.from <= (boundaries.get(table) ?? Infinity);
     const older = archive && (yield* archive.discontinuities(range, pacer, tables?.filter(isUncertain)));
-    const inferred = [...(older ?? []), ...this.#discontinuities.all];
+    const inferred = [...(older ?? []), ...this.#seen.discontinuities.all];
     const found = inferred.filter(({ table }) => isUncertain(table));
-    return [...found, ...(this.#boundaries?.discontinuities ?? [])].filter(
+    const all = [...found, ...(this.#boundaries?.discontinuities ?? [])].filter(
       ({ offset, table }) => range.from <= offset && offset <= range.to && tables?.includes(table) !== false,
     );
+    // A field that was removed without a rebuild is missing only from the old rows in the changes.
+    return states[0] > states[1]
+      ? all
+      : all.filter(({ fields, allowsForward }) => !allowsForward || fields === undefined);
   }
 
   /** The discontinuities that make a replay from one state to another give wrong rows. @param tables default: all */
   *replayObstacles([from, to]: States, pacer: Pacer, tables?: readonly string[]): Steps<readonly Discontinuity[]> {
     const all = yield* this.discontinuitiesBetween([from, to], pacer, tables);
-    return from > to ? all : all.filter(({ startsEmpty }) => !startsEmpty);
+    return from > to ? all : all.filter(({ allowsForward }) => !allowsForward);
   }
 }
 
@@ -256,7 +330,25 @@ export function checkReplayed(obstacles: readonly Discontinuity[], table: string
   if (found === undefined) return;
   const { projection } = found;
   const message =
-    `table ${table} cannot be reconstructed at offset ${offset}, because batch ${found.offset} was written with an ` +
-    `incompatible table of the projection ${projection}, and no snapshot lies between: read it at another offset`;
+    `table ${table} cannot be reconstructed at offset ${offset}, because batch ${found.offset} was written with ` +
+    `another table of the projection ${projection}, and no snapshot lies between: read it at another offset`;
   throw new MemoirError('ProjectionStale', message, { table, projection, offset });
+}
+
+/** The `ProjectionStale` that a check throws, if any. */
+export function refusalOf(check: CheckTable, table: string, offset: number): MemoirError | undefined {
+  try {
+    check(table, offset);
+    return undefined;
+  } catch (error) {
+    if (error instanceof MemoirError && error.code === 'ProjectionStale') return error;
+    throw error;
+  }
+}
+
+function leftOverError(table: string, projection: string, offset: number): MemoirError {
+  const message =
+    `table ${table} is not up to date at offset ${offset}, because a release with an incompatible table has rebuilt ` +
+    `the projection ${projection}: open the log for writing with this projection, which rebuilds it`;
+  return new MemoirError('ProjectionStale', message, { table, projection, offset });
 }

@@ -40,6 +40,10 @@ export class StaleRanges {
     return [...this.#byProjection].filter(([, { list }]) => rangeAt(list, offset) !== undefined).map(([name]) => name);
   }
 
+  startsOf(projection: string): readonly number[] {
+    return this.#byProjection.get(projection)?.list.map(({ from }) => from) ?? [];
+  }
+
   clear(): void {
     this.#byProjection.clear();
   }

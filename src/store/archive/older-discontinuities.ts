@@ -20,13 +20,13 @@ interface Source extends EntrySource {
 
 /**
  * Finds the discontinuities before the loaded batches of a log that has no list of its schemas. It reads entries only
- * if the index shows incompatible schemas, or is far behind.
+ * if the index shows incompatible schemas or a removed field, or is far behind.
  */
 export class OlderDiscontinuities {
   readonly #source: Source;
   readonly #index: AsyncIndex | undefined;
   readonly #projections: readonly ProjectionDefinition[];
-  /** The newest batch that recovery has not loaded. */
+  /** The newest batch to examine. */
   readonly #last: number;
   readonly #parts = new Map<number, readonly Discontinuity[]>();
   /** The index has shown that no discontinuity lies at or after this offset. */
@@ -72,8 +72,8 @@ export class OlderDiscontinuities {
     const from = Math.max(log.floor, start - SEARCHED_BATCHES_MAX);
     const search = { from, to: this.#last, keysIn, isForTables: true };
     if (this.#index === undefined || (yield* this.#index.find(search, pacer)) === undefined) return false;
-    const written = schemas.map((schema) => decoders.schemaOf(schema).written);
-    if (new Discontinuities(this.#projections).arePossible(written, decoders.current)) return false;
+    const mappings = schemas.map((schema) => decoders.schemaOf(schema).mapping);
+    if (new Discontinuities(this.#projections).arePossible(mappings)) return false;
     this.#continuousFrom = Math.min(this.#continuousFrom, from === log.floor ? 0 : start);
     return true;
   }
@@ -87,8 +87,7 @@ export class OlderDiscontinuities {
     // Include the entry before the part, to see a change of the schema at its start.
     for (let offset = Math.max(log.floor, start - 1); offset <= last; offset++) {
       const entry = yield* entries.at(offset);
-      if (entry.schema.fingerprint !== fingerprint)
-        found.addSchema(decoders.schemaOf(entry.schema).written, decoders.current, offset);
+      if (entry.schema.fingerprint !== fingerprint) found.addSchema(decoders.schemaOf(entry.schema).mapping, offset);
       ({ fingerprint } = entry.schema);
       if (found.needsBatches) found.addBatch(decoders.decodeAsWritten(entry));
       if (pacer.isDue()) yield pacer.pause();

@@ -1,3 +1,4 @@
+import type { SchemaMapping } from '../../codecs/evolution/schema-mapping.js';
 import type { Key } from '../../codecs/keys/key.js';
 import {
   followedBy,
@@ -191,11 +192,13 @@ export class ParentArchive implements Archive, StoredBatches {
     tables?: readonly string[],
   ): Steps<readonly Discontinuity[]> {
     if (from > this.#origin || this.isReplaced) return [];
-    return yield* this.#parent.projectionPast.discontinuitiesBetween(
-      [from - 1, Math.min(to, this.#origin)],
-      pacer,
-      tables,
-    );
+    // A backward replay meets all discontinuities.
+    return yield* this.#parent.projectionPast.replayObstacles([Math.min(to, this.#origin), from - 1], pacer, tables);
+  }
+
+  *schemaAt(offset: number, pacer: Pacer): Steps<SchemaMapping | undefined> {
+    if (offset > this.#origin || this.isReplaced || this.#decoders !== undefined) return undefined;
+    return yield* this.#parent.projectionPast.schemaAt(offset, pacer);
   }
 
   *storedForm(table: string, offset: number, pacer: Pacer): Steps<StoredForm | undefined> {

@@ -23,7 +23,7 @@ import { LogArchive } from '../archive/log-archive.js';
 import type { FullParts } from '../full-parts.js';
 import { canTakeBack, reachOf } from './near-past.js';
 import { metadataAt } from './past-metadata.js';
-import { copyRowsInSteps } from '../../engine/tables/copy-rows.js';
+import { copyRowsInSteps, replaceRowsInSteps, rowsOf } from '../../engine/tables/copy-rows.js';
 
 /** The rows and the metadata of a store at one offset. */
 export interface WholeState extends MetadataContent {
@@ -91,6 +91,7 @@ function* fromPresent(parts: FullParts, offset: number, pacer: Pacer): Steps<Who
 function* rowsAt(parts: FullParts, offset: number, pacer: Pacer): Steps<Rows> {
   const { retention, retained, reconstruction, engine: present } = parts;
   const distance = retention.oldestInMemory - offset;
+  if (parts.projectionPast.isWrongInMemory(offset)) return { pinned: yield* reconstruction.rebuild(offset, pacer) };
   if (distance <= 0) return { pinned: retention.pinState(offset, 'fork()') };
   const isFar = distance > reachOf(parts);
   if (isFar || (yield* parts.projectionPast.replayObstacles([retention.oldestInMemory, offset], pacer)).length > 0)
@@ -127,22 +128,9 @@ function* fromStoredLog(parts: FullParts, log: ReadableLog, pacer: Pacer): Steps
   // Recovery has got the rows of these tables wrong.
   const correct = yield* parts.reconstruction.rebuild(log.head, pacer);
   for (const name of new Set(obstacles.map(({ table }) => table)))
-    yield* paced(replaceRowsInSteps(correct, name, state.engine), pacer);
+    yield* paced(replaceRowsInSteps(state.engine, name, rowsOf(correct.tables.get(name)!, correct.version)), pacer);
   const { pinned } = ownRows(state.engine, log.head);
   return { ...state, engine: state.engine, pinned: { ...pinned, checkTable: correct.checkTable }, unknownFields };
-}
-
-/** Makes a table of an engine equal to that of a state. */
-function* replaceRowsInSteps({ tables, version }: PinnedState, name: string, engine: Engine): Generator<undefined> {
-  const from = tables.get(name)!;
-  const into = engine.tables.get(name)!;
-  engine.begin();
-  for (let slot = 0; slot < into.rows.length; slot++) {
-    if (into.rowAt(slot, Infinity) !== undefined) engine.load(into, slot, undefined);
-    yield undefined;
-  }
-  engine.endTransaction();
-  yield* copyRowsInSteps(new Map([[name, from]]), version, engine);
 }
 
 /** The stored log as if it ended at an offset; undefined unless a state can be recovered from that. */

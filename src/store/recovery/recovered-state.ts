@@ -93,26 +93,15 @@ export class RecoveredState {
     const hashed = this.metadata.hash && withReplacedRows(this.engine, batch);
     write(this.engine, batch);
     this.metadata.recover(batch, logHead, hashed);
-    const restarted = this.projectionPast.restartedBy(batch);
-    this.noteBatch(batch);
-    for (const { projection, table } of restarted)
-      if (!this.#hasInsertedAll(batch, table)) this.projectionPast.addMissed(projection, batch.offset);
+    this.noteBatch(batch, this.engine);
     this.head = batch.offset;
     this.at = batch.at;
   }
 
-  /** True if a table has only rows that the batch has inserted, so that no ignored row is left over. */
-  #hasInsertedAll({ changes }: AnyBatch, name: string): boolean {
-    const own = changes.filter(({ table }) => table === name);
-    return (
-      own.every(({ kind }) => kind === 'insert') && own.length === this.engine.tables.get(name)!.rowCountAt(Infinity)
-    );
-  }
-
-  /** Records which projections a batch was written without. */
-  noteBatch(batch: AnyBatch): void {
+  /** Records which projections a batch was written without. @param engine given if the batch was applied to it */
+  noteBatch(batch: AnyBatch, engine?: Engine): void {
     if (batch.offset <= this.#noted) return;
-    this.projectionPast.addBatch(batch);
+    this.projectionPast.addBatch(batch, engine);
     this.#noted = batch.offset;
   }
 

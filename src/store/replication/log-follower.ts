@@ -10,7 +10,7 @@ import type { FullParts } from '../full-parts.js';
 import { BatchApplier } from './batch-applier.js';
 import { decodeBatches, logReadOptions } from '../../features/encoding/stored-batches.js';
 import type { RecoveredStore } from '../recovery/recover-store.js';
-import { replaceHistory, replaceState } from '../restore.js';
+import { replaceHistory, replaceState, skipToState } from '../restore.js';
 import { readHistory, readReplacement } from '../../features/snapshots/read-state.js';
 import { catchUpBeforeReads } from '../../features/past-states/past-states-feature.js';
 import { OffsetWaiters } from '../../log/streams/offset-waiters.js';
@@ -172,7 +172,7 @@ export class LogFollower {
       // Delay notifications until the batch is recorded, so that live queries know which projections are stale.
       this.parts.feed.after(() => {
         this.#applier.apply(batch);
-        projectionPast.addBatch(batch);
+        projectionPast.addBatch(batch, engine);
         this.parts.projectionGuard.addBatch(batch);
       });
       this.parts.retention.trim();
@@ -195,6 +195,7 @@ export class LogFollower {
       if (this.#isOver()) return await source.close();
       this.archive.use(source);
       if (same !== undefined) replaceHistory(this.parts, state, same.history);
+      else if (isErased && state.head >= this.parts.log.head) skipToState(this.parts, state, isReplaced);
       else replaceState(this.parts, state, source.lineage, isReplaced);
     });
   }

@@ -21,7 +21,7 @@ import { FOREIGN_ERASURE } from '../../features/erasure/targets/erasure-plan.js'
 import { entryDecoder, logReadOptions } from '../../features/encoding/stored-batches.js';
 import { LateWrites } from '../../features/upgrades/late-writes.js';
 import { commitToMemory, type FullParts } from '../full-parts.js';
-import { replaceHistory, replaceState } from '../restore.js';
+import { replaceHistory, replaceState, skipToState } from '../restore.js';
 import { BatchApplier } from '../replication/batch-applier.js';
 import { readHistory, readReplacement } from '../../features/snapshots/read-state.js';
 import type { SnapshotSchedule } from '../writers/snapshot-schedule.js';
@@ -251,7 +251,7 @@ export class BlockReceiver {
       for (const [i, batch] of batches.entries()) {
         this.#applier.apply(batch);
         parts.log.keepBytes(block.bodies[i]!, block.schema!);
-        parts.projectionPast.addBatch(batch);
+        parts.projectionPast.addBatch(batch, parts.engine);
         parts.projectionGuard.addBatch(batch);
       }
     });
@@ -308,7 +308,8 @@ export class BlockReceiver {
     log.moveTo(newest);
     queue.takeBack(() => new LogMoved(newest.index));
     const end = isErased ? parts.erasures.begin(FOREIGN_ERASURE) : undefined;
-    replaceState(parts, state, log.lineage, !continues(newest, before));
+    if (isErased && continues(newest, before) && state.head >= before.head) skipToState(parts, state);
+    else replaceState(parts, state, log.lineage, !continues(newest, before));
     end?.(true);
     this.reloads++;
     this.#resume();

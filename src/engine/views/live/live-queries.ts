@@ -34,6 +34,7 @@ export type OpenTracked = (reads: ReadSet) => TrackedView;
 /** Opens the views of live queries. */
 export interface LiveViews {
   readonly tableCheck: (() => PinnedView['checkTable']) | undefined;
+  readonly isWrongInMemory: ((offset: number) => boolean) | undefined;
   pinNewest(label: string): PinnedState;
   openTracked(reads: ReadSet, pinned?: PinnedState): TrackedView;
   unpinnedAt(offset: number): ViewFacade | undefined;
@@ -140,6 +141,7 @@ export class LiveQueries implements Listener {
         log,
         development,
         viewAt: (offset) => views.unpinnedAt(offset),
+        isWrongInMemory: (offset) => views.isWrongInMemory?.(offset) === true,
         pin: (offset, label) => retention.pinTransaction(offset, label),
         countRun: () => this.runs++,
       });

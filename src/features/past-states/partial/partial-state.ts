@@ -108,15 +108,15 @@ export class PartialState implements PastRows {
 
   /** As `run`, for a caller that reads only the preloaded tables. It must release the state before the next call. */
   *open(offset: number, changes: Iterable<AnyChange>, preloaded: readonly string[]): Steps<PinnedState> {
-    const { retained, retention } = this.#reconstruction.parts;
+    const { retained, retention, projectionPast } = this.#reconstruction.parts;
     if (offset < retention.oldestInMemory && retained.archive !== undefined)
       yield* retained.archive.inspectState(offset, this.#pacer);
     retained.checkState(offset, this.#pacer);
-    const isInMemory = offset >= retention.oldestInMemory;
+    const isInMemory = offset >= retention.oldestInMemory && !projectionPast.isWrongInMemory(offset);
     if (isInMemory || !this.#stamp.isValid) this.close();
     if (isInMemory) return retention.pinState(offset, this.#label, this.#isMetered);
     // Use `oldestKept` as the base: overlapping readers would keep an older state pinned for ever.
-    const base = retention.pinState(retention.oldestKept, this.#label, this.#isMetered);
+    const base = retention.pinState(Math.max(offset, retention.oldestKept), this.#label, this.#isMetered);
     const loader = new TableLoader(this.#reconstruction, offset, base, this.#pacer);
     this.#loader = loader;
     const release = (): void => {
@@ -240,7 +240,8 @@ export class PartialState implements PastRows {
   *#rowAt(table: TableState, key: Key): ReturnType<typeof rowAt> {
     const { offset, base } = this.#loader!;
     try {
-      if ((yield* this.#loader!.obstaclesFrom(base.offset, [table.name])).length > 0) return undefined;
+      if ((yield* this.#loader!.obstaclesFrom({ offset: base.offset, isFromMemory: true }, [table.name])).length > 0)
+        return undefined;
       return yield* rowAt(this.#reconstruction.parts.retained, { table, key, offset }, base, this.#pacer);
     } catch (error) {
       if (isUnreadable(error)) return undefined;

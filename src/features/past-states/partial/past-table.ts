@@ -6,6 +6,7 @@ import { rowId } from '../../../log/streams/net-changes.js';
 import type { Steps } from '../../../platform/async/steps.js';
 import type { Pacer } from '../../../platform/scheduling/pacer.js';
 import type { TableIndex } from '../../../engine/indexes/table-index.js';
+import { rowsOf } from '../../../engine/tables/copy-rows.js';
 import { trackDuplicates } from '../../../engine/tables/duplicates-after-load.js';
 import { Engine } from '../../../engine/tables/engine.js';
 import type { TableState } from '../../../engine/tables/table-state.js';
@@ -139,8 +140,20 @@ export class PastTable {
    * @param base given to take over the rows of the base, too, which makes the table whole
    */
   *rebuild(indexes: readonly IndexDefinition[], pacer: Pacer, base?: PinnedState): Steps<void> {
+    yield* this.#reload(this.rows(base), indexes, base !== undefined, pacer);
+  }
+
+  /** Replaces the rows that obstacles have made wrong. */
+  *correct(rows: readonly Row[], pacer: Pacer): Steps<void> {
+    yield* this.#reload(rows, this.indexes, true, pacer);
+    this.#shared.clear();
+    this.size = rows.length;
+    this.obstacles = [];
+  }
+
+  *#reload(rows: Iterable<Row>, indexes: readonly IndexDefinition[], isWhole: boolean, pacer: Pacer): Steps<void> {
     const copy = new PastTable(this.own, indexes, this.offset);
-    for (const row of this.rows(base)) {
+    for (const row of rows) {
       copy.load(row);
       if (pacer.isDue()) yield pacer.pause();
     }
@@ -149,7 +162,7 @@ export class PastTable {
     this.own = copy.own;
     this.#duplicates = undefined;
     this.#isLoading = false;
-    if (base === undefined) return;
+    if (!isWhole) return;
     this.base = undefined;
     this.#absent.clear();
   }
@@ -206,11 +219,4 @@ function engineFor({ name, definition }: TableState, indexes: readonly IndexDefi
   // Allow duplicate keys: they occur between two writes, and in states from before an index became unique.
   trackDuplicates(engine);
   return engine;
-}
-
-export function* rowsOf(table: TableState, version: number): Generator<Row> {
-  for (let slot = 0; slot < table.rows.length; slot++) {
-    const row = table.rowAt(slot, version);
-    if (row !== undefined) yield row;
-  }
 }

@@ -1,4 +1,4 @@
-import type { IndexDefinition } from '../../../codecs/definitions/index-definition.js';
+import type { IndexDefinition, Row } from '../../../codecs/definitions/index-definition.js';
 import type { AnyChange } from '../../../log/batch.js';
 import type { SnapshotSink } from '../../../log/format/snapshot-decoder.js';
 import type { Discontinuity } from '../../../log/history/archive.js';
@@ -9,18 +9,23 @@ import { readableAt } from '../../../engine/indexes/index-registry.js';
 import { definitionsOf } from '../../../engine/tables/engine-definitions.js';
 import type { PinnedState } from '../../../engine/views/view.js';
 import { LoadedRows } from '../loaded-rows.js';
-import type { StateReconstruction } from '../state-reconstruction.js';
+import type { Checkpoints } from '../checkpoints.js';
+import { RecordedRows, type ReplayedTable } from '../recorded/recorded-rows.js';
 import {
   encodedStates,
   fromFirstUsable,
   isUnreadable,
+  obstaclesFrom,
   oldestSource,
   paced,
   preferContinuous,
   type EncodedSource,
+  type ReplayStart,
+  type StateSourceParts,
 } from '../state-sources.js';
 import { PastTable } from './past-table.js';
 import { TableBatches } from './table-batches.js';
+import type { TableCache } from './table-cache.js';
 import { THRESHOLDS } from './thresholds.js';
 import { equalPlain } from '../../../codecs/values/equality.js';
 import { PastChanges } from './shared-keys.js';
@@ -35,12 +40,17 @@ const CHECKED_ROW_COST = 1 / 50;
 export type WantedTables = ReadonlyMap<string, readonly IndexDefinition[]>;
 
 /** A state of some tables from which others can be reached. */
-export interface TableSource {
-  readonly offset: number;
+export interface TableSource extends ReplayStart {
   readonly isStored?: boolean;
   /** The cost of loading the state and moving it to the wanted offset. */
   readonly cost: number;
   readonly load: () => Steps<readonly PastTable[]>;
+}
+
+interface Reconstruction {
+  readonly parts: StateSourceParts;
+  readonly checkpoints: Checkpoints;
+  readonly tables: TableCache;
 }
 
 /** Brings tables to one past offset by the cheapest way. */
@@ -48,10 +58,10 @@ export class TableLoader {
   readonly offset: number;
   /** A later state in memory. */
   readonly base: PinnedState;
-  readonly #reconstruction: StateReconstruction;
+  readonly #reconstruction: Reconstruction;
   readonly #pacer: Pacer;
 
-  constructor(reconstruction: StateReconstruction, offset: number, base: PinnedState, pacer: Pacer) {
+  constructor(reconstruction: Reconstruction, offset: number, base: PinnedState, pacer: Pacer) {
     this.#reconstruction = reconstruction;
     this.offset = offset;
     this.base = base;
@@ -63,7 +73,7 @@ export class TableLoader {
     const [source] = this.#usable(this.#inMemory(wanted, 1, 0));
     if (source === undefined || source.cost > THRESHOLDS.cheap) return undefined;
     try {
-      if ((yield* this.obstaclesFrom(source.offset, [...wanted.keys()])).length > 0) return undefined;
+      if ((yield* this.obstaclesFrom(source, [...wanted.keys()])).length > 0) return undefined;
       return yield* this.load([source]);
     } catch (error) {
       if (isUnreadable(error)) return undefined;
@@ -71,12 +81,12 @@ export class TableLoader {
     }
   }
 
-  /** All sources, the cheapest first, unless a replay from there gives wrong rows. */
-  *sources(wanted: WantedTables): Steps<readonly TableSource[]> {
+  /** All sources, the cheapest first, unless a replay from there gives wrong rows. See `encodedStates`. */
+  *sources(wanted: WantedTables, wantsAll = false): Steps<readonly TableSource[]> {
     const { parts, checkpoints } = this.#reconstruction;
     const names = [...wanted.keys()];
     const share = yield* this.#shareOfBatches(names);
-    const encoded = yield* encodedStates(parts, checkpoints.all, this.#pacer);
+    const encoded = yield* encodedStates(parts, checkpoints.all, this.#pacer, wantsAll);
     const rows = names.reduce((sum, name) => sum + this.base.tables.get(name)!.rowCountAt(Infinity), 0);
     const decoding = THRESHOLDS.cheap + LOADED_ROW_COST * rows + CHECKED_ROW_COST * parts.engine.rows;
     const decoded = encoded.map((source) => ({
@@ -92,17 +102,52 @@ export class TableLoader {
   }
 
   /** What makes a replay of some tables from a state to this offset give wrong rows. */
-  obstaclesFrom(start: number, tables: readonly string[]): Steps<readonly Discontinuity[]> {
-    return this.#reconstruction.parts.projectionPast.replayObstacles([start, this.offset], this.#pacer, tables);
+  obstaclesFrom(start: ReplayStart, tables: readonly string[]): Steps<readonly Discontinuity[]> {
+    return obstaclesFrom(this.#reconstruction.parts, start, this.offset, this.#pacer, tables);
   }
 
   /** Loads the tables from the first usable source. They may lack indexes that did not exist at its offset. */
-  load(sources: readonly TableSource[]): Steps<readonly PastTable[]> {
+  *load(sources: readonly TableSource[]): Steps<readonly PastTable[]> {
+    const tables = yield* this.#replay(sources);
+    yield* this.#correct(tables);
+    return tables;
+  }
+
+  /** The correct rows for a table that was replayed across obstacles; undefined if the log does not determine them. */
+  recordedRows(replayed: ReplayedTable): Steps<readonly Row[] | undefined> {
+    const replay = (offset: number) =>
+      new TableLoader(this.#reconstruction, offset, this.base, this.#pacer).#rowsWithoutObstacles(replayed.table);
+    return new RecordedRows(this.#reconstruction.parts, replayed, replay, this.#pacer).find();
+  }
+
+  *#rowsWithoutObstacles(name: string): Steps<Iterable<Row> | undefined> {
+    const sources: TableSource[] = [];
+    for (const source of yield* this.sources(new Map([[name, []]]), true))
+      if ((yield* this.obstaclesFrom(source, [name])).length === 0) sources.push(source);
+    try {
+      const [table] = sources.length === 0 ? [] : yield* this.#replay(sources);
+      return table?.obstacles.length === 0 ? table.rows(this.base) : undefined;
+    } catch (error) {
+      if (isUnreadable(error)) return undefined;
+      throw error;
+    }
+  }
+
+  *#correct(tables: readonly PastTable[]): Steps<void> {
+    for (const table of tables) {
+      const { name, offset, obstacles } = table;
+      if (obstacles.length === 0) continue;
+      const rows = yield* this.recordedRows({ table: name, offset, obstacles, rows: table.rows(this.base) });
+      if (rows !== undefined) yield* table.correct(rows, this.#pacer);
+    }
+  }
+
+  #replay(sources: readonly TableSource[]): Steps<readonly PastTable[]> {
     return fromFirstUsable(
       sources,
       this.offset,
       (source) => source.load(),
-      (tables) => this.move(tables),
+      (tables) => this.#move(tables),
     );
   }
 
@@ -112,18 +157,25 @@ export class TableLoader {
    * @param changes those that lead from there to this offset, if they are known
    */
   *move(tables: readonly PastTable[], changes?: Iterable<AnyChange>): Steps<void> {
+    // A table that could not be corrected before is not tried again at each step.
+    const correct = tables.filter(({ obstacles }) => obstacles.length === 0);
+    yield* this.#move(tables, changes);
+    yield* this.#correct(correct);
+  }
+
+  *#move(tables: readonly PastTable[], changes?: Iterable<AnyChange>): Steps<void> {
     const { base, offset } = this;
     const overlays = tables.filter((table) => table.base !== undefined && table.base !== base.offset);
     if (overlays.length > 0) {
       // The overlays get the old rows of the base from the batches, as in a backward replay.
-      yield* this.#noteObstacles(overlays, base.offset, overlays[0]!.base!);
+      yield* this.#noteObstacles(overlays, { offset: base.offset, isFromMemory: true }, overlays[0]!.base!);
       const differences = yield* this.#diff(overlays, overlays[0]!.base!, base.offset);
       yield* this.#write(overlays, differences, 'keep');
       for (const table of overlays) table.base = base.offset;
     }
     if (tables.length === 0) return;
     if (tables[0]!.offset === offset) return yield* this.#write(tables, [], 'set');
-    yield* this.#noteObstacles(tables, tables[0]!.offset, offset);
+    yield* this.#noteObstacles(tables, tables[0]!, offset);
     for (const table of tables) {
       // Keep only the indexes that existed at the offset: older rows may not fit a later index.
       const indexes = this.#readable(table.name, table.indexes, offset);
@@ -136,13 +188,9 @@ export class TableLoader {
     for (const table of tables) table.offset = offset;
   }
 
-  *#noteObstacles(tables: readonly PastTable[], from: number, to: number): Steps<void> {
+  *#noteObstacles(tables: readonly PastTable[], from: ReplayStart, to: number): Steps<void> {
     const names = tables.map(({ name }) => name);
-    for (const found of yield* this.#reconstruction.parts.projectionPast.replayObstacles(
-      [from, to],
-      this.#pacer,
-      names,
-    )) {
+    for (const found of yield* obstaclesFrom(this.#reconstruction.parts, from, to, this.#pacer, names)) {
       const table = tables.find(({ name }) => name === found.table)!;
       table.obstacles = [...table.obstacles, found];
     }
@@ -182,7 +230,7 @@ export class TableLoader {
     const { tables: cache, parts } = this.#reconstruction;
     // Use the cache only for a single table: several tables are moved together, in one pass over the log.
     const cached = wanted.size === 1 ? [...wanted.keys()].flatMap((name) => cache.of(name)) : [];
-    const overlays = (): readonly PastTable[] => this.#empty(wanted, base.offset, base);
+    const overlays = (): readonly PastTable[] => this.#fromMemory(this.#empty(wanted, base.offset, base));
     return [
       ...cached
         .filter((table) => (table.base ?? Infinity) >= parts.retained.floorFor(this.#pacer) - 1)
@@ -191,7 +239,12 @@ export class TableLoader {
           cost: share * (Math.abs(table.offset - offset) + Math.abs((table.base ?? base.offset) - base.offset)),
           load: () => settled(cache.take(table) ? [table] : overlays()),
         })),
-      { offset: base.offset, cost: share * (base.offset - offset), load: () => settled(overlays()) },
+      {
+        offset: base.offset,
+        isFromMemory: true,
+        cost: share * (base.offset - offset),
+        load: () => settled(overlays()),
+      },
       { offset: 0, cost: inserting + share * offset, load: () => settled(this.#empty(wanted, 0)) },
     ];
   }
@@ -232,6 +285,14 @@ export class TableLoader {
     };
     yield* paced((yield* source.read()).decode(schema(definitionsOf(engine)), sink), this.#pacer);
     for (const table of tables) table.commit();
+    return source.isFromMemory === true ? this.#fromMemory(tables) : tables;
+  }
+
+  /** Marks the tables whose rows are wrong in the store's row versions, from which they were taken. */
+  #fromMemory(tables: readonly PastTable[]): readonly PastTable[] {
+    const { projectionPast } = this.#reconstruction.parts;
+    for (const past of tables)
+      past.obstacles = projectionPast.obstaclesInMemory(past.offset).filter(({ table }) => table === past.name);
     return tables;
   }
 

@@ -9,7 +9,7 @@ import type { Steps } from '../../../platform/async/steps.js';
 import type { Pacer } from '../../../platform/scheduling/pacer.js';
 import type { StandaloneProjection } from '../../../projections/building/standalone-projection.js';
 import { hasInput } from '../../../projections/definition/projection.js';
-import { rowsOf } from '../partial/past-table.js';
+import { rowsOf } from '../../../engine/tables/copy-rows.js';
 import type { FoldGroup } from './fold-group.js';
 
 /** The memory of a row beside its values, with its index entries, in bytes. */

@@ -2,7 +2,7 @@ import type { Steps } from '../../../platform/async/steps.js';
 import { sharingGuard } from '../../../platform/runtime/purity-guard.js';
 import type { Pacer } from '../../../platform/scheduling/pacer.js';
 import { insertBatches } from '../../../projections/building/standalone-projection.js';
-import { rowsOf } from '../partial/past-table.js';
+import { rowsOf } from '../../../engine/tables/copy-rows.js';
 import type { PastStateParts } from '../past-states-feature.js';
 import type { FoldCursor } from './fold-cursor.js';
 

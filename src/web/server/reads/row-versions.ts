@@ -134,10 +134,12 @@ export class RowVersions {
       return undefined;
     } catch (error) {
       if (this.#range.from === undefined && isOvertaken(error, this.#parts, first)) return undefined;
+      const { table, from } = this.#range;
+      if (from !== undefined || !(error instanceof MemoirError) || error.code !== 'ProjectionStale') throw error;
       // Without `from`, fall back to scanning the log, which works even for a projection that a release has changed.
-      if (this.#range.from === undefined && error instanceof MemoirError && error.code === 'ProjectionStale')
-        return yield* this.#scan(first);
-      throw error;
+      const message = `a served history may lack changes, or show outdated rows: ${error.message}`;
+      this.#parts.warn('HistoryIncomplete', { path: 'history', table }, () => message);
+      return yield* this.#scan(first);
     }
   }
 

@@ -119,7 +119,7 @@ export class StateReader {
     const { lineage, offset } = typeof point === 'number' ? { lineage: store.lineage, offset: point } : point;
     if (!isRecorded && offset < Math.max(...this.boundaries.values())) return false;
     const isRetained = lineage === store.lineage && offset >= store.floor - 1 && offset <= store.head;
-    return isRetained && this.states.viewAt(offset) !== undefined;
+    return isRetained && !this.states.isWrongInMemory(offset) && this.states.viewAt(offset) !== undefined;
   }
 
   *#repeated<A>(attempt: (check: () => void) => Steps<A>): Steps<A> {

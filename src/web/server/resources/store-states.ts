@@ -63,6 +63,11 @@ export class StoreStates implements Maintainer {
     return this.#host.viewAt(offset) as View<Tables> | undefined;
   }
 
+  /** True if a past state must be reconstructed, although `viewAt` has a view of it. */
+  isWrongInMemory(offset: number): boolean {
+    return this.#host.isWrongInMemory?.(offset) === true;
+  }
+
   pin(offset: number): StatePin {
     return this.#host.pin(offset, LABEL);
   }

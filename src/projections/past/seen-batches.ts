@@ -1,0 +1,88 @@
+import type { SchemaMapping } from '../../codecs/evolution/schema-mapping.js';
+import type { Engine } from '../../engine/tables/engine.js';
+import type { AnyBatch } from '../../log/batch.js';
+import type { Discontinuity } from '../../log/history/archive.js';
+import { projectionStatus } from '../../log/system-catalog/projection-versions.js';
+import { binarySearch } from '../../platform/collections/binary-search.js';
+import type { ProjectionDefinition } from '../definition/projection.js';
+import { Discontinuities, insertedRows } from './discontinuities.js';
+import { TableShape } from './table-shape.js';
+
+/** A discontinuity that the store's own tables have crossed, and the first state that it no longer affects. */
+interface Crossing {
+  readonly obstacle: Discontinuity;
+  until: number;
+}
+
+/**
+ * The schemas and discontinuities of the batches that a store has loaded, received or written. Applying the batches of
+ * another release is a replay, too, so the row versions in memory can differ from the rows that their writer had.
+ */
+export class SeenBatches {
+  readonly discontinuities: Discontinuities;
+  /** By projection: the rebuild since which the head has rows that the writer has ignored. */
+  readonly leftOverSince = new Map<string, number>();
+  readonly #schemas: { readonly from: number; readonly schema: SchemaMapping }[] = [];
+  readonly #crossings: Crossing[] = [];
+
+  constructor(projections: readonly ProjectionDefinition[]) {
+    this.discontinuities = new Discontinuities(projections);
+  }
+
+  /** Records the schema of the batches from an offset on. See `Discontinuities.addSchema`. */
+  addSchema(schema: SchemaMapping, from: number, isStartUnknown?: boolean): void {
+    if (this.#schemas.at(-1)?.schema === schema) return;
+    this.#schemas.push({ from, schema });
+    this.discontinuities.addSchema(schema, from, isStartUnknown);
+    // A writer with the current definition has recovered the same rows as this store.
+    this.#endCrossings((table) => TableShape.of(schema, table)?.isCurrent === true, from);
+  }
+
+  /** @param engine the store's tables, if the batch is from another process and was just applied to them */
+  addBatch(batch: AnyBatch, engine?: Engine): void {
+    const { offset, sequences, changes } = batch;
+    if (sequences !== undefined)
+      for (const name of this.leftOverSince.keys())
+        if (projectionStatus(sequences, name) === 'current') this.leftOverSince.delete(name);
+    if (!this.discontinuities.needsBatches) return;
+    const restarted = this.discontinuities.restartedBy(batch);
+    this.discontinuities.addBatch(batch);
+    if (engine === undefined) return;
+    this.#addCrossings(offset);
+    for (const { projection, table } of restarted) {
+      const hasOnlyNewRows = insertedRows(changes, table) === engine.tables.get(table)!.rowCountAt(Infinity);
+      if (hasOnlyNewRows) this.#endCrossings((name) => name === table, offset);
+      else this.leftOverSince.set(projection, offset);
+    }
+  }
+
+  /** Undefined before the first batch that was seen. */
+  schemaAt(offset: number): SchemaMapping | undefined {
+    const schemas = this.#schemas;
+    return schemas[binarySearch(0, schemas.length, (i) => schemas[i]!.from > offset) - 1]?.schema;
+  }
+
+  /** What makes readable tables wrong in the state that the store's row versions have for an offset. */
+  obstaclesInMemory(offset: number): readonly Discontinuity[] {
+    return this.#crossings
+      .filter(({ obstacle, until }) => obstacle.offset <= offset && offset < until)
+      .map(({ obstacle }) => obstacle)
+      .filter(({ table }) => this.#shapeAt(table, offset)?.isReadable === true);
+  }
+
+  #addCrossings(offset: number): void {
+    const { all } = this.discontinuities;
+    for (const obstacle of all.slice(all.findLastIndex((one) => one.offset < offset) + 1))
+      if (!obstacle.allowsForward && this.#shapeAt(obstacle.table, offset)?.isCurrent !== true)
+        this.#crossings.push({ obstacle, until: Infinity });
+  }
+
+  #endCrossings(isRight: (table: string) => boolean, offset: number): void {
+    for (const crossing of this.#crossings)
+      if (crossing.until === Infinity && isRight(crossing.obstacle.table)) crossing.until = offset;
+  }
+
+  #shapeAt(table: string, offset: number): TableShape | undefined {
+    return TableShape.of(this.schemaAt(offset)!, table);
+  }
+}
