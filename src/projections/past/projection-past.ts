@@ -331,7 +331,8 @@ export function checkReplayed(obstacles: readonly Discontinuity[], table: string
   const { projection } = found;
   const message =
     `table ${table} cannot be reconstructed at offset ${offset}, because batch ${found.offset} was written with ` +
-    `another table of the projection ${projection}, and no snapshot lies between: read it at another offset`;
+    `another table of the projection ${projection}, and the retained log does not determine the rows: ` +
+    'read it at another offset';
   throw new MemoirError('ProjectionStale', message, { table, projection, offset });
 }
 

@@ -133,9 +133,10 @@ describe.each(LOGS)('the past of a projection, in %s', (_, newLog, options) => {
     expect(warnings).toMatchObject(['history', 'diff'].map((path) => ({ reason: 'HistoryIncomplete', path })));
   });
 
-  it('is complete if the projection was only added', async () => {
+  it('begins at the build of an added projection, with a warning', async () => {
     const { counts, warnings } = await afterRelease([]);
-    expect([await counts('a', { from: 1 }), warnings]).toEqual([[3, 4], []]);
+    expect(await counts('a', { from: 1 })).toEqual([3, 4]);
+    expect(warnings).toMatchObject([{ reason: 'HistoryIncomplete', path: 'history' }]);
   });
 
   it('is exact or refused after a change that was rolled back', async () => {
