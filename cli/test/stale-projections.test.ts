@@ -46,6 +46,13 @@ it('refuses a projection diff that starts or ends during a rollback, but not one
   expect(valuesIn(await memoir('diff', dir, '2', '5', '--table', 'copies', '--json'))).toHaveLength(2);
 });
 
+it('warns that a history covers a rollback in which its projection had no rows', async () => {
+  const dir = await logOf(WITH, {}, WITH);
+  const warned = { code: 0, err: expect.stringContaining('not up to date at offset 3') };
+  expect(await memoir('history', dir, 'copies', '3')).toMatchObject(warned);
+  expect(await memoir('history', dir, 'orders', '3')).toMatchObject({ code: 0, err: '' });
+});
+
 it('`sql --every` skips the times before a projection was built, and those during a rollback', async () => {
   const dir = await logOf({}, WITH, {}, WITH);
   const ended = await memoir('sql', dir, 'select count(*) as n from copies', '--every', '1d', '--to', '10', '--json');

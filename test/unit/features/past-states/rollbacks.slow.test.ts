@@ -222,6 +222,20 @@ describe.each([
     }
   });
 
+  it('is refused if the log does not show whether a release has started from an empty table', async () => {
+    const log = newLog();
+    const releases = ['newField', 'first', 'newField', 'first'] as const;
+    const ends: number[] = [];
+    for (const [id, release] of releases.entries()) {
+      await using store = await open(log, release);
+      ends.push((await store.transact((tx) => tx.items.put({ id, n: 1 }))).offset);
+      if (id === 3) await store.saveSnapshot();
+    }
+    await using store = await open(log, 'first');
+    // The third release has only inserted the rows 1 and 2. It had row 0, unless the second one saved a snapshot.
+    expect(await readAt(store, ends[2]!, copyIn)).toBe(REFUSED);
+  });
+
   it('has the states before a release without the projection, whose snapshot mixes two tables', async () => {
     const log = newLog();
     const random = new TestRandom(5);
