@@ -87,6 +87,9 @@ export class Refolder {
         }
         yield* this.#advance(moving);
       }
+    } catch (error) {
+      if (error instanceof MemoirError && error.code === 'HistoryFull') this.#freeMemory();
+      throw error;
     } finally {
       this.#endTurn?.();
       this.#endTurn = undefined;
@@ -214,6 +217,13 @@ export class Refolder {
   #fail(projection: ProjectionDefinition, error: unknown): void {
     if (error instanceof MemoirError && error.projection !== undefined) this.#errors.set(projection, error);
     else if (!(error instanceof SourceCopyNeeded)) throw error;
+  }
+
+  /** Drops the cache and the unfinished cursors, which would otherwise keep the heap full after a refused read. */
+  #freeMemory(): void {
+    this.#cache.clear();
+    for (const [projection, { offset }] of this.#cursors)
+      if (offset !== this.#target.offset) this.#cursors.delete(projection);
   }
 
   #release(projection: ProjectionDefinition): void {
