@@ -8,6 +8,7 @@ import { memory } from '../memory/group.js';
 import { memdb } from '../peers/group.js';
 import { raft } from '../raft/group.js';
 import { clusterRebuilds, rebuilds } from '../rebuilds/group.js';
+import { recomputing } from '../recomputing/group.js';
 import { restart } from '../restart/group.js';
 import { snapshots } from '../snapshots/group.js';
 import { standby } from '../standby/group.js';
@@ -24,6 +25,7 @@ export const GROUPS: Readonly<Record<string, Group>> = {
   streams,
   live,
   history,
+  recomputing,
   fsm,
   raft,
   memory,
