@@ -10,10 +10,11 @@ import { createDatabase } from '../../support/databases/shared-postgres.js';
 import { testFolder } from '../../support/folders/temporary-folders.js';
 import { textIn } from '../../support/logs/backups.js';
 import { inTenant, localConsensus, onCluster, onFolder, onPostgres } from './deployments.js';
-import { shop } from './shop.js';
+import { shop as newestShop } from './shop.js';
 import { siteOf, type Deployment } from './site.js';
 
 const connectionString = await createDatabase();
+const shop = { ...newestShop, projectionPast: 'recorded' };
 const EMAIL = 'ada@example.org';
 
 /** No search for the address finds this form of it. */

@@ -60,6 +60,7 @@ const REFUSALS: Partial<Record<Column, Partial<Record<Task, Refusal>>>> = {
     'add a projection of past events': { says: /projection points.*open the store on its log/ },
     'change a projection of past events': { says: /projection points.*call `rebuild`/ },
     'change the source of a chain': { says: /projection points.*call `rebuild`/ },
+    'ask a new projection about the past': { says: /projection points.*open the store on its log/ },
     'deploy with an online rebuild': { says: /^rebuild: unknown option/ },
     'read the past after a restore': { says: /the oldest readable batch is 5/ },
   },

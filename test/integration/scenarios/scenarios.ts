@@ -118,6 +118,33 @@ export const SCENARIOS = {
     expect(store.now().statements.get('ada')?.balances).toEqual([2, 42, 642]);
   },
 
+  async 'ask a new projection about the past'(site) {
+    await site.deploy(shop);
+    const offsets = [await site.run('pay', ada(1)), await site.run('pay', ada(20))];
+
+    const added = await site.deploy({ ...shop, projections: [points(), statements] });
+    async function expectPast(balances: readonly number[]): Promise<void> {
+      for (const store of site.stores() as unknown as (typeof added)[]) {
+        for (const [i, offset] of offsets.entries())
+          expect(await readAt(store, offset, (db) => db.statements.get('ada')?.balances)).toEqual(
+            balances.slice(0, i + 1),
+          );
+        expect((await store.historyAsync('points', 'ada')).map(({ after }) => after?.amount)).toEqual(balances);
+      }
+    }
+    await expectPast([1, 21]);
+    offsets.push(await site.run('pay', ada(300)));
+
+    await site.deploy({ ...shop, projections: [points({ version: 2, rate: 2 }), statements] });
+    await expectPast([2, 42, 642]);
+
+    await site.backUp();
+    await site.run('pay', ada(50_000));
+    await site.restore();
+    offsets.push(await site.run('pay', ada(4000)));
+    await expectPast([2, 42, 642, 8642]);
+  },
+
   async 'deploy with an online rebuild'(site) {
     await site.deploy({ ...shop, projections: [points()] });
     for (const amount of [1, 20]) await site.run('pay', ada(amount));
