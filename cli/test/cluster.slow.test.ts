@@ -60,6 +60,12 @@ it('names the problems of other members, and accepts missing fields', async () =
   expect(await withMember({ isReachable: false })).toMatchObject(failure(10, 'c is unreachable'));
   expect(await withMember({ halted: 'disk full' })).toMatchObject(failure(10, 'c: disk full'));
   expect(await withMember({ divergedAt: 7 })).toMatchObject(failure(10, 'at index 7'));
+  expect(await withMember({ state: 'stale', agreement: 'diverged', divergedAt: 7 })).toMatchObject({
+    ...failure(10, 'c has diverged from the majority at index 7'),
+    out: expect.stringMatching(/^c +voter +stale, diverged /m),
+  });
+  expect(await withMember({ agreement: 'disputed' })).toMatchObject(failure(10, 'the state of c is disputed'));
+  expect((await withMember({ agreement: 'agrees' })).out).toMatch(/^agree +.*c$/m);
   expect(await withMember({ state: 'stale', problem: 'it hangs' })).toMatchObject(failure(10, 'because it hangs'));
   expect(await withMember({ waitingFor: 'history' })).toMatchObject(failure(10, 'waiting for history'));
 });

@@ -32,7 +32,7 @@ const EDITIONS = {
   2027.1: {
     ...EDITION_2027,
     store: { ...EDITION_2027.store, projectionPast: 'recomputed' },
-    node: { inactiveReads: 'refuse' },
+    node: { inactiveReads: 'refuse', onDivergence: 'stop' },
   },
 };
 

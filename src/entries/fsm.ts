@@ -18,6 +18,7 @@ export type {
   RequestOptions,
   NodeRunOptions,
 } from '../fsm/host/node-types.js';
+export type { ClusterDispute, MemberAgreement } from '../fsm/host/divergence/divergence-types.js';
 export type { NodeErasedRow, NodeEraseOptions } from '../fsm/host/erasure-types.js';
 export { openNode } from '../fsm/host/open-node.js';
 export type { OnInvalid } from '../fsm/entry-applier.js';

@@ -86,7 +86,7 @@ export { adoptedOffset, listedOffset, startEntries } from '../log/system-catalog
 export type { HostedState, InternalWrites } from '../features/state-machines/hosted-state.js';
 export { summarizeSnapshot, type SnapshotSummary } from '../features/state-machines/snapshot-summary.js';
 export { asChunks } from '../codecs/bytes/byte-arrays.js';
-export type { NodeLog, StagedHistory } from '../log/stored/node-log.js';
+export type { AgreementFile, NodeLog, StagedHistory } from '../log/stored/node-log.js';
 export { nodeFolderOf, openNodeStore, snapshotOfNodeFolder, type NodeStoreOptions } from './opening/open-node-store.js';
 export { storeHeadIn, storeHeadSequences } from '../log/system-catalog/store-head.js';
 export { openErasableCopy, type ErasableCopy } from './opening/open-erasable-copy.js';
@@ -111,5 +111,5 @@ export type {
   PositionEdit,
 } from '../features/consumers/consumer-registry.js';
 export { continuedCheckpoint, readCheckpoint, writeCheckpoint } from '../features/subscriptions/checkpoint.js';
-export { REGISTRY } from '../features/subscriptions/subscription.js';
+export { IS_PAUSED, REGISTRY } from '../features/subscriptions/subscription.js';
 export type { SharedLogPlan } from '../storage/blocks/shared-log.js';

@@ -9,7 +9,7 @@ import type { Contents, StoredLog } from '../data/stored-log.js';
 import { followPrivacy } from '../data/private-files.js';
 import { EXIT, Failure, isMemoirError } from '../failure.js';
 import { formatBytes, sizeOf } from '../output/byte-size.js';
-import { rangeText, warnOfSkipped } from '../output/log-facts.js';
+import { rangeText, warnOfDivergence, warnOfSkipped } from '../output/log-facts.js';
 import { ReadProgress } from '../output/read-progress.js';
 import { printable, type Terminal } from '../output/terminal.js';
 import { isPostgresUrl } from '../postgres/connection-url.js';
@@ -177,7 +177,7 @@ async function copy<A>(
 async function printCopy(
   terminal: Terminal,
   target: StoredLog,
-  report: Pick<LogReport, 'floor' | 'head' | 'skipped'>,
+  report: Pick<LogReport, 'floor' | 'head' | 'skipped' | 'divergedAt'>,
   bytes: number,
   { json }: Options,
 ): Promise<void> {
@@ -189,6 +189,7 @@ async function printCopy(
   const fields = { ...report, ...skippedField(skipped), lastBatchAt };
   await terminal.write(`${json === true ? JSON.stringify(fields) : text}\n`);
   warnOfSkipped(terminal, skipped);
+  warnOfDivergence(terminal, report);
 }
 
 async function timeOfLastBatch(stored: StoredLog): Promise<number | undefined> {

@@ -7,7 +7,7 @@ import { fileLog, type BackupUpdate } from 'memoir/log/file';
 import { hasDataFiles, isBeingReplaced, type Folder } from '../data/folder.js';
 import { targetFolderAt, locate, type DataOptions } from '../data/locate.js';
 import { EXIT, Failure, isMemoirError } from '../failure.js';
-import { rangeText, warnOfSkipped } from '../output/log-facts.js';
+import { rangeText, warnOfDivergence, warnOfSkipped } from '../output/log-facts.js';
 import { ReadProgress } from '../output/read-progress.js';
 import type { Terminal } from '../output/terminal.js';
 import { isPostgresUrl } from '../postgres/connection-url.js';
@@ -33,6 +33,7 @@ export async function runUpdate(terminal: Terminal, from: string, to: string, op
   const print = (done: BackupUpdate): Promise<void> => {
     const { lost, skipped } = done;
     warnOfSkipped(terminal, skipped);
+    warnOfDivergence(terminal, done);
     if (lost !== undefined)
       terminal.warn(`memoir: ${dir} has lost the batches ${lost.from} to ${lost.to}, ${WHY_LOST}`);
     return terminal.write(`${options.json === true ? JSON.stringify(done) : updateText(done)}\n`);

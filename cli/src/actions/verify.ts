@@ -4,7 +4,7 @@ import { EXIT, Failure } from '../failure.js';
 import { inspectFolder, isBackup } from '../data/folder.js';
 import { locate, type DataOptions } from '../data/locate.js';
 import { sizeOf } from '../output/byte-size.js';
-import { rangeText, warnOfSkipped } from '../output/log-facts.js';
+import { rangeText, warnOfDivergence, warnOfSkipped } from '../output/log-facts.js';
 import { ReadProgress } from '../output/read-progress.js';
 import { printable, type Terminal } from '../output/terminal.js';
 import { verifyPostgres } from '../postgres/damage.js';
@@ -28,6 +28,7 @@ export async function runVerify(
   if (json) await terminal.write(`${JSON.stringify({ ...report, hasInterruptedAppend: isTorn })}\n`);
   else await terminal.write(reportText(report, isTorn));
   warnOfSkipped(terminal, report.skipped);
+  warnOfDivergence(terminal, report);
   if (report.isWhole || isTorn) return;
   if (!hasState(report)) throw new Failure(EXIT.damaged, `${dir} is damaged beyond repair: use another backup`);
   const repair = `"memoir repair ${dir}" keeps batches up to ${report.head}`;

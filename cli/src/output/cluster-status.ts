@@ -27,9 +27,11 @@ export async function printStatus(terminal: Terminal, status: ClusterStatus, isJ
 
 function problemsOf(member: Omit<MemberStatus, 'isVoter'>): string[] {
   // Members that run memoir 0.5 may report no state.
-  const { id, isReachable, state = 'running', halted, waitingFor, divergedAt, problem } = member;
+  const { id, isReachable, state = 'running', halted, waitingFor, agreement, divergedAt, problem } = member;
   if (!isReachable) return [`${id} is unreachable`];
   if (halted !== undefined) return [`${id}: ${halted}`];
+  if (agreement === 'diverged') return [`${id} has diverged from the majority at index ${divergedAt}`];
+  if (agreement === 'disputed') return [`the state of ${id} is disputed`];
   if (divergedAt !== undefined) return [`${id} has diverged from the leader at index ${divergedAt}`];
   if (waitingFor !== undefined) return [`${id} is waiting for ${waitingFor}`];
   if (problem !== undefined) return [`${id} is ${state}, because ${problem}`];
@@ -38,11 +40,14 @@ function problemsOf(member: Omit<MemberStatus, 'isVoter'>): string[] {
 
 function headLines(status: ClusterStatus): readonly string[] {
   const { id, state, release, appliedIndex, leader, raft, members, hasCurrentMembers, activation } = status;
+  const agreeing = members.filter(({ agreement }) => agreement === 'agrees').map((member) => member.id);
   const facts = {
     node: `${id}, ${state}, release ${release}, applied index ${appliedIndex}`,
     leader: leader ?? 'none',
     next:
       activation && [`release ${activation.release}, ${activation.state}`, activation.problem ?? []].flat().join(': '),
+    agree: agreeing.length > 0 ? agreeing.join(', ') : undefined,
+    dispute: status.dispute?.problem,
     cluster: raft?.clusterId,
     raft: raft && `term ${raft.term}, last index ${raft.lastIndex}`,
     joining: raft?.joinProblem,
@@ -59,6 +64,8 @@ function rowOf(member: MemberStatus, leader: string | undefined): readonly strin
   const { id, isVoter, isReachable, state, lag, release, releases, clockSkewMs } = member;
   const role = isVoter ? 'voter' : 'non-voter';
   const clock = clockSkewMs === undefined ? undefined : `${clockSkewMs > 0 ? '+' : ''}${clockSkewMs} ms`;
-  const cells = [isReachable ? state : 'unreachable', lag, release, releases?.join(', '), clock];
+  const shown = isReachable ? state : 'unreachable';
+  const differs = member.agreement === 'diverged' || member.agreement === 'disputed';
+  const cells = [differs ? `${shown}, ${member.agreement}` : shown, lag, release, releases?.join(', '), clock];
   return [id, id === leader ? 'leader' : role, ...cells.map((cell) => String(cell ?? '?'))];
 }

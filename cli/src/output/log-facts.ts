@@ -13,6 +13,11 @@ export function warnOfSkipped(terminal: Terminal, skipped: readonly Pick<Skipped
   for (const { message } of skipped) terminal.warn(printable(`memoir: skipped ${message}`));
 }
 
+export function warnOfDivergence(terminal: Terminal, { divergedAt }: { readonly divergedAt?: number }): void {
+  if (divergedAt === undefined) return;
+  terminal.warn(`memoir: these are the data of a node that has diverged from its cluster at entry ${divergedAt}`);
+}
+
 export function countOf(count: number, what: string): string {
   return `${count} ${what}${count === 1 ? '' : 's'}`;
 }

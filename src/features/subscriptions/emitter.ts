@@ -33,6 +33,8 @@ export interface EmitterParts {
   readonly term: ConsumerTerm;
   readonly sink: SafeSink<AnyMessage>;
   readonly reports: Reports;
+  /** Holds back all messages while it returns true. It is called again after each batch. */
+  readonly isPaused?: (() => boolean) | undefined;
   /** Gets the position whenever acknowledgements or skipped batches move it. */
   readonly onProgress: (mark: Mark) => void;
   /** Called for an acknowledgement that arrives after another subscriber may have taken over. */
@@ -129,8 +131,9 @@ export class Emitter {
 
   /** What the caller must wait for before it reads and emits a message; undefined if it need not wait. */
   obstacle(maxUnacked = this.#parts.settings.maxUnacked): Promise<unknown> | undefined {
-    const { parts, term } = this.#parts;
+    const { parts, term, isPaused } = this.#parts;
     if (this.#isStopped) return Promise.resolve();
+    if (isPaused?.() === true) return this.nextChange();
     if (this.unacked >= maxUnacked || this.#window.bytes >= UNACKED_BYTES_MAX) return this.nextChange();
     if (this.#window.bytes >= UNACKED_BYTES_MIN && heap.read().nearlyFull !== undefined) return this.nextChange();
     if (this.#slice.isDue()) return this.#slice.pause();

@@ -39,6 +39,7 @@ export interface Source extends SubscriptionHost, Attempts {
   readonly settings: SubscriptionSettings;
   readonly readers: Readers;
   readonly relay: Relay<Delivery> | undefined;
+  readonly isPaused: (() => boolean) | undefined;
   /** The newest subscriber. Undefined unless each subscriber resumes from the previous one's position. */
   latest?: ChangeSubscriber;
   /** The position at which the first subscriber started. */

@@ -15,14 +15,18 @@ import type { AnyMessage } from './subscription-types.js';
 /** The key of an internal option of `changes`: a registry that keeps the position outside the store. */
 export const REGISTRY = Symbol('registry');
 
+/** The key of an internal option: a function that says whether the subscription must deliver nothing now. */
+export const IS_PAUSED = Symbol('isPaused');
+
 interface InternalOptions extends AnyChangesOptions {
   readonly [RELAY]?: Relay<Delivery>;
   readonly [REGISTRY]?: SubscriptionHost['registry'];
+  readonly [IS_PAUSED]?: () => boolean;
 }
 
 /** `changes` with `name`, `initial` or `after`. @throws `OptionInvalid`, `EventUnknown`, `StoreClosed` */
 export function subscription(host: SubscriptionHost, given: AnyChangesOptions): Observable<AnyMessage> {
-  const { [RELAY]: handover, [REGISTRY]: registry, ...options } = given as InternalOptions;
+  const { [RELAY]: handover, [REGISTRY]: registry, [IS_PAUSED]: isPaused, ...options } = given as InternalOptions;
   // An external registry outlives the store and keeps the position, so it needs no handover.
   const relay = registry === undefined ? handover : undefined;
   if (relay?.reader !== undefined) delete options.from;
@@ -39,7 +43,7 @@ export function subscription(host: SubscriptionHost, given: AnyChangesOptions): 
   const create = (): Attempts => ({ reports: new Reports(parts, settings), owner: {} });
   const attempts = name === undefined ? create() : getOrInsert(durable!.attempts, name, create);
   const readers = { epoch: 0, lateAcks: 0 };
-  const source: Source = { ...host, ...(registry && { registry }), ...attempts, settings, relay, readers };
+  const source: Source = { ...host, ...(registry && { registry }), ...attempts, settings, relay, readers, isPaused };
   return new GuardedObservable<AnyMessage>(parts.settings.onError, (sink) => {
     const subscriber = new ChangeSubscriber(source, sink);
     detached(() => void subscriber.run());

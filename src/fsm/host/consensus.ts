@@ -77,6 +77,8 @@ export interface Consensus {
   requestLeader(request: Uint8Array): Promise<Uint8Array>;
   /** Makes another voter the leader, if this node is the leader. */
   transferLeadership(): Promise<void>;
+  /** Makes a given voter the leader. A leader that has diverged prefers this, to choose a healthy successor. */
+  transferLeadershipTo?(id: string): Promise<void>;
   /**
    * Takes a snapshot on this node, unless the newest one has all applied entries. Then deletes the entries up to an
    * applied index, and the snapshots before it, whatever the library would retain.

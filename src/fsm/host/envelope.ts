@@ -60,6 +60,8 @@ export interface Check {
   /** The indexes of the entries, each as the difference from the one before. */
   readonly steps: readonly number[];
   readonly digests: readonly number[];
+  /** The sum of digests of those entries that omit the answers. Absent up to version 0.9. */
+  readonly sum?: number;
   /** The members no longer need the entries up to this index, which belong to earlier releases. */
   readonly obsolete: number;
 }

@@ -1,6 +1,7 @@
 import type { Subscription } from 'rxjs';
 
 import { Cancellation, detached, MemoirError, type Abort } from '../../core/facade.js';
+import { nodeFolderOf } from '../../store/facade.js';
 import type { Hosting } from '../plan-machine.js';
 import type { Answer } from '../types.js';
 import { ApplyQueue } from './applying/apply-queue.js';
@@ -40,6 +41,7 @@ export interface HostSettings extends Pick<NodeMachinesParts, 'folder'> {
   readonly newest: ReleaseOptions;
   readonly previous: ReleaseOptions | undefined;
   readonly leader: LeaderSettings;
+  readonly onDivergence: 'continue' | 'stop';
   readonly inactiveReads: 'allow' | 'refuse';
   readonly staleAfterMs: number;
   readonly rejected: RejectedEntries;
@@ -105,7 +107,7 @@ export class Host {
     this.machines = machines;
     this.subscriptions = new ClusterSubscriptions(this);
     // The store is created before consensus starts, because any entry may close the machine in order to replace it.
-    this.store = nodeStore(machines, this.subscriptions);
+    this.store = nodeStore(machines, this.subscriptions, () => this.isStopped);
     const rejections = new Rejections(rejected, state);
     this.#applier = new LogApplier({
       machines,
@@ -119,6 +121,7 @@ export class Host {
       connection: () => this.#background && this,
     });
     try {
+      await state.agreement.open(machines.current, folder && nodeFolderOf(folder.log).agreement);
       this.consensus = await plan.start(this.#listener());
     } catch (error) {
       state.close();
@@ -199,16 +202,23 @@ export class Host {
     throw new MemoirError('LogRefused', message, { reason: 'NoLeader' });
   }
 
+  /** True if the node answers nothing, because it has diverged. */
+  get isStopped(): boolean {
+    return this.settings.onDivergence === 'stop' && this.state.agreement.hasDiverged;
+  }
+
   status(): NodeStatus {
-    const { halted, leader, members, digests, waiting, activation, leaderRebuilds } = this.state;
+    const { halted, leader, members, agreement, waiting, activation, leaderRebuilds } = this.state;
     const { fsm } = this.machines.current;
     const rebuilds = fsm.writeSets!.rebuilds.stats().map(({ projection }): NodeRebuild => {
       const ofLeader = leaderRebuilds?.find((one) => one.projection === projection);
       return { projection, state: 'waiting', progress: 0, ...ofLeader };
     });
+    const { id } = this.consensus;
+    const listed = members.find((member) => member.id === id);
     return {
-      id: this.consensus.id,
-      ...this.#health.status(),
+      id,
+      ...this.#health.status(this.isStopped ? agreement.problemOf('it') : undefined),
       ...(halted && { halted: halted.message }),
       ...(waiting && { waitingFor: waiting.what }),
       leader,
@@ -216,7 +226,7 @@ export class Host {
       ...(activation.status && { activation: { ...activation.status } }),
       ...(rebuilds.length > 0 && { rebuilds }),
       appliedIndex: fsm.appliedIndex,
-      ...(digests.divergedAt !== undefined && { divergedAt: digests.divergedAt }),
+      ...agreement.status(id, listed),
       members: members.map((member) => ({ ...member })),
     };
   }
@@ -338,6 +348,7 @@ export class Host {
     try {
       await this.#applier.whenIdle();
       await this.state.erasures.whenIdle();
+      await this.state.agreement.whenSaved();
       await this.machines.close();
     } finally {
       this.#ended.abort();

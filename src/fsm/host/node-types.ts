@@ -14,6 +14,7 @@ import type { FsmOptions } from '../fsm-options.js';
 import type { Fsm, WaitOptions } from '../types.js';
 import type { Consensus, ConsensusPlan, Member } from './consensus.js';
 import type { CorrectionMethods } from './correction-types.js';
+import type { ClusterDispute, MemberAgreement } from './divergence/divergence-types.js';
 import type { MemberErasureStatus, NodeEraseMethod } from './erasure-types.js';
 
 /** The options of a state machine that each node chooses for itself, for all releases. */
@@ -125,6 +126,12 @@ export interface NodeOptions<
    */
   readonly staleAfterMs?: number;
   /**
+   * `stop`: a node that has diverged from the majority refuses `run`, `read` and `watch`, pauses its named
+   * subscriptions, and is `stale`. Default: `continue`, so it answers from its own state; `stop` from the edition
+   * 2027.1 on.
+   */
+  readonly onDivergence?: 'continue' | 'stop';
+  /**
    * Entries that halt all nodes, as `index:term`, separated by commas. Their commands are rejected without running,
    * once every member has this setting, and unless one has applied them. Default: the variable `MEMOIR_REJECT_ENTRIES`.
    */
@@ -178,7 +185,7 @@ export interface Committed<A> {
 }
 
 /** A member's status, from its latest report to the leader. */
-export interface MemberStatus extends Member, MemberErasureStatus {
+export interface MemberStatus extends Member, MemberAgreement, MemberErasureStatus {
   /** False if the leader has not heard from the member for some seconds. Other fields are then missing or outdated. */
   readonly isReachable: boolean;
   readonly state?: NodeStatus['state'];
@@ -200,8 +207,6 @@ export interface MemberStatus extends Member, MemberErasureStatus {
   readonly checksums?: Readonly<Record<number, string>>;
   /** Why the member has halted. */
   readonly halted?: string;
-  /** The index of the first entry whose outcome differed from the leader's. */
-  readonly divergedAt?: number;
   /** The index before which `deleteHistory` has deleted the member's history; 0 if nothing was deleted. */
   readonly deletedBefore?: number;
 }
@@ -218,11 +223,11 @@ export interface NodeRebuild {
 }
 
 /** The state of a node, as plain data. */
-export interface NodeStatus {
+export interface NodeStatus extends MemberAgreement {
   readonly id: string;
   /**
-   * `starting`: it has not caught up with a leader yet. `stale`: it has not caught up for `staleAfterMs`, or its disk
-   * is stalled. `halted`: it applies no entries, for the reason in `halted`.
+   * `starting`: it has not caught up with a leader yet. `stale`: it has not caught up for `staleAfterMs`, its disk is
+   * stalled, or `onDivergence` has stopped it. `halted`: it applies no entries, for the reason in `halted`.
    */
   readonly state: 'starting' | 'running' | 'stale' | 'halted' | 'closed';
   readonly halted?: string;
@@ -247,8 +252,8 @@ export interface NodeStatus {
   /** Present while projections of the active release are yet to be built. */
   readonly rebuilds?: readonly NodeRebuild[];
   readonly appliedIndex: number;
-  /** The index of the first entry whose outcome on this node differed from the leader's. */
-  readonly divergedAt?: number;
+  /** Present on all nodes while members differ, and no majority decides. */
+  readonly dispute?: ClusterDispute;
   /** The members, as last reported by the leader. */
   readonly members: readonly MemberStatus[];
 }

@@ -65,6 +65,7 @@ const NODE_OPTIONS: readonly string[] = [
   'previous',
   'activation',
   'inactiveReads',
+  'onDivergence',
   'log',
   'retain',
   'clockSkewMax',
@@ -87,6 +88,7 @@ function settingsOf(options: AnyOptions): HostSettings {
     retain,
     activation = 'automatic',
     inactiveReads = 'allow',
+    onDivergence = 'continue',
     clockSkewMax = 10_000,
     staleAfterMs = 10_000,
   } = withEdition('node', options.edition, options);
@@ -95,6 +97,7 @@ function settingsOf(options: AnyOptions): HostSettings {
   if (previous !== undefined && (typeof previous !== 'object' || (previous as unknown) === null))
     throw invalid('previous', 'an object such as { release, tables, commands }', previous);
   if (!['automatic', 'manual'].includes(activation)) throw invalid('activation', "'automatic' or 'manual'", activation);
+  if (!['continue', 'stop'].includes(onDivergence)) throw invalid('onDivergence', "'continue' or 'stop'", onDivergence);
   if (!['allow', 'refuse'].includes(inactiveReads))
     throw invalid('inactiveReads', "'allow' or 'refuse'", inactiveReads);
   for (const [name, ms] of Object.entries<unknown>({ clockSkewMax, staleAfterMs }))
@@ -109,6 +112,7 @@ function settingsOf(options: AnyOptions): HostSettings {
     folder: log && { log, ...(retain !== undefined && { retain }) },
     leader: { activation, clockSkewMax, hasLineage: options.lineage !== undefined },
     inactiveReads,
+    onDivergence,
     staleAfterMs,
     rejected: parseRejectedEntries(options.rejectEntries),
     runtime: options[RUNTIME] ?? REAL_RUNTIME,

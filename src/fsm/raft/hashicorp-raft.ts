@@ -117,6 +117,10 @@ class RaftNode implements RaftConsensus {
     else await this.#bridge.link.ask(Kind.transferTo, memberRequest('transferLeadership', to));
   }
 
+  transferLeadershipTo(id: string): Promise<void> {
+    return this.transferLeadership(id);
+  }
+
   async compact(upTo: number): Promise<void> {
     await this.#bridge.link.ask(Kind.compact, long(upTo));
   }

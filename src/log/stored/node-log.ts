@@ -32,6 +32,17 @@ export interface NodeFolder {
   /** Moves a committed copy into place, if there is one. The log must be closed. */
   finishHistory(): Promise<void>;
   readonly erasure: ErasureFiles;
+  readonly agreement: AgreementFile;
+}
+
+/** The file in which a node stores which members have diverged. */
+export interface AgreementFile {
+  /** Undefined if there is no file. @throws (rejects) `Damaged` */
+  read(): Promise<object | undefined>;
+  /** Replaces the file atomically. The log must be open. */
+  write(json: string): Promise<void>;
+  /** The verdict on the node of this folder. It also works for a backup. */
+  readVerdict(): Promise<{ readonly divergedAt?: number }>;
 }
 
 /** The subfolders that a node uses during a cluster-wide erasure. The log must be open. */

@@ -81,6 +81,7 @@ export class BackupWriter {
   #dropped: string[] = [];
   #base: Commit | undefined;
   #hasCommitted = false;
+  #divergedAt: number | undefined;
   #collectedAt = -Infinity;
 
   constructor(settings: BackupSettings, head = unclaimedHead(settings)) {
@@ -136,6 +137,7 @@ export class BackupWriter {
     if (source === undefined) return undefined;
     const continuity = await this.#check(source);
     if (source.log.head === 0) return undefined;
+    this.#warnIfDiverged(source);
     await this.#head.prepare();
     const done =
       continuity === undefined || continuity.hasErased || continuity.hasGap || this.#isForced
@@ -150,6 +152,15 @@ export class BackupWriter {
     await requestEach(this.#dropped.splice(0, DELETIONS_PER_ROUND), (key) => store.delete(key));
     const { current, chain } = this.#state;
     return { generation: current.number, floor: chain.floor, head: current.head, ...done };
+  }
+
+  #warnIfDiverged({ divergedAt }: FrozenLog): void {
+    const { dir, onWarning } = this.#settings;
+    if (divergedAt !== undefined && divergedAt !== this.#divergedAt) {
+      const message = `the node of ${dir} has diverged from its cluster at entry ${divergedAt}: back up another node`;
+      onWarning(new MemoirError('ImpureFold', message, { reason: 'NodeDiverged', isWarning: true }));
+    }
+    this.#divergedAt = divergedAt;
   }
 
   /** Starts a new generation with a full copy when an object is missing, as no later batch could be restored. */

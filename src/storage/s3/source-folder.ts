@@ -10,6 +10,7 @@ import { isUnfinishedCopy, NODE_MARK, segmentsIn } from '../file/files/file-name
 import { filePositionStore } from '../file/files/file-position-store.js';
 import { listIfExists, syncIfAllowed } from '../file/host/disk.js';
 import type { Host } from '../file/host/host.js';
+import { readVerdict } from '../file/node/agreement-file.js';
 import { readDeletions } from '../file/node/node-mark.js';
 
 type Follower = FrozenLog['log'] & Awaited<ReturnType<typeof followFileLog>>;
@@ -47,7 +48,8 @@ export class SourceFolder {
     const record = await readCompletedBackup(disk, dir);
     const isOfNode = (await disk.list(dir)).includes(NODE_MARK);
     this.#releases = await readSetReleases(disk, dir, this.#releases);
-    return { log, positions, deletions, record, isOfNode, releases: this.#releases };
+    const verdict = isOfNode && (await readVerdict(disk, dir));
+    return { log, positions, deletions, record, isOfNode, releases: this.#releases, ...verdict };
   }
 
   /** @throws (rejects) `LogLocked` if files were replaced since `look`: what was read may be a mix of old and new */

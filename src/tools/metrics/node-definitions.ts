@@ -3,6 +3,7 @@ import type { MeasuredStats } from './measured-stats.js';
 import type { Sample } from './sample.js';
 
 const STATES: readonly NodeStatus['state'][] = ['starting', 'running', 'stale', 'halted', 'closed'];
+const AGREEMENTS: readonly NonNullable<NodeStatus['agreement']>[] = ['agrees', 'diverged', 'disputed', 'unconfirmed'];
 
 /** False if the node may be out of touch with the leader, from which it gets the list of members. */
 export function hasCurrentMembers({ leader, state }: NodeStatus): boolean {
@@ -21,6 +22,11 @@ function ofMembers(valueOf: (member: MemberStatus) => number | boolean | undefin
       return value === undefined ? [] : { value: Number(value), labels: { member: member.id.toWellFormed() } };
     });
   };
+}
+
+function agreementSamples(stats: MeasuredStats, name: string): readonly Sample[] {
+  const samples = ofMembers(({ agreement }) => agreement && agreement === name)(stats);
+  return samples.map(({ value, labels }) => ({ value, labels: { ...labels, agreement: name } }));
 }
 
 export const OF_NODES = [
@@ -70,7 +76,7 @@ export const OF_NODES = [
     openTelemetry: 'memoir.node.diverged',
     kind: 'gauge',
     unit: '{node}',
-    help: '1 if an entry has had a different outcome on this node than on the leader.',
+    help: '1 if an entry has had a different outcome on this node than on others.',
     read: ofNode(({ divergedAt }) => divergedAt !== undefined),
   },
   {
@@ -89,6 +95,14 @@ export const OF_NODES = [
     unit: '{node}',
     help: '1 if the member has recently reported to the leader.',
     read: ofMembers(({ isReachable }) => isReachable),
+  },
+  {
+    prometheus: 'memoir_member_agreement',
+    openTelemetry: 'memoir.member.agreement',
+    kind: 'gauge',
+    unit: '{node}',
+    help: '1 for how the state of the member compares with that of the majority, and 0 for the other cases.',
+    read: (stats: MeasuredStats) => AGREEMENTS.flatMap((name) => agreementSamples(stats, name)),
   },
   {
     prometheus: 'memoir_member_lag_entries',

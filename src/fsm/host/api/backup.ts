@@ -36,6 +36,7 @@ export async function restoreBackup(host: Host, backup: Backup, keepHistory: boo
   host.leading('restore');
   const { bytes, lineage, offset, index, release, history } = await prepare(host, backup, keepHistory);
   await history?.verify();
+  if (isFolder(backup)) await warnIfDiverged(host, backup);
   const replaced = machines.current.fsm.setup.hosted.release;
   // Do not overwrite the history of a running restore. The leader refuses the second restore below.
   if (!state.isRestoring) state.backup = history && { lineage, offset, history };
@@ -93,6 +94,13 @@ async function whenInstalled(host: Host, deadline: Abort): Promise<void> {
   const left = () => state.membersBehind(index);
   if (await state.until(() => left().length === 0, deadline)) return;
   throw new MemoirError('WaitAborted', `the history is still being copied to ${left().join(', ')}`);
+}
+
+async function warnIfDiverged({ state }: Host, backup: LogPlan): Promise<void> {
+  const { divergedAt } = await nodeFolderOf(backup).agreement.readVerdict();
+  if (divergedAt === undefined) return;
+  const message = `the backup is of a node that had diverged from its cluster at entry ${divergedAt}`;
+  state.report(new MemoirError('ImpureFold', message, { reason: 'NodeDiverged', isWarning: true }));
 }
 
 function cannotKeep(problem: string): MemoirError {

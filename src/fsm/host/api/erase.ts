@@ -114,6 +114,8 @@ async function erase(erasure: Erasure): Promise<readonly ErasureReceipt[]> {
   const { receipts, index } = await leader.runExclusive(async () => {
     // Stop effects too: they could not record their outcomes during the pause, and would be delivered again.
     await leader.stopCommands();
+    // The members compare their states while the copy is made, since the periodic check can be late.
+    await unlessAborted(leader.checkAll().catch(explainFailedCheck), deadline, timeIsUp);
     const { lineage, head: offset } = machines.current.fsm.store;
     try {
       const prepared = await withCopy(erasure, (copy) => prepare(erasure, copy));
@@ -212,7 +214,7 @@ async function prepare(erasure: Erasure, copy: ErasableCopy) {
   return { receipts, snapshot, index };
 }
 
-/** Whether all members have stored the erased history. @throws if they never will */
+/** Whether all members have stored the erased history, and were compared. @throws if they never will */
 function areAllPrepared(erasure: Erasure): boolean {
   const { members } = erasure.host.state;
   checkCanContinue(erasure);
@@ -224,7 +226,8 @@ function areAllPrepared(erasure: Erasure): boolean {
   for (const { id, erasure: answer } of members)
     if (answer?.answered === erasure.lineage && answer.problem !== undefined)
       throw notErased(`${id} cannot take the erased history: ${answer.problem}`);
-  return members.every((member) => member.erasure?.answered === erasure.lineage);
+  const areStored = members.every((member) => member.erasure?.answered === erasure.lineage);
+  return areStored && erasure.leader.referee.hasComparedAll('nothing was erased');
 }
 
 async function whenPurged({ state, consensus }: Host, index: number, deadline: Abort): Promise<void> {
@@ -246,8 +249,13 @@ async function whenPurged({ state, consensus }: Host, index: number, deadline: A
 
 function checkCanContinue({ host, leader, deadline }: Erasure): void {
   host.state.checkRunning();
+  host.state.agreement.refuseIfDiverged('nothing was erased');
   if (deadline.aborted) throw timeIsUp();
   if (host.leader !== leader) throw notErased('the leader has changed');
+}
+
+function explainFailedCheck(error: unknown): never {
+  throw notErased(`the members could not be compared: ${messageOf(error)}`);
 }
 
 function explainFailedSwitch(error: unknown): never {

@@ -63,7 +63,8 @@ export class Node {
           {},
           async (deadline) => void (await host.state.until(() => host.state.freshness.hasStarted, deadline)),
         ),
-      propose: ({ release }, data) => this.#request({}, (deadline) => host.propose(data, deadline, () => release)),
+      propose: ({ release }, data) =>
+        this.#request({}, (deadline) => this.#propose(() => ({ release, payload: data }), deadline)),
     };
   }
 
@@ -116,10 +117,27 @@ export class Node {
     const { machines, state } = this.#host;
     const encodeFor = commandEncodings({ release, input, payload });
     const encode = () => encodeFor(machines.current.release);
+    this.#refuseIfStopped('the command was not run');
     using deadline = this.#deadlines.start(options);
     const isDecided = (): boolean => encode().release === machines.current.release || !this.#host.expects(release);
     await state.until(() => state.waiting === undefined && isDecided(), deadline);
-    return committed(await this.#host.proposeEncoded(encode, deadline));
+    return committed(await this.#propose(encode, deadline));
+  }
+
+  /** Proposes a command of the program. A verdict can come before each attempt, and before the answer. */
+  async #propose(encode: Parameters<Host['proposeEncoded']>[0], deadline: Abort): Promise<Answer<unknown>> {
+    const host = this.#host;
+    const answer = await host.proposeEncoded(() => {
+      this.#refuseIfStopped('the command was not run');
+      return encode();
+    }, deadline);
+    if (!host.isStopped) return answer;
+    const message = `the command has run, but its outcome is unknown: ${host.state.agreement.problemOf('this node')}`;
+    throw new MemoirError('OutcomeUnknown', message, { reason: 'NodeDiverged' });
+  }
+
+  #refuseIfStopped(what: string): void {
+    if (this.#host.isStopped) this.#host.state.agreement.refuseIfDiverged(what);
   }
 
   read<A>(query: (view: View) => A, options?: RequestOptions): Promise<A> {
@@ -128,7 +146,9 @@ export class Node {
 
   async #read<A>(release: NodeRelease, query: (view: View) => A, options: RequestOptions = {}): Promise<A> {
     using deadline = this.#deadline(options);
+    this.#refuseIfStopped('the read has failed');
     await this.#host.reads.catchUp(deadline);
+    this.#refuseIfStopped('the read has failed');
     return this.#fsm.store.read(this.#inactiveReads?.guard(release, query) ?? query);
   }
 
@@ -172,6 +192,7 @@ export class Node {
     const { state, machines, runtime } = this.#host;
     const { since, signal } = options;
     checkIndex(since);
+    this.#refuseIfStopped('the watch has failed');
     const start = runtime.elapsed();
     const isGone = await this.#isUnknownIndex(options);
     for (;;) {
@@ -186,6 +207,7 @@ export class Node {
         const watched = await fsm.watch(guarded, { ...options, ...wait });
         // A halted node must throw, because its frozen state would look like an unchanged result.
         state.checkRunning();
+        this.#refuseIfStopped('the watch has failed');
         return watched;
       } catch (error) {
         if (!retired.aborted || signal?.aborted === true) throw error;

@@ -20,7 +20,6 @@ import { deleteRecordedHistory, type NodeMachines } from '../state/node-machines
 import { REPLACE } from '../state/node-state.js';
 import { changedRows } from '../subscriptions/position-rows.js';
 import type { CrashTracker } from './crash-tracker.js';
-import { divergedError } from './outcome-digests.js';
 import { applyRecovery, isRecoveryDue } from './recovery.js';
 import type { Rejections } from './rejections.js';
 import { largeWriteSetIn } from '../../write-set-command.js';
@@ -194,30 +193,37 @@ export class LogApplier {
   #answer(id: number | undefined, answer: Answer<unknown>): void {
     const { machines, proposals, state } = this.#parts;
     const { fsm, isActive } = machines.current;
-    if (isActive) state.digests.add(answer, fsm.setup.hosted);
+    if (isActive) state.agreement.digests.add(answer, fsm.setup.hosted);
     proposals.onApplied(id, answer);
   }
 
   #compare(id: number | undefined, check: Check): void {
     const { proposals, state } = this.#parts;
     state.obsolete = Math.max(state.obsolete, check.obsolete);
-    if (state.digests.compare(check)) state.report(divergedError('this node', state.digests.divergedAt!));
+    state.agreement.onCheck(check);
     proposals.onApplied(id, undefined);
   }
 
   async #activate(entry: Entry, id: number | undefined, message: Activate): Promise<void> {
     const { state, machines, proposals } = this.#parts;
-    const { head } = machines.current.fsm.store;
+    const { fsm, isActive } = machines.current;
+    const { head } = fsm.store;
     if (message.offset !== head) return proposals.onApplied(id, undefined);
     // An empty node that started after the cluster activated its first release tries to copy the leader's state.
     // A node that started earlier has missed no commands.
     const isLate = head === 0 && message.at < this.#startedAt && !proposals.has(id!);
     if (isLate && (await this.#join(message))) return;
     const activate = () => state.activation.apply(message.release, () => applyActivation(this.#parts, entry, message));
-    const answer = await state.replacing(activate);
+    const answer = await state.replacing(async () => {
+      const activated = await activate();
+      if (!isActive) await state.agreement.begin(machines.current);
+      return activated;
+    });
     state.askAgain.notify();
     state.wantsSnapshot ||= head > 0;
-    this.#answer(id, answer);
+    // The first activation needs no digest, since the samples begin with its state.
+    if (isActive) this.#answer(id, answer);
+    else proposals.onApplied(id, answer);
   }
 
   #join({ lineage }: Activate): Promise<boolean> {
@@ -233,7 +239,10 @@ export class LogApplier {
 
   async #recover(entry: Entry, message: Recover): Promise<void> {
     const { state, machines } = this.#parts;
-    await state.replacing(() => applyRecovery(machines, entry, message));
+    await state.replacing(async () => {
+      await applyRecovery(machines, entry, message);
+      await state.agreement.begin(machines.current);
+    });
     this.#compactUpTo(entry);
   }
 
@@ -293,6 +302,7 @@ export class LogApplier {
 
   async restore(source: Uint8Array | AsyncIterable<Uint8Array>): Promise<void> {
     const { state, proposals, queue, rejections, releases } = this.#parts;
+    const { leader: sender } = state;
     const bytes = source instanceof Uint8Array ? new Uint8Array(source) : await readAll(source);
     rejections.onSnapshotQueued();
     await queue.run(bytes.length, async () => {
@@ -300,7 +310,7 @@ export class LogApplier {
       try {
         const summary = summarizeSnapshot(bytes, releases.codecs);
         const hasNewer = summary.release.number > 0 && (await copyResults(this.#parts, summary));
-        if (!hasNewer) await installSnapshot(this.#parts, { ...summary, bytes });
+        if (!hasNewer) await installSnapshot(this.#parts, { ...summary, bytes, sender });
       } catch (error) {
         if (!state.isClosed) state.halt(error);
         proposals.giveUp('this node has halted');

@@ -1,7 +1,9 @@
-import { isPlainObject, MemoirError } from '../../../core/facade.js';
+import { binarySearch, isPlainObject } from '../../../core/facade.js';
 import type { HostedState } from '../../../store/facade.js';
 import type { Answer } from '../../types.js';
+import type { Sample } from '../divergence/findings.js';
 import type { Check } from '../envelope.js';
+import type { LoadedMachine } from '../state/node-machines.js';
 
 /** The maximum number of digests in one entry: about 100 kB. */
 const CHECK_MAX = 8192;
@@ -9,71 +11,131 @@ const CHECK_MAX = 8192;
 /** Results are hashed only to this depth, so that cyclic results can be hashed too. */
 const DEPTH_MAX = 8;
 
-/** The digests of the outcomes that this node has not yet compared with the leader's. */
+/** Checked entries that keep their samples, so that a node that starts between two checks can be compared. */
+const ENTRIES_KEPT = 4096;
+
+/** Checks that keep their samples, so that a lagging member can be compared: about an hour of writes. */
+const CHECKS_KEPT = 8192;
+
+/** The newest samples that each report has. */
+const CHECKS_REPORTED = 8;
+
+interface Outcome extends Sample {
+  /** Covers the state, the events and the answer. */
+  readonly digest: number;
+  /** Covers the state and the events. `sum` adds these up. */
+  readonly stored: number;
+}
+
+/** The digests of the entries that this node has applied since it started, or since its state was replaced. */
 export class OutcomeDigests {
-  readonly #byIndex = new Map<number, number>();
-  /** The index of the first entry whose digest was not the leader's. */
-  divergedAt: number | undefined;
+  /** The outcomes that are not yet compared with the leader's. All lists ascend by index. */
+  #unchecked: Outcome[] = [];
+  #checked: readonly Outcome[] = [];
+  /** The first sample, and the last one of each check. */
+  #samples: Sample[] = [];
+  /** The samples of the last report. They stay for as long as the leader asks for them. */
+  #reported: readonly Sample[] = [];
+  #sum = 0;
 
   get size(): number {
-    return this.#byIndex.size;
+    return this.#unchecked.length;
   }
 
   get hasFullCheck(): boolean {
     return this.size >= CHECK_MAX;
   }
 
+  /** The index of the last entry that needs no further check; undefined before the first activation. */
+  get checkedIndex(): number | undefined {
+    return this.#samples.at(-1)?.index;
+  }
+
+  /** Starts over with the state of a machine. */
+  reset({ fsm, isActive }: LoadedMachine): void {
+    this.#unchecked = [];
+    this.#checked = [];
+    this.#reported = [];
+    this.#samples = isActive ? [{ index: fsm.appliedIndex, state: fsm.setup.hosted.shortHash | 0, sum: 0 }] : [];
+    this.#sum = 0;
+  }
+
   /** Records the digest of an entry that was just applied. Omits error messages, which vary between Node versions. */
   add(answer: Answer<unknown>, { shortHash, newestBatch }: HostedState): void {
+    const { index } = answer;
+    let stored = mix(shortHash, index);
     let digest = mix(shortHash, hashOf(answer.status));
     if (answer.status === 'accepted') digest = mix(digest, hashOf(answer.value));
     if (answer.status === 'rejected') digest = mix(digest, hashOf(answer.code));
-    for (const { type, stream, data } of newestBatch?.events ?? []) digest = mix(digest, hashOf([type, stream, data]));
-    this.#byIndex.set(answer.index, digest);
+    for (const { type, stream, data } of newestBatch?.events ?? []) {
+      const event = hashOf([type, stream, data]);
+      digest = mix(digest, event);
+      stored = mix(stored, event);
+    }
+    // Mix once more, or small differences in two entries could cancel out in the sum.
+    stored = mix(stored, stored >>> 15);
+    this.#sum = (this.#sum + stored) | 0;
+    this.#unchecked.push({ index, state: shortHash | 0, sum: this.#sum, digest, stored });
   }
 
   /** The oldest digests, for the leader's next check entry. */
-  toCheck(): Pick<Check, 'steps' | 'digests'> {
-    const steps: number[] = [];
-    const digests: number[] = [];
-    let last = 0;
-    for (const [index, digest] of this.#byIndex) {
-      if (steps.length === CHECK_MAX) break;
-      steps.push(index - last);
-      digests.push(digest);
-      last = index;
-    }
-    return { steps, digests };
+  toCheck(): Pick<Check, 'steps' | 'digests' | 'sum'> {
+    const outcomes = this.#unchecked.slice(0, CHECK_MAX);
+    return {
+      steps: outcomes.map(({ index }, i) => index - (outcomes[i - 1]?.index ?? 0)),
+      digests: outcomes.map(({ digest }) => digest),
+      sum: outcomes.reduce((sum, { stored }) => (sum + stored) | 0, 0),
+    };
   }
 
-  /** Compares, and forgets, the digests up to the last one of a check. Returns true at the first difference. */
-  compare({ steps, digests }: Check): boolean {
-    const known = this.divergedAt;
+  /**
+   * Compares the digests up to the last one of a check. Returns the index of the first difference, if only results
+   * differ, or if the leader runs memoir 0.9. Other differences are for the majority to judge.
+   */
+  compare(check: Check): number | undefined {
+    let mismatchAt: number | undefined;
     let index = 0;
-    for (const [i, step] of steps.entries()) {
+    let count = 0;
+    let sum = 0;
+    for (const [i, step] of check.steps.entries()) {
       index += step;
-      const own = this.#byIndex.get(index);
-      if (own !== undefined && own !== digests[i]) this.divergedAt ??= index;
+      while (count < this.size && this.#unchecked[count]!.index <= index) count++;
+      const own = this.#unchecked[count - 1];
+      if (own?.index !== index) continue;
+      sum = (sum + own.stored) | 0;
+      if (own.digest !== check.digests[i]) mismatchAt ??= index;
     }
-    for (const checked of this.#byIndex.keys()) {
-      if (checked > index) break;
-      this.#byIndex.delete(checked);
-    }
-    return this.divergedAt !== known;
+    if (count > 0) this.#markChecked(count, mismatchAt);
+    return check.sum === undefined || check.sum === sum ? mismatchAt : undefined;
   }
 
-  /** Call when the state was replaced by that of another node. */
-  reset(): void {
-    this.#byIndex.clear();
-    this.divergedAt = undefined;
+  #markChecked(count: number, mismatchAt: number | undefined): void {
+    this.#checked = this.#checked.concat(this.#unchecked.splice(0, count)).slice(-ENTRIES_KEPT);
+    this.#samples.push({ ...sampleOf(this.#checked.at(-1)!), ...(mismatchAt !== undefined && { mismatchAt }) });
+    if (this.#samples.length > CHECKS_KEPT) this.#samples.shift();
+  }
+
+  /** The samples for a report: the oldest, the newest ones, and those of the wanted indexes that this node has. */
+  samples(wanted: readonly number[]): readonly Sample[] {
+    const own = [...this.#samples.slice(0, 1), ...this.#samples.slice(-CHECKS_REPORTED)];
+    const indexes = new Set([...own.map(({ index }) => index), ...wanted]);
+    this.#reported = [...indexes].sort((a, b) => a - b).flatMap((index) => this.#sampleAt(index) ?? []);
+    return this.#reported;
+  }
+
+  #sampleAt(index: number): Sample | undefined {
+    const outcome = find(this.#checked, index) ?? find(this.#unchecked, index);
+    return find(this.#samples, index) ?? find(this.#reported, index) ?? (outcome && sampleOf(outcome));
   }
 }
 
-export function divergedError(who: string, index: number): MemoirError {
-  const problem = `${who} has diverged from the leader: the outcome of entry ${index} is the first that differs`;
-  const cause = 'A handler is not deterministic, or was changed without a new release';
-  const advice = 'node.status().members shows which nodes differ: deploy the right code, and replace them';
-  return new MemoirError('ImpureFold', `${problem}. ${cause}. ${advice}`, { reason: 'NodeDiverged', offset: index });
+function sampleOf({ index, state, sum }: Outcome): Sample {
+  return { index, state, sum };
+}
+
+function find<S extends Sample>(samples: readonly S[], index: number): S | undefined {
+  const found = samples[binarySearch(0, samples.length, (at) => samples[at]!.index >= index)];
+  return found?.index === index ? found : undefined;
 }
 
 /** A step of FNV-1a, with a rotation so that high bits count, too. Nodes of all versions must agree on it. */

@@ -1,5 +1,5 @@
 import { SerialQueue } from '../../../core/facade.js';
-import { REPORT_MS, type Report } from '../leader/members.js';
+import { REPORT_MS, type Acknowledgement, type Report } from '../leader/members.js';
 import type { NodeStatus } from '../node-types.js';
 import type { Releases } from '../releases/releases.js';
 import { isRefusal } from '../requests/proposals.js';
@@ -63,7 +63,8 @@ export class Background {
 
   async #report(): Promise<void> {
     const { consensus, client, machines, releases, state, runtime, status, localOffsets, clocks, health } = this.#parts;
-    const { leader, members: _, activation: _activation, rebuilds: _rebuilds, ...own } = status();
+    const { leader, members: _, activation: _activation, rebuilds: _rebuilds, ...rest } = status();
+    const { agreement: _agreement, dispute: _dispute, ...own } = rest;
     const report: Report = {
       ...own,
       ...this.#erasure.report,
@@ -76,9 +77,11 @@ export class Background {
       deletedBefore: state.deletedBefore,
       consumers: localOffsets(),
       rejecting: state.rejecting,
+      evidence: state.agreement.evidence,
     };
     const sentAt = runtime.elapsed();
-    const { members, lineage, index, notReady, activation, rebuilds, servesHistory = false } = await client.ask(report);
+    const answer = await client.ask(report);
+    const { members, lineage, index, notReady, activation, rebuilds, servesHistory = false } = answer;
     if (state.leader === leader) {
       state.leaderRebuilds = rebuilds;
       state.leaderServesHistory = servesHistory;
@@ -88,6 +91,7 @@ export class Background {
     const { freshness } = state;
     const counts = freshness.hasStarted || notReady === undefined;
     state.members = members;
+    if (state.leader === leader) this.#onJudgement(answer);
     state.leaderNotReady = notReady;
     state.hasReported = counts;
     clocks.check(consensus.id);
@@ -99,6 +103,14 @@ export class Background {
     if (machines.current.isActive) freshness.onApplied(machines.current.fsm.appliedIndex);
     health.check();
     state.changed.notify();
+  }
+
+  #onJudgement({ judgement, members }: Acknowledgement): void {
+    const { state, consensus } = this.#parts;
+    if (judgement === undefined || state.isReplacing || state.isClosed) return;
+    // A leader has adopted its judgement already, and may have a newer one by now.
+    if (state.leader !== consensus.id) state.agreement.adopt(judgement, consensus.id);
+    if (members.some(({ id, agreement }) => id === consensus.id && agreement === 'agrees')) state.agreement.onAgreed();
   }
 
   async #keepCompacting(): Promise<void> {

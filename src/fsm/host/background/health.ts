@@ -33,12 +33,14 @@ export class Health {
     this.#staleAfterMs = staleAfterMs;
   }
 
-  status(): Pick<NodeStatus, 'state' | 'problem' | 'certificateExpiresAt'> {
-    const state = this.#stateName();
+  /** @param stoppedBy why the node answers nothing, even if it keeps up */
+  status(stoppedBy?: string): Pick<NodeStatus, 'state' | 'problem' | 'certificateExpiresAt'> {
+    const name = this.#stateName();
+    const state = stoppedBy !== undefined && (name === 'starting' || name === 'running') ? 'stale' : name;
     const { certificateExpiresAt } = this.#ofConsensus;
     return {
       state,
-      ...((state === 'starting' || state === 'stale') && { problem: this.#problem() }),
+      ...((state === 'starting' || state === 'stale') && { problem: stoppedBy ?? this.#problem() }),
       ...(certificateExpiresAt !== undefined && { certificateExpiresAt }),
     };
   }

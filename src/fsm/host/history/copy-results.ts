@@ -4,11 +4,11 @@
 // - It copies only a state that continues what the consensus library has delivered. The entries up to that state then
 //   count as repeated, as after any restart.
 
-import { copyHistory, readWhole, summarizeSnapshot, type StagedHistory } from '../../../store/facade.js';
 import type { NodeMachines } from '../state/node-machines.js';
-import { finishInstall, tryToCopy, WAITING_FOR, type InstallParts } from './install-snapshot.js';
+import { finishInstall, replaceByCopy, type InstallParts } from './install-snapshot.js';
 import { LeaderHistory } from './leader-history.js';
 import type { HistoryEnd } from './serve-history.js';
+import { stageFreshState, tryToCopy, WAITING_FOR, type Copy } from './stage-copy.js';
 
 export function hasEmptyFolder({ current: { folder, fsm, retired } }: NodeMachines): boolean {
   return folder !== undefined && !retired.aborted && fsm.store.head === 0;
@@ -26,22 +26,14 @@ export async function copyResults(parts: InstallParts, delivered: HistoryEnd): P
   const copy = await queue.waitFor(WAITING_FOR, () => tryToCopy(state, () => stageResults(parts, delivered)));
   const { history } = copy;
   if (history === undefined) return false;
-  await state.replacing(() => machines.adopt(history));
+  await replaceByCopy(parts, copy, () => machines.adopt(history));
   finishInstall(parts, copy, { floor: 1, head: 0 });
-  // The skipped entries may include an activation, which needs a snapshot.
-  state.wantsSnapshot = true;
   return true;
 }
 
-async function stageResults(parts: InstallParts, delivered: HistoryEnd): Promise<StagedHistory | undefined> {
-  const { machines, releases, state, connection } = parts;
+async function stageResults(parts: InstallParts, delivered: HistoryEnd): Promise<Copy> {
+  const { state, connection } = parts;
   await state.until(() => connection() !== undefined, undefined);
-  const leader = new LeaderHistory(parts, delivered);
-  const head = await leader.findHead();
-  if (head === undefined || head <= delivered.offset) return undefined;
-  const bytes = await readWhole(leader, { snapshot: await leader.saveSnapshot(head) });
-  const end = { ...summarizeSnapshot(bytes, releases.codecs), bytes };
-  releases.find(end.release, 'the snapshot');
-  const stage = machines.current.folder!.stageHistory;
-  return await copyHistory({ source: new LeaderHistory(parts, end), stage, end, head: 0 });
+  const head = await new LeaderHistory(parts, delivered).findHead();
+  return head === undefined || head <= delivered.offset ? {} : await stageFreshState(parts, delivered, head);
 }

@@ -14,6 +14,7 @@ export async function deleteHistory(host: Host, before: number, waitForSubscribe
   const control = { kind: 'delete-history', before, offset: fsm.findOffset(before) ?? -1 } as const;
   if (waitForSubscribers) await whenRead(host, before, deadline);
   await host.propose(toJson(control), deadline, () => {
+    host.state.agreement.refuseIfDiverged('no history was deleted');
     refuseDuringRebuild(machines.current);
     return machines.current.release;
   });

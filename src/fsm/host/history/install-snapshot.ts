@@ -1,38 +1,19 @@
 import { isSameLog, MemoirError, messageOf, type Position } from '../../../core/facade.js';
-import {
-  copyHistory,
-  endBeforeErasure,
-  erasedBeforeIn,
-  erasureOffset,
-  type SnapshotSummary,
-  type StagedHistory,
-} from '../../../store/facade.js';
+import { endBeforeErasure, erasedBeforeIn, erasureOffset, type SnapshotSummary } from '../../../store/facade.js';
 import type { ReplicatedFsm } from '../../replicated-fsm.js';
-import type { Releases } from '../releases/releases.js';
 import type { Proposals } from '../requests/proposals.js';
-import type { NodeMachines } from '../state/node-machines.js';
-import type { NodeState } from '../state/node-state.js';
-import { LeaderHistory, type LeaderHistoryParts } from './leader-history.js';
 import { isRestoredBackup } from './restored-lineage.js';
+import { copyFromLeader, tryToCopy, WAITING_FOR, type Copy, type CopyParts } from './stage-copy.js';
 
-export interface InstallParts extends LeaderHistoryParts {
-  readonly machines: NodeMachines;
-  readonly releases: Releases;
+export interface InstallParts extends CopyParts {
   readonly proposals: Proposals;
 }
 
-type Snapshot = SnapshotSummary & { readonly bytes: Uint8Array };
-
-interface Copy {
-  readonly history?: Pick<StagedHistory, 'commit'> | undefined;
-  readonly failure?: unknown;
+interface Snapshot extends SnapshotSummary {
+  readonly bytes: Uint8Array;
+  /** The leader when the snapshot arrived. */
+  readonly sender: string | undefined;
 }
-
-export const WAITING_FOR = 'the history from the leader';
-
-/** A copy starts over if the leader deletes history meanwhile, or is replaced within a page or a snapshot. */
-const ATTEMPTS = 3;
-const MAY_CHANGE: readonly string[] = ['OffsetCompacted', 'Damaged', 'FormatUnknown'];
 
 /** Replaces the state by a snapshot, unless the node has that state. A folder first gets the batches that it lacks. */
 export async function installSnapshot(parts: InstallParts, snapshot: Snapshot): Promise<void> {
@@ -52,19 +33,28 @@ export async function installSnapshot(parts: InstallParts, snapshot: Snapshot): 
   const erasedBefore = erasedBeforeIn(snapshot.sequences);
   const isErased = erasedBefore > 0 && snapshot.lineage !== lineage && isSameLog(snapshot.lineage, lineage);
   const prepared = canCopy && isErased ? await folder.erasure.findPrepared(snapshot.lineage) : undefined;
-  const copy = canCopy && prepared === undefined ? await copyUpTo(parts, snapshot) : { history: prepared };
+  const copy: Copy = canCopy && prepared === undefined ? await copyUpTo(parts, snapshot) : { history: prepared };
   if (isErased) await folder?.erasure.markStarted(erasedBefore);
-  await state.replacing(async () => {
+  await replaceByCopy(parts, copy, async () => {
     if (copy.history !== undefined) await machines.adopt(copy.history);
     else if (wanted.release === current.release && wanted.isActive === current.isActive && !retired.aborted)
       await fsm.restore(bytes);
     else await machines.replace(await machines.load(wanted, bytes), 'drop history');
   });
-  const hasAllEntries = isErased && addsOnlyErasure(snapshot, { lineage, offset: head });
+  const hasAllEntries = isErased && copy.isFresh !== true && addsOnlyErasure(snapshot, { lineage, offset: head });
   // Do not warn of missing batches for a prepared history: the node has already accepted its floor.
   finishInstall(parts, copy, { floor: prepared ? Infinity : floor, head, hasAllEntries });
   // Install again, since the snapshot may be newer than the erased history.
   if (prepared !== undefined) await installSnapshot(parts, snapshot);
+}
+
+/** Runs work that replaces the state by another node's. That counts towards no majority until it is confirmed. */
+export function replaceByCopy({ machines, state }: CopyParts, copy: Copy, work: () => Promise<void>): Promise<void> {
+  return state.replacing(async () => {
+    await state.agreement.expectCopy();
+    await work();
+    await state.agreement.begin(machines.current, { source: copy.source });
+  });
 }
 
 /** An erasure adds a batch for each row, and one that moves the subscriptions. Without a record, it had one row. */
@@ -84,7 +74,8 @@ interface Before {
 export function finishInstall(parts: InstallParts, copy: Copy, before: Before): void {
   const { machines, proposals, state } = parts;
   if (before.hasAllEntries !== true) proposals.giveUp('this node has got a snapshot in place of entries');
-  state.digests.reset();
+  // The library's snapshot may be of a diverged leader, or precede an activation that this node has skipped.
+  state.wantsSnapshot ||= copy.isFresh === true;
   state.deletedBefore = 0;
   state.resume();
   const { fsm: next, folder } = machines.current;
@@ -93,31 +84,16 @@ export function finishInstall(parts: InstallParts, copy: Copy, before: Before): 
     state.report(historyBegins(next, before.head, copy.failure));
 }
 
-function copyUpTo(parts: InstallParts, end: Snapshot): Promise<Copy> {
+async function copyUpTo(parts: InstallParts, end: Snapshot): Promise<Copy> {
   const { machines, state, queue } = parts;
-  const { fsm, folder } = machines.current;
-  const target = { stage: folder!.stageHistory, end };
+  const target = { stage: machines.current.folder!.stageHistory, end };
   const { backup } = state;
   // This blocks the consensus library, so that the restore lasts until this node can serve the history.
   if (backup?.lineage === end.lineage && backup.offset === end.offset)
-    return tryToCopy(state, () => backup.history.copy(target));
-  const { lineage, head } = fsm.store;
-  const isPrefix = lineage === end.lineage && head < end.offset && state.digests.divergedAt === undefined;
-  const copy = { ...target, source: new LeaderHistory(parts, end), head: isPrefix ? head : 0 };
-  return queue.waitFor(WAITING_FOR, () => tryToCopy(state, () => copyHistory(copy)));
-}
-
-/** @throws (rejects) if the node closes or halts, so that its next start tries again */
-export async function tryToCopy(state: NodeState, stage: () => Promise<Copy['history']>): Promise<Copy> {
-  for (let attempt = 1; ; attempt++) {
-    try {
-      return { history: await stage() };
-    } catch (failure) {
-      state.checkRunning();
-      const mayChange = failure instanceof MemoirError && MAY_CHANGE.includes(failure.code);
-      if (!mayChange || attempt === ATTEMPTS) return { failure };
-    }
-  }
+    return await tryToCopy(state, async () => ({ history: await backup.history.copy(target) }));
+  const copy = await queue.waitFor(WAITING_FOR, () => copyFromLeader(parts, end));
+  const isOfSender = copy.history !== undefined && copy.isFresh !== true && state.leader === end.sender;
+  return isOfSender ? { ...copy, source: end.sender } : copy;
 }
 
 /** @param head the newest batch that the node had before the snapshot @param cause why nothing was copied */

@@ -1,12 +1,13 @@
 import { MemoirError, messageOf } from '../../../core/facade.js';
-import type { HistoryListing, HistoryPart, HistorySource } from '../../../store/facade.js';
+import type { HistoryPart, HistorySource } from '../../../store/facade.js';
 import type { ApplyQueue } from '../applying/apply-queue.js';
 import type { Consensus } from '../consensus.js';
+import { isDivergenceRefusal } from '../divergence/findings.js';
 import { refused } from '../requests/proposals.js';
 import { NO_ANSWER, NO_LEADER, RETRY_MS, UNKNOWN_REQUEST, type LeaderClient } from '../requests/requests.js';
 import { Deadline, sleep, type Runtime } from '../runtime.js';
 import type { NodeState } from '../state/node-state.js';
-import type { HistoryEnd, HistoryRequest } from './serve-history.js';
+import type { HistoryEnd, HistoryRequest, LeaderListing } from './serve-history.js';
 
 export interface Connection {
   readonly consensus: Consensus;
@@ -34,11 +35,17 @@ const FINAL: readonly string[] = ['OffsetCompacted', 'LineageChanged', 'Damaged'
 export class LeaderHistory implements HistorySource {
   readonly #parts: LeaderHistoryParts;
   readonly #end: HistoryEnd;
+  readonly #sources = new Set<string | undefined>();
   #hasHandedOver = false;
 
   constructor(parts: LeaderHistoryParts, { lineage, offset }: HistoryEnd) {
     this.#parts = parts;
     this.#end = { lineage, offset };
+  }
+
+  /** The leader that has answered all requests so far; undefined if there were several. */
+  get onlySource(): string | undefined {
+    return this.#sources.size === 1 ? [...this.#sources][0] : undefined;
   }
 
   /** The leader's newest batch; undefined if the leader runs memoir 0.6, or this node remains the leader. */
@@ -51,8 +58,8 @@ export class LeaderHistory implements HistorySource {
     return this.#insist({ kind: 'save-snapshot', ...this.#end, including }) as Promise<number>;
   }
 
-  list(): Promise<HistoryListing> {
-    return this.#insist({ kind: 'list-history', ...this.#end }) as Promise<HistoryListing>;
+  list(): Promise<LeaderListing> {
+    return this.#insist({ kind: 'list-history', ...this.#end }) as Promise<LeaderListing>;
   }
 
   read(part: HistoryPart, at: number): Promise<Uint8Array> {
@@ -69,9 +76,13 @@ export class LeaderHistory implements HistorySource {
       const { leader } = state;
       const start = runtime.elapsed();
       try {
-        return await this.#attempt(request);
+        const result = await this.#attempt(request);
+        this.#sources.add(leader).add(state.leader);
+        return result;
       } catch (error) {
         if (error instanceof MemoirError && FINAL.includes(error.code)) throw error;
+        // The wait for a healthy leader has no limit.
+        if (isDivergenceRefusal(error)) failingMs = blockingMs = 0;
         if (failingMs > FAILING_MS || blockingMs > BLOCKING_MS) throw error;
       }
       await sleep(runtime, RETRY_MS, state.closed);

@@ -1,5 +1,6 @@
 import { MemoirError } from '../../../core/facade.js';
-import type { HistoryPart, HistorySource } from '../../../store/facade.js';
+import type { HistoryListing, HistoryPart, HistorySource } from '../../../store/facade.js';
+import { divergenceRefusal, type Judgement } from '../divergence/findings.js';
 import type { LeaderParts } from '../leader/leader-parts.js';
 import { refused } from '../requests/proposals.js';
 
@@ -30,6 +31,11 @@ export interface SaveSnapshot extends HistoryEnd {
   readonly including: number;
 }
 
+export interface LeaderListing extends HistoryListing {
+  /** Absent up to version 0.9. */
+  readonly judgement?: Judgement;
+}
+
 export type HistoryRequest = ListHistory | ReadHistory | FindHead | SaveSnapshot;
 
 /** Answers a member from the leader's folder. @throws (rejects) `LogRefused` if the member should ask again */
@@ -42,6 +48,7 @@ export async function serveHistory(parts: LeaderParts, request: HistoryRequest):
   if (request.kind === 'find-head' || parts.machines.current.fsm.store.lineage !== request.lineage)
     await parts.consensus.readBarrier();
   const source = sourceOf(parts, request);
+  checkMayServe(parts);
   const result = answer(parts, source, request);
   // A restore may have replaced the files while they were read.
   return await result.finally(() => {
@@ -49,11 +56,19 @@ export async function serveHistory(parts: LeaderParts, request: HistoryRequest):
   });
 }
 
+/** Refuses to spread a state that is wrong, or that absent voters may find wrong. */
+function checkMayServe({ state: { agreement }, consensus }: LeaderParts): void {
+  const what = 'the history cannot be copied';
+  agreement.refuseIfDiverged(what, 'the leader');
+  if (agreement.awaitsVoters && agreement.isDisputed(consensus.id))
+    throw divergenceRefusal(what, agreement.dispute!.problem);
+}
+
 async function answer({ machines, state }: LeaderParts, source: HistorySource, request: HistoryRequest) {
   const { fsm, folder } = machines.current;
   switch (request.kind) {
     case 'list-history':
-      return await source.list();
+      return { ...(await source.list()), judgement: state.agreement.judgement } satisfies LeaderListing;
     case 'read-history':
       return await source.read(request.part, request.at);
     case 'find-head':

@@ -20,18 +20,25 @@ export class Checks {
   }
 
   async proposeIfDue(machine: NodeMachine): Promise<void> {
-    const { state, runtime, propose } = this.#parts;
-    const { digests } = state;
+    const { state, runtime } = this.#parts;
+    const { digests } = state.agreement;
     if (runtime.elapsed() - this.#checkedAt < CHECK_MS && !digests.hasFullCheck) return;
     const obsolete = this.#obsolete(machine.fsm.setup.hosted.release.since);
     if (this.#checkedAt > -Infinity && digests.size === 0 && obsolete <= state.obsolete) return;
+    await this.propose(machine, obsolete);
+  }
+
+  async propose(machine: NodeMachine, obsolete = 0): Promise<void> {
+    const { state, runtime, propose } = this.#parts;
+    const { digests } = state.agreement;
     await propose({ kind: 'check', lineage: machine.fsm.store.lineage, obsolete, ...digests.toCheck() }, machine);
     this.#checkedAt = runtime.elapsed();
   }
 
   /** The index up to which the log may be compacted; 0 while a lagging member would then have to copy history. */
   #obsolete(index: number): number {
-    const { runtime, members } = this.#parts;
+    const { runtime, members, state } = this.#parts;
+    if (state.agreement.hasDiverged) return 0;
     if (this.#activation.index !== index) this.#activation = { index, seenAt: runtime.elapsed() };
     const isApplied = members.statuses().every(({ appliedIndex = 0 }) => appliedIndex >= index);
     return isApplied || runtime.elapsed() - this.#activation.seenAt > LAGGING_MS ? index : 0;

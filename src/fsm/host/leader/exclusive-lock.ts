@@ -33,6 +33,8 @@ export class ExclusiveLock {
   /** @throws (rejects) `LogRefused` if the work was not run */
   async run<A>(work: (proposer: Proposer) => Promise<A>, deadline: Abort): Promise<A> {
     const { state, machines, ended, refusal, drain, onChange } = this.#parts;
+    await state.until(() => !state.agreement.awaitsVoters || ended.aborted, deadline);
+    state.agreement.refuseIfInDoubt('nothing was changed');
     await this.#checkMembers();
     // Recheck in a loop, since another task may take the lock before this one resumes.
     while (refusal() !== undefined) {
@@ -92,6 +94,7 @@ export class ExclusiveLock {
   #checkLeading({ retired }: NodeMachine): void {
     const { state, ended } = this.#parts;
     state.checkRunning();
+    state.agreement.refuseIfInDoubt('nothing was changed');
     if (ended.aborted) throw notRun(this.#leaderChanged());
     if (retired.aborted || state.isRestoring) throw notRun('the state was replaced');
   }

@@ -7,9 +7,8 @@ import {
   type Abort,
   type Position,
 } from '../../../core/facade.js';
-import { divergedError } from '../applying/outcome-digests.js';
 import { ANNOUNCEMENTS } from '../consensus.js';
-import { decodeEnvelope, encodeUnbound, stamp, toJson, type Control } from '../envelope.js';
+import { controlIn, decodeEnvelope, encodeUnbound, stamp, toJson, type Control } from '../envelope.js';
 import { serveHistory, type HistoryRequest } from '../history/serve-history.js';
 import { isRefusal, refused, type Applied } from '../requests/proposals.js';
 import { sleep } from '../runtime.js';
@@ -23,6 +22,7 @@ import { CLOCK_UNCONFIRMED, Members, REPORT_MS, type Acknowledgement, type Repor
 import type { Proposer } from '../../../store/facade.js';
 import { ExclusiveLock, WRITES_BLOCKED } from './exclusive-lock.js';
 import { rebuildStatuses, startRebuilds } from './rebuilds.js';
+import { Referee } from './referee.js';
 
 /** The pause after a failure, and after an attempt to step down, in ms. */
 const RETRY_MS = 500;
@@ -35,6 +35,7 @@ const EXPECTED: readonly string[] = ['LogRefused', 'OutcomeUnknown', 'StoreClose
 
 /** A node during one term as the leader: it appends the entries of the members, and runs periodic tasks. */
 export class Leader {
+  readonly referee: Referee;
   readonly #parts: LeaderParts;
   readonly #members: Members;
   readonly #activator: Activator;
@@ -61,6 +62,7 @@ export class Leader {
     this.#members = new Members(parts.consensus.id, parts.runtime);
     const tasks = { ...parts, members: this.#members, propose: this.#propose.bind(this) };
     this.#activator = new Activator(tasks, () => this.stopCommands().then(() => parts.consensus.readBarrier()));
+    this.referee = new Referee(tasks);
     this.#checks = new Checks(tasks);
     this.#dueEntries = new DueEntries(tasks);
     this.#exclusiveLock = new ExclusiveLock({
@@ -89,7 +91,10 @@ export class Leader {
     const { machines, runtime, state } = this.#parts;
     state.checkRunning();
     if (!this.isReady) throw this.#notReady();
-    const { release } = decodeEnvelope(entry)!;
+    const envelope = decodeEnvelope(entry)!;
+    if (state.agreement.hasDiverged && controlIn(envelope)?.kind === 'delete-history')
+      state.agreement.refuseIfDiverged('no history was deleted', 'the leader');
+    const { release } = envelope;
     const active = machines.current.release.number;
     // An entry of a later release would halt all nodes. Its sender has not yet installed a restored, older backup.
     if (release > active) throw refused('the state was replaced');
@@ -108,6 +113,12 @@ export class Leader {
   /** Runs work while no entry makes a batch, once all members support `WRITE_SET_RULES`. See `ExclusiveLock`. */
   runExclusive<A>(work: (proposer: Proposer) => Promise<A>, deadline: Abort): Promise<A> {
     return this.#exclusiveLock.run(work, deadline);
+  }
+
+  /** Has the members check all entries now. Call it while writes are paused. */
+  async checkAll(): Promise<void> {
+    const { state, machines } = this.#parts;
+    while (state.agreement.digests.size > 0) await this.#checks.propose(machines.current);
   }
 
   /**
@@ -190,11 +201,11 @@ export class Leader {
   }
 
   onReport(report: Report): Acknowledgement {
-    const { state, consensus, machines } = this.#parts;
+    const { state, machines } = this.#parts;
     const { store, appliedIndex: index } = machines.current.fsm;
     const before = this.#members.add(report, index);
-    if (report.divergedAt !== undefined && before?.divergedAt === undefined && report.id !== consensus.id)
-      state.report(divergedError(`the node ${report.id}`, report.divergedAt));
+    this.referee.onReport(report, before);
+    if (state.agreement.hasDiverged) this.#stopOwnWork();
     // A member that has just joined cannot start until the leader lists it.
     this.#hasNewMember ||= before === undefined && !this.#members.list.some(({ id }) => id === report.id);
     this.#announceChanges();
@@ -202,7 +213,8 @@ export class Leader {
     const notReady = this.#ready === undefined && { notReady: this.#notReady().message };
     const activation = this.#activator.status();
     return {
-      members: this.#members.statuses(),
+      members: this.referee.statuses(),
+      judgement: state.agreement.judgement,
       lineage: store.lineage,
       index,
       activation,
@@ -219,6 +231,8 @@ export class Leader {
   /** Implements `node.activate`. @throws (rejects) `LogRefused`, `SchemaIncompatible` */
   async activate(number: number): Promise<void> {
     if (!this.isReady) throw this.#notReady();
+    // A trial with a wrong state says nothing about the conversion on the other members.
+    this.#parts.state.agreement.refuseIfDiverged('another leader is needed', 'this one');
     await this.#activator.activate(number);
   }
 
@@ -260,12 +274,17 @@ export class Leader {
     const clocks = this.#members.compareClocks(settings.clockSkewMax);
     this.#skewedSince = clocks === 'skewed' ? Math.min(this.#skewedSince, runtime.elapsed()) : Infinity;
     if (runtime.elapsed() - this.#skewedSince >= SKEW_MS) return this.#stepDown(skewError(settings.clockSkewMax));
+    if (state.agreement.hasDiverged) {
+      this.#setReady(machines.current);
+      await this.referee.handOverIfDue();
+      return CHECK_MS;
+    }
     if (await this.#activator.activateIfDue()) return 0;
     const machine = machines.current;
     if (!machine.isActive || clocks !== 'agreed') return REPORT_MS;
     if (this.#ready !== machine) await this.#prepare(machine);
     const dueMs = await this.#dueEntries.propose(machine);
-    return state.digests.hasFullCheck ? 0 : Math.min(dueMs, CHECK_MS);
+    return state.agreement.digests.hasFullCheck ? 0 : Math.min(dueMs, CHECK_MS);
   }
 
   async #appendVerdictIfDue(): Promise<void> {
@@ -286,14 +305,19 @@ export class Leader {
   }
 
   #setReady(machine: NodeMachine | undefined): void {
-    this.#ready?.fsm.setup.effects?.setActive(false);
-    this.#ready?.fsm.writeSets!.rebuilds.stop();
+    this.#stopOwnWork();
     const isPaused = this.#parts.state.isRestoring || this.#activator.isRunning;
     this.#ready = this.#ended.aborted || isPaused ? undefined : machine;
-    this.#ready?.fsm.setup.effects?.setActive(true);
-    if (this.#ready !== undefined)
+    if (this.#ready !== undefined && !this.#parts.state.agreement.hasDiverged) {
+      this.#ready.fsm.setup.effects?.setActive(true);
       startRebuilds(this.#ready, (work) => this.runExclusive(work, this.#ended), this.#parts.state);
+    }
     this.#announceChanges();
+  }
+
+  #stopOwnWork(): void {
+    this.#ready?.fsm.setup.effects?.setActive(false);
+    this.#ready?.fsm.writeSets!.rebuilds.stop();
   }
 
   /** Wakes the members in this process if the leader's answers have changed. Remote members find out by retrying. */
@@ -328,9 +352,12 @@ export class Leader {
     const encode = () => {
       if (state.isRestoring || machine.retired.aborted || machine.fsm.store.lineage !== lineage)
         throw refused('the state was replaced');
-      if (this.#exclusiveLock.isHeld) throw refused(WRITES_BLOCKED);
-      // A check carries no timestamp, so it is safe even if the leader's clock is wrong.
-      if (isEncoded || message.kind !== 'check') this.#checkClock();
+      // A check makes no batch and has no timestamp, so it is safe even if the leader's state or clock is wrong.
+      if (isEncoded || message.kind !== 'check') {
+        if (this.#exclusiveLock.isHeld) throw refused(WRITES_BLOCKED);
+        state.agreement.refuseIfDiverged('the entry was not proposed');
+        this.#checkClock();
+      }
       return { release: number, payload };
     };
     return proposals.propose({ encode, send: (entry) => this.#append(entry, true) }, this.#ended);

@@ -1,4 +1,5 @@
 import type { Member } from '../consensus.js';
+import type { Evidence, Judgement } from '../divergence/findings.js';
 import type { Verdict } from '../envelope.js';
 import type { MemberStatus, NodeRebuild } from '../node-types.js';
 import type { Runtime } from '../runtime.js';
@@ -24,6 +25,8 @@ export interface Report extends Omit<MemberStatus, 'isVoter' | 'isReachable' | '
   readonly rules?: number;
   /** The index of the entry that the member wants to reject, while it waits for the leader's verdict. */
   readonly rejecting?: number | undefined;
+  /** Absent up to version 0.9. */
+  readonly evidence?: Evidence;
 }
 
 /** What the leader answers to a report. */
@@ -39,6 +42,8 @@ export interface Acknowledgement {
   readonly rebuilds?: readonly NodeRebuild[];
   /** Absent in version 0.5. */
   readonly servesHistory?: true;
+  /** Absent up to version 0.9. */
+  readonly judgement?: Judgement;
 }
 
 interface Received {
@@ -74,11 +79,16 @@ export class Members {
     return this.list.map(({ id, isVoter }) => {
       const found = this.#reports.get(id);
       if (found === undefined) return { id, isVoter, isReachable: false };
-      const { kind: _, clock: _clock, digests: _digests, rejecting: _rejecting, rules: _rules, ...told } = found.report;
+      const { kind: _, clock: _clock, digests: _digests, rejecting: _rejecting, ...rest } = found.report;
+      const { rules: _rules, evidence: _evidence, ...told } = rest;
       const isReachable = this.#runtime.elapsed() - found.receivedAt < SILENCE_MS;
       const lag = Math.max(0, (isReachable ? found.index : this.#index) - told.appliedIndex);
       return { ...told, isVoter, isReachable, lag, clockSkewMs: Math.round(this.#skewOf(found)) };
     });
+  }
+
+  withReports(): readonly (Member & { readonly report: Report | undefined })[] {
+    return this.list.map((member) => ({ ...member, report: this.#reports.get(member.id)?.report }));
   }
 
   /** Extrapolates the member's clock with monotonic time, so that a jump of the leader's clock shows immediately. */

@@ -1,6 +1,6 @@
 import { Cancellation, MemoirError, messageOf, SerialQueue, type Abort, type Position } from '../../../core/facade.js';
 import type { BackupHistory, HistorySource } from '../../../store/facade.js';
-import { OutcomeDigests } from '../applying/outcome-digests.js';
+import { Agreement } from '../divergence/agreement.js';
 import type { MemberStatus, NodeRebuild } from '../node-types.js';
 import { Wakeup, type Runtime } from '../runtime.js';
 import { ActivationProgress } from './activation-progress.js';
@@ -17,7 +17,7 @@ export class NodeState {
   readonly askAgain: Wakeup;
   readonly freshness: Freshness;
   readonly activation: ActivationProgress;
-  readonly digests = new OutcomeDigests();
+  readonly agreement: Agreement;
   readonly #closed = new Cancellation();
   readonly #onError: (error: unknown) => void;
   /** The id of the leader; undefined if none is known. */
@@ -63,6 +63,7 @@ export class NodeState {
     this.askAgain = new Wakeup(runtime);
     this.freshness = new Freshness(runtime, () => this.askAgain.notify());
     this.activation = new ActivationProgress(runtime);
+    this.agreement = new Agreement(runtime, (error) => this.report(error));
     this.#onError = onError;
   }
 
@@ -105,7 +106,8 @@ export class NodeState {
   /** Runs work that converts or replaces the state. After a failure, the state stays marked as being replaced. */
   async replacing<A>(work: () => Promise<A>): Promise<A> {
     this.isReplacing = true;
-    const result = await this.freshness.pause(work);
+    // The work may open the folder again, which would remove the temporary file of a running save.
+    const result = await this.freshness.pause(() => this.agreement.whenSaved().then(work));
     this.isReplacing = false;
     this.leaderRebuilds = undefined;
     return result;

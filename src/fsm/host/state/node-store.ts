@@ -1,6 +1,7 @@
 import { MemoirError, show, type Tables } from '../../../core/facade.js';
 import {
   CONSUMER_ADMIN,
+  IS_PAUSED,
   REGISTRY,
   type OpenFolder,
   type Projection,
@@ -18,10 +19,13 @@ type Named = { readonly name?: unknown } | undefined;
 /**
  * The store of a node: it reads the store of the current machine, and its streams continue when another machine
  * replaces that one. Call it while the current machine is open.
+ *
+ * @param isPaused whether named subscriptions must deliver nothing
  */
 export function nodeStore(
   machines: Pick<NodeMachines, 'current' | 'replacements'>,
   shared: Subscriptions,
+  isPaused = (): boolean => false,
 ): ReadableStore<Tables> {
   const stores = new StoreSwitch(generationOf(machines.current));
   machines.replacements.subscribe({
@@ -39,7 +43,10 @@ export function nodeStore(
   });
   const { changes, follow } = store as unknown as Record<'changes' | 'follow', (options?: object) => unknown>;
   return Object.assign(store, {
-    changes: (options: Named) => changes(shared.has(options?.name) ? { ...options, [REGISTRY]: shared } : options),
+    changes(options: Named) {
+      if (options?.name === undefined) return changes(options);
+      return changes({ ...options, [IS_PAUSED]: isPaused, ...(shared.has(options.name) && { [REGISTRY]: shared }) });
+    },
     follow(options: Named) {
       if (!shared.has(options?.name)) return follow(options);
       const message = `${show(options?.name)} is in the cluster's \`subscriptions\`: read it with changes({ name })`;

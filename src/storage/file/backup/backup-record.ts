@@ -11,13 +11,15 @@ export interface BackupRecord {
   /** A number that grows with each erasure. */
   readonly erasure: number;
   readonly head: number;
+  /** Present if the data are those of a node that has diverged from its cluster: the first entry that differs. */
+  readonly divergedAt?: number;
   /** Absent if the backup was opened for writing or repaired since its last update. */
   readonly manifest?: BackupManifest | undefined;
 }
 
 export async function writeBackupRecord(disk: Disk, dir: string, source: BackupRecord): Promise<void> {
-  const { lineage, erasure, head, manifest } = source;
-  const text = JSON.stringify({ lineage, erasure, head, manifest });
+  const { lineage, erasure, head, divergedAt, manifest } = source;
+  const text = JSON.stringify({ lineage, erasure, head, divergedAt, manifest });
   await writeAtomically(disk, dir, BACKUP_RECORD, [new TextEncoder().encode(`${text}\n${checksum(text)}\n`)]);
 }
 

@@ -29,6 +29,8 @@ export interface FrozenLog {
   /** In the folder of a node: grows with each deletion of history, which a backup treats as an erasure. */
   readonly deletions?: number;
   readonly isOfNode?: boolean;
+  /** Present if the data are those of a node that has diverged from its cluster: the first entry that differs. */
+  readonly divergedAt?: number;
   /** The releases of the set of stores (tenants) that this log or backup belongs to, if any. */
   readonly releases?: SetReleases | undefined;
   /** Set if the log is a backup itself. */
@@ -39,9 +41,9 @@ export interface FrozenLog {
  * Identifies the original log. For a backup that is its source, because a backup's own lineage changes with each
  * erasure in the source.
  */
-export function originOf({ log, record, deletions = 0 }: FrozenLog): BackupRecord {
+export function originOf({ log, record, deletions = 0, divergedAt }: FrozenLog): BackupRecord {
   const { lineage, erasure } = record ?? log;
-  return { lineage, erasure: erasure + deletions, head: log.head };
+  return { lineage, erasure: erasure + deletions, head: log.head, ...(divergedAt !== undefined && { divergedAt }) };
 }
 
 /** The part of a log that a copy writes to. */

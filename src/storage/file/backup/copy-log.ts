@@ -7,6 +7,7 @@ import type { FileLogSettings } from '../file-log-settings.js';
 import { removeFaultyIndexes } from '../segment-indexes/verify-indexes.js';
 import { openFileLog } from '../open-file-log.js';
 import { hasCode, type Disk } from '../host/disk.js';
+import { readVerdict } from '../node/agreement-file.js';
 import { isNeededByNode } from '../node/node-snapshots.js';
 import { logFilesOf } from '../recovery/log-reset.js';
 import { isReplacing } from '../recovery/replacement-files.js';
@@ -90,10 +91,11 @@ async function copyAndVerify(
   checkComplete(from, report.missing ?? []);
   if (!report.isWhole)
     throw damagedFileError(report) ?? otherFaultError(report) ?? new Error('the disk has not stored what was written');
-  if (kind === 'restore') return { ...report, ...reached };
+  const verdict = await readVerdict(disk, from);
+  if (kind === 'restore') return { ...report, ...reached, ...verdict };
   await writeSetReleases(disk, partial, await readSetReleases(disk, await contentsFolder(disk, from)));
-  await completeBackup(disk, partial, { ...source, head: report.head });
-  return report;
+  await completeBackup(disk, partial, { ...source, head: report.head, ...verdict });
+  return { ...report, ...verdict };
 }
 
 /** Removes the damaged snapshots of a copy, and verifies that it is complete without them. */

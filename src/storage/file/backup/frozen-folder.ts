@@ -6,6 +6,7 @@ import { indexName, NODE_MARK, segmentsIn, SHUTDOWN_MARKER } from '../files/file
 import { filePositionStore } from '../files/file-position-store.js';
 import { hasCode, type Disk, type DiskFile } from '../host/disk.js';
 import type { Host } from '../host/host.js';
+import { readVerdict } from '../node/agreement-file.js';
 import { readDeletions } from '../node/node-mark.js';
 import { logFilesOf } from '../recovery/log-reset.js';
 import { readShutdownMarker } from '../recovery/shutdown-marker.js';
@@ -51,7 +52,8 @@ export async function withFrozenFolder<A>(
           throw new MemoirError('Damaged', `${path} has lost the entries ${log.head + 1} to ${newest}`, { file: path });
         const isOfNode = (await disk.list(dir)).includes(NODE_MARK);
         const releases = await readSetReleases(disk, dir);
-        return { value: await use({ log, positions, record, deletions, isOfNode, releases }) };
+        const verdict = await readVerdict(disk, dir);
+        return { value: await use({ log, positions, record, deletions, isOfNode, releases, ...verdict }) };
       }
     } catch (error) {
       throw await causeOfDamage(host, dir, error);

@@ -11,6 +11,7 @@ import { BACKUP_RECORD, isUnfinishedCopy, NEXT_BACKUP, snapshotName, UNFINISHED 
 import { listIfExists, type Disk } from '../host/disk.js';
 import { fencedDisk } from '../lock/fenced-disk.js';
 import { acquireWriterLock } from '../lock/writer-lock.js';
+import { readVerdict } from '../node/agreement-file.js';
 import { missingBatches, missingFiles } from './backup-manifest.js';
 import { completeBackup, readBackupRecord, writeBackupRecord } from './backup-record.js';
 import { checkSource, type FoundBackup } from './check-source.js';
@@ -35,6 +36,8 @@ export interface BackupUpdate {
   readonly isReplaced: boolean;
   /** The batches that only the backup had, and that are gone since it was replaced. Both offsets are inclusive. */
   readonly lost?: { readonly from: number; readonly to: number };
+  /** Present if the data are those of a node that has diverged from its cluster: the first entry that differs. */
+  readonly divergedAt?: number;
   /** The damaged snapshots of the source, which were left out. */
   readonly skipped?: readonly Skipped[];
 }
@@ -67,7 +70,7 @@ export async function updateBackup(settings: UpdateSettings, read: ReadSource, d
       const skipped: Skipped[] = [];
       const fenced = { ...host, disk: fencedDisk(host.disk, lock) };
       const update = await updateLocked({ ...settings, host: fenced, skipped }, read, dir);
-      return { ...update, ...skippedField(skipped) };
+      return { ...update, ...skippedField(skipped), ...(await readVerdict(host.disk, dir)) };
     } finally {
       await lock.release();
     }
@@ -145,7 +148,8 @@ async function copyNew(
   const { disk } = settings.host;
   const origin = originOf(source);
   if (origin.erasure !== record.erasure) return undefined;
-  if (log.head !== record.head || origin.lineage !== record.lineage)
+  const isNewVerdict = origin.divergedAt !== undefined && record.divergedAt === undefined;
+  if (log.head !== record.head || origin.lineage !== record.lineage || isNewVerdict)
     await writeBackupRecord(disk, dir, { ...record, ...origin });
   const writer = new CopyWriter(settings.host, dir, end);
   await copyEntries(settings, log, writer, end.last.offset + 1);
@@ -154,7 +158,8 @@ async function copyNew(
     await writer.positions.save(positions);
   await updateSnapshots(settings, source, writer, backup);
   await writeSetReleases(disk, dir, source.releases);
-  await completeBackup(disk, dir, origin, record);
+  // A recorded verdict stays, since the backup keeps the wrong batches when its node is replaced.
+  await completeBackup(disk, dir, { ...record, ...origin }, record);
   return { dir, floor: end.floor, head: log.head, copied: log.head - end.last.offset, isReplaced: false };
 }
 

@@ -5,7 +5,7 @@ const DIGITS = 16;
 /** The final names of memoir's temporary files. Matching them protects other programs' files with the same suffix. */
 const FINAL_NAME = [
   /(?:log|snapshot|cut)-\d{16}\.avro|index-\d{16}(?:\.migrated)?|begin-[0-9a-f]{32}\.avro/.source,
-  'clean|consumers|memoir-node|memoir-erased|backup-of|restored-from',
+  'clean|consumers|memoir-node|memoir-erased|memoir-agreement|backup-of|restored-from',
   'claim|set-releases',
 ].join('|');
 const TEMPORARY_NAME = new RegExp(String.raw`^(?:(?:${FINAL_NAME})(?:\.[0-9a-f]{8})?|lock-[0-9a-f]{32})\.tmp$`);
@@ -25,6 +25,8 @@ export const CONSUMERS = 'consumers';
 export const NODE_MARK = 'memoir-node';
 /** In the folder of a node, a file with a number that grows with each erasure. */
 export const ERASURE_MARK = 'memoir-erased';
+/** In the folder of a node, the file that says which members have diverged. */
+export const AGREEMENT = 'memoir-agreement';
 /** The names of a subfolder with another node's history: while old files are removed, then while new ones move in. */
 export const REPLACING_HISTORY = 'history-replacing';
 export const NEXT_HISTORY = 'history-next';

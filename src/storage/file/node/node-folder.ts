@@ -6,6 +6,7 @@ import { NODE_MARK } from '../files/file-names.js';
 import { filePositionStore } from '../files/file-position-store.js';
 import { listIfExists } from '../host/disk.js';
 import { openFileLog } from '../open-file-log.js';
+import { agreementFile } from './agreement-file.js';
 import { erasureFiles } from './erasure-files.js';
 import { raiseMark } from './node-mark.js';
 import { newestIntactSnapshot, readSnapshotRange } from './node-snapshots.js';
@@ -19,6 +20,7 @@ export function nodeFolder(settings: FileLogSettings): NodeFolder {
   return {
     open,
     recordDeletions: (number) => raiseMark(disk, dir, NODE_MARK, number),
+    agreement: agreementFile(disk, dir),
     erasure: erasureFiles(settings),
     newestSnapshot: async () => (await newestIntactSnapshot(settings))?.bytes,
     newestSchema: async () => (await newestHeader(disk, dir, await listIfExists(disk, dir)))?.schema,

@@ -7,6 +7,7 @@ import { missingBatches, missingFiles } from '../backup/backup-manifest.js';
 import { readCompletedBackup } from '../backup/backup-record.js';
 import { contentsId } from '../backup/contents-id.js';
 import { retryReading } from '../backup/retry-reading.js';
+import { readVerdict } from '../node/agreement-file.js';
 import { verifyIndexes, type IndexReport } from '../segment-indexes/verify-indexes.js';
 import { logFilesOf, type LogFiles } from '../recovery/log-reset.js';
 import { isReplacing } from '../recovery/replacement-files.js';
@@ -43,6 +44,8 @@ export interface LogReport {
   readonly missing?: readonly string[];
   /** What was not verified or copied: batches that the log no longer has, and rows that cannot be decoded here. */
   readonly skipped?: readonly Skipped[];
+  /** Present if the data are those of a node that has diverged from its cluster: the first entry that differs. */
+  readonly divergedAt?: number;
   /** Segments, then snapshots, oldest first. */
   readonly files: readonly FileReport[];
   /** The faults of other files that prevent opening: `clean` and `consumers`. */
@@ -79,7 +82,8 @@ export function verifyLiveLog(host: Host, dir: string, codecs: readonly ByteCode
 
 /** Verifies a whole log without changing it. */
 export async function verifyFileLog(host: Host, dir: string, codecs: readonly ByteCodec[]): Promise<LogReport> {
-  const { report } = await inspectLog(host, dir, codecs);
+  const inspected = await inspectLog(host, dir, codecs);
+  const report = { ...inspected.report, ...(await readVerdict(host.disk, dir)) };
   const indexes = await verifyIndexes(host.disk, dir, await host.disk.list(dir));
   return withConsumers(host, indexes.length === 0 ? report : { ...report, indexes });
 }

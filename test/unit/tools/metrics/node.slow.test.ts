@@ -43,7 +43,7 @@ async function start() {
 it('reports the store, the node, and what is known of the members', async () => {
   const { node, text } = await start();
   const members = [
-    { id: 'b', isVoter: true, isReachable: true, lag: 4, clockSkewMs: -1500 },
+    { id: 'b', isVoter: true, isReachable: true, lag: 4, clockSkewMs: -1500, agreement: 'agrees' as const },
     { id: 'c', isVoter: true, isReachable: false },
   ];
   const status = { ...node.status(), state: 'running', leader: 'b', appliedIndex: 9, divergedAt: 8, members } as const;
@@ -58,6 +58,10 @@ it('reports the store, the node, and what is known of the members', async () => 
     'memoir_node_certificate_expiry_timestamp_seconds 7',
     'memoir_member_reachable{member="b"} 1',
     'memoir_member_reachable{member="c"} 0',
+    'memoir_member_agreement{member="b",agreement="agrees"} 1',
+    'memoir_member_agreement{member="b",agreement="diverged"} 0',
+    'memoir_member_agreement{member="b",agreement="disputed"} 0',
+    'memoir_member_agreement{member="b",agreement="unconfirmed"} 0',
     'memoir_member_lag_entries{member="b"} 4',
     'memoir_member_clock_skew_seconds{member="b"} -1.5',
   ]);

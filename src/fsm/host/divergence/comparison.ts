@@ -1,0 +1,192 @@
+import type { Member } from '../consensus.js';
+import type { MemberAgreement } from './divergence-types.js';
+import {
+  isParty,
+  isSameState,
+  type Dispute,
+  type Diverged,
+  type Evidence,
+  type Findings,
+  type Judgement,
+  type MemberState,
+  type Span,
+} from './findings.js';
+import { Witness } from './witness.js';
+
+export interface ComparedMember extends Member {
+  /** Its last report to this leader. One of memoir 0.9 has no evidence. */
+  readonly report: { readonly evidence?: Evidence; readonly waitingFor?: string } | undefined;
+}
+
+/** Compares the latest evidence of all members. It depends only on its arguments, so a wrong leader can run it too. */
+export class Comparison {
+  readonly #lineage: string;
+  readonly #members: readonly ComparedMember[];
+  readonly #witnesses: readonly Witness[];
+  readonly #diverged = new Map<string, Diverged>();
+  readonly #confirmed: readonly Witness[] = [];
+  #disputes: readonly Dispute[] = [];
+
+  /** @param known the leader's findings so far */
+  constructor(lineage: string, members: readonly ComparedMember[], known: Findings) {
+    this.#lineage = lineage;
+    this.#members = members;
+    this.#witnesses = members.flatMap(({ report, ...member }) =>
+      report?.evidence?.lineage === lineage ? new Witness(member, report.evidence) : [],
+    );
+    this.#merge(known);
+    for (const { evidence } of this.#witnesses) this.#merge(evidence.findings);
+    this.#confirmed = this.#unjudged.filter((one) => !this.#counts(one) && this.#canConfirm(one));
+    const spans = pairsOf(this.#unjudged).flatMap(([a, b]) => a.differencesFrom(b));
+    for (const span of spans.sort((a, b) => a.to - b.to)) this.#decide(span);
+  }
+
+  get judgement(): Judgement {
+    // With its oldest and newest sample from everybody, a member is compared in full, however far it lags.
+    const ends = this.#witnesses.flatMap(({ indexes }) => [...indexes.slice(0, 1), ...indexes.slice(-1)]);
+    const disputed = this.#disputes.flatMap(({ span }) => [span.from ?? span.to, span.to]);
+    return {
+      lineage: this.#lineage,
+      findings: { diverged: [...this.#diverged.values()], disputes: this.#disputes },
+      confirmed: this.#confirmed.map(({ state }) => state),
+      awaited: this.#awaited(),
+      wanted: [...new Set([...ends, ...disputed])],
+    };
+  }
+
+  statusOf(id: string): MemberAgreement {
+    const diverged = this.#diverged.get(id);
+    if (diverged !== undefined) return { agreement: 'diverged', divergedAt: diverged.index };
+    if (this.#isDisputed(id)) return { agreement: 'disputed' };
+    const witness = this.#witness(id);
+    if (witness === undefined) return {};
+    return { agreement: witness.indexes.some((index) => this.hasMajority(id, index)) ? 'agrees' : 'unconfirmed' };
+  }
+
+  /** Whether a majority of the voters has a member's state at an index. */
+  hasMajority(id: string, index: number): boolean {
+    const [sharing] = this.#majorityIn({ to: index }) ?? [];
+    return sharing !== undefined && this.#witness(id)?.agreesWith(sharing, { to: index }) === true;
+  }
+
+  /** Whether all members have reported their sample of an index, except those with memoir 0.9. */
+  isCompleteAt(index: number): boolean {
+    return this.#members.every((one) => isOutdated(one) || this.#witness(one.id)?.sampleAt(index) !== undefined);
+  }
+
+  #merge({ diverged, disputes }: Findings): void {
+    const isCurrent = ({ id, stateId }: MemberState): boolean =>
+      this.#members.some((one) => one.id === id && (!one.report || one.report.evidence?.stateId === stateId));
+    for (const one of diverged) if (isCurrent(one)) this.#addDiverged(one);
+    for (const one of disputes) if (one.parties.every(isCurrent)) this.#addDispute(one);
+  }
+
+  #canConfirm(copy: Witness): boolean {
+    // If the source is unknown, or is a copy itself, any one member may be the origin of the state.
+    const source = this.#witnesses.find((one) => one.id === copy.evidence.copy!.source && this.#counts(one));
+    const needed = source === undefined ? 2 : 1;
+    const voters = this.#members.filter(({ id, isVoter }) => isVoter && !this.#diverged.has(id));
+    return copy.indexes.some((to) => {
+      const agreeing = this.#unjudged.filter((one) => one.agreesWith(copy, { to }));
+      const independent = agreeing.filter((one) => one !== source && this.#counts(one));
+      return independent.length >= needed || agreeing.filter(({ isVoter }) => isVoter).length === voters.length;
+    });
+  }
+
+  #decide(span: Span): void {
+    const present = this.#unjudged.filter((one) => one.hashOf(span) !== undefined);
+    const index = Math.min(...present.map((one) => one.sampleAt(span.to)!.mismatchAt ?? span.to));
+    const [right] = this.#majorityIn(span) ?? [];
+    const wrong = present.filter((one) => (right ? !one.agreesWith(right, span) : this.#isWrongCopy(one, span)));
+    for (const { id, state } of wrong) {
+      const earlier = this.#disputes.filter((dispute) => isParty(dispute, id)).map((dispute) => dispute.index);
+      this.#addDiverged({ ...state, index: Math.min(index, ...earlier) });
+    }
+    for (const [a, b] of pairsOf(present))
+      if (!a.agreesWith(b, span)) this.#addDispute({ parties: [a.state, b.state], span, index });
+  }
+
+  /** The voters that agree in a span, if they are a majority. */
+  #majorityIn(span: Span): readonly Witness[] | undefined {
+    const voters = this.#unjudged.filter((one) => one.isVoter && this.#counts(one));
+    // Voters that have differed before can agree again by chance.
+    const earlier = this.#disputes.filter((dispute) => dispute.span.to <= span.to);
+    return voters
+      .map((one) => voters.filter((other) => other.agreesWith(one, span) && !areOpposed(earlier, one, other)))
+      .filter((group) => pairsOf(group).every(([a, b]) => !areOpposed(earlier, a, b)))
+      .find(({ length }) => this.#isMajority(length));
+  }
+
+  /** Whether an unconfirmed copy has the state of a diverged member, and of no member that counts. */
+  #isWrongCopy(copy: Witness, { to }: Span): boolean {
+    const isAlike = (one: Witness): boolean => one.agreesWith(copy, { to });
+    const others = this.#unjudged.filter((one) => one.sampleAt(to) !== undefined);
+    if (others.every(isAlike) || others.some((one) => isAlike(one) && this.#counts(one))) return false;
+    return this.#witnesses.some((one) => isAlike(one) && this.#diverged.has(one.id));
+  }
+
+  /** The voters that are yet to be compared, if they could give one side of the disputes a majority. */
+  #awaited(): readonly string[] {
+    if (this.#disputes.length === 0) return [];
+    const voters = this.#members.filter(({ id, isVoter }) => isVoter && !this.#diverged.has(id));
+    const absent = voters.filter((one) => !this.#isDisputed(one.id) && this.#canDecide(one));
+    const parties = this.#witnesses.filter((one) => one.isVoter && this.#counts(one) && this.#isDisputed(one.id));
+    const sides = parties.map((one) => parties.filter((other) => !areOpposed(this.#disputes, one, other)).length);
+    return this.#isMajority(Math.max(0, ...sides) + absent.length) ? absent.map(({ id }) => id) : [];
+  }
+
+  /** Whether a member may still apply the disputed entries itself. One that waits for a snapshot will not. */
+  #canDecide({ id, report }: ComparedMember): boolean {
+    if (report === undefined) return true;
+    const witness = this.#witness(id);
+    if (witness === undefined || !this.#counts(witness) || report.waitingFor !== undefined) return false;
+    const [oldest = 0] = witness.indexes;
+    return this.#disputes.some(({ span }) => oldest <= (span.from ?? span.to));
+  }
+
+  #addDiverged(diverged: Diverged): void {
+    if (!this.#diverged.has(diverged.id)) this.#diverged.set(diverged.id, diverged);
+    this.#disputes = this.#disputes.filter((dispute) => !isParty(dispute, diverged.id));
+  }
+
+  #addDispute(dispute: Dispute): void {
+    const { parties } = dispute;
+    if (parties.some(({ id }) => this.#diverged.has(id))) return;
+    const isSame = (known: Dispute) => known.parties.every((one) => parties.some((other) => isSameState(one, other)));
+    if (!this.#disputes.some(isSame)) this.#disputes = [...this.#disputes, dispute];
+  }
+
+  /** The witnesses without a verdict. */
+  get #unjudged(): readonly Witness[] {
+    return this.#witnesses.filter(({ id }) => !this.#diverged.has(id));
+  }
+
+  #witness(id: string): Witness | undefined {
+    return this.#witnesses.find((one) => one.id === id);
+  }
+
+  /** False for an unconfirmed copy. */
+  #counts(witness: Witness): boolean {
+    return witness.evidence.copy === undefined || this.#confirmed.includes(witness);
+  }
+
+  #isDisputed(id: string): boolean {
+    return this.#disputes.some((dispute) => isParty(dispute, id));
+  }
+
+  #isMajority(count: number): boolean {
+    return 2 * count > this.#members.filter(({ isVoter }) => isVoter).length;
+  }
+}
+
+export function isOutdated({ report }: ComparedMember): boolean {
+  return report !== undefined && report.evidence === undefined;
+}
+
+function areOpposed(disputes: readonly Dispute[], a: Witness, b: Witness): boolean {
+  return a !== b && disputes.some((dispute) => isParty(dispute, a.id) && isParty(dispute, b.id));
+}
+
+function pairsOf<A>(all: readonly A[]): (readonly [A, A])[] {
+  return all.flatMap((a, i) => all.slice(i + 1).map((b) => [a, b] as const));
+}

@@ -1,0 +1,74 @@
+import { backoffMs, type Backoff } from '../../../core/facade.js';
+import { Comparison, isOutdated } from '../divergence/comparison.js';
+import { divergedFromLeader, divergedFromMajority, divergenceRefusal } from '../divergence/findings.js';
+import type { MemberStatus } from '../node-types.js';
+import type { TaskParts } from './leader-parts.js';
+import type { Report } from './members.js';
+
+/** Raft takes no entries during a transfer, so attempts that keep failing must become rare. */
+const HANDOVER: Backoff = { firstMs: 500, maxMs: 30_000 };
+
+/** The leader's part in a divergence: it compares the members, and hands over if it is the wrong one. See ADR 111. */
+export class Referee {
+  readonly #parts: TaskParts;
+  #comparison: Comparison | undefined;
+  #handovers = 0;
+  /** When the next attempt to hand over is due, by the monotonic clock. */
+  #handoverAt = -Infinity;
+
+  constructor(parts: TaskParts) {
+    this.#parts = parts;
+  }
+
+  statuses(): readonly MemberStatus[] {
+    return this.#parts.members.statuses().map((one) => ({ ...one, ...this.#comparison?.statusOf(one.id) }));
+  }
+
+  /** Call after `Members` has the report. @param before the member's previous one */
+  onReport({ id, divergedAt }: Report, before: Report | undefined): void {
+    const { state, consensus, members } = this.#parts;
+    const { agreement } = state;
+    if (members.list.length > 0 && !state.isReplacing) {
+      this.#comparison = new Comparison(agreement.lineage, members.withReports(), agreement.findings);
+      agreement.adopt(this.#comparison.judgement, consensus.id);
+    }
+    const isNew = divergedAt !== undefined && divergedAt !== before?.divergedAt;
+    if (!isNew || id === consensus.id || agreement.isDisputed(id)) return;
+    const hasVerdict = agreement.findings.diverged.some((one) => one.id === id);
+    state.report((hasVerdict ? divergedFromMajority : divergedFromLeader)(`the node ${id}`, divergedAt));
+  }
+
+  /**
+   * Whether all members have been compared at the leader's last check. Call it after `Leader.checkAll`.
+   *
+   * @throws `LogRefused` if the leader's state may be that of a minority
+   */
+  hasComparedAll(what: string): boolean {
+    const { state, consensus, members } = this.#parts;
+    const index = state.agreement.digests.checkedIndex!;
+    if (this.#comparison?.isCompleteAt(index) !== true) return false;
+    state.agreement.refuseIfInDoubt(what);
+    const differing = members.withReports().find((one) => isOutdated(one) && one.report!.divergedAt !== undefined);
+    if (differing === undefined || this.#comparison.hasMajority(consensus.id, index)) return true;
+    const problem = `${differing.id} differs from the leader, and no majority confirms the leader`;
+    throw divergenceRefusal(what, `${problem}. Upgrade memoir on all members, so that they can be compared`);
+  }
+
+  /** Offers the leadership to the healthy voters in turn. @throws (rejects) if the transfer fails */
+  async handOverIfDue(): Promise<void> {
+    const { consensus, runtime } = this.#parts;
+    if (runtime.elapsed() < this.#handoverAt) return;
+    const successors = this.statuses().filter((one) => one.id !== consensus.id && canLead(one));
+    if (successors.length === 0) return;
+    const { id } = successors[this.#handovers % successors.length]!;
+    try {
+      await (consensus.transferLeadershipTo?.(id) ?? consensus.transferLeadership());
+    } finally {
+      this.#handoverAt = runtime.elapsed() + backoffMs(HANDOVER, this.#handovers++);
+    }
+  }
+}
+
+function canLead({ isVoter, isReachable, halted, waitingFor, agreement }: MemberStatus): boolean {
+  return isVoter && isReachable && halted === undefined && waitingFor === undefined && agreement !== 'diverged';
+}
