@@ -1,6 +1,8 @@
 import { show, type MemoirError } from '../platform/errors.js';
 import { refusalOf } from './past/projection-past.js';
 import type { ProjectionParts } from './projections-feature.js';
+import type { AnyBatch } from '../log/batch.js';
+import { projectionStatus } from '../log/system-catalog/projection-versions.js';
 import type { OffsetRange } from '../log/history/archive.js';
 import type { Steps } from '../platform/async/steps.js';
 import type { Pacer } from '../platform/scheduling/pacer.js';
@@ -57,11 +59,20 @@ export function* warnOfStaleDiff(parts: ProjectionParts, from: number, to: numbe
   }
 }
 
-/** Warns if a search skips a state in which one of the tables that it reads has no rows. */
-export function warnIfStale(parts: ProjectionParts, tables: readonly string[], offset: number): void {
-  for (const table of tables) {
-    const error = refusalOf(parts.views.tableCheck!(), table, offset);
-    if (error !== undefined) warnOfMissingRows(parts, 'firstWhere', { table, projection: error.projection! }, error);
+/** Warns if a search of the log passes a batch that was written without the projection of a table that it reads. */
+export function warnIfMissed(
+  parts: ProjectionParts,
+  read: readonly string[],
+  { offset, sequences = {} }: AnyBatch,
+): void {
+  for (const { name: projection, tables } of parts.settings.projections) {
+    const status = projectionStatus(sequences, projection);
+    // The first batch has the versions of all projections of its writer.
+    const isMissed = offset === 1 ? status === undefined : status === 'missed';
+    const table = isMissed ? read.find((name) => tables.has(name)) : undefined;
+    if (table === undefined) continue;
+    const message = `batch ${offset} was written without the projection ${projection}`;
+    warnOfMissingRows(parts, 'firstWhere', { table, projection }, { message });
   }
 }
 

@@ -9,7 +9,7 @@ import { definitionsOf } from '../../engine/tables/engine-definitions.js';
 import { Engine } from '../../engine/tables/engine.js';
 import type { StoreWriter } from '../../core/store-writer.js';
 import { ConflictCheck } from '../../engine/views/live/conflict-check.js';
-import { warnIfStale } from '../../projections/stale-history.js';
+import { warnIfMissed } from '../../projections/stale-history.js';
 import { checkCondition, firstWhere, type AnyFirstState, type Condition } from './first-where.js';
 import { evaluate } from './partial/state-walk.js';
 import type { PastStateParts } from './past-states-feature.js';
@@ -74,7 +74,7 @@ async function searchReplayed(
     replay.trim(replay.version, Infinity);
     if (reads.firstConflict(batch) !== undefined && holdsAt(batch.offset))
       return { offset: batch.offset, batch: batchForCaller(batch, parts.settings.development) };
-    warnIfStale(parts, opened, batch.offset);
+    warnIfMissed(parts, opened, batch);
     if (pacer.isDue()) await pacer.pause();
   }
   return undefined;

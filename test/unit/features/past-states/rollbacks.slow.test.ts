@@ -68,7 +68,6 @@ const OTHERS = Object.keys(RELEASES).slice(1) as Release[];
 interface Options {
   readonly onError?: (error: unknown) => void;
   readonly keep?: { readonly batches: number };
-  readonly readOnly?: boolean;
 }
 
 function open(log: LogPlan, release: Release, options: Options = {}) {
@@ -283,7 +282,26 @@ it('still refuses a projection before its build after another process has erased
   const log = inFolder();
   await using writer = (await deploy(log, ['noProjection'], new TestRandom(1), () => 0)).store;
   await writer.transact((tx) => tx.items.put({ id: 9, n: 9 }));
-  await using reader = await open(log, 'first', { readOnly: true, keep: { batches: 100 } });
+  await using reader = await openStore({ tables: { items }, projections: RELEASES.first, log, readOnly: true });
   await reader.waitFor((await writer.erase({ table: 'items', key: 9 })).offset);
   expect(await readAt(reader, 3, copyIn)).toBe(REFUSED);
+});
+
+it.each<[Release[], number]>([
+  [['first'], 0],
+  [['noProjection'], 1],
+  [['first', 'noProjection'], 1],
+])('after %j, a search of the log beyond `keep` warns of %i times without rows', async (releases, count) => {
+  const log = inFolder();
+  const warnings: unknown[] = [];
+  const onError = (error: unknown) => warnings.push((error as MemoirError).path);
+  const options = { tables: { items }, log, keep: { batches: 2 }, onError };
+  for (const release of [...releases, 'first'] as const) {
+    await using writer = await openStore({ ...options, projections: RELEASES[release] });
+    for (const id of IDS) await writer.transact((tx) => tx.items.put({ id, n: writer.head }));
+    if (writer.head > releases.length * IDS.length) await writer.saveSnapshot();
+  }
+  await using store = await openStore({ ...options, projections: RELEASES.first });
+  expect(await store.firstWhere((db) => db.copy.has(9), { from: 'log' })).toBeUndefined();
+  expect(warnings.filter((path) => path === 'firstWhere')).toHaveLength(count);
 });
