@@ -21,7 +21,7 @@ async function servedCopies(limits: object = {}) {
     Array.from({ length: BATCHES }, (_, id) => first.transact((tx) => tx.notes.put({ id, text: 'x' }))),
   );
   await first.close();
-  const folds = { count: 0 };
+  const folds = { count: 0, onFirst: (): void => undefined };
   const copies = projection({
     name: 'copies',
     sources: tables,
@@ -29,7 +29,7 @@ async function servedCopies(limits: object = {}) {
     on: {
       changes: {
         notes(tx, { after }) {
-          folds.count++;
+          if (folds.count++ === 0) folds.onFirst();
           tx.copies.put({ id: after!.id, text: after!.text.repeat(4000) });
         },
       },
@@ -42,7 +42,7 @@ async function servedCopies(limits: object = {}) {
   const handler = serve(store, { authenticate, access, limits });
   onTestFinished(() => handler.close());
   folds.count = 0;
-  return { store, folds, ...callerOf(handler, 'ada') };
+  return { store, folds, handler, ...callerOf(handler, 'ada') };
 }
 
 it('folds nothing for other tables, and a few passes for a history or for the rules of many rows', async () => {
@@ -61,6 +61,22 @@ it('charges a fold to the user who asks', async () => {
   expect(await ask({ from: 'copies', where: { id: 200 } }, BATCHES)).toMatchObject(refusal);
   expect(await read('tables/copies/history?key=200')).toMatchObject(refusal);
   expect((await ask({ from: 'notes', limit: 1 }, BATCHES)).result).toHaveLength(1);
+});
+
+it('stops a fold when its request ends', async () => {
+  const { folds, handler, ask } = await servedCopies();
+  const controller = new AbortController();
+  folds.onFirst = () => {
+    queueMicrotask(() => controller.abort());
+    // Use up the time slice.
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 20);
+  };
+  const init = { headers: { authorization: 'Bearer ada' }, signal: controller.signal };
+  await Promise.allSettled([handler(new Request('http://desk.test/tables/copies/history?key=1', init))]);
+  // The requests of a user run in order.
+  await ask({ from: 'notes', limit: 1 });
+  expect(controller.signal.aborted).toBe(true);
+  expect(folds.count).toBeLessThan(BATCHES);
 });
 
 it('answers 410 for what cannot be recomputed, and begins a history without from after it', async () => {

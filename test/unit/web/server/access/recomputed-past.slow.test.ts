@@ -84,6 +84,18 @@ describe('served queries and histories', () => {
     expect(await readAs(store)).toEqual(await readAs(oracle));
   });
 
+  it('hide a version if an erasure before the deployment may have removed a row that denies it', async () => {
+    const ledger = ledgerInFolder();
+    const first = await ledger.open({ version: 0 });
+    for (const id of ['kept', 'erased']) await first.transact((tx) => tx.accounts.put({ id, owner: id, limit: 0 }));
+    await first.erase({ table: 'accounts', key: 'erased' });
+    await first.close();
+    await using store = await ledger.open({ version: 2 });
+    const { ask } = served(store, RULES.denying);
+    expect((await ask({ from: 'accounts' }, 2)).result).toEqual([]);
+    expect((await ask({ from: 'accounts' }, first.head)).result).toMatchObject([{ id: 'kept' }]);
+  });
+
   it('need no build, unless a rule reads the present rows', async () => {
     const ledger = ledgerInDatabase();
     await using writer = await ledger.deploy([{ version: 0 }]);
