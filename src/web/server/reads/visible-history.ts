@@ -118,7 +118,7 @@ export class VisibleHistory {
       } catch (error) {
         const isGone = isOvertaken(error, this.#parts, stored.offset) || isNotRecomputable(error);
         if (from !== undefined || !isGone) throw error;
-        // Retention has removed this change meanwhile, or the past that its rule reads is gone. Drop the older ones, too.
+        // Retention has removed this change, or its rule cannot be recomputed. Drop the older ones, too.
         found.length = 0;
       }
     }

@@ -58,7 +58,7 @@ export class StoreStates implements Maintainer {
     return internalsOf(this.#host.log)[PAST]?.();
   }
 
-  /** A view of recorded rows, valid while it is pinned. Undefined if the state is not in memory or has erased values. */
+  /** A view of recorded rows, valid while pinned. Undefined if the state is not in memory or has erased values. */
   viewAt(offset: number): View<Tables> | undefined {
     return this.#host.viewAt(offset) as View<Tables> | undefined;
   }

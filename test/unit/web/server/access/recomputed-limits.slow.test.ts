@@ -82,7 +82,7 @@ it('stops a fold when its request ends', async () => {
 it('answers 410 for what cannot be recomputed, and begins a history without from after it', async () => {
   const { store, ask, read } = await servedCopies();
   await store.saveSnapshot();
-  await store.compact(10);
+  store.compact(10);
   await store.transact((tx) => tx.notes.put({ id: 1, text: 'y' }));
   const gone = { status: 410, code: 'ProjectionStale' };
   expect(await ask({ from: 'copies' }, BATCHES)).toMatchObject({ ...gone, path: 'at' });
