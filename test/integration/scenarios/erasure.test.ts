@@ -50,9 +50,10 @@ const addresses = (version: number) =>
 async function textInDatabase(): Promise<string> {
   const client = new Client({ connectionString });
   await client.connect();
-  const { rows } = await client
-    .query<{ block: Buffer }>('select block from memoir_blocks union all select value from memoir_values')
-    .finally(() => client.end());
+  onTestFinished(() => client.end());
+  const { rows } = await client.query<{ block: Buffer }>(
+    'select block from memoir_blocks union all select value from memoir_values',
+  );
   return rows.map(({ block }) => block.toString('latin1')).join();
 }
 
