@@ -62,8 +62,9 @@ export class ProjectionGaps {
   }
 
   /** Records the schema of one state before those that were recorded. It says nothing about its neighbours. */
-  addOlderState(written: StoreSchema, current: CurrentSchema, offset: number): void {
+  addOlderState(written: StoreSchema, current: CurrentSchema, offset: number, built: readonly string[]): void {
     for (const name of this.#missingIn(written, current)) {
+      if (built.includes(name)) continue;
       const gaps = getOrInsert(this.#gaps, name, () => []);
       const place = gaps.findLastIndex(({ from }) => from <= offset);
       const before = gaps[place];

@@ -102,9 +102,9 @@ export class ProjectionPast {
     this.#gaps.addOlderSchema(written, current, offset);
   }
 
-  /** Records the schema of one state before the recorded batches. */
-  addOlderState(written: StoreSchema, current: CurrentSchema, offset: number): void {
-    this.#gaps.addOlderState(written, current, offset);
+  /** Records the schema of one state before the recorded batches. @param built projections that it has anyway */
+  addOlderState(written: StoreSchema, current: CurrentSchema, offset: number, built: readonly string[] = []): void {
+    this.#gaps.addOlderState(written, current, offset, built);
   }
 
   /** Records the state at which recovery has ended. */
