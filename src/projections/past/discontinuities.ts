@@ -68,20 +68,23 @@ export class Discontinuities {
     });
   }
 
-  /** @param isStartUnknown true if, for the first schema, nothing is known about the rows before its offset */
-  addSchema(schema: SchemaMapping, offset: number, isStartUnknown = offset > 1): void {
+  /** @param inMemory given if this process is the writer: what makes the tables wrong from which it continues */
+  addSchema(schema: SchemaMapping, offset: number, inMemory?: readonly Discontinuity[]): void {
+    const isStartUnknown = inMemory === undefined && offset > 1;
     this.#tracked ??= this.#tables.map((one) => ({ ...one, isStored: false, isStartUnknown }));
     for (const tracked of this.#tracked) {
       const shape = TableShape.of(schema, tracked.table);
       const { projection, table, isStored, stored } = tracked;
-      if (shape !== undefined) this.#addShape(tracked, shape, offset);
+      const hasAllRows = isStored && stored!.isReadable && inMemory?.every((one) => one.table !== table) === true;
+      if (shape !== undefined) this.#addShape(tracked, shape, offset, hasAllRows);
       else if (isStored && stored!.mayBeGeneralized)
         this.#found.push({ projection, table, offset, allowsForward: true });
       tracked.isStored = shape !== undefined;
     }
   }
 
-  #addShape(tracked: TrackedTable, later: TableShape, offset: number): void {
+  /** @param hasAllRows true if the writer is known to continue from the rows of the previous state */
+  #addShape(tracked: TrackedTable, later: TableShape, offset: number, hasAllRows: boolean): void {
     const { projection, table, stored, readable, ignored } = tracked;
     tracked.stored = later;
     if (later.isReadable) tracked.readable = later;
@@ -89,7 +92,7 @@ export class Discontinuities {
     const readsIgnored = ignored !== undefined && later.couldRead(ignored);
     const mayBeLost = !tracked.isStored && stored.mayBeGeneralized;
     const change = compare(stored, later, readsIgnored) ?? (mayBeLost ? { allowsForward: false } : undefined);
-    if (change === undefined) return this.#addChangedFields(tracked, stored, later, offset);
+    if (change === undefined || hasAllRows) return this.#addChangedFields(tracked, stored, later, offset);
     if (!later.couldRead(stored)) tracked.ignored = stored;
     // A schema without a record does not say which fields had defaults.
     tracked.ignoresReadable = later.release !== undefined && readable !== undefined && !later.couldRead(readable);

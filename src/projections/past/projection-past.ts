@@ -93,7 +93,7 @@ export class ProjectionPast {
   /** Records a committed batch as written by this process, unless `addBatch` has got it. */
   addOwnBatch(batch: AnyBatch, schema: () => SchemaMapping): void {
     if (batch.offset <= this.#foreignHead) return;
-    this.#seen.addSchema(schema(), batch.offset, false);
+    this.#seen.addSchema(schema(), batch.offset, 'own');
     this.#seen.addBatch(batch);
   }
 

@@ -29,11 +29,11 @@ export class SeenBatches {
     this.discontinuities = new Discontinuities(projections);
   }
 
-  /** Records the schema of the batches from an offset on. See `Discontinuities.addSchema`. */
-  addSchema(schema: SchemaMapping, from: number, isStartUnknown?: boolean): void {
+  /** Records the schema of the batches from an offset on. */
+  addSchema(schema: SchemaMapping, from: number, writer: 'own' | 'foreign' = 'foreign'): void {
     if (this.#schemas.at(-1)?.schema === schema) return;
     this.#schemas.push({ from, schema });
-    this.discontinuities.addSchema(schema, from, isStartUnknown);
+    this.discontinuities.addSchema(schema, from, writer === 'own' ? this.obstaclesInMemory(from - 1) : undefined);
     // A writer with the current definition has recovered the same rows as this store.
     this.#endCrossings((table) => TableShape.of(schema, table)?.isCurrent === true, from);
   }
