@@ -277,7 +277,7 @@ export class Source {
   }
 
   #hasErasureAfter(offset: number): Promise<boolean> {
-    return this.reading(({ lastErasure = 0 }) => lastErasure > offset, []);
+    return this.reading(({ lastErasure }) => lastErasure > offset, []);
   }
 
   /** The offset that the user means: itself, or that of the last batch until a time. */

@@ -41,7 +41,7 @@ export class Life {
   readonly #people = ['person-a', 'person-b', 'person-c'];
   readonly #errors: MemoirError[] = [];
   /** The writer, and at times a read-only store. */
-  #processes: { readonly store: Store; readonly past: Past }[] = [];
+  readonly #processes: { readonly store: Store; readonly past: Past }[] = [];
 
   constructor(random: TestRandom, dir: string, reach: Reach) {
     const medium = new BlockMedium();
@@ -145,7 +145,7 @@ export class Life {
       await this.write();
       await this.#store.saveSnapshot();
     }
-    await this.#store.compact(Math.ceil(this.#store.head / 2));
+    this.#store.compact(Math.ceil(this.#store.head / 2));
     this.trace.push(`retained from ${this.#store.retainedFrom}`);
   }
 
