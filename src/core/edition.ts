@@ -36,6 +36,7 @@ const EDITIONS = {
   },
 };
 
+/** The highest edition that this version of memoir knows. */
 export function newestEdition(): Edition {
   return Math.max(...Object.keys(EDITIONS).map(Number));
 }

@@ -60,7 +60,7 @@ export async function watch<A>(
   });
 }
 
-/** The result that the caller has got at an offset. A recomputed projection could hide that a rebuild has changed it. */
+/** The result that the caller has got at an offset. A recomputed projection could hide the change by a rebuild. */
 async function resultAt<A>(
   store: ReadableStore<Tables>,
   offset: number,

@@ -114,7 +114,7 @@ export class PastCheck {
     reach('recorded: rows of another fold', !isEqual(answer, this.#oracle[offset]![table]));
   }
 
-  /** The model lacks the rows between the builds of a release, but a table that is not built yet must not look empty. */
+  /** The model lacks the rows between the builds of a release, but an unbuilt table must not look empty. */
   #checkBetweenBuilds(table: string, offset: number, answer: Answer): void {
     if (this.#oracle[offset]![table]!.length > 0 && this.#parts.model.receipts.length === 0)
       expect(answer, `${table} between builds at ${offset}`).not.toEqual([]);

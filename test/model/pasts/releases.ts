@@ -78,7 +78,7 @@ function pricesTable({ seller, hasUnusedField }: Release): typeof amounts {
     ...(hasUnusedField && { unused: t.string }),
   };
   const row = t.exact(t.intersection([t.type(required), t.partial(optional)]));
-  return table(row as never, { primaryKey: 'id' }) as never;
+  return table(row as never, { primaryKey: 'id' });
 }
 
 /** The last price of each item; 1 withdraws it. The versions agree on odd prices. */

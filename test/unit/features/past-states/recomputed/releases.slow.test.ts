@@ -129,7 +129,7 @@ describe('without the first batches', () => {
     // The third release has the same definitions: a restart must keep the boundary.
     const store = await ledger.deploy([recorded(1), { version: 2 }, { version: 2 }]);
     await balancesAt(store, 20);
-    await store.compact(10);
+    store.compact(10);
     return { ledger, store, oracle: ledger.oracle(2, store.head), [Symbol.asyncDispose]: () => store.close() };
   }
 
