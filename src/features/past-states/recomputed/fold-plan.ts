@@ -15,7 +15,9 @@ export class FoldPlan {
   readonly #parts: ProjectionParts;
   readonly #boundaries: ReadonlyMap<string, number>;
   readonly #owners = new Map<string, ProjectionDefinition>();
-  /** The further projections and their readers. No recorded rows are theirs. */
+  /** The tables of the deployed projections that further ones replace. */
+  readonly #replacedTables: readonly string[];
+  /** The further projections, their readers, and those of replaced tables. No recorded rows are theirs. */
   readonly #undeployed: Definitions;
 
   constructor(parts: ProjectionParts, further: Definitions = []) {
@@ -29,7 +31,11 @@ export class FoldPlan {
     this.projections = further.length === 0 ? deployed : sortByDependency([...kept, ...further]);
     this.#parts = parts;
     this.#boundaries = projectionPast.boundaries;
-    this.#undeployed = withReaders(this.projections, (one) => further.includes(one));
+    this.#replacedTables = deployed.filter((one) => !kept.includes(one)).flatMap(({ tables }) => [...tables.keys()]);
+    this.#undeployed = withReaders(
+      this.projections,
+      (one) => further.includes(one) || this.#replacedTables.some((table) => one.sources.has(table)),
+    );
     for (const one of this.projections) for (const table of one.tables.keys()) this.#owners.set(table, one);
   }
 
@@ -79,10 +85,12 @@ export class FoldPlan {
     return { ...state, substitute };
   }
 
-  /** Describes a source that a further projection has replaced by a table with other rows. */
+  /** Describes a source that a further projection has dropped, or replaced by a table with other rows. */
   #changedSource({ name, sources }: ProjectionDefinition): string | undefined {
     for (const [table, expected] of sources) {
       const owner = this.#undeployed.find(({ tables }) => tables.has(table));
+      if (owner === undefined && this.#replacedTables.includes(table))
+        return `${name} reads the table ${table}, which the given projections no longer have`;
       if (owner !== undefined && !hasSameRows(owner.tables.get(table)!, expected))
         return `${name} reads another definition of the table ${table}`;
     }

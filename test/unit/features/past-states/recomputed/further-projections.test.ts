@@ -63,6 +63,22 @@ describe('further projections', () => {
     expect(await readAt(store, 1, (db) => [...db.amounts.scan()])).toEqual([{ cents: 4, ids: 1 }]);
   });
 
+  it.each([
+    ['no longer have', { renamed: totals.tables.totals }],
+    ['another definition', { totals: table(Sale, { primaryKey: 'cents' }) }],
+  ])('refuse the readers of a table that they drop or change, with "%s"', async (message, tables) => {
+    const of = { amounts: amounts.tables.amounts };
+    const sizes = groupBy({ name: 'sizes', of, by: 'ids', measures: { amounts: count() } });
+    const store = createStore({ events, projections: [totals, amounts, sizes] });
+    store.transact((tx) => tx.emit('Sold', { id: 1, cents: 4 }));
+    const projections = [projection({ name: 'totals', events, tables, on: { Sold: () => undefined } })];
+    for (const reader of ['amounts', 'sizes'] as const) {
+      await expect(readAt(store, 1, (db) => db[reader].size, { projections })).rejects.toThrow(message);
+      const points = timeline(store, (db) => db[reader].size, { projections, to: 1 });
+      await expect(lastValueFrom(points)).rejects.toThrow(message);
+    }
+  });
+
   it("start from recorded rows with from: 'rows', if the first batches are gone", async () => {
     const store = shop(6, { projections: [totals] });
     store.compact(4);
