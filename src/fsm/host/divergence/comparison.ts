@@ -14,6 +14,7 @@ import {
 import { Witness } from './witness.js';
 
 export interface ComparedMember extends Member {
+  readonly isReachable: boolean;
   /** Its last report to this leader. One of memoir 0.9 has no evidence. */
   readonly report: { readonly evidence?: Evidence; readonly waitingFor?: string } | undefined;
 }
@@ -136,10 +137,12 @@ export class Comparison {
   }
 
   /** Whether a member may still apply the disputed entries itself. One that waits for a snapshot will not. */
-  #canDecide({ id, report }: ComparedMember): boolean {
+  #canDecide({ id, isReachable, report }: ComparedMember): boolean {
     if (report === undefined) return true;
+    // A member that is down may have finished its copy after its last report.
+    if (isReachable && report.waitingFor !== undefined) return false;
     const witness = this.#witness(id);
-    if (witness === undefined || !this.#counts(witness) || report.waitingFor !== undefined) return false;
+    if (witness === undefined || !this.#counts(witness)) return false;
     const [oldest = 0] = witness.indexes;
     return this.#disputes.some(({ span }) => oldest <= (span.from ?? span.to));
   }

@@ -81,14 +81,21 @@ export class Members {
       if (found === undefined) return { id, isVoter, isReachable: false };
       const { kind: _, clock: _clock, digests: _digests, rejecting: _rejecting, ...rest } = found.report;
       const { rules: _rules, evidence: _evidence, ...told } = rest;
-      const isReachable = this.#runtime.elapsed() - found.receivedAt < SILENCE_MS;
+      const isReachable = this.#isRecent(found);
       const lag = Math.max(0, (isReachable ? found.index : this.#index) - told.appliedIndex);
       return { ...told, isVoter, isReachable, lag, clockSkewMs: Math.round(this.#skewOf(found)) };
     });
   }
 
-  withReports(): readonly (Member & { readonly report: Report | undefined })[] {
-    return this.list.map((member) => ({ ...member, report: this.#reports.get(member.id)?.report }));
+  withReports(): readonly (Member & { readonly isReachable: boolean; readonly report: Report | undefined })[] {
+    return this.list.map((member) => {
+      const found = this.#reports.get(member.id);
+      return { ...member, isReachable: found !== undefined && this.#isRecent(found), report: found?.report };
+    });
+  }
+
+  #isRecent({ receivedAt }: Received): boolean {
+    return this.#runtime.elapsed() - receivedAt < SILENCE_MS;
   }
 
   /** Extrapolates the member's clock with monotonic time, so that a jump of the leader's clock shows immediately. */

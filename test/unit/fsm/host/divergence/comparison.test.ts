@@ -9,11 +9,11 @@ function member(id: string, states: string, fields: Partial<Evidence> = {}): Com
     .split('')
     .flatMap((one, index) => (one === '-' ? [] : { index, state: one.charCodeAt(0), sum: 0 }));
   const evidence = { lineage: 'log', stateId: 'first', findings: NO_FINDINGS, samples, ...fields };
-  return { id, isVoter: true, report: { evidence } };
+  return { id, isVoter: true, isReachable: true, report: { evidence } };
 }
 
 const copy = (id: string, states: string, source?: string) => member(id, states, { copy: { source } });
-const absent = (id: string): ComparedMember => ({ id, isVoter: true, report: undefined });
+const absent = (id: string): ComparedMember => ({ id, isVoter: true, isReachable: false, report: undefined });
 const verdictOn = (id: string): Findings => ({ diverged: [{ id, stateId: 'first', index: 0 }], disputes: [] });
 
 function judge(members: readonly ComparedMember[], known = NO_FINDINGS) {
@@ -48,6 +48,14 @@ it('awaits absent voters only if they could make a majority', () => {
   const three = [member('a', 'x'), member('b', 'y'), member('c', 'z')];
   expect(judge([...three, absent('d'), absent('e')]).awaited).toBe('de');
   expect(judge([...three, member('d', 'w'), absent('e')])).toEqual(DISPUTE);
+});
+
+it('awaits a voter that was copying a history only if it is down', () => {
+  const parties = [member('a', 'xp'), member('b', 'xq')];
+  const behind = member('c', 'x');
+  const copying = { ...behind, report: { ...behind.report, waitingFor: 'the history' } };
+  expect(judge([...parties, copying])).toEqual(DISPUTE);
+  expect(judge([...parties, { ...copying, isReachable: false }]).awaited).toBe('c');
 });
 
 it('counts a copy once a member other than its source confirms it', () => {
