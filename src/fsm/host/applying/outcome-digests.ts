@@ -1,9 +1,9 @@
 import { binarySearch, isPlainObject } from '../../../core/facade.js';
 import type { HostedState } from '../../../store/facade.js';
+import type { ReplicatedFsm } from '../../replicated-fsm.js';
 import type { Answer } from '../../types.js';
 import type { Sample } from '../divergence/findings.js';
 import type { Check } from '../envelope.js';
-import type { LoadedMachine } from '../state/node-machines.js';
 
 /** The maximum number of digests in one entry: about 100 kB. */
 const CHECK_MAX = 8192;
@@ -52,7 +52,7 @@ export class OutcomeDigests {
   }
 
   /** Starts over with the state of a machine. */
-  reset({ fsm, isActive }: LoadedMachine): void {
+  reset({ fsm, isActive }: { readonly fsm: ReplicatedFsm; readonly isActive: boolean }): void {
     this.#unchecked = [];
     this.#checked = [];
     this.#reported = [];

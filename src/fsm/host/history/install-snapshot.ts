@@ -35,7 +35,8 @@ export async function installSnapshot(parts: InstallParts, snapshot: Snapshot): 
   const prepared = canCopy && isErased ? await folder.erasure.findPrepared(snapshot.lineage) : undefined;
   const copy: Copy = canCopy && prepared === undefined ? await copyUpTo(parts, snapshot) : { history: prepared };
   if (isErased) await folder?.erasure.markStarted(erasedBefore);
-  await replaceByCopy(parts, copy, async () => {
+  const isOrigin = prepared !== undefined || (state.isRestoring && snapshot.lineage !== lineage);
+  await replaceByCopy(parts, { ...copy, isOrigin }, async () => {
     if (copy.history !== undefined) await machines.adopt(copy.history);
     else if (wanted.release === current.release && wanted.isActive === current.isActive && !retired.aborted)
       await fsm.restore(bytes);
@@ -53,7 +54,7 @@ export function replaceByCopy({ machines, state }: CopyParts, copy: Copy, work: 
   return state.replacing(async () => {
     await state.agreement.expectCopy();
     await work();
-    await state.agreement.begin(machines.current, { source: copy.source });
+    await state.agreement.begin(machines.current, copy.isOrigin === true ? undefined : { source: copy.source });
   });
 }
 

@@ -25,6 +25,8 @@ export interface Copy {
   readonly source?: string | undefined;
   /** True if the copy ends with a fresh snapshot of the leader, which the consensus library does not have. */
   readonly isFresh?: boolean;
+  /** True for the state with which an erasure, or a restore of this node, begins a lineage. */
+  readonly isOrigin?: boolean;
   readonly failure?: unknown;
 }
 
