@@ -14,7 +14,7 @@ const RUNS = new Map([
   ['pasts', { sizes: { MEMOIR_SEEDS: 1000 }, args: '--project model model/pasts' }],
   ['tabs', { sizes: { MEMOIR_SEEDS: 1000 }, args: '--project structures client/tabs' }],
   ['cluster', { sizes: { MEMOIR_SECONDS: 300 }, args: '--project integration store/shared-store' }],
-  ['raft', { sizes: { MEMOIR_SECONDS: 600 }, args: '--project cluster faults' }],
+  ['raft', { sizes: { MEMOIR_SECONDS: 600 }, args: '--project cluster faults divergence' }],
   [
     'consumers',
     { sizes: { MEMOIR_BATCHES: 10_000_000 }, args: '--project isolated consume.slow --testTimeout 900000' },

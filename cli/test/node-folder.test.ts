@@ -27,3 +27,20 @@ it('reads the folder of a node, and refuses to write to it', async () => {
   ])
     expect(await memoir(...args)).toMatchObject({ code: 0, err: '' });
 });
+
+it('warns of the data of a node that has diverged, also in its backups', async () => {
+  const [dir, whole, updated] = [
+    join(testFolder(), 'data'),
+    join(testFolder(), 'whole'),
+    join(testFolder(), 'updated'),
+  ];
+  await writeTasks(dir);
+  writeFileSync(join(dir, 'memoir-agreement'), '{"divergedAt":7}');
+  for (const args of [
+    ['backup', dir, whole],
+    ['backup', dir, updated, '--update'],
+    ['verify', updated],
+    ['restore', whole, join(testFolder(), 'restored')],
+  ])
+    expect(await memoir(...args)).toMatchObject({ code: 0, err: expect.stringContaining('its cluster at entry 7') });
+});

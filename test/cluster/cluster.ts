@@ -28,6 +28,11 @@ export async function timed(what: string, step: () => Promise<unknown>): Promise
   console.log(`${what}: ${Math.round(performance.now() - start)} ms`);
 }
 
+interface Founding extends Pick<Order, 'onDivergence'> {
+  readonly hasProxies?: boolean;
+  readonly version?: Version;
+}
+
 /** Processes of the installed package on loopback, with mutual TLS. They end with the test. */
 export class Cluster {
   readonly folder = testFolder();
@@ -41,6 +46,7 @@ export class Cluster {
   readonly #started: NodeProcess[] = [];
   readonly #ports: readonly number[];
   readonly #tls = certificate(this.folder, 'cluster');
+  #onDivergence: Order['onDivergence'];
 
   private constructor(ports: readonly number[]) {
     this.#ports = ports;
@@ -51,8 +57,9 @@ export class Cluster {
   }
 
   /** Starts three nodes of the first release. */
-  static async found({ hasProxies, version }: { hasProxies?: boolean; version?: Version } = {}): Promise<Cluster> {
+  static async found({ hasProxies, version, onDivergence }: Founding = {}): Promise<Cluster> {
     const cluster = new Cluster(await freePorts(2 * IDS.length));
+    cluster.#onDivergence = onDivergence;
     if (hasProxies === true) await cluster.#startProxies();
     await Promise.all(FOUNDERS.map((id) => cluster.start(id, [1], version)));
     await cluster.untilActive(1);
@@ -91,7 +98,14 @@ export class Cluster {
       ...entrance,
       ...limits,
     };
-    const order = { releases, raft, dir: join(this.folder, id), port: this.#httpPort(id), inbox: this.inbox };
+    const order = {
+      releases,
+      raft,
+      dir: join(this.folder, id),
+      port: this.#httpPort(id),
+      inbox: this.inbox,
+      onDivergence: this.#onDivergence,
+    };
     const node = new NodeProcess(order, (report) => this.reports.push(report), version);
     this.#started.push(node);
     await node.opened;

@@ -34,18 +34,19 @@ export function setup(project: TestProject): () => void {
   buildSync({ ...options, entryPoints, outdir: folder });
   buildReleased('7e9f0c6d', join(folder, '0.5'), ['--modules']);
   buildReleased('6a2800aa', join(folder, '0.6'), []);
+  if (process.env['MEMOIR_SECONDS'] !== undefined) buildReleased('9458382b', join(folder, '0.9'));
   project.provide('tarball', tarball);
   project.provide('installed', folder);
   return () => rmSync(folder, { recursive: true });
 }
 
-/** Builds the raftd of an earlier commit, and program.ts with the sources of that commit. */
-function buildReleased(commit: string, folder: string, flags: readonly string[]): void {
+/** Builds program.ts with the sources of an earlier commit. @param flags for its raftd, which is built only with them */
+function buildReleased(commit: string, folder: string, flags?: readonly string[]): void {
   mkdirSync(folder);
   const archive = join(folder, 'sources.tar');
   execFileSync('git', ['archive', '--output', archive, commit, 'src', 'raftd', 'tsconfig.json'], { cwd: root });
   execFileSync('tar', ['-xf', archive], { cwd: folder });
-  execFileSync(process.execPath, ['raftd/build.mjs', 'build', ...flags], { cwd: folder });
+  if (flags !== undefined) execFileSync(process.execPath, ['raftd/build.mjs', 'build', ...flags], { cwd: folder });
   buildSync({
     entryPoints: [join(import.meta.dirname, 'program.ts')],
     outdir: folder,

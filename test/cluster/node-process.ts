@@ -7,7 +7,7 @@ import { RemoteNode, type Report } from './remote-node.js';
 
 export type { Ending, Report } from './remote-node.js';
 
-export type Version = Readonly<Record<'memoir' | 'raftd', 'current' | '0.5' | '0.6'>>;
+export type Version = Readonly<Record<'memoir' | 'raftd', 'current' | '0.5' | '0.6' | '0.9'>>;
 
 /** Runs program.ts. */
 export class NodeProcess extends RemoteNode<Calls> {

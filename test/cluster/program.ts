@@ -12,7 +12,7 @@ import { serve } from 'memoir/server';
 import { nodeHandler } from 'memoir/server/node';
 
 import { answerCalls, reporter } from './answer-calls.js';
-import { events, noteCommands, v1, v2, v3 } from './releases.js';
+import { events, noteCommands, settings, v1, v2, v3 } from './releases.js';
 
 /** The argument of the process, as JSON. */
 export interface Order {
@@ -20,13 +20,22 @@ export interface Order {
   readonly releases: readonly [number, number?];
   readonly raft: Omit<RaftOptions, 'dir'>;
   readonly activation?: 'manual';
+  readonly onDivergence?: 'stop' | undefined;
   readonly dir: string;
   readonly port: number;
   /** The file to which the effect appends the ids of jobs. */
   readonly inbox: string;
 }
 
-const { releases, raft, dir, port, inbox, activation = 'automatic' } = JSON.parse(process.argv[2]!) as Order;
+const {
+  releases,
+  raft,
+  dir,
+  port,
+  inbox,
+  onDivergence,
+  activation = 'automatic',
+} = JSON.parse(process.argv[2]!) as Order;
 const on = { Due: ({ data }: { readonly data: { readonly id: string } }) => appendFileSync(inbox, `${data.id}\n`) };
 // The releases are chosen at run time, so all get the types of one.
 const [newest, previous] = releases.map((number) => ({
@@ -37,7 +46,8 @@ const [newest, previous] = releases.map((number) => ({
 const onError = reporter(raft.id);
 const log = fileLog({ dir: join(dir, 'store') });
 const consensus = hashicorpRaft({ ...raft, dir: join(dir, 'raft') });
-const node = await openNode({ ...newest!, ...(previous && { previous }), activation, consensus, log, onError });
+const optional = { ...(previous && { previous }), ...(onDivergence && { onDivergence }) };
+const node = await openNode({ ...newest!, ...optional, activation, consensus, log, onError });
 const handler = serve(node, {
   commands: noteCommands,
   access: { notes: { read: true } },
@@ -51,6 +61,12 @@ const calls = {
   openControlSocket: async () => void (await openControlSocket(node, { dir: join(dir, 'store') })),
   raftStatus: () => node.consensus.status(),
   transferLeadership: (to?: string) => node.consensus.transferLeadership(to),
+  blockHandover(isBlocked: boolean) {
+    node.consensus.transferLeadershipTo = (id) =>
+      isBlocked ? Promise.reject(new Error('blocked')) : node.consensus.transferLeadership(id);
+  },
+  miscount: () => void (settings.step = 100),
+  compact: () => node.consensus.compact(node.appliedIndex),
   remove: (id: string) => node.consensus.remove(id),
   run: (name: keyof typeof noteCommands, id: string) => node.run(name, id, { timeoutMs: 60_000 }),
   add(id: string, timeoutMs: number) {

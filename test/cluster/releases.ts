@@ -11,9 +11,12 @@ const job = { id: t.string, runs: t.number };
 const notes = table(t.strict(job), { primaryKey: 'id' });
 const onNotes = commandOn({ notes }, events);
 
+/** A process that changes this diverges from the others. */
+export const settings = { step: 1 };
+
 /** The same in all releases. */
 export const noteCommands = {
-  note: onNotes(t.string, (tx, id) => tx.notes.put({ id, runs: (tx.notes.get(id)?.runs ?? 0) + 1 }).runs),
+  note: onNotes(t.string, (tx, id) => tx.notes.put({ id, runs: (tx.notes.get(id)?.runs ?? 0) + settings.step }).runs),
   forget: onNotes(t.string, (tx, id) => void tx.notes.delete(id)),
   reject: onNotes(t.string, (tx, id) => {
     tx.notes.put({ id, runs: 1 });

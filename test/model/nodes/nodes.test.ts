@@ -2,6 +2,7 @@ import { afterAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 
 import { randomSeed } from '../../support/random/random-seed.js';
 import { liveWithCorrections } from './corrections.js';
+import { liveWithDivergence } from './divergence.js';
 import { deploy, live, type Life } from './life.js';
 import { World } from './world.js';
 
@@ -9,9 +10,11 @@ const SEEDS = Number(process.env['MEMOIR_SEEDS'] ?? 6);
 
 describe('a simulated cluster of nodes', () => {
   const lives: Life[] = [];
+  const verdicts: boolean[] = [];
   let firstLife: Life | undefined;
 
   afterAll(() => {
+    if (verdicts.length > 1) expect(verdicts, 'some divergences get a verdict').toContain(true);
     if (lives.length < 6) return;
     expect(lives.filter(({ hasGivenUp }) => hasGivenUp).length, 'copies rarely fail').toBeLessThan(lives.length / 5);
     expect(
@@ -34,6 +37,11 @@ describe('a simulated cluster of nodes', () => {
   it.each(Array.from({ length: SEEDS / 2 }, (_, i) => randomSeed + i).filter((seed) => seed % 3 !== 0))(
     'keeps its guarantees through undos, merges, erasures and a rebuild (MEMOIR_SEED=%i)',
     async (seed) => expect(await liveWithCorrections(seed)).toBeGreaterThan(0),
+  );
+
+  it.each(Array.from({ length: Math.ceil(SEEDS / 6) }, (_, i) => randomSeed + i).filter((seed) => seed % 3 !== 0))(
+    'keeps the state of the majority if a node has another handler (MEMOIR_SEED=%i)',
+    async (seed) => void verdicts.push(await liveWithDivergence(seed)),
   );
 
   it('runs alike for equal seeds, however fast the real time passes', async () => {

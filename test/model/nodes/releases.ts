@@ -73,9 +73,11 @@ export interface Program {
   readonly onRang: (id: string, earlyMs: number) => void | Promise<void>;
   /** The id of a command for which this program adds one too much. */
   readonly wrongId: string | undefined;
+  /** Whether this program stores other emails than it is given. */
+  readonly hasWrongEmails?: boolean;
 }
 
-function commandsOf(release: number, { wrongId }: Program) {
+function commandsOf(release: number, { wrongId, hasWrongEmails = false }: Program) {
   const command = commandOn([tables1, tables2, tables3][Math.min(release, 3) - 1]!, events);
   // Avro writes the position of a value, so the old release would take `many` for `few`.
   const amount = z.enum(release < 3 ? ['few', 'some'] : ['many', 'few', 'some']);
@@ -95,7 +97,10 @@ function commandsOf(release: number, { wrongId }: Program) {
       Timed,
       (tx, { id, ms }, { at }) => void tx.leases.put({ id, until: at + ms, ...(release === 1 && { holder: id }) }),
     ),
-    register: command(User, (tx, user) => void tx.users.put(user)),
+    register: command(
+      User,
+      (tx, user) => void tx.users.put(hasWrongEmails ? { ...user, email: `wrong ${user.email}` } : user),
+    ),
     unregister: command(z.string(), (tx, id) => void tx.users.delete(id)),
     ...(release === 4 && { revoke: command(z.string(), (tx, id) => void tx.leases.delete(id)) }),
   };

@@ -33,6 +33,8 @@ export class Server {
   /** The releases of the program that the next start runs. */
   releases: readonly number[] = [1];
   wrongId: string | undefined;
+  hasWrongEmails = false;
+  onDivergence = 'continue';
   skewMs = 0;
   /** The release of the newest snapshot that the node has given to Raft, or has got from it. */
   snapshotRelease = 0;
@@ -104,7 +106,7 @@ export class Server {
       await new Promise<void>((resolve) => void runtime.after(this.#random.below(EFFECT_MS), resolve));
       if (!stopped.aborted) await this.#program.onRang(id, earlyMs);
     };
-    const program = { ...this.#program, onRang, wrongId: this.wrongId };
+    const program = { ...this.#program, onRang, wrongId: this.wrongId, hasWrongEmails: this.hasWrongEmails };
     stopped.addEventListener('abort', () => this.#cutPower());
     const consensus: ConsensusPlan = {
       start: (listener) => given.consensus.start(this.#watched(listener, stopped, runtime)),
@@ -119,6 +121,7 @@ export class Server {
     const node = (await openNode({
       ...optionsOf(this.releases, program, this.sharesStore),
       consensus,
+      onDivergence: this.onDivergence,
       clockSkewMax: CLOCK_SKEW_MAX,
       mode: this.#random.bool(0.2) ? 'development' : 'production',
       ...(this.disk && { log: this.#folder(this.disk, runtime, resources) }),

@@ -17,7 +17,7 @@ export function programWith(name: string) {
   const commands = {
     ...v1.commands,
     name: command(z.string(), (tx, id) => void tx.jobs.put({ id, name })),
-    announce: command(z.null(), (tx) => void tx.emit('Named', { name })),
+    announce: command(z.null(), (tx) => tx.emit('Named', { name })),
     remind: command(z.null(), (tx) => void schedule(tx, 'Named', { name: 'timer' }, { at: tx.at })),
   };
   return { ...v1, events, commands };

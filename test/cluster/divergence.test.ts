@@ -1,0 +1,114 @@
+import { rmSync } from 'node:fs';
+import { join } from 'node:path';
+
+import { expect, it } from 'vitest';
+
+import { Cluster, FOUNDERS, until } from './cluster.js';
+import { Writers } from './writers.js';
+
+/** True in `npm run test:long -- raft`. */
+const IS_LONG = process.env['MEMOIR_SECONDS'] !== undefined;
+
+const REFUSED = { code: 'LogRefused', message: expect.stringMatching(/diverged|differs/) };
+
+/** Waits until all nodes list these members as diverged, and the others as agreeing. */
+function untilDiverged(cluster: Cluster, ...ids: readonly string[]): Promise<void> {
+  return until(async () => {
+    for (const { members } of await cluster.all('status')) {
+      expect(members).toHaveLength(cluster.nodes.size);
+      for (const { id, agreement } of members) expect(agreement, id).toBe(ids.includes(id) ? 'diverged' : 'agrees');
+    }
+  });
+}
+
+function elect(cluster: Cluster, id: string): Promise<void> {
+  return until(async () => {
+    await cluster.node(id).call('transferLeadership', id);
+    expect(await cluster.leader()).toBe(id);
+  });
+}
+
+async function replace(cluster: Cluster, id: string): Promise<void> {
+  await cluster.stop(id, 'SIGTERM');
+  rmSync(join(cluster.folder, id), { recursive: true });
+  await cluster.start(id, [1]);
+  await cluster.untilActive(1);
+  await untilDiverged(cluster);
+}
+
+it('keeps every write under load, while first a follower diverges, and then the leader', async () => {
+  const cluster = await Cluster.found({ onDivergence: 'stop' });
+  await untilDiverged(cluster);
+  const writers = new Writers(cluster);
+  for (const [odd, leader] of [
+    ['c', 'a'],
+    ['b', 'b'],
+  ] as const)
+    await writers.during(async () => {
+      await elect(cluster, leader);
+      await cluster.node(odd).call('miscount');
+      await cluster.node('a').call('increment', `while ${odd} is wrong`);
+      await untilDiverged(cluster, odd);
+      await expect(cluster.node(odd).call('increment', 'refused')).rejects.toMatchObject(REFUSED);
+      expect((await fetch(`${cluster.url(odd)}/tables/notes/history?key=a`)).status).toBe(503);
+      await until(async () => expect(await cluster.leader()).not.toBe(odd));
+      await replace(cluster, odd);
+    });
+  await writers.stop();
+  for (const { jobs, notes } of await cluster.all('rows')) {
+    const rows = [...jobs, ...notes];
+    expect(rows.map(({ id }) => id)).toEqual(expect.arrayContaining(writers.idsWith('acknowledged')));
+    expect(rows.filter(({ id, runs }) => runs !== 1 || id === 'refused')).toEqual([]);
+  }
+  expect(await cluster.hashes()).toHaveLength(1);
+  expect(cluster.reports.filter(({ id, message }) => id === 'a' && message.includes('this node has div'))).toEqual([]);
+});
+
+it('gives the snapshot of a diverged leader neither to a lagging member nor to a new one', async () => {
+  const cluster = await Cluster.found();
+  await untilDiverged(cluster);
+  await elect(cluster, 'a');
+  const [a, b] = [cluster.node('a'), cluster.node('b')];
+  await a.call('blockHandover', true);
+  await a.call('miscount');
+  const { index } = await b.call('run', 'note', 'counter');
+  await untilDiverged(cluster, 'a');
+  await expect(a.call('erase', 'counter')).rejects.toMatchObject({ code: 'LogRefused' });
+  await cluster.stop('c', 'SIGTERM');
+  await a.call('increment', 'counter');
+  await a.call('increment', 'counter');
+  await a.call('compact');
+  await Promise.all(['c', 'd'].map((id) => cluster.start(id, [1])));
+  const receivers = [cluster.node('c'), cluster.node('d')];
+  await until(async () => {
+    for (const node of receivers) expect((await node.call('raftStatus')).snapshotIndex).toBeGreaterThan(index);
+  });
+
+  await a.call('blockHandover', false);
+  await untilDiverged(cluster, 'a');
+  for (const node of receivers) {
+    expect(await node.call('count', 'counter', 60_000)).toBe(3);
+    expect(await node.call('jobsAt', index)).toEqual([]);
+  }
+});
+
+it.runIf(IS_LONG)('erases despite a member on 0.9 that differs, only if a majority confirms the leader', async () => {
+  const cluster = await Cluster.found({ version: { memoir: '0.9', raftd: 'current' } });
+  const upgrade = async (id: string): Promise<void> => {
+    await cluster.stop(id, 'SIGTERM');
+    await cluster.start(id, [1]);
+    await cluster.untilActive(1);
+    await cluster.node(id).call('increment', 'secret');
+    await elect(cluster, 'a');
+  };
+  await upgrade('a');
+  await cluster.node('a').call('erase', 'secret');
+  expect(cluster.reports.filter(({ reason }) => reason === 'NodeDiverged')).toEqual([]);
+
+  await cluster.node('c').call('miscount');
+  await cluster.node('a').call('increment', 'counter');
+  await expect(cluster.node('a').call('erase', 'counter')).rejects.toMatchObject(REFUSED);
+  await upgrade('b');
+  await cluster.node('a').call('erase', 'secret');
+  for (const id of FOUNDERS) expect(await cluster.node(id).call('count', 'counter', 60_000)).toBe(1);
+});
