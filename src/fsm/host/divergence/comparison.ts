@@ -9,6 +9,7 @@ import {
   type Findings,
   type Judgement,
   type MemberState,
+  type Party,
   type Span,
 } from './findings.js';
 import { Witness } from './witness.js';
@@ -32,13 +33,15 @@ export class Comparison {
   constructor(lineage: string, members: readonly ComparedMember[], known: Findings) {
     this.#lineage = lineage;
     this.#members = members;
-    this.#witnesses = members.flatMap(({ report, ...member }) =>
-      report?.evidence?.lineage === lineage ? new Witness(member, report.evidence) : [],
+    const reported = members.flatMap(({ report, ...member }) =>
+      report?.evidence?.lineage === lineage ? { member, evidence: report.evidence } : [],
     );
     this.#merge(known);
-    for (const { evidence } of this.#witnesses) this.#merge(evidence.findings);
+    for (const { evidence } of reported) this.#merge(evidence.findings);
+    this.#witnesses = reported.map(({ member, evidence }) => new Witness(member, evidence, this.#disputes));
     this.#confirmed = this.#unjudged.filter((one) => !this.#counts(one) && this.#canConfirm(one));
-    const spans = pairsOf(this.#unjudged).flatMap(([a, b]) => a.differencesFrom(b));
+    const differences = pairsOf(this.#unjudged).flatMap(([a, b]) => a.differencesFrom(b));
+    const spans = [...this.#disputes.map(({ span }) => span), ...differences];
     for (const span of spans.sort((a, b) => a.to - b.to)) this.#decide(span);
   }
 
@@ -96,15 +99,16 @@ export class Comparison {
 
   #decide(span: Span): void {
     const present = this.#unjudged.filter((one) => one.hashOf(span) !== undefined);
-    const index = Math.min(...present.map((one) => one.sampleAt(span.to)!.mismatchAt ?? span.to));
+    const index = Math.min(...present.map((one) => one.sampleAt(span.to)?.mismatchAt ?? span.to));
     const [right] = this.#majorityIn(span) ?? [];
     const wrong = present.filter((one) => (right ? !one.agreesWith(right, span) : this.#isWrongCopy(one, span)));
     for (const { id, state } of wrong) {
       const earlier = this.#disputes.filter((dispute) => isParty(dispute, id)).map((dispute) => dispute.index);
       this.#addDiverged({ ...state, index: Math.min(index, ...earlier) });
     }
+    const partyOf = (one: Witness): Party => ({ ...one.state, hash: one.hashOf(span)! });
     for (const [a, b] of pairsOf(present))
-      if (!a.agreesWith(b, span)) this.#addDispute({ parties: [a.state, b.state], span, index });
+      if (!a.agreesWith(b, span)) this.#addDispute({ parties: [partyOf(a), partyOf(b)], span, index });
   }
 
   /** The voters that agree in a span, if they are a majority. */
@@ -121,7 +125,7 @@ export class Comparison {
   /** Whether an unconfirmed copy has the state of a diverged member, and of no member that counts. */
   #isWrongCopy(copy: Witness, { to }: Span): boolean {
     const isAlike = (one: Witness): boolean => one.agreesWith(copy, { to });
-    const others = this.#unjudged.filter((one) => one.sampleAt(to) !== undefined);
+    const others = this.#unjudged.filter((one) => one.hashOf({ to }) !== undefined);
     if (others.every(isAlike) || others.some((one) => isAlike(one) && this.#counts(one))) return false;
     return this.#witnesses.some((one) => isAlike(one) && this.#diverged.has(one.id));
   }

@@ -35,9 +35,15 @@ export interface Diverged extends MemberState {
   readonly index: number;
 }
 
+/** One side of a dispute. */
+export interface Party extends MemberState {
+  /** Its hash of the disputed span. A restart loses the samples, and a voter that returns later must still decide. */
+  readonly hash: string;
+}
+
 /** Two states that differ, where no majority decides. */
 export interface Dispute {
-  readonly parties: readonly MemberState[];
+  readonly parties: readonly Party[];
   readonly span: Span;
   /** The first entry that is known to differ. */
   readonly index: number;

@@ -1,5 +1,5 @@
 import type { Member } from '../consensus.js';
-import type { Evidence, MemberState, Sample, Span } from './findings.js';
+import { isSameState, type Dispute, type Evidence, type MemberState, type Sample, type Span } from './findings.js';
 
 /** A member whose samples can be compared with those of others. */
 export class Witness {
@@ -8,13 +8,15 @@ export class Witness {
   readonly state: MemberState;
   readonly evidence: Evidence;
   readonly #samples: ReadonlyMap<number, Sample>;
+  readonly #disputes: readonly Dispute[];
 
-  constructor({ id, isVoter }: Member, evidence: Evidence) {
+  constructor({ id, isVoter }: Member, evidence: Evidence, disputes: readonly Dispute[]) {
     this.id = id;
     this.isVoter = isVoter;
     this.state = { id, stateId: evidence.stateId };
     this.evidence = evidence;
     this.#samples = new Map(evidence.samples.map((sample) => [sample.index, sample]));
+    this.#disputes = disputes;
   }
 
   /** The indexes of its samples, ascending. */
@@ -26,11 +28,13 @@ export class Witness {
     return this.#samples.get(index);
   }
 
-  /** Equal for members that agree in the span; undefined if a sample is missing. */
+  /** Equal for members that agree in the span; undefined if neither its samples nor a dispute have it. */
   hashOf({ from, to }: Span): string | undefined {
     const first = this.sampleAt(from ?? to);
     const last = this.sampleAt(to);
-    return first && last && `${last.state} ${(last.sum - first.sum) | 0}`;
+    if (first && last) return `${last.state} ${(last.sum - first.sum) | 0}`;
+    const disputes = this.#disputes.filter(({ span }) => span.from === from && span.to === to);
+    return disputes.flatMap(({ parties }) => parties).find((party) => isSameState(party, this.state))?.hash;
   }
 
   agreesWith(other: Witness, span: Span): boolean {
