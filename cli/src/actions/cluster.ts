@@ -9,6 +9,7 @@ import { parseTime } from '../data/source.js';
 import { EXIT, Failure } from '../failure.js';
 import { printStatus } from '../output/cluster-status.js';
 import { changeLines, recoveredLines, recoveryPreview } from '../output/cluster-text.js';
+import { warnOfDivergence } from '../output/log-facts.js';
 import { printable, type Terminal } from '../output/terminal.js';
 import { isS3Url } from '../s3/bucket.js';
 import { withBackupFolder } from '../s3/download.js';
@@ -46,7 +47,8 @@ export async function runCluster(terminal: Terminal, ...[dir, action, target, op
   const print = (facts: object, lines: readonly string[]): Promise<void> =>
     terminal.write(`${json ? JSON.stringify({ action, ...facts, dryRun }) : lines.map(printable).join('\n')}\n`);
   if (action !== 'recover') {
-    const request = await requestOf(action, target, dryRun, options);
+    const request = requestOf(action, target, dryRun, options);
+    if (action === 'restore') await checkBackup(terminal, target!);
     const status = await askNode(dir, request, timeout);
     if (action === 'status') return printStatus(terminal, status, json);
     await print({ ...request, leader: status.leader, release: status.release }, changeLines(request, status));
@@ -71,12 +73,17 @@ function checkArguments(action: Action, target: string | undefined, options: Opt
   if (action === 'recover' && timeout !== undefined) throw new Failure(EXIT.usage, 'recover takes no --timeout');
 }
 
-async function requestOf(
+async function checkBackup(terminal: Terminal, backup: string): Promise<void> {
+  const isSnapshot = (await stat(backup).catch(() => undefined))?.isFile() === true;
+  if (!isSnapshot) warnOfDivergence(terminal, await inspectFolder(backup));
+}
+
+function requestOf(
   action: ClusterAction['action'],
   target: string | undefined,
   dryRun: boolean,
   { force = false, keepHistory = false, from }: Options,
-): Promise<ClusterAction> {
+): ClusterAction {
   if (action === 'status' || action === 'activate') return { action };
   if (action === 'transfer') return { action, id: target };
   if (target === undefined) throw new Failure(EXIT.usage, `${action} needs ${TARGETS[action]}`);
@@ -86,7 +93,6 @@ async function requestOf(
     return { action, offset: Number(target), dryRun, ...(force && { force }) };
   }
   if (action === 'remove') return { action, id: target, dryRun, ...(force && { force }) };
-  if ((await stat(target).catch(() => undefined))?.isFile() !== true) await inspectFolder(target);
   // The node has its own working directory.
   return { action, backup: resolve(target), dryRun, ...(keepHistory && { keepHistory }) };
 }

@@ -12,6 +12,7 @@ import { FolderIndexes } from './segment-indexes/folder-indexes.js';
 import { decodeLockRecord } from './lock/lock-record.js';
 import { isOwnerAlive } from './lock/previous-owner.js';
 import { lockNumbers, lockPath } from './lock/writer-lock.js';
+import { readVerdict } from './node/agreement-file.js';
 import { logFilesOf } from './recovery/log-reset.js';
 import { scanToEnd } from './recovery/torn-write.js';
 import { readShutdownMarker } from './recovery/shutdown-marker.js';
@@ -36,6 +37,8 @@ export interface LogSummary {
   readonly files: readonly FileSummary[];
   /** The size of the index files in bytes, if there are any. */
   readonly indexBytes?: number;
+  /** Present if the data are those of a node that has diverged from its cluster: the first entry that differs. */
+  readonly divergedAt?: number;
 }
 
 /** The process that holds the write lock of a log's folder. */
@@ -100,6 +103,7 @@ export async function summarizeLog(host: Host, dir: string): Promise<LogSummary>
     ...(writer && { writer }),
     files,
     ...(indexBytes > 0 && { indexBytes }),
+    ...(await readVerdict(host.disk, dir)),
   };
 }
 
