@@ -47,6 +47,18 @@ async function expectRefused(machine: Machine, bucket: MemoryBucket, text: strin
   expect(bucket.objects).toEqual(before);
 }
 
+it('warns once that the node of its folder has diverged', async () => {
+  const { machine, bucket } = await prepare();
+  machine.disk.plant('data/memoir-node', new Uint8Array(0));
+  machine.disk.plant('data/memoir-agreement', new TextEncoder().encode('{"divergedAt":7}'));
+  const warnings: unknown[] = [];
+  const writer = machine.writer(bucket, { onWarning: (warning) => void warnings.push(warning) });
+  await writer.update();
+  await writer.update();
+  expect(warnings).toMatchObject([{ reason: 'NodeDiverged', isWarning: true }]);
+  expect(await restoredIds(bucket)).toHaveLength(2);
+});
+
 describe('a prefix with a backup', () => {
   it.each([0, 5])('refuses another log with %i batches', async (count) => {
     const { bucket } = await prepare();
