@@ -5,12 +5,15 @@ import type { Pacer } from '../../platform/scheduling/pacer.js';
 import type { Steps } from '../../platform/async/steps.js';
 import type { AnyBatch } from '../batch.js';
 import type { DiskSpace } from '../stored/indexed-log.js';
+import type { BatchSelection } from './batch-selection.js';
 import type { HistoryStamp } from './history-stamp.js';
 
 /** Reads batches in any order. It reads ahead while they are consecutive, forwards or backwards. */
 export interface BatchReader {
   /** @throws `OffsetCompacted`, `Damaged`, `SchemaIncompatible`, `FormatUnknown` */
   at(offset: number): Steps<AnyBatch>;
+  /** Like `at`, without the cost of a generator. Undefined if `at` would have to read or pause. */
+  find?(offset: number): AnyBatch | undefined;
 }
 
 /** The batches that an index lists under some keys. */
@@ -92,7 +95,8 @@ export interface Archive {
   retainsAll(): boolean;
   /** Updates `floor`, which another process may have moved. */
   findFloor(): Promise<void>;
-  reader(pacer: Pacer): BatchReader;
+  /** @param selection default: whole batches */
+  reader(pacer: Pacer, selection?: BatchSelection): BatchReader;
   /**
    * The offset of the last batch, archived or in memory, at or before `time`. It may be `floor - 1`.
    *

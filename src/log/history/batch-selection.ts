@@ -1,0 +1,16 @@
+/**
+ * The parts of stored batches that a reader needs. It gets every batch, with at least these parts, and must ignore the
+ * others. Such a batch may be partial, so it must not reach a program, a cache or a log unfiltered. A batch without
+ * selected changes and events may also lack its `id`, `meta` and `sequences`.
+ *
+ * A batch with a system sequence, such as that of an erasure, or with an unknown table or event type, is always whole.
+ */
+export interface BatchSelection {
+  /** The tables whose changes are needed. Default: all. */
+  readonly tables?: readonly string[] | undefined;
+  readonly events: readonly string[];
+  /** Selected tables in whose updates `before` is not needed. It may then be the same row as `after`. */
+  readonly withoutBefore?: readonly string[] | undefined;
+  /** True if `id`, `meta` and the program's `sequences` are not needed. */
+  readonly withoutMeta?: boolean | undefined;
+}
