@@ -27,12 +27,16 @@ const EDITION_2027 = {
   client: { freezeRows: true, undefinedInPatch: 'refuse' },
 };
 
+const ROWS_2027_1 = { readOnlyDates: true, requireStableRows: true };
+
 const EDITIONS = {
   2027: EDITION_2027,
   2027.1: {
     ...EDITION_2027,
-    store: { ...EDITION_2027.store, projectionPast: 'recomputed' },
+    core: { ...EDITION_2027.core, ...ROWS_2027_1 },
+    store: { ...EDITION_2027.store, ...ROWS_2027_1, requireFreshProjections: true, projectionPast: 'recomputed' },
     node: { inactiveReads: 'refuse', onDivergence: 'stop' },
+    client: { ...EDITION_2027.client, ...ROWS_2027_1 },
   },
 };
 

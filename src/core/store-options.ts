@@ -68,6 +68,14 @@ export interface CoreOptions<S extends Tables> extends Partial<Limits> {
    * `RowInvalid`. The callback of `update` can always clear a field, and so can folds and erasures. Default: `clear`.
    */
   readonly undefinedInPatch?: 'clear' | 'refuse';
+  /** With true, the setters of stored Dates throw, in every mode. Default: false; with the edition 2027.1, true. */
+  readonly readOnlyDates?: boolean;
+  /**
+   * With true, a write fails with `RowInvalid` in every mode unless the table's schema accepts its own output
+   * unchanged. So does an update in which the schema would change a value that the update leaves alone. Folds,
+   * erasures and migrations are exempt. Default: false; with the edition 2027.1, true.
+   */
+  readonly requireStableRows?: boolean;
   /**
    * The default of `evenEmpty` for transactions with an `id`. With true, such a transaction gets a batch even if it
    * changes nothing, so that it never runs again. Default: false.

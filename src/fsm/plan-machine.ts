@@ -1,5 +1,14 @@
 import type { AnyCommand } from '../commands/command-types.js';
-import { json, MemoirError, show, type Abort, type EventSchemas, type Tables } from '../core/facade.js';
+import {
+  json,
+  MemoirError,
+  OUTCOME_RULES,
+  OUTCOME_RULES_OFF,
+  show,
+  type Abort,
+  type EventSchemas,
+  type Tables,
+} from '../core/facade.js';
 import {
   MACHINE,
   WriteSets,
@@ -63,7 +72,7 @@ export function planMachine(options: MachineOptions, hosting: Hosting | undefine
     ...(options.drop === undefined && { requireDropList: false }),
     ...(isActive && effects !== undefined && { effects }),
     // Entries from before the first release keep the outcomes that `createFsm` gave them.
-    ...(!isActive && { undefinedInPatch: 'clear' as const }),
+    ...(!isActive && OUTCOME_RULES_OFF),
     stateHash: options.stateHash ?? true,
     clock: () => now,
     expiry: 'transactions',
@@ -130,15 +139,18 @@ const REFUSED: Readonly<Record<string, string>> = {
   environment: 'option environment: leave it out',
   skipBackfill: 'option skipBackfill, because each node would start at another entry: use openNode',
   rebuild: 'option rebuild, because each node would finish the build at another entry: use openNode',
-  edition: 'option edition, because old entries would get new outcomes: use openNode, where it is part of a release',
-  undefinedInPatch:
-    'option undefinedInPatch, because old entries would get new outcomes: use openNode, where it is part of a release',
+  ...Object.fromEntries(
+    ['edition', ...OUTCOME_RULES].map((name) => [
+      name,
+      `option ${name}, because old entries would get new outcomes: use openNode, where it is part of a release`,
+    ]),
+  ),
   upgrades:
     'option upgrades: keep the old tables until a command has moved their rows, at the same entry on every node',
 };
 
 /** The options in `REFUSED` that a node does accept. */
-const OF_NODES = ['effects', 'environment', 'record', 'skipBackfill', 'rebuild', 'edition', 'undefinedInPatch'];
+const OF_NODES = ['effects', 'environment', 'record', 'skipBackfill', 'rebuild', 'edition', ...OUTCOME_RULES];
 
 export function isRefusedOption(name: string, isHosted: boolean): boolean {
   return Object.hasOwn(REFUSED, name) && !(isHosted && OF_NODES.includes(name));

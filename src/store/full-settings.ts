@@ -96,6 +96,7 @@ export const STORE_OPTIONS = [
   'streamsAsState',
   'projections',
   'projectionPast',
+  'requireFreshProjections',
   'checkPurity',
   'effects',
   'environment',
@@ -168,6 +169,7 @@ export function resolveStoreOptions(given: Partial<StoreOptions<Tables, Events>>
     upgrades,
     ...erasureSettings(options),
     projectionPast: projectionPastOf(options.projectionPast),
+    requireFreshProjections: flagOrDefault('requireFreshProjections', options.requireFreshProjections),
     purityCheckEvery: purityCheckInterval(options.checkPurity),
     history: historySettings(options.history),
   };

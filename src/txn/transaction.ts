@@ -41,6 +41,7 @@ export class OpenTransaction implements WriteContext {
   readonly engine: Engine;
   readonly development: boolean;
   readonly freezeRows: boolean;
+  readonly readOnlyDates: boolean;
   readonly updateCopy: WriteContext['updateCopy'];
   undefinedInPatch: WriteContext['undefinedInPatch'];
   limits: Limits;
@@ -77,6 +78,7 @@ export class OpenTransaction implements WriteContext {
     this.engine = engine;
     this.limits = settings;
     this.freezeRows = settings.freezeRows;
+    this.readOnlyDates = settings.readOnlyDates;
     this.updateCopy = settings.updateCopy;
     this.undefinedInPatch = settings.undefinedInPatch;
     this.#sequences = sequences;

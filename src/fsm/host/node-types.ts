@@ -1,5 +1,5 @@
 import type { AnswerOf, Commands, InputOf, RecordingOptions } from '../../commands/command-types.js';
-import type { EventSchemas, LogPlan, NoEvents, Tables } from '../../core/facade.js';
+import type { EventSchemas, LogPlan, NoEvents, OutcomeRule, Tables } from '../../core/facade.js';
 import type { User } from '../../features/sessions/caller.js';
 import type {
   Keep,
@@ -40,7 +40,7 @@ export interface Release<
 >
   extends
     Omit<FsmOptions<S, C, E, P>, LocalOption | 'contiguous' | 'stateHash' | 'onInvalid'>,
-    Pick<StoreOptions<S, E>, 'effects' | 'edition' | 'undefinedInPatch'> {
+    Pick<StoreOptions<S, E>, 'effects' | 'edition' | OutcomeRule> {
   /** The number of the release, from 1. Raise it when tables, commands or their handlers change. Default: 1. */
   readonly release?: number;
   /**

@@ -1,5 +1,6 @@
 import type { Events, NoEvents } from '../../codecs/definitions/event-types.js';
 import type { Tables } from '../../codecs/definitions/table-types.js';
+import type { OutcomeRule } from '../../core/outcome-rules.js';
 import type { LogPlan } from '../../log/byte-log.js';
 import type { Keep } from '../../log/retention/retention-options.js';
 import type { StoreOptions } from './options.js';
@@ -32,7 +33,7 @@ export interface FollowingOptions<S extends Tables, E extends Events = NoEvents>
   | 'mode'
   | 'freezeRows'
   | 'updateCopy'
-  | 'undefinedInPatch'
+  | OutcomeRule
   | 'evenEmpty'
   | 'erasures'
   | 'clock'

@@ -18,11 +18,17 @@ const OPTIONS: Readonly<Record<string, readonly [string, (value: unknown) => boo
   lingerMs: ['a number of milliseconds', (ms) => typeof ms === 'number' && ms >= 0 && ms < 2 ** 31],
   edition: ['the year of an edition, such as 2027', isEdition],
   mode: ["'development' or 'production'", (mode) => mode === 'development' || mode === 'production'],
-  freezeRows: ['true or false', (freezes) => typeof freezes === 'boolean'],
+  freezeRows: ['true or false', isBoolean],
   updateCopy: ["'deep' or 'shallow'", (copy) => copy === 'deep' || copy === 'shallow'],
   undefinedInPatch: ["'clear' or 'refuse'", (rule) => rule === 'clear' || rule === 'refuse'],
+  readOnlyDates: ['true or false', isBoolean],
+  requireStableRows: ['true or false', isBoolean],
   onError: ['a function', isFunction],
 };
+
+function isBoolean(value: unknown): boolean {
+  return typeof value === 'boolean';
+}
 
 /** @throws `OptionInvalid` */
 export function checkConnectOptions(options: ConnectOptions<Tables, unknown>): void {

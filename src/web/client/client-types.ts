@@ -54,6 +54,10 @@ export interface ConnectOptions<S extends Tables, C, U extends User = User> {
   readonly updateCopy?: 'deep' | 'shallow';
   /** As for the server's store, so that a patch which it refuses is not shown here. Default: `clear`. */
   readonly undefinedInPatch?: 'clear' | 'refuse';
+  /** As for the server's store: the setters of stored Dates throw. Default: false. */
+  readonly readOnlyDates?: boolean;
+  /** As for the server's store, so that a row which it refuses is not shown here. Default: false. */
+  readonly requireStableRows?: boolean;
   /**
    * Called with errors that no caller can catch: those that a subscriber or another callback throws, a storage failure,
    * a warning, or the rejection of a command that a closed tab left behind. Default: `console.error`.

@@ -67,7 +67,7 @@ export class SyncedClient {
 
   constructor(options: AnyOptions) {
     const { url, tables, user, lingerMs = 5000, mode = 'development', updateCopy = 'deep' } = options;
-    const { undefinedInPatch = 'clear' } = options;
+    const { undefinedInPatch = 'clear', readOnlyDates = false, requireStableRows = false } = options;
     const freezeRows = options.freezeRows === true || mode === 'development';
     this.#tables = tables;
     const onError = (this.#onError = (error: unknown) => void detached(() => reportError(error, options.onError)));
@@ -76,7 +76,7 @@ export class SyncedClient {
     const queue = this.#queue;
     const commands = (this.#commands = new ClientCommands((options.commands ?? {}) as Commands<Tables>, user));
     const replica = (this.#replica = new ClientReplica({
-      options: { tables, mode, freezeRows, updateCopy, undefinedInPatch, onError },
+      options: { tables, mode, freezeRows, updateCopy, undefinedInPatch, readOnlyDates, requireStableRows, onError },
       queue,
       commands,
       selectionOf: (query) => this.#subscriptions.selectionOf(query),

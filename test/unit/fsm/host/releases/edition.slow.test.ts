@@ -20,13 +20,20 @@ const commands = {
 const v1 = { tables, commands };
 const v2 = { ...v1, release: 2, edition: 2027 };
 
-it.each([{ edition: 2027 }, { undefinedInPatch: 'refuse' }])('createFsm refuses %j', (option) => {
+const flags = [{ readOnlyDates: true }, { requireStableRows: true }, { requireFreshProjections: true }];
+
+it.each([{ edition: 2027 }, { undefinedInPatch: 'refuse' }, ...flags])('createFsm refuses %j', (option) => {
   expect(() => createFsm({ ...v1, ...option })).toThrow('old entries would get new outcomes: use openNode');
 });
 
 it('applies the entries from before the first release as createFsm did', () => {
   const hosting = { isActive: false, propose: () => Promise.resolve(), wait: () => Promise.resolve() };
-  expect(planMachine(v2 as never, hosting).storeOptions.undefinedInPatch).toBe('clear');
+  expect(planMachine({ ...v2, edition: 2027.1 } as never, hosting).storeOptions).toMatchObject({
+    undefinedInPatch: 'clear',
+    readOnlyDates: false,
+    requireStableRows: false,
+    requireFreshProjections: false,
+  });
 });
 
 it.each([false, true])('adopts and removes the edition with releases (folders: %s)', async (hasFolders) => {
@@ -56,6 +63,7 @@ it.each([false, true])('adopts and removes the edition with releases (folders: %
 it.each([
   [{ edition: 2027 }, 'the option edition is new'],
   [{ undefinedInPatch: 'refuse' }, 'the option undefinedInPatch is new'],
+  [{ requireStableRows: true }, 'the option requireStableRows is new'],
 ])('refuses %j without a new release', async (option, reason) => {
   const { open } = testCluster({ hasFolders: true });
   const node = await open('n1', v1);
