@@ -1,4 +1,5 @@
 import type { AnyBatch } from '../log/batch.js';
+import { sharingGuard } from '../platform/runtime/purity-guard.js';
 import { tablesForRebuild, type StandaloneProjection } from './building/standalone-projection.js';
 import { withScope, type ProjectionDefinition } from './definition/projection.js';
 import { emptyState } from './new-build.js';
@@ -19,8 +20,10 @@ export class CheckFold implements Disposable {
   /** @throws `Defect` if a pipeline has state outside its tables; `ProjectionFailed`, `ImpureFold` */
   add(batches: Iterable<AnyBatch>): void {
     const { pipeline } = this.state.definition;
-    if (pipeline !== undefined) pipeline.compareRuns(this.#continuous!, this.state, batches);
-    else for (const batch of batches) this.state.buildFold(batch);
+    sharingGuard(() => {
+      if (pipeline !== undefined) pipeline.compareRuns(this.#continuous!, this.state, batches);
+      else for (const batch of batches) this.state.buildFold(batch);
+    });
   }
 
   [Symbol.dispose](): void {

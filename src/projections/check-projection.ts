@@ -1,5 +1,6 @@
 import type { Row } from '../codecs/definitions/index-definition.js';
 import type { AnyBatch } from '../log/batch.js';
+import type { BatchSelection } from '../log/history/batch-selection.js';
 import type { RetainedLog } from '../log/history/retained-log.js';
 import type { Skipped } from '../log/history/skipped.js';
 import { erasureOffset } from '../log/system-catalog/erasures.js';
@@ -8,6 +9,8 @@ import { runStepsNow, settled, type Steps } from '../platform/async/steps.js';
 import { MemoirError, show } from '../platform/errors.js';
 import type { ProjectionDefinition } from './definition/projection.js';
 import type { TableState } from '../engine/tables/table-state.js';
+import { SYNC } from '../platform/scheduling/pacer.js';
+import { selectionOf } from './building/fold-selection.js';
 import { insertBatches } from './building/standalone-projection.js';
 import { CheckFold } from './check-fold.js';
 import type { ProjectionParts } from './projections-feature.js';
@@ -23,8 +26,8 @@ const DIFFERENCES_MAX = 3;
 type Input = (fold: (batches: Iterable<AnyBatch>) => void) => Steps<void>;
 
 export interface CheckedLog extends Pick<RetainedLog, 'floor' | 'retainedFrom'> {
-  /** The batches from the first one to `last`. */
-  read(last: number): Input;
+  /** The batches from the first one to `last`, with at least the selected data. */
+  read(last: number, selection: BatchSelection): Input;
 }
 
 interface Check {
@@ -48,11 +51,20 @@ export function checkProjection(
 ): Skipped | undefined {
   const { retained } = source;
   const { floor, retainedFrom } = retained;
-  const log: CheckedLog = { floor, retainedFrom, read: (last) => inputOf(retained.read(1, last)) };
+  const log: CheckedLog = {
+    floor,
+    retainedFrom,
+    read: (last, selection) => inputOf(readSelected(retained, last, selection)),
+  };
   const found = runStepsNow(compareProjection({ definition, owner, source, log }));
   if ('reason' in found) return found;
   if (found.length > 0) throw differenceError(definition.name, found[0]!);
   return undefined;
+}
+
+function* readSelected(log: RetainedLog, last: number, selection: BatchSelection): Generator<AnyBatch> {
+  const reader = log.reader(SYNC, log.archive?.reader(SYNC, selection));
+  for (let offset = 1; offset <= last; offset++) yield reader.find?.(offset) ?? runStepsNow(reader.at(offset));
 }
 
 /**
@@ -91,7 +103,7 @@ function* compareWithRows(check: Check, canReplay: boolean): Steps<readonly Diff
 }
 
 function compareWithLog(check: Check): Steps<readonly Difference[]> {
-  return compareWithFold(check, check.log.read(check.owner.log.head));
+  return compareWithFold(check, check.log.read(check.owner.log.head, selectionOf([check.definition], true)));
 }
 
 function inputOf(batches: Iterable<AnyBatch>): Input {
@@ -113,7 +125,7 @@ function* compareWithUpstream(check: Check): Steps<ChainResult> {
     ({ name }) => keptRowsCause(metadata.sequences, name) !== undefined,
   );
   if (upstream === undefined) return undefined;
-  const logged = log.read(owner.log.head);
+  const logged = log.read(owner.log.head, selectionOf([...upstream.definitions, definition], true));
   const refolded: Input = (fold) => logged((batches) => fold(converted(batches, upstream)));
   try {
     if ((yield* compareWithFold(check, refolded)).length === 0) return 'equal';

@@ -63,7 +63,7 @@ export class Projector {
 
   /** The run of a pipeline that stays subscribed between batches. It is the only projection of its projector. */
   get pipeline(): PipelineRun | undefined {
-    const [first] = this.#all;
+    const first = this.#all[0];
     return first?.definition.pipeline?.scope === 'build' ? first.pipeline : undefined;
   }
 
@@ -164,17 +164,32 @@ export class Projector {
     skipped?: readonly ProjectionDefinition[],
   ): readonly AnyChange[] {
     const { engine, offset } = tx;
-    const { purityCheckEvery } = this.#settings;
     const { savepoint } = engine;
     const { bytes, changes: count } = tx;
     const changes = this.#fold(tx, own, events, skipped);
-    if (purityCheckEvery === 0 || offset % purityCheckEvery !== 0 || this.pipeline !== undefined) return changes;
+    if (!this.#foldsTwice(offset)) return changes;
     engine.rollback(savepoint);
     tx.bytes = bytes;
     tx.changes = count;
     const again = this.#fold(tx, own, events, skipped);
     if (!equalPlain(changes, again)) throw notRepeatable(offset, changes, again);
     return again;
+  }
+
+  /** Like `fold`, but does not compute the net changes of the last projection, which no other one reads. */
+  foldWithoutResult(tx: OpenTransaction, own: readonly AnyChange[], events: readonly AnyEvent[]): void {
+    if (this.#foldsTwice(tx.offset)) this.fold(tx, own, events);
+    else this.#fold(tx, own, events, undefined, this.#all.at(-1));
+  }
+
+  /** Skips a batch without input. Returns false if it must be folded, to start a pipeline or report its error. */
+  trySkip(offset: number): boolean {
+    return this.pipeline?.trySkip(offset) ?? true;
+  }
+
+  #foldsTwice(offset: number): boolean {
+    const { purityCheckEvery } = this.#settings;
+    return purityCheckEvery !== 0 && offset % purityCheckEvery === 0 && this.pipeline === undefined;
   }
 
   /** Folds changes into one projection, and not into those that read its tables. */
@@ -189,11 +204,13 @@ export class Projector {
     return definition.pipeline?.scope !== 'batch' || hasInput(definition, { changes, events });
   }
 
+  /** @param unread a projection whose changes are left out of the result */
   #fold(
     tx: OpenTransaction,
     own: readonly AnyChange[],
     events: readonly AnyEvent[],
     skipped: readonly ProjectionDefinition[] | undefined,
+    unread?: Runnable,
   ): readonly AnyChange[] {
     const { engine } = tx;
     let changes = own;
@@ -205,7 +222,7 @@ export class Projector {
       else if (one.pipeline !== undefined) foldGuarded(one, tx, changes, events, withoutIntervals);
       else foldOne(one, tx, changes, events);
       tx.indexesRead = undefined;
-      if (engine.savepoint > savepoint) changes = changes.concat(engine.changes(changeOf, savepoint));
+      if (one !== unread && engine.savepoint > savepoint) changes = changes.concat(engine.changes(changeOf, savepoint));
     }
     return changes;
   }

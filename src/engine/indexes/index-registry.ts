@@ -36,12 +36,13 @@ class InternedList {
 export class IndexRegistry {
   /** The indexes that were added later, with the offset from which they can be read. */
   readonly readableFrom = new Map<TableIndex, ReadableFrom>();
-  /** Undefined while the table has the indexes that it was defined with. */
+  /** Undefined while the table has the indexes that it was defined with, and none is deferred. */
   lookup: IndexLookup | undefined;
+  /** The indexes that every write updates, including those being built. `DeferredIndexes` substitutes some. */
+  maintained: readonly MaintainedIndex[];
   #builds: readonly UnfinishedIndex[] = [];
   #byName: ReadonlyMap<string, TableIndex> = new Map();
   #unique: readonly TableIndex[] = [];
-  #maintained: readonly MaintainedIndex[];
   /** The empty list, from which `changedBy` starts. Allocating a list per write was a tenth of a write's garbage. */
   #emptyList = new InternedList([]);
   /** The indexes that the last update changed. The next one is likely to change the same. */
@@ -52,18 +53,13 @@ export class IndexRegistry {
     readonly table: string,
     public all: readonly TableIndex[],
   ) {
-    this.#maintained = all;
+    this.maintained = all;
     this.setIndexes(all);
   }
 
   /** The unique indexes except the primary one, whose keys the table itself looks up. */
   get unique(): readonly TableIndex[] {
     return this.#unique;
-  }
-
-  /** The indexes that every write updates, including those being built. */
-  get maintained(): readonly MaintainedIndex[] {
-    return this.#maintained;
   }
 
   get builds(): readonly UnfinishedIndex[] {
@@ -73,16 +69,16 @@ export class IndexRegistry {
   /** The indexes whose entries change when a slot is written. */
   changedBy(slot: number, before: Row | undefined, after: Row | undefined): readonly MaintainedIndex[] {
     const isInsertOrDelete = before === undefined ? after !== undefined : after === undefined;
-    if (isInsertOrDelete) return this.#maintained;
+    if (isInsertOrDelete) return this.maintained;
     let changed = this.#emptyList;
-    for (const index of this.#maintained) if (index.needsUpdate(slot, before, after)) changed = changed.with(index);
+    for (const index of this.maintained) if (index.needsUpdate(slot, before, after)) changed = changed.with(index);
     this.#lastUpdated = changed.indexes;
     return this.#lastUpdated;
   }
 
   /** Prefetches the index entries that a write to a slot is likely to remove. The result is meaningless. */
   prefetch(slot: number, isDeletion: boolean): number {
-    const indexes = isDeletion ? this.#maintained : this.#lastUpdated;
+    const indexes = isDeletion ? this.maintained : this.#lastUpdated;
     let sum = 0;
     for (let i = 0; i < indexes.length; i++) sum += indexes[i]!.tree.leaves.prefetch(slot);
     return sum;
@@ -120,7 +116,7 @@ export class IndexRegistry {
   setIndexes(all: readonly TableIndex[], builds = this.#builds): void {
     this.all = all;
     this.#builds = builds;
-    this.#maintained = builds.length === 0 ? all : [...all, ...builds];
+    this.maintained = builds.length === 0 ? all : [...all, ...builds];
     this.#emptyList = new InternedList([]);
     this.#lastUpdated = [];
     this.#unique = all.slice(1).filter(({ plan }) => plan.unique);

@@ -1,4 +1,7 @@
 import type { Row } from '../../codecs/definitions/index-definition.js';
+import { withCompiledZod } from '../../codecs/standard-schema/compiled-zod/compile-zod.js';
+import { DeferredIndexes } from '../../engine/indexes/deferred-indexes.js';
+import type { BatchSelection } from '../../log/history/batch-selection.js';
 import type { AnyBatch, AnyChange } from '../../log/batch.js';
 import { NO_EVENTS } from '../../log/format/batch-coder.js';
 import { definitionsOf, type EngineDefinitions } from '../../engine/tables/engine-definitions.js';
@@ -10,6 +13,7 @@ import { changeOf } from '../../txn/writes/row-change.js';
 import { Projector, type ProjectorSettings } from '../projector.js';
 import { OpenTransaction } from '../../txn/transaction.js';
 import type { WriteSettings } from '../../txn/writes/write-context.js';
+import { selectionOf } from './fold-selection.js';
 import { inputTablesOf } from './projection-versions.js';
 
 export interface StandaloneProjectionParts {
@@ -32,6 +36,7 @@ export interface Revision {
   after(tx: OpenTransaction): readonly AnyChange[];
 }
 
+const NO_CHANGES: readonly AnyChange[] = [];
 const NO_SEQUENCES: ReadonlyMap<string, number> = new Map();
 
 /** Rows per batch when a projection is built from rows. */
@@ -50,12 +55,15 @@ export class StandaloneProjection {
   readonly definition: ProjectionDefinition;
   readonly group: readonly ProjectionDefinition[];
   /** While this is set, `buildFold` and `buildSkip` take the changes of upstream projections from it. */
-  upstream: { convert(batch: AnyBatch): AnyBatch } | undefined;
+  upstream: { readonly definitions: readonly ProjectionDefinition[]; convert(batch: AnyBatch): AnyBatch } | undefined;
   readonly #sources: ReadonlySet<string>;
+  readonly #events: ReadonlySet<string>;
   readonly #settings: StandaloneProjectionParts['settings'];
   readonly #projector: Projector;
   readonly #hasSources: boolean;
   #needsCopy = false;
+  /** Undefined until a build folds its first batch. */
+  #deferred: readonly DeferredIndexes[] | undefined;
 
   constructor({ engine, definition, group = [definition], settings }: StandaloneProjectionParts) {
     this.#settings = settings;
@@ -63,6 +71,7 @@ export class StandaloneProjection {
     this.definition = definition;
     this.group = group;
     this.#sources = new Set(inputTablesOf(group));
+    this.#events = new Set(group.flatMap(({ events }) => [...events.keys()]));
     this.#hasSources = [...this.#sources].every((name) => engine.tables.has(name));
     this.#projector = new Projector(group, settings, () => this.#onRead());
   }
@@ -70,6 +79,13 @@ export class StandaloneProjection {
   /** What the state is built from. Several projections are always folded from the log. */
   get from(): ProjectionDefinition['from'] {
     return this.group.length > 1 || this.upstream !== undefined ? 'log' : this.definition.from;
+  }
+
+  /** What `buildFold` reads of the log. */
+  get selection(): BatchSelection {
+    const { upstream, group } = this;
+    if (upstream === undefined) return selectionOf(group, this.#hasSources);
+    return selectionOf([...upstream.definitions, ...group], true);
   }
 
   /**
@@ -118,14 +134,38 @@ export class StandaloneProjection {
     });
   }
 
-  /** Like `fold`, but keeps no history: for building, when nobody reads the tables yet. @throws `SourceCopyNeeded` */
-  buildFold(logged: AnyBatch): readonly AnyChange[] {
+  /**
+   * Like `fold`, for building, when nobody reads the tables yet: it keeps no history, and defers indexes. Call
+   * `fillIndexes` before a store takes over the engine. @throws `SourceCopyNeeded`
+   */
+  buildFold(logged: AnyBatch): void {
+    this.#build(logged, false);
+  }
+
+  /** Like `buildFold`, but returns the changes of the sources, followed by the net changes of the folds. */
+  buildChanges(logged: AnyBatch): readonly AnyChange[] {
+    return this.#build(logged, true);
+  }
+
+  /** Fills the indexes that the build has deferred, in steps. Later batches update them. */
+  *fillIndexes(): Generator<undefined> {
+    for (const indexes of this.#deferred ?? []) yield* indexes.fill();
+    this.#deferred = [];
+  }
+
+  #build(logged: AnyBatch, needsChanges: boolean): readonly AnyChange[] {
     const { engine } = this;
     const batch = this.upstream?.convert(logged) ?? logged;
-    let changes: readonly AnyChange[] = [];
+    let changes = NO_CHANGES;
+    if (!this.#hasInput(batch) && this.#projector.trySkip(batch.offset)) return changes;
+    this.#deferred ??= deferIndexes(engine);
     engine.beginAtSameVersion();
     try {
-      changes = this.#transact(batch, (tx) => this.#projector.fold(tx, this.#applyToSources(batch), batch.events));
+      this.#transact(batch, (tx) => {
+        const own = this.#applyToSources(batch);
+        if (needsChanges) changes = this.#projector.fold(tx, own, batch.events);
+        else this.#projector.foldWithoutResult(tx, own, batch.events);
+      });
     } catch (error) {
       if (!this.#needsCopy) throw error;
     }
@@ -143,8 +183,15 @@ export class StandaloneProjection {
     this.#transact(batch, () => this.#applyToSources(batch));
   }
 
+  #hasInput({ changes, events }: AnyBatch): boolean {
+    for (let i = 0; i < events.length; i++) if (this.#events.has(events[i]!.type)) return true;
+    for (let i = 0; i < changes.length; i++) if (this.#sources.has(changes[i]!.table)) return true;
+    return false;
+  }
+
   /** Returns the changes of the sources. */
   #applyToSources({ offset, changes }: AnyBatch): readonly AnyChange[] {
+    if (changes.length === 0) return NO_CHANGES;
     const own = changes.filter(({ table }) => this.#sources.has(table));
     if (this.#hasSources) for (const change of own) applyChange(this.engine, offset, change);
     return own;
@@ -169,6 +216,12 @@ export class StandaloneProjection {
       engine.endTransaction();
     }
   }
+}
+
+/** Leaves out tables that were loaded, since their indexes have entries already. */
+function deferIndexes({ tables }: Engine): readonly DeferredIndexes[] {
+  const empty = [...tables.values()].filter(({ rows }) => rows.length === 0);
+  return empty.map(({ registry, rows }) => new DeferredIndexes(registry, rows));
 }
 
 /** The transaction in which a batch is folded outside the store. */
@@ -218,7 +271,8 @@ export function tablesForFollower({ tables, sources }: ProjectionDefinition, eng
     const others = present.indexes.filter((plan) => !own.indexes.some((one) => one.name === plan.name));
     return [name, { ...present, indexes: [...own.indexes, ...others] }] as const;
   });
-  return new Map([...copies, ...tables]);
+  const compiled = Array.from(tables, ([name, own]) => [name, withCompiledZod(own)] as const);
+  return new Map([...copies, ...compiled]);
 }
 
 /** Batches that insert the rows of a source. */

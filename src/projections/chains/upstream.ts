@@ -71,9 +71,10 @@ export class Upstream {
   /** Replaces the logged upstream changes of the next batch by newly folded ones. @throws `LoggedRowsNeeded` */
   convert(batch: AnyBatch): AnyBatch {
     if (this.#last?.offset === batch.offset) return this.#last;
+    if (batch.changes.length === 0 && batch.events.length === 0) return batch;
     const changes = batch.changes.filter(({ table }) => !this.#tables.has(table));
     try {
-      for (const change of this.#state.buildFold(batch)) if (this.#tables.has(change.table)) changes.push(change);
+      for (const change of this.#state.buildChanges(batch)) if (this.#tables.has(change.table)) changes.push(change);
     } catch (error) {
       if (!(error instanceof MemoirError) || error.projection === undefined) throw error;
       throw new LoggedRowsNeeded(error.projection, error.message);

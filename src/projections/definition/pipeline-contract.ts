@@ -30,6 +30,8 @@ export interface PipelineRun {
   finish(): void;
   /** Call it after each `enter`, even one that throws. */
   leave(): void;
+  /** Skips a batch without input. Returns false, and does nothing, unless the pipeline is subscribed. */
+  trySkip(offset: number): boolean;
   /** Discards the state of the operators. Call it when the build ends, or something else changes its tables. */
   unsubscribe(): void;
 }

@@ -79,6 +79,11 @@ export class SubscribedRun implements PipelineRun {
     this.#phase = 'running';
   }
 
+  trySkip(offset: number): boolean {
+    if (this.isSubscribed) this.#offset = offset;
+    return this.isSubscribed;
+  }
+
   finish(): void {
     this.#checkWrites();
     if (this.#scope === 'batch') this.#complete();

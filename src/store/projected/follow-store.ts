@@ -199,10 +199,13 @@ async function runBuild(
     pin.release();
   });
   try {
-    await build.begin(chain !== undefined && source.settings.isFollower === true);
+    if (chain !== undefined && source.settings.isFollower === true) await build.begin('older');
+    // The running projection folds the window, to have its history. A chain has none, since it is built to the head.
+    else await build.begin(chain?.upstream === undefined ? 'window' : 'fastest');
     if (chain?.upstream !== undefined) await alignWithStore(source, build, chain.upstream, true);
     // Rows were read in slices, at different offsets. Fold the batches in between to make the state consistent.
     if (definition.from === 'rows') await build.settle();
+    await build.fillIndexes();
     const { state, head, at, parked } = build;
     const rows = await hashRows(state.engine, source.settings.stateHash, platform);
     return { state, rows, head, at, parked, pin, fingerprint: fingerprintOf(await batchAt(source, head)) };

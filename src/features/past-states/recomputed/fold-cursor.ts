@@ -4,9 +4,11 @@ import { applyBatch } from '../../../engine/tables/apply-batch.js';
 import { invertChange } from '../../../engine/tables/diff.js';
 import type { Engine } from '../../../engine/tables/engine.js';
 import type { AnyBatch, AnyChange } from '../../../log/batch.js';
+import type { BatchSelection } from '../../../log/history/batch-selection.js';
 import { ResultLimit } from '../../../log/history/result-limit.js';
 import type { Steps } from '../../../platform/async/steps.js';
 import type { Pacer } from '../../../platform/scheduling/pacer.js';
+import { selectionOf } from '../../../projections/building/fold-selection.js';
 import type { StandaloneProjection } from '../../../projections/building/standalone-projection.js';
 import { hasInput } from '../../../projections/definition/projection.js';
 import { rowsOf } from '../../../engine/tables/copy-rows.js';
@@ -98,7 +100,7 @@ export class FoldCursor {
    */
   fold(batch: AnyBatch): void {
     const { tables } = this.engine;
-    const all = this.group.members.some((one) => hasInput(one, batch)) ? this.#state.buildFold(batch) : [];
+    const all = this.group.members.some((one) => hasInput(one, batch)) ? this.#state.buildChanges(batch) : [];
     const changes = all.filter(({ table }) => tables.has(table));
     const growth = growthBy(changes);
     this.offset = batch.offset;
@@ -138,6 +140,11 @@ export class FoldCursor {
     return { group, offset, rows, rowCount: engine.rows, bytes: this.#rowBytes };
   }
 
+  /** Fills the indexes that the folds have deferred. */
+  *fillIndexes(pacer: Pacer): Steps<void> {
+    for (const _ of this.#state.fillIndexes()) if (pacer.isDue()) yield pacer.pause();
+  }
+
   /** Updates the indexes of a table in time slices. Otherwise its first scan would sort all new keys at once. */
   *sort(table: string, pacer: Pacer): Steps<void> {
     for (const { tree } of pacer.isSync ? [] : this.engine.tables.get(table)!.indexes) {
@@ -147,6 +154,15 @@ export class FoldCursor {
       }
     }
   }
+}
+
+/** What cursors need of the log. That includes every `before`, to count their memory and to move backwards. */
+export function selectionOfCursors(cursors: readonly FoldCursor[]): BatchSelection {
+  const all = cursors.map(({ group, hasInputs }) => selectionOf(group.members, hasInputs));
+  return {
+    tables: [...new Set(all.flatMap(({ tables }) => tables!))],
+    events: [...new Set(all.flatMap(({ events }) => events))],
+  };
 }
 
 function growthBy(changes: readonly AnyChange[]): number {

@@ -8,7 +8,7 @@ import { SourceCopyNeeded } from '../../../projections/building/standalone-proje
 import type { ProjectionDefinition } from '../../../projections/definition/projection.js';
 import type { PastStateParts } from '../past-states-feature.js';
 import { SPACING_MIN, type FoldCache } from './fold-cache.js';
-import { FoldCursor } from './fold-cursor.js';
+import { FoldCursor, selectionOfCursors } from './fold-cursor.js';
 import { FoldGroup } from './fold-group.js';
 import type { FoldPlan } from './fold-plan.js';
 import { foldRows, runFolds } from './fold-rows.js';
@@ -30,7 +30,8 @@ export class Refolder {
   readonly #parts: PastStateParts;
   readonly #pacer: Pacer;
   readonly #cache: FoldCache;
-  readonly #batches: BatchReader;
+  /** The reader of the log, and the cursors whose input it selects. */
+  #selected: { readonly reader: BatchReader; readonly cursors: WeakSet<FoldCursor> } | undefined;
   /** By the last member of their group. */
   readonly #cursors = new Map<ProjectionDefinition, FoldCursor>();
   /** Why projections cannot reach `#target`. */
@@ -42,7 +43,6 @@ export class Refolder {
     this.#parts = parts;
     this.#pacer = pacer;
     this.#cache = parts.reconstruction.folds;
-    this.#batches = parts.retained.reader(pacer);
   }
 
   get bytes(): number {
@@ -86,6 +86,7 @@ export class Refolder {
           }
         }
         yield* this.#advance(moving);
+        for (const cursor of this.#cursors.values()) yield* cursor.fillIndexes(this.#pacer);
       }
     } catch (error) {
       if (error instanceof MemoirError && error.code === 'HistoryFull') this.#freeMemory();
@@ -193,12 +194,24 @@ export class Refolder {
   *#readRun(first: number): Steps<readonly AnyBatch[]> {
     const { offset: last, batch: given } = this.#target;
     const run: AnyBatch[] = [];
+    const reader = this.#reader();
     for (let offset = first, items = 0; ; offset++) {
-      const batch = given?.offset === offset ? given : yield* this.#batches.at(offset);
+      if (this.#pacer.isDue()) yield this.#pacer.pause();
+      const batch = given?.offset === offset ? given : (reader.find?.(offset) ?? (yield* reader.at(offset)));
       run.push(batch);
       items += batch.changes.length + batch.events.length;
       if (offset === last || offset % SPACING_MIN === 0 || items >= RUN_ITEMS) return run;
     }
+  }
+
+  #reader(): BatchReader {
+    const { retained } = this.#parts;
+    const cursors = [...this.#cursors.values()];
+    const known = this.#selected;
+    if (known !== undefined && cursors.every((one) => known.cursors.has(one))) return known.reader;
+    const reader = retained.reader(this.#pacer, retained.archive?.reader(this.#pacer, selectionOfCursors(cursors)));
+    this.#selected = { reader, cursors: new WeakSet(cursors) };
+    return reader;
   }
 
   #foldRun(moving: Map<ProjectionDefinition, FoldCursor>, run: readonly AnyBatch[]): void {
