@@ -1,5 +1,6 @@
 import type { AnyBatch } from './batch.js';
 import type { HistoryStamp } from './history/history-stamp.js';
+import type { BatchSelection } from './history/batch-selection.js';
 
 /** Batches at offsets 1, 2, 3 … without gaps. */
 export interface ReadOnlyLog {
@@ -14,7 +15,7 @@ export interface ReadOnlyLog {
   /** Returns a stamp that detects whether a later erasure or restore has invalidated what was read. */
   stamp(): HistoryStamp;
   /** The batch at an offset. @throws `OffsetCompacted`, `OffsetInFuture` */
-  at(offset: number): AnyBatch;
+  at(offset: number, selection?: BatchSelection): AnyBatch;
   /** Like `at`, but undefined if the batch cannot be read. */
   find(offset: number): AnyBatch | undefined;
   /** The batches between two offsets, inclusive. @throws `OffsetCompacted`, `OffsetInFuture` */

@@ -37,6 +37,15 @@ export function crc32c(bytes: Uint8Array, from = 0, to = bytes.length, seed = 0)
   return ~crc >>> 0;
 }
 
+/** Like `crc32c`, but faster for many short ranges of one buffer. */
+export function crc32cInView(view: DataView, from: number, to: number): number {
+  let at = from + ((to - from) & ~15);
+  let crc = steps(view, from, at, ~0);
+  for (; at + 4 <= to; at += 4) crc = ofWord(crc ^ view.getInt32(at, true), 0x300);
+  for (; at < to; at++) crc = (crc >>> 8) ^ TABLES[(crc ^ view.getUint8(at)) & 0xff]!;
+  return ~crc >>> 0;
+}
+
 /** Processes a multiple of sixteen bytes. */
 function steps(view: DataView, from: number, to: number, seed: number): number {
   let crc = seed;

@@ -36,6 +36,8 @@ export interface EventDataReader {
   readonly type: string | undefined;
   /** The id of a type that the definitions lack, unless it is dropped. */
   readonly unknownId?: string | undefined;
+  /** True if the data are converted. Only then does `read` use the origin. */
+  readonly isConverted?: boolean;
   readonly read: (from: ByteReader, origin: EventOrigin) => unknown;
 }
 
@@ -147,7 +149,7 @@ function eventReader(codec: ByteCodec, mapping: SchemaMapping, stored: RowSchema
   const writer = mapping.asWritten(stored);
   if (isUnchanged(writer, mapping.asDefined(now))) return { type: now.name, read };
   const convert = rowConverter(mapping, writer, now);
-  return { type: now.name, read: (from, origin) => convert(read(from) as Row, [], origin).row };
+  return { type: now.name, isConverted: true, read: (from, origin) => convert(read(from) as Row, [], origin).row };
 }
 
 function readingOf(

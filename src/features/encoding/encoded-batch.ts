@@ -1,5 +1,6 @@
 import { ByteReader } from '../../codecs/bytes/byte-reader.js';
 import type { AnyBatch } from '../../log/batch.js';
+import type { BatchSelection } from '../../log/history/batch-selection.js';
 
 /** A batch as another log has stored it. Each access decodes it again. */
 export class EncodedBatch {
@@ -7,13 +8,13 @@ export class EncodedBatch {
   readonly body: Uint8Array;
   /** The fingerprint of the schema that it was written with. */
   readonly fingerprint: string;
-  readonly #decode: (body: Uint8Array, offset: number) => AnyBatch;
+  readonly #decode: (body: Uint8Array, offset: number, selection?: BatchSelection) => AnyBatch;
 
   constructor(
     offset: number,
     body: Uint8Array,
     fingerprint: string,
-    decode: (body: Uint8Array, offset: number) => AnyBatch,
+    decode: (body: Uint8Array, offset: number, selection?: BatchSelection) => AnyBatch,
   ) {
     this.offset = offset;
     this.body = body;
@@ -28,7 +29,7 @@ export class EncodedBatch {
     return from.long();
   }
 
-  decode(): AnyBatch {
-    return this.#decode(this.body, this.offset);
+  decode(selection?: BatchSelection): AnyBatch {
+    return this.#decode(this.body, this.offset, selection);
   }
 }

@@ -4,6 +4,7 @@ import { indexInSegment, MemoryLog, SEGMENT_BATCHES, segmentOf, type LogOrigin }
 import { assert } from '../../platform/assert.js';
 import { EncodedBatch } from './encoded-batch.js';
 import { SegmentBytes, SegmentEncoder, type EncodedSegment, type SegmentCodec } from './encoded-segment.js';
+import type { BatchSelection } from '../../log/history/batch-selection.js';
 
 /** The number of newest segments that are never encoded, so that readers of recent batches get the appended objects. */
 const UNENCODED_SEGMENTS = 4;
@@ -52,12 +53,12 @@ export class EncodedLog extends MemoryLog {
     if (this.#bytes.get(segment)?.add(index, body, fingerprint) === false) this.#bytes.delete(segment);
   }
 
-  override find(offset: number): AnyBatch | undefined {
+  override find(offset: number, selection?: BatchSelection): AnyBatch | undefined {
     if (!(offset >= this.floor && offset <= this.head)) return undefined;
     const stored = this.segments.get(segmentOf(offset));
-    if (stored === undefined) return this.#encoded.get(segmentOf(offset))!.batch(indexInSegment(offset));
+    if (stored === undefined) return this.#encoded.get(segmentOf(offset))!.batch(indexInSegment(offset), selection);
     const batch = stored[indexInSegment(offset)];
-    return batch instanceof EncodedBatch ? batch.decode() : batch;
+    return batch instanceof EncodedBatch ? batch.decode(selection) : batch;
   }
 
   override timeOf(offset: number): number {

@@ -7,11 +7,15 @@ import { freezeChangedRows } from '../../log/batches/defensive-copies.js';
 import type { BatchDecoder } from '../../log/format/batch-coder.js';
 import { omittedFrom } from '../../log/format/event-coder.js';
 import { EncodedBatch } from './encoded-batch.js';
+import type { BatchSelection } from '../../log/history/batch-selection.js';
+import type { SelectiveDecoder } from '../../log/format/selective-decoder.js';
 
 /** How batches are encoded and decoded. */
 export interface SegmentCodec {
   readonly encode: (batch: AnyBatch) => Uint8Array;
   readonly decoder: BatchDecoder;
+  /** Default: batches are always decoded whole. */
+  readonly selective?: SelectiveDecoder;
   /** The fingerprint of their schema. */
   readonly fingerprint: string;
   /** Whether decoded batches are frozen. */
@@ -52,10 +56,10 @@ export class EncodedSegment {
   }
 
   /** The batch at an index, or undefined if it was removed. */
-  batch(index: number): AnyBatch | undefined {
-    const { decoder, frozen, freezeRows } = this.#codec;
+  batch(index: number, selection?: BatchSelection): AnyBatch | undefined {
+    const { decoder, selective, frozen, freezeRows } = this.#codec;
     if (this.#starts[index] === this.#starts[index + 1]) return undefined;
-    const batch = decoder.read(this.#at(index));
+    const batch = (selection && selective?.decode(this.#body(index), selection)) ?? decoder.read(this.#at(index));
     if (frozen) freezePlain(batch);
     else if (freezeRows === true) freezeChangedRows(batch);
     return batch;

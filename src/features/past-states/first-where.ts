@@ -36,7 +36,9 @@ export function* firstWhere(
     if ((yield* walk.evaluate()).value) return { offset: from, batch: undefined };
     for (let batch = yield* walk.toNextChange(head); batch !== undefined; batch = yield* walk.toNextChange(head)) {
       const { value } = yield* walk.evaluate();
-      if (value) return { offset: batch.offset, batch: batchForCaller(batch, parts.settings.development) };
+      if (!value) continue;
+      const whole = yield* retained.reader(pacer).at(batch.offset);
+      return { offset: batch.offset, batch: batchForCaller(whole, parts.settings.development) };
     }
     return undefined;
   } finally {

@@ -182,7 +182,9 @@ export class Delivery {
     try {
       if (this.#cursor?.next !== from) {
         this.#closeCursor();
-        const plan = { from, narrow: (batch: AnyBatch) => batch, progressEvery: undefined };
+        const { hasAllTables, tables, eventTypes } = this.#parts.settings.selection;
+        const selection = { tables: hasAllTables ? undefined : tables, events: eventTypes };
+        const plan = { from, selection, narrow: (batch: AnyBatch) => batch, progressEvery: undefined };
         this.#cursor = new Cursor(this.#parts.parts.streams.source, plan);
         this.#cursor.onLoaded = this.#parts.emitter.wake;
       }

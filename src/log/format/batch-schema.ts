@@ -10,6 +10,7 @@ import { needsHistory } from '../../codecs/evolution/unknown-fields.js';
 import { schemaNotes } from './schema-notes.js';
 import { getOrInsert } from '../../platform/collections/maps.js';
 import { TextCache } from '../../platform/collections/text-cache.js';
+import { SelectiveDecoder } from './selective-decoder.js';
 
 const STREAMS_NOTE = 'memoir.streams';
 const IDS_NOTE = 'memoir.ids';
@@ -29,6 +30,7 @@ export interface BatchFormat {
   readonly encoder: BatchEncoder;
   /** Decodes batches without migration. */
   readonly decoder: BatchDecoder;
+  readonly selective: SelectiveDecoder;
   readonly schema: WrittenSchema;
 }
 
@@ -39,11 +41,12 @@ export function batchFormat(codec: ByteCodec, schema: StoreSchema): BatchFormat 
   const encoder = new BatchEncoder(codec, schema);
   const described = schemaNotes(schema);
   const ofCodec = getOrInsert(formats, codec, () => new TextCache());
-  const shared = ofCodec.get(Object.values(described).join('\n'), () => ({
-    decoder: new BatchDecoder(unconvertedReaders(codec, schema)),
-    schema: writtenSchema(codec, schema, encoder, described),
-  }));
-  return { encoder, decoder: shared.decoder, schema: shared.schema };
+  const shared = ofCodec.get(Object.values(described).join('\n'), () => {
+    const decoder = new BatchDecoder(unconvertedReaders(codec, schema));
+    const written = writtenSchema(codec, schema, encoder, described);
+    return { decoder, selective: new SelectiveDecoder(decoder, written), schema: written };
+  });
+  return { encoder, ...shared };
 }
 
 function writtenSchema(

@@ -114,7 +114,7 @@ export class EventDecoder {
   read(from: ByteReader, origin: EventOrigin): readonly AnyEvent[] {
     const events: AnyEvent[] = [];
     for (let count = from.count(); count > 0; count = from.count()) {
-      for (let i = 0; i < count; i++) this.#event(from, origin, events);
+      for (let i = 0; i < count; i++) this.readEvent(from, origin, events);
     }
     return events;
   }
@@ -128,15 +128,16 @@ export class EventDecoder {
     const events: AnyEvent[] = [];
     for (let count = from.count(); count > 0; count = from.count()) {
       for (let i = 0; i < count; i++) {
-        this.#event(from, origin, events);
+        this.readEvent(from, origin, events);
         if (i % size === size - 1) yield undefined;
       }
     }
     return events;
   }
 
-  #event(from: ByteReader, origin: EventOrigin, events: AnyEvent[]): void {
-    const { type, unknownId, read } = this.#readings[readBranch(from, this.#readings.length)]!;
+  /** Adds the next event to a list. @param branch its type's index, if the caller has read that already */
+  readEvent(from: ByteReader, origin: EventOrigin, events: AnyEvent[], branch?: number): void {
+    const { type, unknownId, read } = this.#readings[branch ?? readBranch(from, this.#readings.length)]!;
     const data = read(from, origin) as AnyEvent['data'];
     const isInStream = readBranch(from, 2) === 1;
     const stream = isInStream ? from.string() : undefined;

@@ -1,6 +1,6 @@
 import { ByteReader, int32At } from '../../codecs/bytes/byte-reader.js';
 import { writeUint32, type ByteWriter } from '../../codecs/bytes/byte-writer.js';
-import { crc32c } from '../../codecs/bytes/crc32c.js';
+import { crc32c, crc32cInView } from '../../codecs/bytes/crc32c.js';
 import { ValueError } from '../../codecs/bytes/value-error.js';
 
 // The frame of an entry in a block, which can be split and verified without decoding the entry: length (4) ++ body ++
@@ -63,11 +63,17 @@ export function writeFrame(to: ByteWriter, body: Uint8Array, previous: Uint8Arra
   writeUint32(to, crc32c(to.bytes, at, to.at));
 }
 
-/** Reads the frame at a position. @throws a `ValueError` `Damaged` if it is incomplete or its checksum is wrong */
-export function readFrame(bytes: Uint8Array, at: number, end: number): Frame {
+/**
+ * Reads the frame at a position.
+ *
+ * @param view a view of the same bytes, with which many frames are verified faster
+ * @throws a `ValueError` `Damaged` if it is incomplete or its checksum is wrong
+ */
+export function readFrame(bytes: Uint8Array, at: number, end: number, view?: DataView): Frame {
   const length = frameLength(bytes, at, end);
-  if (crc32c(bytes, at, at + length - CRC_BYTES) !== uint32At(bytes, at + length - CRC_BYTES))
-    throw new ValueError('Damaged', 'has an entry with a wrong checksum');
+  const crcAt = at + length - CRC_BYTES;
+  const crc = view === undefined ? crc32c(bytes, at, crcAt) : crc32cInView(view, at, crcAt);
+  if (crc !== uint32At(bytes, crcAt)) throw new ValueError('Damaged', 'has an entry with a wrong checksum');
   const previousAt = at + length - DIGEST_BYTES - CRC_BYTES;
   const flags = uint32At(bytes, at);
   const sealAt = previousAt - (flags >= HAS_SEAL ? DIGEST_BYTES : 0);

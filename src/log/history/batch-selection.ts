@@ -3,7 +3,7 @@
  * others. Such a batch may be partial, so it must not reach a program, a cache or a log unfiltered. A batch without
  * selected changes and events may also lack its `id`, `meta` and `sequences`.
  *
- * A batch with a system sequence, such as that of an erasure, or with an unknown table or event type, is always whole.
+ * A batch with a system sequence, such as that of an erasure, or with an unknown event type, is always whole.
  */
 export interface BatchSelection {
   /** The tables whose changes are needed. Default: all. */

@@ -7,6 +7,7 @@ import type { MemoryLog } from '../memory/memory-log.js';
 import { compactedError, inFutureError } from '../position.js';
 import { HistoryStamp } from './history-stamp.js';
 import { MemoryUsage } from '../retention/memory-usage.js';
+import type { BatchSelection } from './batch-selection.js';
 
 /** All batches that a store retains: the newest in memory, and older ones in the log outside the process. */
 export class RetainedLog implements ReadOnlyLog {
@@ -109,9 +110,15 @@ export class RetainedLog implements ReadOnlyLog {
     for (let offset = from; offset <= to; offset++) yield this.at(offset);
   }
 
-  /** Reads batches from memory where it has them. @param older reads the others; default: that of the archive */
-  reader(pacer: Pacer, older?: BatchReader): BatchReader {
-    if (!pacer.isSync) return new RetainedReader(this, pacer, older);
+  /**
+   * Reads batches from memory where it has them.
+   *
+   * @param older reads the others; default: that of the archive
+   * @param selection default: whole batches
+   */
+  reader(pacer: Pacer, older?: BatchReader, selection?: BatchSelection): BatchReader {
+    if (!pacer.isSync || older !== undefined || selection !== undefined)
+      return new RetainedReader(this, pacer, older, selection);
     this.#reader ??= new RetainedReader(this, pacer);
     return this.#reader;
   }
@@ -126,16 +133,30 @@ class RetainedReader implements BatchReader {
   readonly #log: RetainedLog;
   readonly #pacer: Pacer;
   readonly #older: BatchReader | undefined;
+  readonly #selection: BatchSelection | undefined;
+  /** Set by `find` for the next `at`, since the pacer reads the clock only in some of its calls. */
+  #isDue = false;
 
-  constructor(log: RetainedLog, pacer: Pacer, older = log.archive?.reader(pacer)) {
+  constructor(log: RetainedLog, pacer: Pacer, older?: BatchReader, selection?: BatchSelection) {
     this.#log = log;
     this.#pacer = pacer;
-    this.#older = older;
+    this.#older = older ?? log.archive?.reader(pacer, selection);
+    this.#selection = selection;
+  }
+
+  find(offset: number): AnyBatch | undefined {
+    this.#isDue ||= this.#pacer.isDue();
+    if (this.#isDue) return undefined;
+    const batch = this.#log.memory.find(offset, this.#selection);
+    if (batch !== undefined) return batch;
+    this.#log.checkBatch(offset, this.#pacer);
+    return this.#older!.find?.(offset);
   }
 
   *at(offset: number): Steps<AnyBatch> {
-    if (this.#pacer.isDue()) yield this.#pacer.pause();
-    const batch = this.#log.memory.find(offset);
+    if (this.#isDue || this.#pacer.isDue()) yield this.#pacer.pause();
+    this.#isDue = false;
+    const batch = this.#log.memory.find(offset, this.#selection);
     if (batch !== undefined) return batch;
     this.#log.checkBatch(offset, this.#pacer);
     return yield* this.#older!.at(offset);

@@ -5,6 +5,7 @@ import type { AnyBatch } from '../batch.js';
 import type { Log } from '../log.js';
 import { compactedError, inFutureError } from '../position.js';
 import { HistoryStamp, type HistoryChanges } from '../history/history-stamp.js';
+import type { BatchSelection } from '../history/batch-selection.js';
 
 export const SEGMENT_BATCHES = 1024;
 
@@ -104,13 +105,14 @@ export class MemoryLog implements Log {
     return new HistoryStamp(this.historyChanges);
   }
 
-  at(offset: number): AnyBatch {
+  at(offset: number, selection?: BatchSelection): AnyBatch {
     if (offset < this.#floor) throw compactedError(this, offset);
     if (offset > this.#head) throw inFutureError(this, offset);
-    return this.find(offset)!;
+    return this.find(offset, selection)!;
   }
 
-  find(offset: number): AnyBatch | undefined {
+  /** A selection matters only to a subclass that has to decode its batches. */
+  find(offset: number, _selection?: BatchSelection): AnyBatch | undefined {
     if (!(offset >= this.#floor && offset <= this.#head)) return undefined;
     return this.segments.get(segmentOf(offset))![indexInSegment(offset)] as AnyBatch;
   }

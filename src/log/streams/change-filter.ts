@@ -5,6 +5,7 @@ import { erasedTables } from '../erasure/erasure-batch.js';
 import { batchForCaller } from '../batches/defensive-copies.js';
 import { MemoirError, show } from '../../platform/errors.js';
 import { refusePromise } from '../../platform/async/promises.js';
+import type { BatchSelection } from '../history/batch-selection.js';
 
 /** The changes and events that a stream selects; everything if no option is given. */
 export interface AnyFilter {
@@ -46,6 +47,12 @@ export function selectsChanges({ tables, kinds, where }: AnyFilter): boolean {
 
 export function isFiltered(filter: AnyFilter): boolean {
   return selectsChanges(filter) || filter.events !== undefined;
+}
+
+/** The parts of batches that a valid filter can pass. Undefined if it passes whole batches. */
+export function selectedParts(filter: AnyFilter): BatchSelection | undefined {
+  if (!isFiltered(filter)) return undefined;
+  return { tables: selectsChanges(filter) ? filter.tables?.slice() : [], events: filter.events?.slice() ?? [] };
 }
 
 function selection(filter: AnyFilter, known: KnownNames, development: boolean): BatchFilter {

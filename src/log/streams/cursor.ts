@@ -8,6 +8,7 @@ import { lineageChangedError, startOffset, type Bound, type Position } from '../
 import type { HistoryStamp } from '../history/history-stamp.js';
 import type { Relay } from './relay.js';
 import { reachesSource, type SourceProgress } from './source-progress.js';
+import type { BatchSelection } from '../history/batch-selection.js';
 
 /** A status item that a change stream with `markers: true` emits between batches. */
 export interface Marker {
@@ -29,6 +30,8 @@ export interface StreamPlan {
   /** Where to begin; only new batches if undefined. */
   readonly from: Bound | undefined;
   readonly narrow: BatchFilter;
+  /** The parts of batches that `narrow` needs. Default: all. */
+  readonly selection?: BatchSelection | undefined;
   /** The number of skipped batches after which a progress marker is sent; no markers at all if undefined. */
   readonly progressEvery: number | undefined;
   readonly relay?: Relay<Cursor> | undefined;
@@ -43,7 +46,7 @@ export interface StoredSource {
   /** True if the log outlives the process, and is set to delete old batches. */
   deletesBatches(): boolean;
   /** @param onLoaded called when `read` has returned nothing, and can be called again */
-  open(from: number, onLoaded: () => void): StoredSourceReader;
+  open(from: number, onLoaded: () => void, selection?: BatchSelection): StoredSourceReader;
   /** Resolves when a restore or erasure that is under way has ended. */
   whenStable(): Promise<void>;
 }
@@ -105,7 +108,7 @@ export class Cursor {
     const before = plan.relay?.reader;
     const hasBegun = before !== undefined && before.#checkSearch === undefined;
     this.#next = hasBegun ? this.#takeOver(before, floor) : this.#begin(source, floor);
-    this.#stored = stored?.open(this.#next, () => this.onLoaded?.());
+    this.#stored = stored?.open(this.#next, () => this.onLoaded?.(), plan.selection);
     if (plan.relay !== undefined) plan.relay.reader = this;
   }
 
@@ -187,7 +190,7 @@ export class Cursor {
    *   other content, and the stream has no markers to report it; `StoreClosed` if only the closed log has the batch
    */
   take(upTo = this.#log.head): AnyBatch | Marker | undefined {
-    const { narrow, progressEvery } = this.#plan;
+    const { narrow, selection, progressEvery } = this.#plan;
     if (this.#stamp.wasRestored) {
       const reset = this.#handleReset();
       if (reset !== undefined) return reset;
@@ -197,17 +200,17 @@ export class Cursor {
       return undefined;
     }
     while (this.#next <= upTo) {
-      const whole = this.#stored === undefined ? this.#log.at(this.#next) : this.#stored.read(this.#next);
-      if (whole === undefined) return undefined;
+      const read = this.#stored === undefined ? this.#log.at(this.#next, selection) : this.#stored.read(this.#next);
+      if (read === undefined) return undefined;
       this.#next++;
-      const batch = narrow(whole);
+      const batch = narrow(read);
       if (batch !== undefined) {
         this.#skipped = 0;
         return batch;
       }
-      if (progressEvery !== undefined && erasesOf(whole) !== undefined) {
+      if (progressEvery !== undefined && erasesOf(read) !== undefined) {
         this.#skipped = 0;
-        return { marker: 'progress', offset: whole.offset, erasure: whole.offset };
+        return { marker: 'progress', offset: read.offset, erasure: read.offset };
       }
       if (++this.#skipped === progressEvery) {
         this.#skipped = 0;

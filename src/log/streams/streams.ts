@@ -7,7 +7,7 @@ import { runStepsNow, type Steps } from '../../platform/async/steps.js';
 import { SYNC, type Pacer } from '../../platform/scheduling/pacer.js';
 import type { Warn } from '../../platform/warnings.js';
 import type { AnyBatch } from '../batch.js';
-import { compileFilter, type BatchFilter, type KnownNames } from './change-filter.js';
+import { compileFilter, selectedParts, type BatchFilter, type KnownNames } from './change-filter.js';
 import type { Marker, StoredSource, StreamPlan, StreamSource } from './cursor.js';
 import { Cursor, streamFloor } from './cursor.js';
 import { continuesAfterErasure, withErasures, type ErasureOptions } from './erasure-filter.js';
@@ -220,6 +220,7 @@ export class Streams {
     return {
       from: copyGraph(from),
       narrow: this.#withIdLineage(this.filter(copyGraph(options), first)),
+      selection: options.erasures === 'replicate' ? undefined : selectedParts(options),
       progressEvery: markers === true ? progressEvery : undefined,
       relay,
       continuesAfter: (last) => continues && this.erasedLineages?.has(last) === true,

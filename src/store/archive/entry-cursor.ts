@@ -12,6 +12,8 @@ const BYTES_MAX = 2 ** 20;
 const GROWTH = 8;
 /** Up to this many entries are read synchronously: an async read opens the file, and reads a whole block or more. */
 const SYNC_ENTRIES_MAX = 2 ** 6;
+/** The approximate size of a run, which is read and verified without a pause. */
+const RUN_BYTES = 2 ** 18;
 
 /** The log that entries come from. `log` and `indexed` can be replaced at any time. */
 export interface EntrySource {
@@ -25,11 +27,14 @@ export interface EntrySource {
 export class EntryCursor {
   readonly #source: EntrySource;
   readonly #pacer: Pacer;
+  readonly #readsRuns: boolean;
   /** The read-ahead buffer: entries with consecutive offsets. */
   #entries: readonly LogEntry[] = [];
   #version = -1;
 
-  constructor(source: EntrySource, pacer: Pacer) {
+  /** @param readsRuns true to read a folder synchronously with any pacer, which avoids a promise for each entry */
+  constructor(source: EntrySource, pacer: Pacer, { readsRuns = false } = {}) {
+    this.#readsRuns = readsRuns;
     this.#source = source;
     this.#pacer = pacer;
   }
@@ -46,7 +51,8 @@ export class EntryCursor {
       const { version, indexed } = this.#source;
       const [from, to] = this.#rangeAround(offset);
       const isSync = this.#pacer.isSync || (indexed !== undefined && to - from < SYNC_ENTRIES_MAX);
-      this.#entries = isSync ? indexed!.entries(from, to) : yield* settled(this.#read(from, to));
+      const run = this.#readsRuns && from === offset && from < to ? this.#readRun(from, to) : undefined;
+      this.#entries = run ?? (isSync ? indexed!.entries(from, to) : yield* settled(this.#read(from, to)));
       this.#version = version;
       assert(this.#entries[0]?.offset === from, 'the log has every entry up to its head');
     }
@@ -60,9 +66,23 @@ export class EntryCursor {
     if (offset === first + length)
       return [offset, Math.max(offset, Math.min(this.#source.log.head, offset + count - 1))];
     if (offset !== first - 1) return [offset, offset];
-    const bytes = this.#entries.reduce((sum, { body }) => sum + body.length, 0);
-    const fitting = Math.ceil(Math.min(count, (length * BYTES_MAX) / bytes / 2));
+    const fitting = Math.min(count, this.#countIn(BYTES_MAX / 2));
     return [Math.max(Math.min(offset, this.#source.log.floor), offset + 1 - fitting), offset];
+  }
+
+  /** Estimates from the last read how many entries have this size together. */
+  #countIn(bytes: number): number {
+    const read = this.#entries.reduce((sum, { body }) => sum + body.length, 0);
+    return Math.ceil((this.#entries.length * bytes) / read);
+  }
+
+  /** Undefined if the log cannot be read synchronously, and after any fault, which the usual read then handles. */
+  #readRun(from: number, to: number): readonly LogEntry[] | undefined {
+    try {
+      return this.#source.indexed?.entries(from, Math.min(to, from + this.#countIn(RUN_BYTES) - 1));
+    } catch {
+      return undefined;
+    }
   }
 
   async #read(from: number, to: number): Promise<readonly LogEntry[]> {

@@ -6,6 +6,7 @@ import type { StoredSource, StoredSourceReader } from '../../log/streams/cursor.
 import type { HistoryStamp } from '../../log/history/history-stamp.js';
 import { MemoirError } from '../../platform/errors.js';
 import type { BatchSequence } from '../../log/history/batch-sequence.js';
+import type { BatchSelection } from '../../log/history/batch-selection.js';
 
 /** The batches of a log outside the process. */
 export interface StoredBatches {
@@ -14,12 +15,12 @@ export interface StoredBatches {
   /** See `StoredSource`. Absent in a fork. */
   deletesBatches?(): boolean;
   /** The caller discards the cursor, and the batches read from it, after a restore or an erasure. */
-  cursor(): StoredCursor;
+  cursor(selection?: BatchSelection): StoredCursor;
   /**
    * Reads the batches from an offset on synchronously, if `keep` allows them in memory and they just have not been
    * loaded. Undefined for older ones.
    */
-  windowReader(from: number): ((offset: number) => AnyBatch) | undefined;
+  windowReader(from: number, selection?: BatchSelection): ((offset: number) => AnyBatch) | undefined;
   /** Resolves when a restore or erasure that is under way has ended. A read that fails because of one is repeated. */
   whenStable(): Promise<void>;
 }
@@ -32,7 +33,8 @@ export interface StoredCursor {
 }
 
 /** Reads the batches from the first one to `last`. */
-export function readUpTo(cursor: StoredCursor, last: number): BatchSequence {
+export function readUpTo(stored: StoredBatches, last: number, selection?: BatchSelection): BatchSequence {
+  const cursor = stored.cursor(selection);
   let next = 1;
   const takeReady = (): AnyBatch | undefined => {
     const batch = next <= last ? cursor.find(next) : undefined;
@@ -41,6 +43,7 @@ export function readUpTo(cursor: StoredCursor, last: number): BatchSequence {
   };
   return {
     takeReady,
+    select: (selected) => readUpTo(stored, last, selected),
     async *[Symbol.asyncIterator]() {
       while (next <= last) yield takeReady() ?? (await cursor.load(next++));
     },
@@ -51,6 +54,7 @@ interface StoredReaderParts {
   readonly log: Log;
   readonly feed: Feed;
   readonly stored: StoredBatches;
+  readonly selection?: BatchSelection | undefined;
 }
 
 /** Lets the streams of a store read its stored batches. */
@@ -60,7 +64,7 @@ export function storedSource(parts: StoredReaderParts): StoredSource {
       return parts.stored.floor;
     },
     deletesBatches: () => parts.stored.deletesBatches?.() ?? false,
-    open: (from, onLoaded) => new StreamReader(parts, from, onLoaded),
+    open: (from, onLoaded, selection) => new StreamReader({ ...parts, selection }, from, onLoaded),
     whenStable: () => parts.stored.whenStable(),
   };
 }
@@ -76,15 +80,15 @@ class StreamReader implements StoredSourceReader {
   constructor(parts: StoredReaderParts, from: number, onLoaded: () => void) {
     this.#parts = parts;
     this.#onLoaded = onLoaded;
-    if (from < parts.log.floor) this.#readWindow = parts.stored.windowReader(from);
+    if (from < parts.log.floor) this.#readWindow = parts.stored.windowReader(from, parts.selection);
   }
 
   read(offset: number): AnyBatch | undefined {
-    const { log, feed } = this.#parts;
+    const { log, feed, selection } = this.#parts;
     if (this.#reader?.isOver === true) this.close();
     const unloaded = this.#readUnloaded(offset);
     if (unloaded !== undefined) return unloaded;
-    if (offset >= log.floor) return log.at(offset);
+    if (offset >= log.floor) return log.at(offset, selection);
     if (feed.closed) throw closedError(offset);
     this.#reader ??= new StoredReader(this.#parts, offset, this.#onLoaded);
     return this.#reader.take();
@@ -128,7 +132,7 @@ class StoredReader {
     this.#stamp = log.stamp();
     this.#next = from;
     this.#last = log.floor - 1;
-    this.#cursor = stored.cursor();
+    this.#cursor = stored.cursor(parts.selection);
     // A stream that nobody reads must not keep batches that were replaced, or whose store is closed.
     const closeIfOver = (): void => {
       if (this.isOver) this.close();

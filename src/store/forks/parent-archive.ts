@@ -27,6 +27,7 @@ import type { FullParts } from '../full-parts.js';
 import { parentStream } from './parent-stream.js';
 import { batchToUndo } from './past-metadata.js';
 import type { BatchSequence } from '../../log/history/batch-sequence.js';
+import type { BatchSelection } from '../../log/history/batch-selection.js';
 
 /** The history of a fork up to its origin, read from its parent. It pins none of the parent's batches. */
 export class ParentArchive implements Archive, StoredBatches {
@@ -91,8 +92,13 @@ export class ParentArchive implements Archive, StoredBatches {
   }
 
   /** The reader also reads the parent's batches after the origin. */
-  reader(pacer: Pacer): BatchReader {
-    const batches = this.#parent.retained.reader(pacer);
+  reader(pacer: Pacer, selection?: BatchSelection): BatchReader {
+    // A fork with its own definitions may have other names than its parent.
+    const batches = this.#parent.retained.reader(
+      pacer,
+      undefined,
+      this.#decoders === undefined ? selection : undefined,
+    );
     const { convert } = this;
     return {
       *at(offset) {
@@ -101,8 +107,8 @@ export class ParentArchive implements Archive, StoredBatches {
     };
   }
 
-  cursor(): StoredCursor {
-    const batches = this.reader(new TimeSlice(platform));
+  cursor(selection?: BatchSelection): StoredCursor {
+    const batches = this.reader(new TimeSlice(platform), selection);
     // Read batches after the origin from the fork's own log, since the parent's have diverged.
     const find = (offset: number) => (offset > this.#origin ? this.#parts.log.find(offset) : undefined);
     return { find, load: async (offset) => find(offset) ?? runSteps(batches.at(offset)) };
@@ -115,7 +121,7 @@ export class ParentArchive implements Archive, StoredBatches {
 
   /** The batches from the first one to `last`; undefined if not all are retained. */
   readOlder(last: number): BatchSequence | undefined {
-    return this.floor > 1 ? undefined : readUpTo(this.cursor(), last);
+    return this.floor > 1 ? undefined : readUpTo(this, last);
   }
 
   *offsetAt(time: number, pacer: Pacer): Steps<number> {

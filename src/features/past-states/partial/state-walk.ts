@@ -102,12 +102,13 @@ export class StateWalk {
     return result;
   }
 
-  /** Moves to the next batch that may change the result, and returns it; or to `last`, if there is none. */
+  /** Moves to the next batch that may change the result, or else to `last`. Returns that batch, possibly partial. */
   *toNextChange(last: number): Steps<AnyBatch | undefined> {
     const { archive } = this.#parts.retained;
     const isWatching = this.#refusable.length + this.#folded.length > 0;
+    const watched = this.#folded.length > 0 ? this.#allBatches : this.#batches.reader;
     while (this.offset < last) {
-      const batch = yield* isWatching ? this.#allBatches.at(this.offset + 1) : this.#next(last);
+      const batch = yield* isWatching ? watched.at(this.offset + 1) : this.#next(last);
       if (batch === undefined) break;
       // On a shared log, only `inspectState` detects that a release lacked a projection.
       if (isWatching && archive !== undefined && projectionsIn(batch.sequences).length > 0)

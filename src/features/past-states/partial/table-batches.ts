@@ -17,19 +17,23 @@ interface Searched {
   readonly reader: BatchReader;
 }
 
-/** Reads the batches that may change some tables, oldest first, and skips the others if the log has an index. */
+/**
+ * Reads the batches that may change some tables, oldest first, and skips the others if the log has an index. The batches
+ * may lack their `meta`, their events, and the changes of other tables.
+ */
 export class TableBatches {
   readonly tables: readonly string[];
+  /** Reads any batch, for its changes of the tables. */
+  readonly reader: BatchReader;
   readonly #retained: RetainedLog;
   readonly #pacer: Pacer;
-  readonly #reader: BatchReader;
   #searched: Searched | undefined;
 
   constructor(retained: RetainedLog, tables: readonly string[], pacer: Pacer) {
     this.tables = tables;
     this.#retained = retained;
     this.#pacer = pacer;
-    this.#reader = retained.reader(pacer);
+    this.reader = retained.reader(pacer, undefined, { tables, events: [], withoutMeta: true });
   }
 
   /** The first batch in [from, to] that may change the tables. */
@@ -39,7 +43,7 @@ export class TableBatches {
         this.#searched = yield* this.#search(next, Math.min(to, next + THRESHOLDS.searchedMax - 1));
       const { offsets, reader } = this.#searched;
       const found = offsets === undefined ? next : offsets[binarySearch(0, offsets.length, (i) => offsets[i]! >= next)];
-      if (found !== undefined) return found > to ? undefined : yield* reader.at(found);
+      if (found !== undefined) return found > to ? undefined : (reader.find?.(found) ?? (yield* reader.at(found)));
     }
     return undefined;
   }
@@ -61,7 +65,7 @@ export class TableBatches {
     const found = archive && (yield* archive.batchesOfTables(this.tables, { from, to }, this.#pacer));
     // Check that the range is still retained: the index silently omits batches that were removed meanwhile.
     retained.checkBatch(from, this.#pacer);
-    const reader = found?.reader === undefined ? this.#reader : retained.reader(this.#pacer, found.reader);
+    const reader = found?.reader === undefined ? this.reader : retained.reader(this.#pacer, found.reader);
     return { from, to, offsets: found?.offsets, reader };
   }
 }

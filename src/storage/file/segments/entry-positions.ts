@@ -44,12 +44,13 @@ export function spanOf(positions: Positions, first: number, last: number, end: n
  */
 export function framesIn(bytes: Uint8Array, span: EntrySpan, sync: Uint8Array, first: number, last: number): Frame[] {
   const frames: Frame[] = [];
+  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   let at = 0;
   try {
     for (let { offset } = span; offset <= last; offset++) {
       at = skipToFrame(bytes, at, sync);
       if (at >= bytes.length) break;
-      if (offset >= first) frames.push(frameOf(bytes, at, offset));
+      if (offset >= first) frames.push(frameOf(bytes, view, at, offset));
       at += frameLength(bytes, at, bytes.length);
     }
   } catch (error) {
@@ -61,8 +62,8 @@ export function framesIn(bytes: Uint8Array, span: EntrySpan, sync: Uint8Array, f
   return frames;
 }
 
-function frameOf(bytes: Uint8Array, at: number, offset: number): Frame {
-  const frame = readFrame(bytes, at, bytes.length);
+function frameOf(bytes: Uint8Array, view: DataView, at: number, offset: number): Frame {
+  const frame = readFrame(bytes, at, bytes.length, view);
   if (frame.offset === offset) return frame;
   throw new ValueError('Damaged', `has entry ${frame.offset} instead of ${offset}`);
 }
