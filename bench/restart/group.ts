@@ -41,7 +41,7 @@ export const restart: Group = {
 };
 
 /** Events per second. */
-export function replayRate(figures: Figures, part: string, peer: string): number {
+function replayRate(figures: Figures, part: string, peer: string): number {
   return figures.median('perSecond', { part: peer === SQLITE ? 'scan' : part, peer });
 }
 

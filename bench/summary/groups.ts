@@ -9,6 +9,7 @@ import { memdb } from '../peers/group.js';
 import { raft } from '../raft/group.js';
 import { clusterRebuilds, rebuilds } from '../rebuilds/group.js';
 import { recomputing } from '../recomputing/group.js';
+import { replay } from '../replay/group.js';
 import { restart } from '../restart/group.js';
 import { snapshots } from '../snapshots/group.js';
 import { standby } from '../standby/group.js';
@@ -20,6 +21,7 @@ export const GROUPS: Readonly<Record<string, Group>> = {
   standby,
   snapshots,
   restart,
+  replay,
   memdb,
   commits,
   streams,

@@ -3,7 +3,6 @@ import { count, rough, table } from '../harness/markdown.js';
 import { MEMDB, MEMOIRS, SQLITE } from '../harness/peer-titles.js';
 import { MANY } from '../raft/workload.js';
 import { FULL } from '../restart/cases.js';
-import { replayRate } from '../restart/group.js';
 import type { Summary } from './published.js';
 
 const PEERS = [...MEMOIRS, SQLITE, MEMDB, 'etcd'];
@@ -30,7 +29,7 @@ export function headline(groups: Summary['groups']): string {
       row('derived from TPC-C (unaudited), synced, 32 in flight', (peer) =>
         rate(of('tpcc').median('rate32', { peer: TPCC_PEERS[peer] })),
       ),
-      row('replay events into a projection', (peer) => rate(replayRate(of('restart'), 'projection', peer))),
+      row("replay a shop's transactions into a projection", (peer) => rate(of('replay').median('perSecond', { peer }))),
       row(`open ${count(FULL.rows)} rows after a kill`, (peer) =>
         duration(of('restart').median('ms', { part: 'killed', peer })),
       ),

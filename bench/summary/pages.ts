@@ -3,7 +3,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 import { Figures, shownOrigin } from '../harness/figures.js';
-import { ROOT } from '../harness/launch.js';
+import { ROOT, type Origin } from '../harness/launch.js';
 import { GROUPS } from './groups.js';
 import { headline } from './headline.js';
 import type { Summary } from './published.js';
@@ -25,15 +25,33 @@ export function sectionsOf(summary: Summary | undefined): Sections {
   const measured = `Medians of ${rounds} ${rounds === 1 ? 'round' : 'rounds'}, measured on ${shownOrigin(summary)}.`;
   const steal = `Steal time: at most ${(100 * summary.steal).toFixed(1)} % in a group.`;
   return {
-    // The run of an earlier version can have groups that no longer exist.
-    ...Object.fromEntries(Object.entries(groups).map(([name, own]) => [name, GROUPS[name]?.report(new Figures(own))])),
+    ...Object.fromEntries(Object.keys(groups).map((name) => [name, reportOf(summary, name)])),
     headline: headline(groups),
-    machine: measured,
+    machine: [measured, ...laterRunsOf(summary)].join(' '),
     origin: `${measured} Versions: ${versionsOf(summary)}. ${steal}`,
   };
 }
 
-function versionsOf({ versions: { node: _node, v8: _v8, ...versions } }: Summary): string {
+function reportOf({ groups, origins }: Summary, name: string): string | undefined {
+  // The run of an earlier version can have groups that no longer exist.
+  const report = GROUPS[name]?.report(new Figures(groups[name]!));
+  const origin = origins?.[name];
+  if (report === undefined || origin === undefined) return report;
+  const measured = `Measured separately, at commit ${origin.commit}, on ${shownOrigin(origin)}.`;
+  return `${report}\n\n${measured} Versions: ${versionsOf(origin)}.`;
+}
+
+/** A sentence for each later run of some groups. */
+function laterRunsOf({ origins = {} }: Summary): readonly string[] {
+  const runs = new Map<string, readonly string[]>();
+  for (const [name, origin] of Object.entries(origins)) {
+    const run = `memoir ${origin.versions['memoir']}, ${shownOrigin(origin)}`;
+    runs.set(run, [...(runs.get(run) ?? []), name]);
+  }
+  return Array.from(runs, ([run, names]) => `Measured separately (${names.join(', ')}): ${run}.`);
+}
+
+function versionsOf({ versions: { node: _node, v8: _v8, ...versions } }: Origin): string {
   return Object.entries(versions)
     .map(([name, version]) => `${name} ${version}`)
     .join(', ');

@@ -1,5 +1,6 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
 
 import { isProductOf, RESULTS, type Origin, type Sample } from '../harness/launch.js';
 
@@ -9,6 +10,8 @@ export interface Summary extends Origin {
   /** The largest share of processor time that the host of a virtual machine gave to others during a group. */
   readonly steal: number;
   readonly groups: Readonly<Record<string, readonly Sample[]>>;
+  /** The origins of groups that were measured later, on other sources or another machine. */
+  readonly origins?: Readonly<Record<string, Origin>>;
 }
 
 /** With fewer rounds, one disturbed round changes the median. */
@@ -38,23 +41,29 @@ export function compactJson({ groups, ...origin }: Summary): string {
 export function checkPublishable(
   { commit, rounds }: Pick<Summary, 'commit' | 'rounds'>,
   kept: Summary | undefined,
-  isSameProduct = isProductOf,
 ): void {
   if (commit === 'unknown' || commit.endsWith('-dirty'))
     throw new Error(`nobody could reproduce a run at ${commit}: commit your changes first`);
   if (kept === undefined) return;
-  if (!isSameProduct(kept.commit))
-    throw new Error(`memoir has changed since the published run of ${kept.commit}: measure everything, without --only`);
   if (rounds !== kept.rounds) throw new Error(`the published run was made with --rounds ${kept.rounds}: use the same`);
 }
 
-/** Replaces some groups of a run. */
-export function merged(kept: Summary | undefined, part: Summary): Summary {
+/** Replaces some groups of a run. They keep their own origin if memoir, Node or the machine differs. */
+export function merged(kept: Summary | undefined, part: Summary, isSameProduct = isProductOf): Summary {
   if (kept === undefined) return part;
+  const { made, machine, versions, commit } = part;
+  const isSameHost = isDeepStrictEqual(machine, kept.machine) && versions['node'] === kept.versions['node'];
+  const isSameRun = isSameHost && (commit === kept.commit || isSameProduct(kept.commit));
+  const origins = new Map(Object.entries(kept.origins ?? {}));
+  for (const name of Object.keys(part.groups)) {
+    if (isSameRun) origins.delete(name);
+    else origins.set(name, { made, machine, versions, commit });
+  }
   return {
     ...kept,
-    versions: { ...kept.versions, ...part.versions },
+    versions: isSameRun ? { ...kept.versions, ...versions } : kept.versions,
     steal: Math.max(kept.steal, part.steal),
     groups: { ...kept.groups, ...part.groups },
+    origins: Object.fromEntries(origins),
   };
 }

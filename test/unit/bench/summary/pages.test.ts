@@ -102,11 +102,21 @@ describe('publishing', () => {
     expect(compactJson(summary).match(/^\{"order".*\}\},?$/gm)).toHaveLength(commits.length);
   });
 
-  it('replaces single groups only with the same product and rounds', () => {
+  it('replaces single groups only with the same rounds', () => {
     const later = { commit: 'ba9876543210', rounds: 3 };
-    expect(() => checkPublishable(later, run(), (commit) => commit === run().commit)).not.toThrow();
-    expect(() => checkPublishable(later, run(), () => false)).toThrow('without --only');
-    expect(() => checkPublishable({ ...later, rounds: 5 }, run(), () => true)).toThrow('--rounds 3');
+    expect(() => checkPublishable(later, run())).not.toThrow();
+    expect(() => checkPublishable({ ...later, rounds: 5 }, run())).toThrow('--rounds 3');
     expect(merged(run({ commits: [], live: [] }), run({ commits })).groups).toEqual({ commits, live: [] });
+  });
+
+  it('states the origin of groups that were measured on other sources or another machine', () => {
+    const later = { ...run({ commits }), commit: 'ba9876543210', versions: { node: '20.1.0', memoir: '2.0.0' } };
+    const summary = merged(run(), later, () => false);
+    expect(sectionsOf(summary)['commits']).toContain('at commit ba9876543210, on 2026-01-02, 2 × Z80');
+    expect(sectionsOf(summary)['machine']).toContain('Measured separately (commits): memoir 2.0.0');
+    expect(summary.versions).toEqual(run().versions);
+    expect(merged(summary, later, () => true).origins).toEqual({});
+    const elsewhere = { ...later, machine: { ...later.machine, cores: 4 } };
+    expect(sectionsOf(merged(run(), elsewhere, () => true))['commits']).toContain('4 × Z80');
   });
 });
