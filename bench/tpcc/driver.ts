@@ -8,27 +8,27 @@ import { freshFolder } from '../durable/folder.js';
 import type { Order } from '../harness/launch.js';
 import { collect } from '../harness/measure.js';
 import type { Mode } from '../harness/mode.js';
-import { openMemoir } from './memoir.js';
+import { openMemoir, type Rules } from './memoir.js';
 import { FULL, population, SMOKE } from './population.js';
 import { openSqlite } from './sqlite.js';
 import { columnsOf, NAMES } from './tables.js';
 import { isRead, requests } from './workload.js';
 
-interface TpccOrder extends Order {
+interface TpccOrder extends Order, Rules {
   readonly peer: Mode | 'sqlite';
   /** For each phase, the number of transactions in flight. */
   readonly phases: readonly number[];
   readonly smoke: boolean;
   /** Whether to check the final tables, which takes long. */
   readonly checksTables?: boolean;
-  readonly freezeRows?: boolean;
 }
 
 const order = JSON.parse(process.argv[2]!) as TpccOrder;
 const { part, peer, phases, smoke, checksTables = false, rows: transactions } = order;
+const { freezeRows = false, readOnlyDates = false } = order;
 const scale = smoke ? SMOKE : FULL;
 const dir = part === 'folder' ? freshFolder() : undefined;
-const db = peer === 'sqlite' ? openSqlite(dir) : await openMemoir(peer, dir, order.freezeRows);
+const db = peer === 'sqlite' ? openSqlite(dir) : await openMemoir(peer, dir, { freezeRows, readOnlyDates });
 const nextRequest = requests(scale);
 let answers = 0;
 

@@ -24,9 +24,15 @@ import {
 
 const ROWS_PER_LOAD = 1000;
 
+/** The options whose cost can be measured. */
+export interface Rules {
+  readonly freezeRows?: boolean;
+  readonly readOnlyDates?: boolean;
+}
+
 /** A store with otherwise default options, in memory or in a folder. */
-export async function openMemoir(mode: Mode, dir: string | undefined, freezeRows = false): Promise<Database> {
-  const options = { tables, mode, freezeRows };
+export async function openMemoir(mode: Mode, dir: string | undefined, rules: Rules = {}): Promise<Database> {
+  const options = { tables, mode, ...rules };
   const durable = dir === undefined ? undefined : await openStore({ ...options, log: fileLog({ dir }) });
   // Its results are awaited, so a store in memory can have the same type.
   const store = durable ?? (createStore(options) as unknown as DurableStore<Tables>);

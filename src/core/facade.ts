@@ -72,6 +72,7 @@ export {
   setOwn,
   sizeOf,
 } from '../codecs/values/plain-data.js';
+export { guardRow, type RowGuards } from '../codecs/values/row-guards.js';
 export { plainToJson } from '../codecs/values/plain-json.js';
 export type { NameTrace } from '../codecs/schema-history/trace-name.js';
 export type { AnyBatch, AnyChange, Batch, Change, ChangeKind, Meta } from '../log/batch.js';

@@ -1,5 +1,5 @@
 import type { Row } from '../codecs/definitions/index-definition.js';
-import { cloneData } from '../codecs/values/plain-data.js';
+import { cloneStored } from '../codecs/values/plain-data.js';
 import type { AnyBatch, AnyChange } from '../log/batch.js';
 import { applyChange } from '../engine/tables/apply-batch.js';
 import { invertChange } from '../engine/tables/diff.js';
@@ -84,13 +84,13 @@ export class FoldTrial {
     const { engine, settings } = this.#parts;
     const { tables, sources } = projection.definition;
     // Copy the rows, because the store shares them and production mode does not protect them from mutation.
-    const input = cloneData(changesOf(sources, batch.changes));
-    const output = cloneData(changesOf(tables, batch.changes));
+    const input = cloneStored(changesOf(sources, batch.changes));
+    const output = cloneStored(changesOf(tables, batch.changes));
     const { savepoint } = engine;
     const tx = transactionFor(batch, engine, settings);
     try {
       this.#revert(batch.offset, output);
-      fold(projection, tx, input, cloneData(batch.events));
+      fold(projection, tx, input, cloneStored(batch.events));
       return [...output, ...engine.changes(changeOf, savepoint)].map((change) => ({
         change,
         row: this.#rowOf(change),

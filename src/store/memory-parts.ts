@@ -10,13 +10,13 @@ import type { ReplacementState } from '../features/snapshots/read-state.js';
 
 /** Creates the parts of a store whose log is in memory, and loads its snapshot, if any. */
 export function createMemoryParts(settings: FullSettings, lineage = settings.lineage): FullParts {
-  const { definitions, snapshot, freezeRows, filterRows, stateHash } = settings;
+  const { definitions, snapshot, filterRows, stateHash } = settings;
   settings.releases?.start(snapshot === undefined ? [] : [snapshot.schema]);
   const engine = new Engine(definitions, filterRows);
   const loaded =
     snapshot === undefined
       ? undefined
-      : loadSnapshot(snapshot, engine, { current: currentSchema(settings), freezeRows, stateHash });
+      : loadSnapshot(snapshot, engine, { current: currentSchema(settings), guards: settings, stateHash });
   if (loaded !== undefined)
     adoptProjections(loaded, settings, { written: snapshot!.schema, current: currentSchema(settings) });
   return memoryPartsWith(settings, lineage, engine, loaded);

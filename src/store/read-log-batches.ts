@@ -78,6 +78,7 @@ export async function* readLog<
       codec: settings.codec,
       development: false,
       freezeRows: false,
+      readOnlyDates: settings.readOnlyDates,
       stateHash: false,
       onError: settings.onError,
       current: currentSchema(settings),

@@ -165,13 +165,20 @@ function createLoadTarget(
   { engine: present, settings }: FullParts,
   options: RestoreOptions,
 ): { readonly engine: Engine; readonly loadOptions: SlicedLoadOptions } {
-  const { freezeRows, filterRows, stateHash } = settings;
+  const { filterRows, stateHash } = settings;
   const { version } = present;
   const definitions = definitionsOf(present);
   const releases = settings.releases?.fork();
   const current = currentSchema({ ...settings, definitions, releases });
   const beforeRows = (schema: StoreSchema): void => releases?.startInPlaceOf(settings.releases!, schema);
-  const loadOptions = { freezeRows, stateHash, sliceMs: sliceMsOf(options), scheduler: platform, current, beforeRows };
+  const loadOptions = {
+    guards: settings,
+    stateHash,
+    sliceMs: sliceMsOf(options),
+    scheduler: platform,
+    current,
+    beforeRows,
+  };
   return { engine: new Engine(definitions, filterRows, version), loadOptions };
 }
 

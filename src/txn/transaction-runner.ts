@@ -3,6 +3,7 @@ import { checkOptions, MemoirError, show, showOutline } from '../platform/errors
 import { retainHiddenClass } from '../platform/runtime/v8-hidden-classes.js';
 import { toMemoirError } from '../codecs/bytes/value-error.js';
 import { copyPlain, freezePlain, isPlainObject } from '../codecs/values/plain-data.js';
+import { lockDates } from '../codecs/values/read-only-dates.js';
 import { createBatch, NO_META, type AnyBatch, type AnyChange, type Meta } from '../log/batch.js';
 import { NO_EVENTS } from '../log/format/batch-coder.js';
 import {
@@ -342,6 +343,7 @@ export class TransactionRunner {
       throw new MemoirError('MetaInvalid', `meta must be an object of plain data, got ${show(meta)}`);
     try {
       const copy = copyPlain(meta, 'MetaInvalid') as Meta;
+      if (this.#parts.settings.readOnlyDates) lockDates(copy);
       if (this.#parts.development) freezePlain(copy);
       return { meta: input === undefined ? copy : withInputDigest(copy, input), id };
     } catch (error) {

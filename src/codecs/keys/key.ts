@@ -1,5 +1,6 @@
 import { MemoirError, showOutline, type ErrorCode, type ErrorFields } from '../../platform/errors.js';
 import { isValidDate } from '../values/plain-data.js';
+import { shareDate } from '../values/read-only-dates.js';
 import { isDate } from '../values/is-date.js';
 
 /** A value that can be part of a primary key or an index key. */
@@ -107,7 +108,7 @@ export function indexError(
   return new MemoirError(code, `${table}.${index}: ${message}`, { table, index, ...fields, ...(key && { key }) });
 }
 
-/** Checks that the parts form a key. Copies Dates, because the caller can change them. */
+/** Checks that the parts form a key. Copies mutable Dates, because the caller can change them. */
 export function toKey(parts: readonly unknown[], index: IndexName): Key {
   if (!Array.isArray(parts))
     throw indexError('KeyInvalid', index, `a key must be a list of parts, got ${showOutline(parts)}`);
@@ -123,7 +124,7 @@ export function toKey(parts: readonly unknown[], index: IndexName): Key {
     throw indexError('KeyInvalid', index, message, { key: parts, path: String(i) });
   }
   const key = parts as Key;
-  return dates ? key.map((part) => (isDate(part) ? new Date(part) : part)) : key;
+  return dates ? key.map((part) => (isDate(part) ? shareDate(part) : part)) : key;
 }
 
 function rankOf(part: KeyPart): Rank {

@@ -1,4 +1,5 @@
 import { show, type ErrorCode } from '../../platform/errors.js';
+import { isReadOnly, lockDate, shareDate } from './read-only-dates.js';
 import { ValueError, atPath } from '../bytes/value-error.js';
 import { TraversalLimits } from './traversal-limits.js';
 import { isDate } from './is-date.js';
@@ -126,12 +127,21 @@ function copyFields(value: object, code: ErrorCode, limits: TraversalLimits): Re
 
 /** Copies data deeply without checking it, for values that have been validated. */
 export function cloneData<A>(value: A): A {
+  return clone(value, false);
+}
+
+/** As `cloneData`, but shares read-only Dates, so that they are read-only in the copy too. */
+export function cloneStored<A>(value: A): A {
+  return clone(value, true);
+}
+
+function clone<A>(value: A, sharesDates: boolean): A {
   if (typeof value !== 'object' || value === null) return value;
-  if (Array.isArray(value)) return value.map(cloneData) as A;
-  if (isDate(value)) return new Date(value) as A;
+  if (Array.isArray(value)) return value.map((item: unknown) => clone(item, sharesDates)) as A;
+  if (isDate(value)) return (sharesDates ? shareDate(value) : new Date(value)) as A;
   if (value instanceof Uint8Array) return new Uint8Array(value) as A;
   const copy: Record<string, unknown> = { ...(value as object) };
-  for (const name in copy) if (typeof copy[name] === 'object') copy[name] = cloneData(copy[name]);
+  for (const name in copy) if (typeof copy[name] === 'object') copy[name] = clone(copy[name], sharesDates);
   return copy as A;
 }
 
@@ -150,22 +160,24 @@ export function sizeOf(value: unknown): number {
   return size;
 }
 
-/** Freezes plain data deeply, except Dates and bytes, which cannot be frozen. */
-export function freezePlain(value: unknown): void {
+/** Freezes plain data deeply, except Dates and bytes, which cannot be frozen. It can make the Dates read-only. */
+export function freezePlain(value: unknown, locksDates = false): void {
   if (typeof value !== 'object' || value === null) return;
-  if (Array.isArray(value)) for (let i = 0; i < value.length; i++) freezePlain(value[i]);
-  else if (isDate(value) || value instanceof Uint8Array) return;
+  if (Array.isArray(value)) for (let i = 0; i < value.length; i++) freezePlain(value[i], locksDates);
+  else if (isDate(value)) return locksDates ? lockDate(value) : undefined;
+  else if (value instanceof Uint8Array) return;
   else {
     const fields = value as Readonly<Record<string, unknown>>;
-    for (const name in fields) if (typeof fields[name] === 'object') freezePlain(fields[name]);
+    for (const name in fields) if (typeof fields[name] === 'object') freezePlain(fields[name], locksDates);
   }
   Object.freeze(value);
 }
 
-/** True if plain data are frozen deeply, and have neither Dates nor bytes. */
+/** True if plain data are frozen deeply, and have neither mutable Dates nor bytes. */
 export function isImmutable(value: unknown): boolean {
   if (typeof value !== 'object' || value === null) return true;
-  if (!Object.isFrozen(value) || isDate(value) || value instanceof Uint8Array) return false;
+  if (isDate(value)) return isReadOnly(value);
+  if (!Object.isFrozen(value) || value instanceof Uint8Array) return false;
   if (Array.isArray(value)) return value.every(isImmutable);
   const fields = value as Readonly<Record<string, unknown>>;
   for (const name in fields) if (!isImmutable(fields[name])) return false;

@@ -1,8 +1,10 @@
 // In development, callers get copies of the Dates and bytes that production shares with them. Neither can be frozen,
 // and a subclass or a proxy would fail comparisons in tests. So a copy is compared with its original: when it is
 // returned again, in a microtask after it was returned, and from then on after a setter of one of its Dates is called.
+// Read-only Dates need no copy.
 
 import { fieldMap } from '../../platform/collections/field-map.js';
+import { isReadOnly, shareDate } from './read-only-dates.js';
 import { afterSetters, isWithinLimit } from './date-setters.js';
 import { equalPlain } from './equality.js';
 import { warnOfModified, type Watcher } from './modified-copies.js';
@@ -29,7 +31,7 @@ let returnedCount = 0;
 
 /**
  * Returns stored data in a form through which a caller cannot change them, for development mode: frozen, and with
- * copies of Dates and bytes, which cannot be frozen. Data without those are returned as they are.
+ * copies of mutable Dates and bytes, which cannot be frozen. Data without those are returned as they are.
  */
 export function protect<A>(value: A): A {
   return protectWatched(value, undefined);
@@ -67,13 +69,13 @@ function watchDates(stored: unknown, outer: object | undefined): void {
   const owner = copy.watcher === undefined ? outer : stored;
   for (const [name, item] of Object.entries(copy.value)) {
     if (!isDate(item)) watchDates(Reflect.get(stored, name), owner);
-    else if (owner !== undefined) afterSetters(item, () => compareSoon(owner));
+    else if (owner !== undefined && !isReadOnly(item)) afterSetters(item, () => compareSoon(owner));
   }
 }
 
 function protectedForm<A>(value: A, watcher?: Watcher): A {
   if (typeof value !== 'object' || value === null) return value;
-  if (isDate(value)) return new Date(value) as A;
+  if (isDate(value)) return shareDate(value) as A;
   if (value instanceof Uint8Array) return new Uint8Array(value) as A;
   const known = copies.get(value);
   if (known !== undefined) {

@@ -1,9 +1,10 @@
 import { ByteReader } from '../../codecs/bytes/byte-reader.js';
 import { ByteWriter } from '../../codecs/bytes/byte-writer.js';
 import { freezePlain } from '../../codecs/values/plain-data.js';
+import type { RowGuards } from '../../codecs/values/row-guards.js';
 import { MemoirError } from '../../platform/errors.js';
 import type { AnyBatch } from '../../log/batch.js';
-import { freezeChangedRows } from '../../log/batches/defensive-copies.js';
+import { guardBatch } from '../../log/batches/defensive-copies.js';
 import type { BatchDecoder } from '../../log/format/batch-coder.js';
 import { omittedFrom } from '../../log/format/event-coder.js';
 import { EncodedBatch } from './encoded-batch.js';
@@ -20,8 +21,8 @@ export interface SegmentCodec {
   readonly fingerprint: string;
   /** Whether decoded batches are frozen. */
   readonly frozen: boolean;
-  /** Whether their rows are frozen, even if the rest is not. */
-  readonly freezeRows?: boolean;
+  /** How their rows and Dates are protected, even if the batches are not frozen. */
+  readonly guards?: RowGuards;
 }
 
 /**
@@ -57,11 +58,11 @@ export class EncodedSegment {
 
   /** The batch at an index, or undefined if it was removed. */
   batch(index: number, selection?: BatchSelection): AnyBatch | undefined {
-    const { decoder, selective, frozen, freezeRows } = this.#codec;
+    const { decoder, selective, frozen, guards } = this.#codec;
     if (this.#starts[index] === this.#starts[index + 1]) return undefined;
     const batch = (selection && selective?.decode(this.#body(index), selection)) ?? decoder.read(this.#at(index));
-    if (frozen) freezePlain(batch);
-    else if (freezeRows === true) freezeChangedRows(batch);
+    if (frozen) freezePlain(batch, guards?.readOnlyDates);
+    else if (guards !== undefined) guardBatch(batch, guards);
     return batch;
   }
 

@@ -2,7 +2,7 @@ import { NO_FILES } from '../../txn/commit/log-appender.js';
 import { cloneData } from '../../codecs/values/plain-data.js';
 import type { AnyBatch } from '../../log/batch.js';
 import type { LogRewrite, RewrittenFiles } from '../../log/byte-log.js';
-import { freezeChangedRows, batchForCaller } from '../../log/batches/defensive-copies.js';
+import { guardBatch, batchForCaller } from '../../log/batches/defensive-copies.js';
 import { MemoirError, show } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
 import type { ErasureParts } from './erasure-parts.js';
@@ -71,7 +71,7 @@ export async function eraseRow(
 async function dryRun(attempt: ErasureAttempt, erasureLog: ErasureLog): Promise<ErasureReceipt> {
   const { parts, history } = attempt;
   const forCaller = (batch: AnyBatch): AnyBatch => {
-    if (parts.settings.freezeRows) freezeChangedRows(batch);
+    guardBatch(batch, parts.settings);
     return batchForCaller(batch, parts.settings.development);
   };
   const preview: { before: AnyBatch; after: AnyBatch }[] = [];

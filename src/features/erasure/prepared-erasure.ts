@@ -1,4 +1,5 @@
 import { equalPlain } from '../../codecs/values/equality.js';
+import { lockDates } from '../../codecs/values/read-only-dates.js';
 import { freezePlain } from '../../codecs/values/plain-data.js';
 import { SYSTEM_TABLES, systemTableOf } from '../../codecs/schema/table-roles.js';
 import { createBatch, type AnyBatch, type AnyChange, type Meta } from '../../log/batch.js';
@@ -182,6 +183,7 @@ export class PreparedErasure {
     return parts.transactions.append((tx) => {
       const changes = this.#write(tx);
       Object.assign(erases, this.#changedTables(), { old: this.scrubber.committed.plan });
+      if (tx.readOnlyDates) lockDates(meta);
       if (tx.development) freezePlain(meta);
       return changes;
     }, meta);

@@ -1,6 +1,6 @@
 import type { AnyStreamEvent, StreamRange } from '../../log/events/event-stream-types.js';
 import { MemoirError, show } from '../../platform/errors.js';
-import { cloneData } from '../../codecs/values/plain-data.js';
+import { cloneStored } from '../../codecs/values/plain-data.js';
 import type { ArchivedStream, EventLocation, ScannedStream } from '../../log/history/archive.js';
 import type { AnyBatch, AnyEvent } from '../../log/batch.js';
 import { lineageChangedError } from '../../log/position.js';
@@ -135,7 +135,7 @@ export class LoggedStream {
       const location = this.#locate(next, reverse);
       if (location === undefined || location.position < from || location.position > to) return;
       next = reverse ? location.position - 1 : location.position + 1;
-      if ('event' in location) yield cloneData(location.event);
+      if ('event' in location) yield cloneStored(location.event);
       else {
         if (batch?.offset !== location.offset) batch = this.#scrubbed(location.batch ?? this.#log.at(location.offset));
         const event = batch.events[location.indexInBatch]!;
@@ -176,5 +176,13 @@ export function streamEvent(batch: Pick<AnyBatch, 'offset' | 'at' | 'id' | 'meta
   const { offset, at, id, meta } = batch;
   const { type, data, position } = event;
   // Copy `meta` and `data`: deciders often build their state from these objects, and then mutate it.
-  return { offset, at, id, meta: cloneData(withoutRecording(meta)), type, data: cloneData(data), position: position! };
+  return {
+    offset,
+    at,
+    id,
+    meta: cloneStored(withoutRecording(meta)),
+    type,
+    data: cloneStored(data),
+    position: position!,
+  };
 }

@@ -1,7 +1,7 @@
 import { toMemoirError } from '../../codecs/bytes/value-error.js';
 import type { Row } from '../../codecs/definitions/index-definition.js';
 import type { Key } from '../../codecs/keys/key.js';
-import { freezePlain } from '../../codecs/values/plain-data.js';
+import { guardRow } from '../../codecs/values/row-guards.js';
 import { TraversalLimits } from '../../codecs/values/traversal-limits.js';
 import { keepUnknownFields } from '../../codecs/values/unknown-fields.js';
 import type { MemoirError } from '../../platform/errors.js';
@@ -42,15 +42,15 @@ export function writeRows(
 }
 
 /** Validates and copies a row, also a stored one: its definition may have become stricter. @throws `RowInvalid` */
-export function normalForm({ limits, freezeRows }: OpenTransaction, { name, definition }: TableState, given: Row): Row {
+export function normalForm(tx: OpenTransaction, { name, definition }: TableState, given: Row): Row {
   try {
     // Use the same limit as for rows from callers: the maximum row size, at 8 bytes or more per object.
-    const walk = new TraversalLimits('RowInvalid', 'RowTooLarge', limits.rowBytesMax / 8);
+    const walk = new TraversalLimits('RowInvalid', 'RowTooLarge', tx.limits.rowBytesMax / 8);
     // Pass the row as `base` only for a Standard Schema, which validates a copy. A codec would trust `base` unchecked.
     const isSchema = definition.validate !== definition.normalize;
     const row = definition.validate(given, walk, isSchema ? given : undefined) as Row;
     keepUnknownFields(given, row);
-    if (freezeRows) freezePlain(row);
+    guardRow(row, tx);
     return row;
   } catch (error) {
     throw toMemoirError(error, `a row of ${name}`, { table: name });

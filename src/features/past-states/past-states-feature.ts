@@ -24,13 +24,13 @@ export type PastStateParts = Needed &
 /** Lets views show states whose row versions are no longer in memory. */
 export function addPastStates(parts: Needed): PastStates {
   const { settings, views, retention } = parts;
-  const { history, codec, freezeRows, onError } = settings;
+  const { history, codec, onError } = settings;
   const reconstruction = new StateReconstruction({
     ...parts,
     layout: parts.snapshotLayout,
     history,
     codec,
-    freezeRows,
+    guards: settings,
     onError,
     scheduler: platform,
     // Fields that only old checkpoints have must not become part of what the store writes.

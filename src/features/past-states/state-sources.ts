@@ -1,4 +1,5 @@
 import type { Discontinuity } from '../../log/history/archive.js';
+import type { RowGuards } from '../../codecs/values/row-guards.js';
 import { SchemaMapping } from '../../codecs/evolution/schema-mapping.js';
 import { toMemoirError } from '../../codecs/bytes/value-error.js';
 import type { CurrentSchema } from '../../codecs/evolution/current-schema.js';
@@ -29,7 +30,7 @@ export interface StateSourceParts {
   readonly codec: ByteCodec;
   /** The schema to which the rows of checkpoints are converted. */
   readonly schema: (definitions: EngineDefinitions) => CurrentSchema;
-  readonly freezeRows: boolean;
+  readonly guards: RowGuards;
 }
 
 /** A state from which others can be reached by replaying batches. */
@@ -191,8 +192,8 @@ function oldestInMemory({ retention }: StateSourceParts, pacer: Pacer): StateSou
 }
 
 function decode(parts: StateSourceParts, from: Checkpoint, to: Engine, pacer: Pacer): Steps<void> {
-  const { schema, freezeRows, engine } = parts;
-  const options = { current: schema(definitionsOf(to)), freezeRows, stateHash: false, allowsDuplicates: true };
+  const { schema, guards, engine } = parts;
+  const options = { current: schema(definitionsOf(to)), guards, stateHash: false, allowsDuplicates: true };
   const rows = new LoadedRows(engine);
   const sharing = (sink: SnapshotSink): SnapshotSink => ({
     state: (state) => sink.state({ ...state, streams: noStreams() }),

@@ -42,7 +42,7 @@ export async function loadNewestSnapshot(
     let bytes: Uint8Array | undefined;
     try {
       bytes = await durableLog.shelf.open(offset);
-      const options = { ...parts, sliceMs: SLICE_MS, isOwn: true };
+      const options = { ...parts, guards: parts, sliceMs: SLICE_MS, isOwn: true };
       const reading = { codec, sliceMs: SLICE_MS };
       const { snapshot, loaded } = await (tables?.offset === offset
         ? LoadedState.around(tables, bytes, reading, createEngine(), options)

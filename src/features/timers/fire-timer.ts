@@ -2,7 +2,7 @@
 
 import type { Row } from '../../codecs/definitions/index-definition.js';
 import { nameOfId } from '../../codecs/schema-history/schema-history.js';
-import { freezePlain } from '../../codecs/values/plain-data.js';
+import { guardRow } from '../../codecs/values/row-guards.js';
 import { TraversalLimits } from '../../codecs/values/traversal-limits.js';
 import { keepUnknownFields } from '../../codecs/values/unknown-fields.js';
 import { systemTableOfChange, TIMERS_TABLE } from '../../codecs/schema/table-roles.js';
@@ -67,7 +67,7 @@ export function parkTimer(tx: OpenTransaction, row: TimerRow, error: string): re
   const fields = { ...row, parked: { at: tx.at, error } };
   const parked = table.definition.normalize(fields, new TraversalLimits('RowInvalid')) as Row;
   keepUnknownFields(row, parked);
-  if (tx.freezeRows) freezePlain(parked);
+  guardRow(parked, tx);
   table.prepare(parked);
   tx.bytes += table.rowSize.of(parked);
   tx.engine.put(table, [row.timerKey], table.slotOf([row.timerKey]), parked);

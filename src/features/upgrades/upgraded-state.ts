@@ -6,7 +6,8 @@ import { currentSchema } from '../../codecs/evolution/current-schema.js';
 import { ResolvedDefinition } from '../../codecs/schema-history/resolved-definition.js';
 import type { FieldNode } from '../../codecs/schema-history/field-node.js';
 import { equalPlain } from '../../codecs/values/equality.js';
-import { freezePlain, getOwn, setOwn } from '../../codecs/values/plain-data.js';
+import { guardRow } from '../../codecs/values/row-guards.js';
+import { getOwn, setOwn } from '../../codecs/values/plain-data.js';
 import { MemoirError, show } from '../../platform/errors.js';
 import { Engine } from '../../engine/tables/engine.js';
 import type { TableState } from '../../engine/tables/table-state.js';
@@ -47,7 +48,7 @@ export function afterEarlierUpgrades(view: OldView, upgrade: UpgradeDefinition, 
     if (rows === undefined) throw cannotShowError(upgrade, name, parts);
     const table = engine.tables.get(name)!;
     for (const row of rows) {
-      if (parts.settings.freezeRows) freezePlain(row);
+      guardRow(row, parts.settings);
       table.prepare(row);
       engine.load(table, table.ensureSlot(table.keyOf(row), -1), row);
     }

@@ -48,10 +48,10 @@ export function* encodedState(parent: FullParts, state: WholeState): Steps<Verif
 
 /** The first state of a fork, converted to its definitions. */
 export function* convertedState(snapshot: VerifiedSnapshotFile, settings: FullSettings): Steps<ReplacementState> {
-  const { definitions, filterRows, freezeRows, stateHash } = settings;
+  const { definitions, filterRows, stateHash } = settings;
   settings.releases?.start([snapshot.schema]);
   const current = currentSchema(settings);
-  const options = { current, freezeRows, stateHash, sliceMs: SLICE_MS, scheduler: platform };
+  const options = { current, guards: settings, stateHash, sliceMs: SLICE_MS, scheduler: platform };
   const loaded = yield* settled(LoadedState.loadInSlices(snapshot, new Engine(definitions, filterRows), options));
   adoptProjections(loaded, settings, { written: snapshot.schema, current });
   return loaded;

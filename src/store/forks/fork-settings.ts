@@ -41,6 +41,8 @@ export function forkSettings(parent: FullParts, given: GivenOptions, clock: () =
     if (settings.releases?.isSingleStore === true) own.releases!.isSingleStore = true;
     return { ...own, skippedEvents };
   }
+  if (own.readOnlyDates !== settings.readOnlyDates)
+    throw invalid('readOnlyDates', 'must be as on the parent, whose rows the fork shares. To change it, pass `tables`');
   // Indexes and projections may have changed since the parent was opened.
   const definitions = settings.isReadOnly ? own.definitions : definitionsOf(engine);
   const projections = projector?.definitionsAt(log.head) ?? [];

@@ -31,10 +31,10 @@ export async function initializeLog(
         'snapshot is to replace that data',
       { floor, head },
     );
-  const { definitions, filterRows, freezeRows, lineage } = settings;
+  const { definitions, filterRows, lineage } = settings;
   settings.releases?.start([snapshot.schema]);
   const current = currentSchema(settings);
-  const options = { current, freezeRows, stateHash: false, sliceMs: SLICE_MS, scheduler: platform };
+  const options = { current, guards: settings, stateHash: false, sliceMs: SLICE_MS, scheduler: platform };
   const loaded = await LoadedState.loadInSlices(snapshot, new Engine(definitions, filterRows), options);
   const upgrades = missingUpgrades(settings.upgrades, loaded);
   checkRelease(settings, snapshot.schema, upgrades);

@@ -234,10 +234,10 @@ async function loadState(
       `snapshot must come from readSnapshot(bytes), got ${show(snapshot)}. ${BYTES_ADVICE}`,
     );
   const { offset } = snapshot;
-  const { freezeRows, filterRows, stateHash } = settings;
+  const { filterRows, stateHash } = settings;
   const definitions = tablesForFollower(definition, engine);
   const current = currentSchema({ definitions, events: new Map(), migrate: migrationsOf(definitions, settings) });
-  const options = { current, freezeRows, stateHash, sliceMs: SLICE_MS, scheduler: platform };
+  const options = { current, guards: settings, stateHash, sliceMs: SLICE_MS, scheduler: platform };
   const pin = pinBatches(source, definition, () => offset);
   try {
     const { fingerprint, isCertain } = await checkOrigin(source, snapshot);

@@ -16,7 +16,6 @@ export interface ReceivingStore {
   readonly engine: Engine;
   readonly events: EventDefinitions;
   readonly development: boolean;
-  readonly freezeRows: boolean;
   readonly head: number;
 }
 
@@ -61,7 +60,7 @@ export function checkReceivedBatch(given: unknown, receiving: ReceivingStore): A
   }
 }
 
-function checkChange(given: unknown, offset: number, { engine, freezeRows }: ReceivingStore): AnyChange {
+function checkChange(given: unknown, offset: number, { engine }: ReceivingStore): AnyChange {
   const { table: name, key, after: row } = checkObject(given, `a change of batch ${offset}`);
   const table = typeof name === 'string' ? engine.tables.get(name) : undefined;
   if (table === undefined) throw undefinedTable(name, offset);
@@ -69,7 +68,6 @@ function checkChange(given: unknown, offset: number, { engine, freezeRows }: Rec
     row === undefined
       ? undefined
       : (table.definition.normalize(row, new TraversalLimits('RowInvalid')) as AnyChange['after']);
-  if (freezeRows) freezePlain(after);
   const primaryKey = table.toPrimaryKey(key);
   if (after !== undefined && compareKeys(table.keyOf(after), primaryKey) !== 0)
     throw damaged(`batch ${offset} has a row of ${table.name} whose primary key is not ${show(key)}`);

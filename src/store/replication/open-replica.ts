@@ -2,6 +2,7 @@ import { checkOptions, invalidDefinition, MemoirError, show } from '../../platfo
 import type { Events, NoEvents } from '../../codecs/definitions/event-types.js';
 import type { Tables } from '../../codecs/definitions/table-types.js';
 import type { AnyBatch } from '../../log/batch.js';
+import { guardBatch } from '../../log/batches/defensive-copies.js';
 import { INSPECT, summary } from '../../engine/views/summary.js';
 import type { FullParts } from '../full-parts.js';
 import { createMemoryParts } from '../memory-parts.js';
@@ -89,8 +90,9 @@ class AppliedReplica<S extends Tables, E extends Events> implements Replica<S, E
   apply(given: unknown): void {
     const { engine, settings, log, streams } = this.#parts;
     streams.checkOpen();
-    const { events, development, freezeRows } = settings;
-    const batch: AnyBatch = checkReceivedBatch(given, { engine, events, development, freezeRows, head: log.head });
+    const { events, development } = settings;
+    const batch: AnyBatch = checkReceivedBatch(given, { engine, events, development, head: log.head });
+    guardBatch(batch, settings);
     if (batch.at < log.lastAt)
       throw new MemoirError(
         'Damaged',

@@ -2,7 +2,9 @@ import { PRIMARY } from '../../codecs/definitions/check-index.js';
 import type { Row } from '../../codecs/definitions/index-definition.js';
 import type { Key } from '../../codecs/keys/key.js';
 import { equalFields } from '../../codecs/values/equality.js';
-import { cloneData, freezePlain } from '../../codecs/values/plain-data.js';
+import { lockDates } from '../../codecs/values/read-only-dates.js';
+import { guardRow } from '../../codecs/values/row-guards.js';
+import { cloneData } from '../../codecs/values/plain-data.js';
 import { protectWatched } from '../../codecs/values/protect.js';
 import { keepUnknownFields } from '../../codecs/values/unknown-fields.js';
 import { show, type MemoirError } from '../../platform/errors.js';
@@ -21,7 +23,9 @@ export function writeRow(tx: WriteContext, table: TableState, row: Row, key: Key
   const present = slot < 0 ? undefined : table.rows.at(slot);
   if (present !== undefined && equalFields(present, row)) return present;
   if (present !== undefined) keepUnknownFields(present, row);
-  if (tx.freezeRows) guardRow(tx, table, row);
+  if (tx.development && table.definition.hasMutableValues) watchRow(tx, table, row);
+  // Freeze the row last, because caching the copy of a frozen row is slower.
+  guardRow(row, tx);
   const { engine } = tx;
   const { savepoint } = engine;
   table.prepare(row);
@@ -37,11 +41,11 @@ export function writeRow(tx: WriteContext, table: TableState, row: Row, key: Key
   return row;
 }
 
-function guardRow({ development, warn }: WriteContext, table: TableState, row: Row): void {
-  // Make the watched copy before index callbacks get the row, so that any mutation by them can be detected.
-  if (development && table.definition.hasMutableValues) protectWatched(row, { warn, table: table.name });
-  // Freeze the row last, because caching the copy of a frozen row is slower.
-  freezePlain(row);
+/** Makes the watched copy before index callbacks get the row, so that any mutation by them can be detected. */
+function watchRow({ readOnlyDates, warn }: WriteContext, table: TableState, row: Row): void {
+  // Lock the Dates first, so that only a row with bytes gets a copy.
+  if (readOnlyDates) lockDates(row);
+  protectWatched(row, { warn, table: table.name });
 }
 
 /** Deletes the rows with these keys. If this throws, the caller must undo the statement. */

@@ -19,11 +19,31 @@ const isStored: IsSpared = (name, value) =>
 const isStoredAndMutable: IsSpared = (name, value) =>
   name === 'data' || value instanceof Date || value instanceof Uint8Array;
 
+/** Returns false if the Date is read-only. */
+function trySetTime(date: Date, time: number): boolean {
+  try {
+    date.setTime(time);
+    return true;
+  } catch (error) {
+    expect(String(error)).toContain('read-only');
+    return false;
+  }
+}
+
+/** Checks the Dates of all changes in a value. `isInRow` tells that the value is a row, or a part of one. */
+function expectReadOnlyDates(value: unknown, isInRow = false, seen = new Set<unknown>()): void {
+  if (!isObject(value) || seen.has(value)) return;
+  seen.add(value);
+  if (isInRow && value instanceof Date) expect(trySetTime(value, 0), 'a stored Date was modified').toBe(false);
+  for (const [field, inner] of Object.entries(value))
+    expectReadOnlyDates(inner, isInRow || ('kind' in value && ['before', 'after'].includes(field)), seen);
+}
+
 /** Changes all that is not frozen. */
 function deface(value: unknown, isSpared: IsSpared | undefined, name = '', seen = new Set<unknown>()): void {
   if (!isObject(value) || seen.has(value) || isSpared?.(name, value) === true) return;
   seen.add(value);
-  if (value instanceof Date) return void value.setTime(0);
+  if (value instanceof Date) return void trySetTime(value, 0);
   if (value instanceof Uint8Array) return void value.fill(0);
   for (const [field, inner] of Object.entries(value))
     if (isObject(inner)) deface(inner, isSpared, field, seen);
@@ -43,10 +63,11 @@ function expectFrozenChanges(value: unknown, seen = new Set<unknown>()): void {
 
 export const modifyingCaller = feature({
   name: 'a modifying caller',
-  settings: (random) => ({ freezeRows: random.bool(0.7) }),
-  start: (world, tookEffect, { freezeRows }) => ({
-    options: () => ({ freezeRows }),
+  settings: (random) => ({ freezeRows: random.bool(0.7), readOnlyDates: random.bool(0.5) }),
+  start: (world, tookEffect, { freezeRows, readOnlyDates }) => ({
+    options: () => ({ freezeRows, readOnlyDates }),
     onShared(value, what) {
+      if (readOnlyDates && what === 'result') expectReadOnlyDates(value);
       if (what !== 'result' || world.mode !== 'production') deface(value, undefined);
       else if (!freezeRows) deface(value, isStored);
       else {
@@ -54,6 +75,10 @@ export const modifyingCaller = feature({
         deface(value, isStoredAndMutable);
       }
       tookEffect();
+    },
+    checkView(db) {
+      if (readOnlyDates)
+        for (const table of Object.keys(world.tables)) expectReadOnlyDates([...db[table]!.scan()], true);
     },
     expectsError: (error) => error instanceof MemoirError && error.reason === 'StoredValueModified',
     statements: {

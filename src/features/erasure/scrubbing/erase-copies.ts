@@ -1,4 +1,4 @@
-import { freezePlain } from '../../../codecs/values/plain-data.js';
+import { guardRow } from '../../../codecs/values/row-guards.js';
 import type { OpenTransaction } from '../../../txn/transaction.js';
 import type { Scrubber } from './scrubber.js';
 import { unknownFieldsOf } from '../../../codecs/values/unknown-fields.js';
@@ -8,7 +8,7 @@ import { systemTableOf, type SystemTable } from '../../../codecs/schema/table-ro
 
 /** Replaces the old texts in the copies of events, or in the rows of a projection that cannot be folded again. */
 export function eraseCopies(tx: OpenTransaction, name: string, scrubber: Scrubber): void {
-  const { engine, freezeRows } = tx;
+  const { engine } = tx;
   const table = engine.tables.get(name)!;
   const system = systemTableOf(table);
   for (const [slot, row] of Array.from(table.rows.entries())) {
@@ -20,27 +20,23 @@ export function eraseCopies(tx: OpenTransaction, name: string, scrubber: Scrubbe
       if (system?.keySuffix !== undefined) storeAgain(tx, system, scrubber.copy(name, row!));
       continue;
     }
-    if (freezeRows) freezePlain(copy);
+    guardRow(copy, tx);
     table.prepare(copy);
     engine.put(table, key!, slot, copy);
   }
 }
 
 /** Scrubs the values of undefined fields from a row whose defined fields were just erased. */
-export function eraseUnknownValues(
-  { engine, freezeRows }: OpenTransaction,
-  erased: ErasedValues,
-  scrubber: Scrubber,
-): void {
+export function eraseUnknownValues(tx: OpenTransaction, erased: ErasedValues, scrubber: Scrubber): void {
   const { table } = erased;
   const key = table.toPrimaryKey(erased.key);
   const row = table.rowByKey(key);
   if (row === undefined || unknownFieldsOf(row) === undefined) return;
   const copy = scrubber.row(table.name, erased.key, row, scrubber.last - 1)!;
   if (copy === row) return;
-  if (freezeRows) freezePlain(copy);
+  guardRow(copy, tx);
   table.prepare(copy);
-  engine.put(table, key, table.slotOf(key), copy);
+  tx.engine.put(table, key, table.slotOf(key), copy);
 }
 
 /** Reinserts a delivery or a timer under its scrubbed key, made unique, so that pending work is not lost. */

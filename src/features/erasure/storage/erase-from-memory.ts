@@ -1,6 +1,6 @@
 import { freezePlain } from '../../../codecs/values/plain-data.js';
 import type { AnyBatch } from '../../../log/batch.js';
-import { freezeChangedRows } from '../../../log/batches/defensive-copies.js';
+import { guardBatch } from '../../../log/batches/defensive-copies.js';
 import { erasesOf } from '../../../log/erasure/erasure-batch.js';
 import { streamIndexOf } from '../../events/stream-index.js';
 import type { ErasureParts } from '../erasure-parts.js';
@@ -29,8 +29,8 @@ export function* eraseFromMemory(parts: ErasureParts, scrubber: Scrubber, offset
   const batch = (old: AnyBatch): AnyBatch => {
     const changed = scrubber.batch(old);
     if (changed === old) return old;
-    if (settings.development) freezePlain(changed);
-    else if (settings.freezeRows) freezeChangedRows(changed);
+    if (settings.development) freezePlain(changed, settings.readOnlyDates);
+    else guardBatch(changed, settings);
     return changed;
   };
   yield* log.erase(batch, scrubber.mayChange);

@@ -1,7 +1,8 @@
 import type { AnyStreamEvent, StreamRange } from '../../../log/events/event-stream-types.js';
 import { MemoirError, show } from '../../../platform/errors.js';
 import { idOfKeptType } from '../../../codecs/evolution/event-rows.js';
-import { cloneData } from '../../../codecs/values/plain-data.js';
+import { cloneStored } from '../../../codecs/values/plain-data.js';
+import { lockDates } from '../../../codecs/values/read-only-dates.js';
 import { TraversalLimits } from '../../../codecs/values/traversal-limits.js';
 import { EVENTS_TABLE } from '../../../codecs/schema/table-roles.js';
 import { oldestNeeded, spanOf, type Span } from '../stream-span.js';
@@ -22,6 +23,7 @@ export interface StateStreamSource {
   readonly head: number;
   readonly events: EventDefinitions;
   readonly rows: ReadRow;
+  readonly readOnlyDates: boolean;
   readonly skippedEvents: SkippedEvents;
   /** Reads the events from before `streamsAsState` covered the stream; undefined if they must not be read. */
   readonly older: AnyStream | undefined;
@@ -106,7 +108,7 @@ export class StateStream implements AnyStream {
     const { rows, own } = this.#source;
     for (let position = reverse ? to : from; position >= from && position <= to; position += reverse ? -1 : 1) {
       if (position > this.#storedHead) {
-        yield cloneData(own[position - this.#storedHead - 1]!);
+        yield cloneStored(own[position - this.#storedHead - 1]!);
         continue;
       }
       const row = rows(EVENTS_TABLE, [this.name, position]) as EventRow | undefined;
@@ -126,7 +128,8 @@ export class StateStream implements AnyStream {
     }
     try {
       const copy = definition.normalize(data, new TraversalLimits('EventInvalid')) as AnyStreamEvent['data'];
-      return { offset, at, id, meta: cloneData(meta), type, data: copy, position };
+      if (this.#source.readOnlyDates) lockDates(copy);
+      return { offset, at, id, meta: cloneStored(meta), type, data: copy, position };
     } catch (error) {
       throw refusal(type, error);
     }

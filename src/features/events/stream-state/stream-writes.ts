@@ -2,7 +2,7 @@ import { recordForgottenStream } from '../../../log/system-catalog/streams.js';
 import { show } from '../../../platform/errors.js';
 import { toMemoirError } from '../../../codecs/bytes/value-error.js';
 import type { Row } from '../../../codecs/definitions/index-definition.js';
-import { freezePlain } from '../../../codecs/values/plain-data.js';
+import { guardRow } from '../../../codecs/values/row-guards.js';
 import { TraversalLimits } from '../../../codecs/values/traversal-limits.js';
 import { EVENTS_TABLE, STREAMS_TABLE, systemTableOfChange } from '../../../codecs/schema/table-roles.js';
 import type { AnyChange } from '../../../log/batch.js';
@@ -78,7 +78,7 @@ function put(tx: OpenTransaction, name: string, given: EventRow | StreamRow): vo
   } catch (error) {
     throw toMemoirError(error, `an event of the stream ${show(given.stream)}`);
   }
-  if (tx.freezeRows) freezePlain(row);
+  guardRow(row, tx);
   table.prepare(row);
   table.checkKeyLength(row);
   const key = table.keyOf(row);

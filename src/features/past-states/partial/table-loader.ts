@@ -2,7 +2,7 @@ import type { IndexDefinition, Row } from '../../../codecs/definitions/index-def
 import type { AnyChange } from '../../../log/batch.js';
 import type { SnapshotSink } from '../../../log/format/snapshot-decoder.js';
 import type { Discontinuity } from '../../../log/history/archive.js';
-import { freezePlain } from '../../../codecs/values/plain-data.js';
+import { guardRow } from '../../../codecs/values/row-guards.js';
 import { settled, type Steps } from '../../../platform/async/steps.js';
 import type { Pacer } from '../../../platform/scheduling/pacer.js';
 import { readableAt } from '../../../engine/indexes/index-registry.js';
@@ -270,14 +270,14 @@ export class TableLoader {
   }
 
   *#decode(source: EncodedSource, wanted: WantedTables): Steps<readonly PastTable[]> {
-    const { schema, engine, freezeRows } = this.#reconstruction.parts;
+    const { schema, engine, guards } = this.#reconstruction.parts;
     const tables = this.#empty(wanted, source.offset);
     const byName = new Map<string | undefined, PastTable>(tables.map((table) => [table.name, table]));
     const rows = new LoadedRows(engine);
     const sink: SnapshotSink = {
       wants: ({ table }) => byName.has(table),
       row(row, { table }) {
-        if (freezeRows) freezePlain(row);
+        guardRow(row, guards);
         byName.get(table)!.load(rows.row(table, row));
       },
       state: () => undefined,

@@ -6,7 +6,7 @@
 // determines the rows.
 
 import type { Row } from '../../../codecs/definitions/index-definition.js';
-import { freezePlain } from '../../../codecs/values/plain-data.js';
+import { guardRow } from '../../../codecs/values/row-guards.js';
 import type { Discontinuity } from '../../../log/history/archive.js';
 import { rowId } from '../../../log/streams/net-changes.js';
 import type { Steps } from '../../../platform/async/steps.js';
@@ -64,7 +64,7 @@ export class RecordedRows {
     const result: Row[] = [];
     for (const row of rows) {
       result.push(narrow(row));
-      if (this.#parts.freezeRows) freezePlain(result.at(-1));
+      guardRow(result.at(-1), this.#parts.guards);
       if (this.#pacer.isDue()) yield this.#pacer.pause();
     }
     return result;

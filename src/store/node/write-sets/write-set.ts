@@ -6,7 +6,8 @@ import { ByteWriter } from '../../../codecs/bytes/byte-writer.js';
 import { currentSchema } from '../../../codecs/evolution/current-schema.js';
 import { migratingReaders } from '../../../codecs/evolution/schema-readers.js';
 import { json } from '../../../codecs/json/json-codec.js';
-import { freezePlain, sizeOf } from '../../../codecs/values/plain-data.js';
+import { sizeOf } from '../../../codecs/values/plain-data.js';
+import { guardRow } from '../../../codecs/values/row-guards.js';
 import { eventsOf, forgottenBy, truncationsOf } from '../../../features/events/transaction-events.js';
 import { createBatch, type AnyBatch } from '../../../log/batch.js';
 import type { WrittenSchema } from '../../../log/byte-log.js';
@@ -67,7 +68,7 @@ export function repeatWrites(tx: OpenTransaction, writeSet: WriteSet): void {
   for (const { table: name, key, before, after } of batch.changes) {
     const table = engine.tables.get(name)!;
     const primaryKey = table.toPrimaryKey(key);
-    if (tx.freezeRows) freezePlain(after);
+    guardRow(after, tx);
     if (after !== undefined) table.prepare(after);
     engine.put(table, primaryKey, table.slotOf(primaryKey), after);
     tx.bytes += sizeOf(after ?? before);

@@ -1,7 +1,7 @@
 // Copies a batch's internal rows and sequences to the fork, even if the rest of the batch is rejected.
 
 import type { Row } from '../../../codecs/definitions/index-definition.js';
-import { freezePlain } from '../../../codecs/values/plain-data.js';
+import { guardRow } from '../../../codecs/values/row-guards.js';
 import { roleOf, type RoleSource } from '../../../codecs/schema/table-roles.js';
 import { tupleOf, type AnyBatch } from '../../../log/batch.js';
 import { isReplayMark } from '../../../log/system-catalog/replays.js';
@@ -30,7 +30,7 @@ export function copyRow(tx: OpenTransaction, name: string, given: unknown, row: 
     if (table.rowByKey(key) !== undefined) tx.engine.remove(table, table.slotOf(key));
     return;
   }
-  if (tx.freezeRows) freezePlain(row);
+  guardRow(row, tx);
   table.prepare(row);
   tx.bytes += table.rowSize.of(row);
   tx.engine.put(table, key, table.slotOf(key), row);

@@ -1,9 +1,10 @@
 import {
   createStore,
-  freezePlain,
   getOrInsert,
+  guardRow,
   type CoreStore,
   type CoreStoreOptions,
+  type RowGuards,
   type Tables,
   type View,
 } from '../../../core/facade.js';
@@ -57,7 +58,7 @@ interface Overlay {
 export class LocalStore {
   readonly store: CoreStore<Tables>;
   readonly #tables: ReadonlyMap<string, MirrorTable>;
-  readonly #freezes: boolean;
+  readonly guards: RowGuards;
   #overlay: Overlay | undefined;
   #isTrusted = false;
 
@@ -70,7 +71,7 @@ export class LocalStore {
       return mirrorTable(name, options.tables, fields, () => this.#isTrusted);
     });
     this.#tables = new Map(tables.map((one) => [one.name, one]));
-    this.#freezes = options.freezeRows === true;
+    this.guards = { freezeRows: options.freezeRows === true, readOnlyDates: options.readOnlyDates === true };
     this.store = createStore({
       ...options,
       tables: Object.fromEntries(tables.map(({ name, table }) => [name, table])),
@@ -126,7 +127,7 @@ export class LocalStore {
   resultOf(selection: Selection, local: unknown, groups?: RelatedGroups): Synced<unknown> {
     const fill = (run: Run): unknown => groups!.fill(selection, local, run, this.#overlay?.coverage.server ?? run);
     const value = groups ? this.store.read((view) => fill(new Run(view))) : local;
-    if (groups && this.#freezes) freezePlain(value);
+    if (groups) guardRow(value, this.guards);
     if (!tablesOf(selection).some((table) => this.#overlay?.changes.has(table))) return { value, isLoading: false };
     const { coverage, changes } = this.#overlay!;
     const changesOf = (table: string): readonly ChangedRow[] =>

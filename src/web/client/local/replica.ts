@@ -1,6 +1,6 @@
 import {
   equalPlain,
-  freezePlain,
+  guardRow,
   MemoirError,
   messageOf,
   type CoreStoreOptions,
@@ -72,8 +72,7 @@ export class ClientReplica {
   /** Moves to another state of the server. @param isWhole true if `rows` replace all that the client holds */
   advance(state: ServerState, rows: ServerRows, isWhole: boolean): void {
     let { local } = this;
-    if (this.#parts.options.freezeRows === true)
-      for (const result of Object.values(state.results)) if (!Object.isFrozen(result)) freezePlain(result);
+    for (const result of Object.values(state.results)) if (!Object.isFrozen(result)) guardRow(result, local.guards);
     const dropped = isWhole
       ? Array.from(local.serverRows(), ([id, one]) => [id, { ...one, row: undefined }] as const)
       : [];

@@ -72,7 +72,8 @@ function outcomeOf(rows: readonly Row[]): unknown {
       yield;
     },
   };
-  const options = { current: currentSchema({ definitions }), freezeRows: true, stateHash: true };
+  const guards = { freezeRows: true, readOnlyDates: false };
+  const options = { current: currentSchema({ definitions }), guards, stateHash: true };
   let loaded: LoadedState | undefined;
   try {
     for (loaded of LoadedState.load(encoded, engine, options));
