@@ -9,8 +9,7 @@ import { runStepsNow, settled, type Steps } from '../platform/async/steps.js';
 import { MemoirError, show } from '../platform/errors.js';
 import type { ProjectionDefinition } from './definition/projection.js';
 import type { TableState } from '../engine/tables/table-state.js';
-import { SYNC } from '../platform/scheduling/pacer.js';
-import { selectionOf } from './building/fold-selection.js';
+import { selectionOf, selectiveReader } from './building/fold-selection.js';
 import { insertBatches } from './building/standalone-projection.js';
 import { CheckFold } from './check-fold.js';
 import type { ProjectionParts } from './projections-feature.js';
@@ -63,8 +62,8 @@ export function checkProjection(
 }
 
 function* readSelected(log: RetainedLog, last: number, selection: BatchSelection): Generator<AnyBatch> {
-  const reader = log.reader(SYNC, log.archive?.reader(SYNC, selection));
-  for (let offset = 1; offset <= last; offset++) yield reader.find?.(offset) ?? runStepsNow(reader.at(offset));
+  const read = selectiveReader(log, selection);
+  for (let offset = 1; offset <= last; offset++) yield read(offset);
 }
 
 /**

@@ -1,6 +1,8 @@
 import type { AnyBatch } from '../../log/batch.js';
-import type { ReadOnlyLog } from '../../log/log.js';
+import type { BatchSelection } from '../../log/history/batch-selection.js';
+import type { RetainedLog } from '../../log/history/retained-log.js';
 import type { FoldBatch } from './fold-retry.js';
+import { selectiveReader } from './fold-selection.js';
 
 /** What a build yields: undefined after a unit of work, or the delay before a retry, in ms. */
 export type Step = number | undefined;
@@ -24,13 +26,16 @@ export const EMPTY_BACKLOG: Backlog = { head: 0, at: -Infinity, left: 0, readLog
 /** For projections that are built from the log: every batch, in order. */
 export class BatchBacklog implements Backlog {
   readonly #fold: FoldBatch;
-  readonly #log: ReadOnlyLog;
+  readonly #log: RetainedLog;
+  readonly #selection: () => BatchSelection;
   head = 0;
   at = -Infinity;
 
-  constructor(fold: FoldBatch, log: ReadOnlyLog) {
+  /** @param selection what `fold` reads, which can change between calls of `work` */
+  constructor(fold: FoldBatch, log: RetainedLog, selection: () => BatchSelection) {
     this.#fold = fold;
     this.#log = log;
+    this.#selection = selection;
   }
 
   get left(): number {
@@ -54,7 +59,8 @@ export class BatchBacklog implements Backlog {
 
   *work(): Generator<Step> {
     const to = this.#log.head;
-    const next = () => (this.head < to ? this.#log.at(this.head + 1) : undefined);
+    const read = selectiveReader(this.#log, this.#selection());
+    const next = () => (this.head < to ? read(this.head + 1) : undefined);
     yield* this.fold(next(), next);
   }
 }

@@ -3,6 +3,7 @@
 import { forEachInSlices } from '../../features/erasure/storage/history.js';
 import type { AnyBatch } from '../../log/batch.js';
 import type { LogEntry, ReadableLog } from '../../log/byte-log.js';
+import type { BatchSelection } from '../../log/history/batch-selection.js';
 import type { Skipped } from '../../log/history/skipped.js';
 import { runSteps, settled } from '../../platform/async/steps.js';
 import { MemoirError, show } from '../../platform/errors.js';
@@ -22,11 +23,15 @@ export interface ProjectionCheck {
 }
 
 /** A stored log as the input of a check, which then holds one batch at a time in memory. */
-export function checkedLogOf(log: ReadableLog, decode: (entry: LogEntry) => AnyBatch): CheckedLog {
+export function checkedLogOf(
+  log: ReadableLog,
+  decode: (entry: LogEntry, selection: BatchSelection) => AnyBatch,
+): CheckedLog {
   return {
     floor: log.floor,
     retainedFrom: log.floor,
-    read: (last) => (fold) => settled(forEachInSlices(log.read(1, last), (entry) => fold([decode(entry)]))),
+    read: (last, selection) => (fold) =>
+      settled(forEachInSlices(log.read(1, last), (entry) => fold([decode(entry, selection)]))),
   };
 }
 

@@ -199,9 +199,7 @@ async function runBuild(
     pin.release();
   });
   try {
-    if (chain !== undefined && source.settings.isFollower === true) await build.begin('older');
-    // The running projection folds the window, to have its history. A chain has none, since it is built to the head.
-    else await build.begin(chain?.upstream === undefined ? 'window' : 'fastest');
+    await build.begin(chain !== undefined && source.settings.isFollower === true);
     if (chain?.upstream !== undefined) await alignWithStore(source, build, chain.upstream, true);
     // Rows were read in slices, at different offsets. Fold the batches in between to make the state consistent.
     if (definition.from === 'rows') await build.settle();

@@ -196,7 +196,6 @@ export class Refolder {
     const run: AnyBatch[] = [];
     const reader = this.#reader();
     for (let offset = first, items = 0; ; offset++) {
-      if (this.#pacer.isDue()) yield this.#pacer.pause();
       const batch = given?.offset === offset ? given : (reader.find?.(offset) ?? (yield* reader.at(offset)));
       run.push(batch);
       items += batch.changes.length + batch.events.length;
@@ -209,7 +208,7 @@ export class Refolder {
     const cursors = [...this.#cursors.values()];
     const known = this.#selected;
     if (known !== undefined && cursors.every((one) => known.cursors.has(one))) return known.reader;
-    const reader = retained.reader(this.#pacer, retained.archive?.reader(this.#pacer, selectionOfCursors(cursors)));
+    const reader = retained.reader(this.#pacer, undefined, selectionOfCursors(cursors));
     this.#selected = { reader, cursors: new WeakSet(cursors) };
     return reader;
   }
