@@ -94,6 +94,7 @@ export type { View } from '../engine/views/view-types.js';
 export { DEFINITION_OF, type HasDefinitions } from '../engine/views/view-definitions.js';
 export { INSPECT } from '../engine/views/summary.js';
 export { noteCommandResult } from '../txn/committed-left.js';
+export { readStale } from '../txn/reads/read-stale.js';
 export type { Appended, Emitter, Repeated, Transaction, TransactOptions, Unchanged } from '../txn/transaction-types.js';
 export { DEFER_CONSTRAINTS, type DefersConstraints } from '../txn/writes/defer-constraints.js';
 export { createStore, type CoreStoreOptions } from './core-store.js';

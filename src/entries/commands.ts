@@ -17,3 +17,4 @@ export type {
 export { commandOn, type DefineCommand, type DefineCommands } from '../commands/define-command.js';
 export { Rejection } from '../commands/rejection.js';
 export type { Caller, TraceContext, User } from '../features/sessions/caller.js';
+export { readStale } from '../txn/reads/read-stale.js';

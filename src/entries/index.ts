@@ -136,6 +136,7 @@ export type {
 } from '../features/async-transactions/async-types.js';
 export { decideOn, decider } from '../features/events/decider.js';
 export { deciderStateAt } from '../store/decider-state.js';
+export { readStale } from '../txn/reads/read-stale.js';
 export type { DeciderState, DeciderStateOptions } from '../features/events/past-stream.js';
 export { forgetStream } from '../features/events/stream-state/forget-stream.js';
 export type { MemoryStats } from '../features/memory-budget/memory-estimate.js';

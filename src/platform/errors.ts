@@ -85,6 +85,9 @@ export interface ErrorFields {
   readonly reason?:
     | 'ReferenceViolation'
     | 'UndefinedInPatch'
+    | 'SchemaUnstable'
+    | 'MigrationNeeded'
+    | 'ReadAfterWrite'
     | 'QuotaExceeded'
     | 'RowsChanged'
     | 'UpgradeCrossed'

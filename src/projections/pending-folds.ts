@@ -1,3 +1,4 @@
+import { MemoirError } from '../platform/errors.js';
 import type { Warn } from '../platform/warnings.js';
 import type { BodyWrites } from '../txn/transaction-hooks.js';
 import type { ProjectionDefinition } from './definition/projection.js';
@@ -8,13 +9,22 @@ type Projections = readonly ProjectionDefinition[];
 export function reportPendingFolds(warn: Warn, projections: Projections, table: string, writes: BodyWrites): void {
   const input = pendingInput(projections, table, writes);
   if (input === undefined) return;
-  warn(
-    'FoldPending',
-    { projection: ownerOf(projections, table)!.name, table },
-    () =>
-      `a transaction reads ${table} after it has ${input}. Folds run after the body, so ${table} does not include ` +
-      `that yet. If the state before the transaction is meant, read it before the first write, or take the table ` +
-      `there: \`const before = tx.${table}\``,
+  warn('FoldPending', { projection: ownerOf(projections, table)!.name, table }, () => explain(table, input));
+}
+
+/** Refuses such a read, for `requireFreshProjections`. The code is not `ProjectionStale`, which clients retry. */
+export function refusePendingFolds(projections: Projections, table: string, writes: BodyWrites): void {
+  const input = pendingInput(projections, table, writes);
+  if (input === undefined) return;
+  const projection = ownerOf(projections, table)!.name;
+  throw new MemoirError('OptionInvalid', explain(table, input), { reason: 'ReadAfterWrite', projection, table });
+}
+
+function explain(table: string, input: string): string {
+  return (
+    `a transaction reads ${table} after it has ${input}. Folds run after the body, so ${table} does not include ` +
+    'that yet. Read it before the first write, use a decider, or call readStale(tx, () => …) to get the rows from ' +
+    'before the transaction'
   );
 }
 
@@ -30,6 +40,6 @@ function pendingInput(projections: Projections, table: string, writes: BodyWrite
     const input = writes.hasWritten(source) ? `written to ${source}` : pendingInput(projections, source, writes);
     if (input !== undefined) return input;
   }
-  const event = owner.events.size === 0 ? undefined : writes.events?.find(({ type }) => owner.events.has(type));
-  return event && `emitted ${event.type}`;
+  for (const type of owner.events.keys()) if (writes.hasEmitted(type)) return `emitted ${type}`;
+  return undefined;
 }

@@ -32,6 +32,8 @@ export class TransactionHooks<Tx> {
   readonly checkTable: ((tx: Tx, table: string) => void) | undefined;
   /** Called whenever a body, also of `transactAsync`, takes a derived table from its `tx`. */
   readonly onDerivedTable: ((table: string, writes: BodyWrites) => void) | undefined;
+  /** Throws if such a body must not read a derived table after these writes. Called before each read. */
+  readonly checkDerivedRead: ((table: string, writes: BodyWrites) => void) | undefined;
   /** Called when a transaction first needs its events. */
   readonly openEvents: ((tx: Tx) => BatchEvents) | undefined;
   /** Checks the net changes of the body. */
@@ -64,7 +66,7 @@ export class TransactionHooks<Tx> {
 
 /** What the body of a transaction has written so far. */
 export interface BodyWrites {
-  readonly events: readonly AnyEvent[] | undefined;
+  hasEmitted(type: string): boolean;
   hasWritten(table: string): boolean;
 }
 

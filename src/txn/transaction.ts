@@ -6,12 +6,14 @@ import type { AnyEvent, Meta } from '../log/batch.js';
 import { INSPECT } from '../engine/views/summary.js';
 import type { Engine } from '../engine/tables/engine.js';
 import { tablesSummary, UntypedTableReader } from '../engine/views/table-reader.js';
+import { CheckedReader } from './reads/checked-reader.js';
+import { STALE_READS, type StaleReads } from './reads/read-stale.js';
 import { seededRandom } from './seeded-random.js';
 import type { BatchEvents, TransactionHooks } from './transaction-hooks.js';
 import { UntypedTableWriter } from './writes/table-writer.js';
 import type { ConstraintChecks, Limits, RowHooks, WriteContext, WriteSettings } from './writes/write-context.js';
 
-type BodyHook = 'rows' | 'checkTable' | 'onDerivedTable' | 'openEvents';
+type BodyHook = 'rows' | 'checkTable' | 'onDerivedTable' | 'checkDerivedRead' | 'openEvents';
 
 export interface TransactionStart {
   readonly engine: Engine;
@@ -43,7 +45,7 @@ export class OpenTransaction implements WriteContext {
   readonly freezeRows: boolean;
   readonly readOnlyDates: boolean;
   readonly updateCopy: WriteContext['updateCopy'];
-  undefinedInPatch: WriteContext['undefinedInPatch'];
+  rules: WriteContext['rules'];
   limits: Limits;
   /** The new values of sequences that this transaction has changed. */
   changedSequences: Map<string, number> | undefined;
@@ -62,6 +64,7 @@ export class OpenTransaction implements WriteContext {
   leftReturnedBy: { readonly command?: string } | undefined;
   /** Set by `openOf`. Internal code that calls it, such as undo, can read any state without using a table of `tx`. */
   isUnwrapped = false;
+  allowsStaleReads = false;
   #abortReason: MemoirError | undefined;
   readonly #sequences: ReadonlyMap<string, number>;
   readonly #hooks: TransactionStart['hooks'];
@@ -70,6 +73,11 @@ export class OpenTransaction implements WriteContext {
   #writerName: string | undefined;
   #writers: Map<string, UntypedTableWriter> | undefined;
   #readers: Map<string, UntypedTableReader> | undefined;
+  #checkedReaders: Map<string, CheckedReader> | undefined;
+  /** The number of writes before the current body. Set by `beginNextBody`. */
+  #earlierWrites: number | undefined;
+  /** The types that the current body has emitted, among the first `count` events of the batch. */
+  #emitted: { readonly types: Set<string>; count: number } | undefined;
   #random: (() => number) | undefined;
   #open = true;
 
@@ -80,7 +88,7 @@ export class OpenTransaction implements WriteContext {
     this.freezeRows = settings.freezeRows;
     this.readOnlyDates = settings.readOnlyDates;
     this.updateCopy = settings.updateCopy;
-    this.undefinedInPatch = settings.undefinedInPatch;
+    this.rules = settings;
     this.#sequences = sequences;
     this.#hooks = hooks;
     this.rowHooks = hooks?.rows;
@@ -154,19 +162,50 @@ export class OpenTransaction implements WriteContext {
 
   /** Like `reader`, for reads by the transaction's body. */
   derivedTable(name: string): UntypedTableReader {
-    this.#hooks?.onDerivedTable?.(name, this);
-    return this.reader(name);
+    if (!this.allowsStaleReads) this.#hooks?.onDerivedTable?.(name, this);
+    if (this.#hooks?.checkDerivedRead === undefined) return this.reader(name);
+    this.#checkedReaders ??= new Map();
+    let reader = this.#checkedReaders.get(name);
+    if (reader === undefined) {
+      this.#hooks.checkTable?.(this, name);
+      reader = new CheckedReader(this.engine.tables.get(name)!, this);
+      this.#checkedReaders.set(name, reader);
+    }
+    return reader;
+  }
+
+  checkRead(table: string): void {
+    const mayHaveWritten = this.engine.savepoint > 0 || this.batchEvents !== undefined;
+    if (mayHaveWritten && !this.allowsStaleReads) this.#hooks?.checkDerivedRead?.(table, this);
   }
 
   /** False if the body has used no table, stream or sequence, so that its outcome is the same in every state. */
   get hasUsedState(): boolean {
-    const used = this.#writer ?? this.#readers ?? this.batchEvents ?? this.changedSequences;
+    const used = this.#writer ?? this.#readers ?? this.#checkedReaders ?? this.batchEvents ?? this.changedSequences;
     return used !== undefined || this.isUnwrapped;
   }
 
   /** True if the body has written to a table. */
   hasWritten(table: string): boolean {
-    return this.engine.hasWritten(table, this.housekeeping?.writes ?? 0);
+    return this.engine.hasWritten(table, this.#earlierWrites ?? this.housekeeping?.writes ?? 0);
+  }
+
+  /** True if the body has emitted an event of this type. It looks at each event once, however often it is called. */
+  hasEmitted(type: string): boolean {
+    const { events } = this;
+    if (events === undefined) return false;
+    this.#emitted ??= { types: new Set(), count: 0 };
+    const emitted = this.#emitted;
+    for (; emitted.count < events.length; emitted.count++) emitted.types.add(events[emitted.count]!.type);
+    return emitted.types.has(type);
+  }
+
+  /** For a dry run of several transactions in one: the limits and the checks of reads apply to each body separately. */
+  beginNextBody(): void {
+    this.bytes = 0;
+    this.changes = 0;
+    this.#earlierWrites = this.engine.savepoint;
+    this.#emitted = { types: new Set(), count: this.events?.length ?? 0 };
   }
 
   /** The sequences before this transaction. */
@@ -249,6 +288,10 @@ export class PublicTransaction {
 
   [INSPECT](): object {
     return tablesSummary('Transaction', this, () => this.#tx);
+  }
+
+  get [STALE_READS](): StaleReads {
+    return this.#tx;
   }
 
   get at(): number {

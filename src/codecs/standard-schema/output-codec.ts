@@ -1,6 +1,5 @@
 import { invalidDefinition, show } from '../../platform/errors.js';
 import { isCodec, isObject, type Codec } from '../values/codec.js';
-import { normalizerOf } from '../values/validate-and-copy.js';
 import { readSchema, withGivenShape } from './read-schema.js';
 import { schemaRunner } from './run-schema.js';
 import type { StandardSchema } from './standard-schema.js';
@@ -32,7 +31,7 @@ export function withShape<I, O>(schema: StandardSchema<I, O>, codec: Codec): Sta
   if (!isCodec(codec) || '~standard' in codec)
     throw invalidDefinition('codec', `must be an io-ts codec, got ${show(codec)}`);
   const result = Object.freeze({ '~standard': schema['~standard'] });
-  withGivenShape.set(result, { codec, schema: result, validate: schemaRunner(schema, normalizerOf(codec), new Set()) });
+  withGivenShape.set(result, { codec, schema: result, validate: schemaRunner(schema, codec, new Set()) });
   return result;
 }
 

@@ -1,5 +1,7 @@
 import * as t from 'io-ts';
 
+import { invalidDefinition } from '../../platform/errors.js';
+import { isStackFull } from '../../platform/runtime/stack-guard.js';
 import { shapeOf } from '../shapes/shape-from-codec.js';
 import { PLAIN, structure, union, type Structure } from './structural-codecs.js';
 
@@ -46,12 +48,26 @@ export function readStructure<N>(root: N, readNode: ReadNode<N>, isRow?: boolean
     }
     return done.get(node)!;
   };
-  const codec = read(root);
+  const codec = readFinite(() => read(root));
   if (!hasShape(codec))
     // Replace unencodable fields with plain data, innermost first, so that as much as possible keeps its shape.
     for (const { props = {} } of [...partsOf(codec)].toReversed())
       for (const [name, field] of Object.entries(props)) if (!hasShape(field)) props[name] = plainLike(field);
   return { codec: hasShape(codec) ? codec : PLAIN, removable };
+}
+
+/** @throws `DefinitionInvalid` if the nodes never repeat, so that reading them overflows the stack */
+function readFinite(read: () => Structure): Structure {
+  try {
+    return read();
+  } catch (error) {
+    if (!isStackFull(error)) throw error;
+    throw invalidDefinition(
+      'schema',
+      'is recursive, and creates a new schema at each level, so its fields cannot be listed. Keep it in a constant, ' +
+        'and refer to that: const Tree = z.object({ value, children: z.array(z.lazy(() => Tree)) })',
+    );
+  }
 }
 
 /** Returns a plain-data codec, which is optional if `codec` accepts undefined. */

@@ -5,13 +5,14 @@ import { isObject } from '../values/codec.js';
 import { equalPlain } from '../values/equality.js';
 import { cloneData, isPlainObject } from '../values/plain-data.js';
 import type { TraversalLimits } from '../values/traversal-limits.js';
-import type { Normalize } from '../values/validate-and-copy.js';
+import { normalizerOf, type Normalize } from '../values/validate-and-copy.js';
 import type { StandardIssue, StandardSchema } from './standard-schema.js';
+import { isMapAt, type Structure } from './structural-codecs.js';
 
 type Data = Readonly<Record<string, unknown>>;
 
 /**
- * Returns the function that runs a schema, and copies its output with `normalize`. Its `base` is the stored row that
+ * Returns the function that runs a schema, and copies its output by `codec`. Its `base` is the stored row that
  * the value was made from.
  *
  * @param removable the names of fields that the schema may remove on purpose
@@ -19,11 +20,12 @@ type Data = Readonly<Record<string, unknown>>;
  */
 export function schemaRunner(
   schema: StandardSchema,
-  normalize: Normalize,
+  codec: Structure,
   removable: ReadonlySet<string>,
   acceptsOutput = false,
 ): Normalize {
   const standard = schema['~standard'];
+  const normalize = normalizerOf(codec);
   const run: Normalize = (value, limits, base) => {
     const input = base !== undefined && isPlainObject(value) ? detached(value, base) : value;
     const result = standard.validate(input);
@@ -34,7 +36,11 @@ export function schemaRunner(
     if (result.issues) throw refusal(result.issues);
     // Copy before calling `refuseDropped`, because copying rejects cyclic values.
     const copy = normalize(result.value, limits);
-    refuseDropped(input, result.value, removable);
+    try {
+      refuseDropped(input, result.value, removable);
+    } catch (error) {
+      throw blameRecordKey(error, codec);
+    }
     return copy;
   };
   const returnsUnchanged = (row: Data): boolean => {
@@ -44,7 +50,7 @@ export function schemaRunner(
     ignoreRejection(result);
     return false;
   };
-  return Object.assign(run, { returnsUnchanged });
+  return Object.assign(run, { returnsUnchanged, mayChangeValues: !acceptsOutput });
 }
 
 /**
@@ -111,6 +117,15 @@ function refuseDroppedAt(name: string | number, input: object, output: object, r
   } catch (error) {
     throw atPath(error, name, 'RowInvalid');
   }
+}
+
+/** A record has no unknown fields: if a key is missing from its output, the schema of its keys has changed it. */
+function blameRecordKey(error: unknown, codec: Structure): unknown {
+  if (error instanceof ValueError && error.code === 'UnknownField' && isMapAt(codec, error.path.slice(0, -1)))
+    error.message =
+      "is a key that the record's schema changes or removes, which can lose a value: normalize the key before you " +
+      'write it';
+  return error;
 }
 
 /** Validates a row again, as its next update will. Throws a `ValueError` if that fails or changes the row. */

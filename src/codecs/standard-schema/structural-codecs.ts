@@ -114,3 +114,15 @@ export function intersection(left: Structure, right: Structure): Structure {
       : PLAIN;
   return union(membersOf(left).flatMap((a) => membersOf(right).map((b) => merge(a, b))));
 }
+
+/** True if the value at a path can be a map. */
+export function isMapAt(codec: Structure | undefined, path: readonly (string | number)[]): boolean {
+  if (codec === undefined) return false;
+  const { _tag, props, types, type, codomain } = codec;
+  const [step, ...rest] = path;
+  if (_tag === 'ArrayType') return typeof step === 'number' && isMapAt(type, rest);
+  if (_tag === 'TupleType') return typeof step === 'number' && isMapAt(types![step], rest);
+  if (codomain !== undefined) return step === undefined || isMapAt(codomain, rest);
+  if (props !== undefined) return step !== undefined && isMapAt(props[step], rest);
+  return (types ?? [type]).some((inner) => isMapAt(inner, path));
+}

@@ -19,6 +19,8 @@ export interface Normalize {
   readonly patch?: PatchFields | undefined;
   /** Set only for a Standard Schema. Returns true if the schema leaves an already validated row unchanged. */
   readonly returnsUnchanged?: (row: Readonly<Record<string, unknown>>) => boolean;
+  /** True for a Standard Schema, unless it is known to only check values. */
+  readonly mayChangeValues?: boolean | undefined;
 }
 
 const compiled = new WeakMap<Codec, Normalize>();

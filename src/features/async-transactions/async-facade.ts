@@ -2,11 +2,12 @@ import { MemoirError } from '../../platform/errors.js';
 import type { AnyEvent } from '../../log/batch.js';
 import { INSPECT } from '../../engine/views/summary.js';
 import { tablesSummary, type UntypedTableReader } from '../../engine/views/table-reader.js';
+import { STALE_READS, type StaleReads } from '../../txn/reads/read-stale.js';
 import type { TransactionStream } from '../events/stream-state/transaction-stream.js';
 import { TIMER_STATEMENTS, type HasTimerStatements, type TimerStatements } from '../timers/timer-statements.js';
 
 /** What the body of `transactAsync` can use of its transaction. */
-export interface AsyncTransactionMembers {
+export interface AsyncTransactionMembers extends StaleReads {
   /** The offset of the state that it reads. */
   readonly offset: number;
   assertOpen(): void;
@@ -32,6 +33,10 @@ export class AsyncFacade implements HasTimerStatements {
 
   [INSPECT](): object {
     return tablesSummary('Transaction', this, () => this.#tx);
+  }
+
+  get [STALE_READS](): StaleReads {
+    return this.#tx;
   }
 
   get at(): never {

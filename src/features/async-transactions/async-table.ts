@@ -204,11 +204,14 @@ export class AsyncTable extends UntypedTableReader {
 
   #recordDeletion(own: OwnTable, keys: readonly Key[], mark: Mark): void {
     const { name } = this.table;
+    let cascades: readonly string[] = [];
     this.#followReferences(own, mark, (references) => {
       loadReferrers(this.#context, references, name, keys);
+      const { savepoint } = own.all.engine;
       deleteReferrers(own.all.tx, references, own.table, keys);
+      cascades = own.all.tablesChangedSince(savepoint);
     });
-    own.all.list.push({ table: name, row: undefined, keys });
+    own.all.list.push({ table: name, row: undefined, keys, cascades });
   }
 
   /** Enforces the references that a statement affects, and undoes the statement if that fails. */

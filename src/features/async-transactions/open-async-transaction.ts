@@ -9,9 +9,10 @@ import { deleteRows } from '../../txn/writes/write-row.js';
 import { LoggedStream } from '../events/event-stream.js';
 import type { TableIndex } from '../../engine/indexes/table-index.js';
 import { ReadSet } from '../../engine/views/read-set.js';
-import { UntypedTableReader } from '../../engine/views/table-reader.js';
+import type { UntypedTableReader } from '../../engine/views/table-reader.js';
 import { Engine } from '../../engine/tables/engine.js';
 import type { OpenStream } from '../events/emitted-events.js';
+import { CheckedReader } from '../../txn/reads/checked-reader.js';
 import { seededRandom } from '../../txn/seeded-random.js';
 import type { EventParts } from '../events/events-feature.js';
 import type { ReadRow } from '../events/stream-state/stream-tables.js';
@@ -74,6 +75,7 @@ export class OpenAsyncTransaction implements AsyncTableContext, AsyncTransaction
   /** Rejects when the transaction ends before its body does. */
   readonly #failed: Promise<never>;
   hasReadStream = false;
+  allowsStaleReads = false;
   failure: MemoirError | undefined;
   /** The data that has changed since it was read, if that is known before the commit. */
   conflict: ReadConflict | undefined;
@@ -186,16 +188,21 @@ export class OpenAsyncTransaction implements AsyncTableContext, AsyncTransaction
   }
 
   table(name: string, isDerived: boolean): UntypedTableReader {
-    if (isDerived && this.#own !== undefined) this.#start.parts.transactions.hooks.onDerivedTable?.(name, this.#own);
+    if (isDerived && this.#own !== undefined && !this.allowsStaleReads)
+      this.#start.parts.transactions.hooks.onDerivedTable?.(name, this.#own);
     let table = this.#tables.get(name);
     if (table === undefined) {
       if (isDerived) this.#start.parts.views.tableCheck?.()(name, this.offset);
       const state = this.#state.get(name)!;
-      table =
-        isDerived && name !== this.#timerTable ? new UntypedTableReader(state, this) : new AsyncTable(state, this);
+      table = isDerived && name !== this.#timerTable ? new CheckedReader(state, this) : new AsyncTable(state, this);
       this.#tables.set(name, table);
     }
     return table;
+  }
+
+  checkRead(table: string): void {
+    if (this.#own !== undefined && !this.allowsStaleReads)
+      this.#start.parts.transactions.hooks.checkDerivedRead?.(table, this.#own);
   }
 
   viewedTable(name: string): TableState {

@@ -12,7 +12,13 @@ import { HiddenRanges } from './hidden-ranges.js';
 /** The effect of a statement: a row to store, or the keys of those to delete. */
 export type Write =
   | { readonly table: string; readonly row: Row }
-  | { readonly table: string; readonly row: undefined; readonly keys: readonly Key[] };
+  | {
+      readonly table: string;
+      readonly row: undefined;
+      readonly keys: readonly Key[];
+      /** The tables that the deletion has changed through `onDelete`. */
+      readonly cascades: readonly string[];
+    };
 
 /** A point in a transaction to which its writes can be rolled back. */
 export interface Mark {
@@ -67,12 +73,20 @@ export class OwnWrites implements BodyWrites {
     readonly definitions: ReadonlyMap<string, TableDefinition>,
   ) {}
 
-  get events(): BodyWrites['events'] {
-    return this.tx.events;
+  hasEmitted(type: string): boolean {
+    return this.tx.hasEmitted(type);
   }
 
   hasWritten(name: string): boolean {
-    return this.#tables.has(name) && this.list.some(({ table }) => table === name);
+    if (!this.#tables.has(name)) return false;
+    return this.list.some(
+      (write) => write.table === name || (write.row === undefined && write.cascades.includes(name)),
+    );
+  }
+
+  /** The tables whose rows were written or loaded after a savepoint. */
+  tablesChangedSince(savepoint: number): readonly string[] {
+    return [...this.#tables.keys()].filter((name) => this.engine.hasWritten(name, savepoint));
   }
 
   find(name: string): OwnTable | undefined {

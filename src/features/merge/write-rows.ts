@@ -9,6 +9,7 @@ import type { TableState } from '../../engine/tables/table-state.js';
 import type { OpenTransaction } from '../../txn/transaction.js';
 import { chargeWrite } from '../../txn/writes/write-context.js';
 import { deleteRows, removeRow, uniqueViolation } from '../../txn/writes/write-row.js';
+import { checkStability, needsStabilityCheck } from '../../txn/writes/stable-rows.js';
 import { isOrphan, relatedTables, type MergeParts } from './expired-rows.js';
 
 export interface RowWrite {
@@ -42,13 +43,16 @@ export function writeRows(
 }
 
 /** Validates and copies a row, also a stored one: its definition may have become stricter. @throws `RowInvalid` */
-export function normalForm(tx: OpenTransaction, { name, definition }: TableState, given: Row): Row {
+export function normalForm(tx: OpenTransaction, table: TableState, given: Row): Row {
+  const { name, definition } = table;
   try {
     // Use the same limit as for rows from callers: the maximum row size, at 8 bytes or more per object.
     const walk = new TraversalLimits('RowInvalid', 'RowTooLarge', tx.limits.rowBytesMax / 8);
     // Pass the row as `base` only for a Standard Schema, which validates a copy. A codec would trust `base` unchecked.
     const isSchema = definition.validate !== definition.normalize;
     const row = definition.validate(given, walk, isSchema ? given : undefined) as Row;
+    if (needsStabilityCheck(tx, table))
+      checkStability(table, { before: table.rowByKey(table.keyOf(row)), input: given, output: row });
     keepUnknownFields(given, row);
     guardRow(row, tx);
     return row;

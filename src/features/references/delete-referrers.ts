@@ -6,6 +6,7 @@ import { referrers, type References, type TableReference } from './references.js
 import type { TableState } from '../../engine/tables/table-state.js';
 import type { WriteContext } from '../../txn/writes/write-context.js';
 import { removeRow, writeRow } from '../../txn/writes/write-row.js';
+import { checkStability, needsStabilityCheck } from '../../txn/writes/stable-rows.js';
 import { referrerError } from './check-references.js';
 
 /**
@@ -56,12 +57,13 @@ interface DeletedRow {
 function setNull(tx: WriteContext, table: TableState, { fields }: TableReference, slot: number, row: Row): void {
   const { name, definition } = table;
   const changed = { ...row, ...Object.fromEntries(fields.map((field) => [field, null])) };
-  let normal: unknown;
+  let normal: Row;
   try {
     // Validate the whole row again, since its codec may have a refinement across fields.
-    normal = definition.validate(changed, new TraversalLimits('RowInvalid'), row);
+    normal = definition.validate(changed, new TraversalLimits('RowInvalid'), row) as Row;
   } catch (error) {
     throw toMemoirError(error, `a row of ${name}`, { table: name });
   }
-  writeRow(tx, table, normal as Row, table.keyOf(row), slot);
+  if (needsStabilityCheck(tx, table)) checkStability(table, { before: row, input: changed, output: normal });
+  writeRow(tx, table, normal, table.keyOf(row), slot);
 }

@@ -10,6 +10,7 @@ import { keepUnknownFields } from '../../codecs/values/unknown-fields.js';
 import { ignoreRejection, isThenable } from '../../platform/async/promises.js';
 import { definitionsOf } from '../../engine/tables/engine-definitions.js';
 import { changeOf } from '../../txn/writes/row-change.js';
+import { NO_WRITE_RULES } from '../../txn/writes/write-context.js';
 import type { StoreWriter } from '../../core/store-writer.js';
 import type { EncodingParts } from '../encoding/encoding-feature.js';
 import { emptyHistory } from '../../codecs/schema-history/schema-history.js';
@@ -52,6 +53,7 @@ export function insertStoredRows(
   const appended = writer.commit(() =>
     parts.transactions.append((tx) => {
       tx.constraintChecks = 'none';
+      tx.rules = NO_WRITE_RULES;
       const table = tx.engine.tables.get(name)!;
       for (const row of rows) {
         tx.writer(name).insert(row);

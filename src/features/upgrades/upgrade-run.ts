@@ -78,9 +78,7 @@ export class UpgradeRun {
         for (const { body } of this.steps()) {
           const result = body(tx);
           if (isThenable(result)) return result;
-          // Reset the counters, since the batch limits apply to each step separately.
-          open.bytes = 0;
-          open.changes = 0;
+          open.beginNextBody();
         }
       } catch (error) {
         thrown.push(error);

@@ -56,7 +56,9 @@ export function mirrorTable(
   const { primaryKey } = definition;
   const indexes = indexesOf(definition, hidden);
   const check = hidden.length === 0 ? definition.validate : visibleFieldsCheck(definition, hidden);
-  const validate: Normalize = (row, limits, base) => (isTrusted() ? row : check(row, limits, base));
+  const checkUntrusted: Normalize = (row, limits, base) => (isTrusted() ? row : check(row, limits, base));
+  const { mayChangeValues } = definition.validate;
+  const validate: Normalize = Object.assign(checkUntrusted, { mayChangeValues, returnsUnchanged: isTrusted });
   const fieldsOf = (index: unknown): readonly string[] => {
     const found = indexes.find((one) => one.name === index);
     if (found === undefined) return index === undefined || index === 'primaryKey' ? primaryKey : [];

@@ -70,6 +70,23 @@ export const SCENARIOS = {
     expect(past).toEqual({ state: 21, position: 2 });
   },
 
+  async 'check a projection in a transaction'(site) {
+    const totals = ordered();
+    const order = commandOn({ ...shop.tables, ...totals.tables })(
+      z.object({ customer: z.string(), amount: z.int() }),
+      (tx, { customer, amount }) => {
+        for (let i = 0; i < amount; i++)
+          if (!tx.ordered.has(customer)) tx.orders.insert({ id: tx.nextId('orders'), customer, total: 1 });
+      },
+      { allow: true, personal: [] },
+    );
+    const store = await site.deploy({ ...shop, projections: [totals], commands: { ...shop.commands, order } });
+    // The second check would miss the first order.
+    await expect(site.run('order', ada(2))).rejects.toMatchObject({ code: 'OptionInvalid' });
+    await site.run('order', ada(1));
+    expect(store.now().orders.size).toBe(1);
+  },
+
   async 'add and change a projection of rows'(site) {
     await site.deploy(shop);
     for (const amount of [1, 20]) await site.run('order', ada(amount));

@@ -1,9 +1,36 @@
 // The edition. Other features run as they do without it; those that leave out a required option turn off that rule.
+import { readStale } from '../../../src/entries/index.js';
 import { feature } from '../harness/feature.js';
 import { WRITABLE } from '../harness/kinds.js';
 import { expectMatch, expectTrue } from '../harness/match.js';
 import { step } from '../harness/part.js';
+import type { Tx } from '../harness/store-types.js';
+import type { World } from '../harness/world.js';
 import { drawKey } from './rows.js';
+
+/** Moves a person to a new city, and then reads the projection of cities, if the store has it. */
+function readAfterWrite(world: World, key: string): void {
+  let hasMoved = false;
+  const body = (tx: Tx): void => {
+    hasMoved = false;
+    const { cities, people } = tx;
+    if (cities === undefined) return;
+    people!.update(key, { city: 'Ur' });
+    hasMoved = true;
+    expectMatch(
+      'the stale row of a new city',
+      readStale(tx, () => cities.get('Ur')),
+      undefined,
+    );
+    cities.get('Ur');
+  };
+  world.transactions.track(
+    () => world.deployment.transact(body, {}),
+    (outcome) => {
+      if (hasMoved) expectMatch('the refusal of a read', outcome.reason, 'ReadAfterWrite');
+    },
+  );
+}
 
 export const edition = feature({
   name: 'edition',
@@ -14,15 +41,18 @@ export const edition = feature({
     return {
       options: () => ({
         edition: 2027,
+        requireStableRows: true,
+        requireFreshProjections: true,
         requireRetain: false,
         requireEnvironment: false,
         requirePersonal: features.has('personal fields'),
       }),
       steps: {
-        'patch with undefined': step({
+        'break the rules': step({
           overlaps: true,
           draw: (random) => drawKey(random, world, 'people'),
           run(key) {
+            readAfterWrite(world, key);
             transactions.track(
               () => world.deployment.transact((tx) => tx['people']!.update(key, { mail: undefined }), {}),
               (outcome) => {

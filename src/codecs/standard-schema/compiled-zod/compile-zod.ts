@@ -49,11 +49,12 @@ function withFallback({ copy, patch }: CompiledObject, runZod: Normalize, accept
     attempt(copy, value, limits, undefined) ?? runZod(value, limits, base);
   return Object.assign(validate, {
     patch: patch && ((base, fields, limits) => attempt(patch, fields, limits, base)),
+    mayChangeValues: !acceptsOutput,
     returnsUnchanged: (row) =>
       acceptsOutput ||
       attempt(copy, row, new TraversalLimits('RowInvalid'), undefined) !== undefined ||
       runZod.returnsUnchanged!(row),
-  } satisfies Pick<Normalize, 'patch' | 'returnsUnchanged'>);
+  } satisfies Pick<Normalize, 'patch' | 'mayChangeValues' | 'returnsUnchanged'>);
 }
 
 /** Runs generated code. If it does not accept the value, restores `limits`, because the value will be visited again. */

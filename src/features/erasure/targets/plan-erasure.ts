@@ -4,6 +4,7 @@ import type { Row } from '../../../codecs/definitions/index-definition.js';
 import type { AnyChange, Meta } from '../../../log/batch.js';
 import { checkFlag, checkOptions, MemoirError, show } from '../../../platform/errors.js';
 import { PublicTransaction, type OpenTransaction } from '../../../txn/transaction.js';
+import { NO_WRITE_RULES } from '../../../txn/writes/write-context.js';
 import { checkRules } from './declared-fields.js';
 import type { ErasureParts } from '../erasure-parts.js';
 import type { ErasurePlan, FieldValue, RowPatch } from './erasure-plan.js';
@@ -60,8 +61,8 @@ export function checkErasure(parts: ErasureParts, target: unknown, options: unkn
 
 /** Deletes or updates the erased row. Deleting a missing row is allowed, since it can still have a history. */
 export function writeErasure(tx: OpenTransaction, { table, key, fields }: ErasureRequest): void {
-  // In `fields`, undefined is the way to remove a field.
-  tx.undefinedInPatch = 'clear';
+  // In `fields`, undefined is the way to remove a field. And an erasure must not have to wait for a migration.
+  tx.rules = NO_WRITE_RULES;
   if (fields === undefined) tx.writer(table.name).delete(key);
   else tx.writer(table.name).update(key, fields);
 }

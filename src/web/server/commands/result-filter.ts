@@ -1,4 +1,4 @@
-import { isPlainObject, type Warn } from '../../../core/facade.js';
+import { isPlainObject, readStale, type Warn } from '../../../core/facade.js';
 import type { User } from '../../../features/sessions/caller.js';
 import type { Refusal } from '../../../features/sessions/outcomes.js';
 import type { HiddenField, Policy, Row } from '../access/policy.js';
@@ -50,7 +50,7 @@ export function resultFilters(policy: Policy, options: AnyServeOptions, warn: Wa
 function finder(store: ServedStore, tx: object | undefined): FindRows {
   return (table, key) => {
     const rowIn = (view: object) => (Reflect.get(view, table) as { get(key: unknown): Row | undefined }).get(key);
-    return [store.read(rowIn), tx && rowIn(tx)];
+    return [store.read(rowIn), tx && readStale(tx, () => rowIn(tx))];
   };
 }
 

@@ -1,0 +1,40 @@
+/** The key of a property of `tx`. It comes from `Symbol.for`, since a command can belong to another copy of memoir. */
+export const STALE_READS = Symbol.for('memoir.staleReads');
+
+export interface StaleReads {
+  /** True while `readStale` runs. */
+  allowsStaleReads: boolean;
+}
+
+/**
+ * Reads projections as they were before the transaction, even if it has changed their input. Such a read otherwise
+ * throws with `requireFreshProjections`. Other tables include the transaction's writes, as always.
+ *
+ * @param tx the transaction, also of `transactAsync` or of a command
+ * @param read reads through `tx`, and must be synchronous
+ * @returns the result of `read`
+ *
+ * @example
+ * ```ts
+ * import { createStore, readStale, valueProjection } from 'memoir';
+ * import * as z from 'zod';
+ *
+ * const events = { Viewed: z.object({}) };
+ * const views = valueProjection({ name: 'views', events, value: z.int(), initial: 0, on: { Viewed: (n) => n + 1 } });
+ * const store = createStore({ edition: 2027.1, events, projections: [views] });
+ * store.transact((tx) => {
+ *   tx.emit('Viewed', {});
+ *   console.log(readStale(tx, () => views.read(tx))); // 0
+ * });
+ * ```
+ */
+export function readStale<A>(tx: object, read: () => A): A {
+  const state = (tx as { readonly [STALE_READS]?: StaleReads })[STALE_READS];
+  if (state === undefined || state.allowsStaleReads) return read();
+  state.allowsStaleReads = true;
+  try {
+    return read();
+  } finally {
+    state.allowsStaleReads = false;
+  }
+}

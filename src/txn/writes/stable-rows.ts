@@ -1,0 +1,100 @@
+// Implements `requireStableRows`. An update runs the schema on the whole row, so a transform also gets the stored
+// values. That is harmless only if it returns them as they are.
+
+import { ValueError } from '../../codecs/bytes/value-error.js';
+import type { Row } from '../../codecs/definitions/index-definition.js';
+import { checkOutput } from '../../codecs/standard-schema/run-schema.js';
+import { equalPlain } from '../../codecs/values/equality.js';
+import { getOwn, isPlainObject } from '../../codecs/values/plain-data.js';
+import { TraversalLimits } from '../../codecs/values/traversal-limits.js';
+import type { TableState } from '../../engine/tables/table-state.js';
+import { MemoirError } from '../../platform/errors.js';
+import type { WriteContext } from './write-context.js';
+
+/** A row, or one value in it, at each stage of a write. */
+interface Stages<V> {
+  /** What is stored. Undefined unless the write is an update. */
+  readonly before: V | undefined;
+  /** What the schema has received. */
+  readonly input: unknown;
+  readonly output: V;
+  /** What the schema returns for `before`, if that is known. */
+  readonly reparsed?: V | undefined;
+}
+
+export function needsStabilityCheck({ rules }: WriteContext, { definition }: TableState): boolean {
+  return rules.requireStableRows && definition.validate.mayChangeValues === true;
+}
+
+/** @throws `RowInvalid` if the schema changes its own output, or has changed a value that the write leaves alone */
+export function checkStability(table: TableState, row: Stages<Row>): void {
+  refuseUnstableOutput(table, row.output);
+  if (row.before === undefined || changedPath(row) === undefined) return;
+  // A schema may compute one field from another. Such a change is due to the update, unless the old row gets it too.
+  const path = changedPath({ ...row, reparsed: parseAgain(table, row.before) })?.join('.');
+  if (path === undefined) return;
+  const message =
+    `an update of ${table.name} would also change ${path}, because the schema transforms its stored value. Convert ` +
+    'the older rows with a migration, or give this field a new value';
+  const key = table.keyOf(row.before);
+  throw new MemoirError('RowInvalid', message, { reason: 'MigrationNeeded', table: table.name, key, path });
+}
+
+function refuseUnstableOutput({ name: table, definition }: TableState, row: Row): void {
+  try {
+    checkOutput(definition.validate, row, new TraversalLimits('RowInvalid'));
+  } catch (cause) {
+    if (!(cause instanceof ValueError)) throw cause;
+    const path = cause.path.join('.');
+    const message =
+      `a row of ${table}, validated a second time: ${path || 'it'} ${cause.message}, since each update validates ` +
+      'the whole row. Transform the value before you write it, for example in the schema of a command';
+    throw new MemoirError('RowInvalid', message, { reason: 'SchemaUnstable', table, path, cause });
+  }
+}
+
+/** Undefined if the schema refuses the stored row, which the update may be about to fix. */
+function parseAgain({ definition }: TableState, row: Row): Row | undefined {
+  try {
+    return definition.validate(row, new TraversalLimits('RowInvalid'), row) as Row;
+  } catch (error) {
+    if (error instanceof ValueError) return undefined;
+    throw error;
+  }
+}
+
+/** Finds a stored value that the input repeats and the output lacks. An absent field may get a default. */
+function changedPath({ before, input, output, reparsed }: Stages<unknown>): readonly string[] | undefined {
+  if (before === undefined || equalPlain(input, output) || equalPlain(before, reparsed)) return undefined;
+  if (!haveSameForm(input, output) && equalPlain(before, input)) return [];
+  if (!hasParts(input)) return undefined;
+  for (const [name, item] of Object.entries(input)) {
+    const result = partOf(output, name);
+    if (equalPlain(item, result)) continue;
+    const old = storedName(before, name, item);
+    const parts = { before: partOf(before, old), input: item, output: result, reparsed: partOf(reparsed, old) };
+    const path = changedPath(parts);
+    if (path !== undefined) return [name, ...path];
+  }
+  return undefined;
+}
+
+/** Where a part of the input was stored. An update may have moved an item within its list. */
+function storedName(before: unknown, name: string, item: unknown): string {
+  if (!Array.isArray(before) || equalPlain(partOf(before, name), item)) return name;
+  const index = before.findIndex((old) => equalPlain(old, item));
+  return index < 0 ? name : String(index);
+}
+
+/** True for two objects, and for two lists of the same length. */
+function haveSameForm(a: unknown, b: unknown): boolean {
+  return Array.isArray(a) && Array.isArray(b) ? a.length === b.length : isPlainObject(a) && isPlainObject(b);
+}
+
+function hasParts(value: unknown): value is Row {
+  return Array.isArray(value) || isPlainObject(value);
+}
+
+function partOf(value: unknown, name: string): unknown {
+  return hasParts(value) ? getOwn(value, name) : undefined;
+}

@@ -1,0 +1,145 @@
+import { type } from 'arktype';
+import * as v from 'valibot';
+import { describe, expect, it, vi } from 'vitest';
+import * as z from 'zod';
+
+import * as core from '../../../../src/entries/core.js';
+import { createStore, projection, table } from '../../../../src/entries/index.js';
+
+const edition = 2027.1;
+const toCents = (euros: number): number => euros * 100;
+const Item = z.object({ id: z.int(), price: z.number().overwrite(toCents) });
+const items = table(Item, { primaryKey: 'id' });
+const item = { id: 1, price: 12.5 };
+const refusal = (reason: string, path: string): Error => expect.objectContaining({ code: 'RowInvalid', reason, path });
+const UNSTABLE = refusal('SchemaUnstable', 'price');
+
+describe.each(['development', 'production'] as const)('a schema that changes its own output, in %s', (mode) => {
+  it.each([
+    ['Zod', Item],
+    ['Valibot', v.object({ id: v.number(), price: v.pipe(v.number(), v.transform(toCents)) })],
+    ['ArkType', type({ id: 'number', price: type('number').pipe(toCents) })],
+  ])('is refused by each statement with %s', async (_library, schema) => {
+    const store = createStore({ edition, mode, tables: { items: table(schema as typeof Item, { primaryKey: 'id' }) } });
+    expect(() => store.transact((tx) => tx.items.insert(item))).toThrow(UNSTABLE);
+    store.transact((tx) => tx.items.insert({ id: 1, price: 0 }));
+    expect(() => store.transact((tx) => tx.items.put(item))).toThrow(UNSTABLE);
+    expect(() => store.transact((tx) => tx.items.update(1, item))).toThrow(UNSTABLE);
+    expect(() => store.transact((tx) => tx.items.update(1, () => item))).toThrow(UNSTABLE);
+    await expect(store.transactAsync((tx) => Promise.resolve(tx.items.put(item)))).rejects.toThrow(UNSTABLE);
+    expect(store.head).toBe(1);
+  });
+
+  it('is refused by the core, and by a fork', async () => {
+    const options = { edition, mode, tables: { items } };
+    expect(() => core.createStore(options).transact((tx) => tx.items.put(item))).toThrow(UNSTABLE);
+    using fork = await createStore(options).fork();
+    expect(() => fork.transact((tx) => tx.items.put(item))).toThrow(UNSTABLE);
+  });
+});
+
+it.each([{ edition: 2027 }, { edition, requireStableRows: false }])('does not check in production with %j', (rules) => {
+  const store = createStore({ ...rules, mode: 'production', tables: { items } });
+  expect(store.transact((tx) => tx.items.put(item)).result.price).toBe(1250);
+});
+
+it('does not check the writes of a fold', () => {
+  const events = { Listed: z.object({}) };
+  const listed = projection({
+    name: 'listed',
+    events,
+    tables: { items },
+    on: { Listed: (tx) => void tx.items.put(item) },
+  });
+  const store = createStore({ edition, mode: 'production', events, projections: [listed] });
+  store.transact((tx) => tx.emit('Listed', {}));
+  expect(store.now().items.get(1)?.price).toBe(1250);
+});
+
+it('runs a schema once if it only checks values', () => {
+  const Plain = z.object({ id: z.int(), price: z.number().min(0) });
+  const validate = vi.spyOn(Plain['~standard'], 'validate');
+  const store = core.createStore({ edition, tables: { items: table(Plain, { primaryKey: 'id' }) } });
+  store.transact((tx) => tx.items.put(item));
+  expect(validate).toHaveBeenCalledTimes(1);
+});
+
+it('lets a schema compute one field from another', () => {
+  const Page = z.object({ id: z.int(), title: z.string(), slug: z.string() });
+  const pages = table(
+    Page.overwrite((page) => ({ ...page, slug: page.title.toLowerCase() })),
+    { primaryKey: 'id' },
+  );
+  const store = createStore({ edition, tables: { pages } });
+  store.transact((tx) => tx.pages.insert({ id: 1, title: 'A', slug: '' }));
+  expect(store.transact((tx) => tx.pages.update(1, { title: 'B' })).result.slug).toBe('b');
+});
+
+describe.each(['development', 'production'] as const)('a row from before a transform, in %s', (mode) => {
+  /** Stores a post, and then lets its schema trim texts, sort numbers and supply a default. */
+  function storeWith(fields: object) {
+    let isNewer = false;
+    const text = z.string().overwrite((value) => (isNewer ? value.trim() : value));
+    const Post = z
+      .object({
+        id: z.int(),
+        parent: z.int().nullable(),
+        title: text,
+        tags: z.array(text),
+        ranks: z.array(z.int()).overwrite((ranks) => (isNewer ? ranks.toSorted((a, b) => a - b) : ranks)),
+        views: z.int(),
+        state: z.string().optional(),
+      })
+      .overwrite((post) => (isNewer ? { state: 'draft', ...post } : post));
+    const posts = table(Post, {
+      primaryKey: 'id',
+      references: { parent: { fields: ['parent'], to: 'self', onDelete: 'setNull' } },
+    });
+    const store = createStore({ edition, mode, tables: { posts } });
+    const post = { id: 0, parent: null, title: 'a', tags: [], ranks: [], views: 0 };
+    store.transact((tx) => [tx.posts.insert(post), tx.posts.insert({ ...post, id: 1, parent: 0, ...fields })]);
+    store.transact((tx) => tx.posts.update(1, { views: 1 }));
+    isNewer = true;
+    return store;
+  }
+
+  it.each([
+    [{ title: ' a' }, 'title'],
+    [{ tags: ['a', ' b'] }, 'tags.1'],
+    [{ ranks: [2, 1] }, 'ranks.0'],
+  ])('keeps %j in every kind of update', async (fields, path) => {
+    const store = storeWith(fields);
+    const needed = refusal('MigrationNeeded', path);
+    expect(() => store.transact((tx) => tx.posts.update(1, { views: 2 }))).toThrow('with a migration');
+    expect(() => store.transact((tx) => tx.posts.update(1, (post) => ({ ...post, views: 2 })))).toThrow(needed);
+    await expect(store.transactAsync((tx) => Promise.resolve(tx.posts.update(1, { views: 2 })))).rejects.toThrow(
+      needed,
+    );
+    expect(() => store.transact((tx) => tx.posts.delete(0))).toThrow(needed);
+    await expect(Promise.resolve().then(() => store.undo(2))).rejects.toThrow(needed);
+    expect(store.now().posts.get(1)).toMatchObject(fields);
+  });
+
+  it('keeps an item that the update moves within its list', () => {
+    const store = storeWith({ tags: [' b'] });
+    expect(() => store.transact((tx) => tx.posts.update(1, { tags: ['a', ' b'] }))).toThrow(
+      refusal('MigrationNeeded', 'tags.1'),
+    );
+  });
+
+  it('gets new values transformed, and defaults for absent fields', () => {
+    const store = storeWith({ title: ' a', ranks: [2, 3] });
+    const { result } = store.transact((tx) => tx.posts.update(1, { title: ' b', ranks: [2, 3, 1] }));
+    expect(result).toMatchObject({ title: 'b', ranks: [1, 2, 3], state: 'draft' });
+  });
+
+  it('can be replaced by put', () => {
+    expect(storeWith({ title: ' a' }).transact((tx) => tx.posts.put(tx.posts.getOrThrow(1))).result.title).toBe('a');
+  });
+
+  it('can have a field erased', async () => {
+    const store = storeWith({ title: ' a', tags: ['private'] });
+    await store.erase({ table: 'posts', key: 1 }, { fields: { tags: [] } });
+    expect(store.now().posts.get(1)?.tags).toEqual([]);
+  });
+});
