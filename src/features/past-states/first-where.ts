@@ -37,7 +37,8 @@ export function* firstWhere(
     for (let batch = yield* walk.toNextChange(head); batch !== undefined; batch = yield* walk.toNextChange(head)) {
       const { value } = yield* walk.evaluate();
       if (!value) continue;
-      const whole = yield* retained.reader(pacer).at(batch.offset);
+      // The walk's batch may be partial. Try memory first, since retention could remove it during a pause.
+      const whole = retained.memory.find(batch.offset) ?? (yield* retained.reader(pacer).at(batch.offset));
       return { offset: batch.offset, batch: batchForCaller(whole, parts.settings.development) };
     }
     return undefined;

@@ -1,12 +1,12 @@
 // Decodes the selected parts of batches. Generated code skips the other parts, by the Avro schema that was stored with
-// them. The selected values are read by `BatchDecoder`, which also takes over for any unusual batch, and reports faults.
+// them. `BatchDecoder` reads the selected values. It also takes over for any unusual batch, and reports faults.
 import { avroSkipper, type AvroType, type ComplexType, type Skipper } from '../../codecs/bytes/avro-skipper.js';
 import { ByteReader, readBranch } from '../../codecs/bytes/byte-reader.js';
 import type { TableReader } from '../../codecs/evolution/schema-readers.js';
 import { getOrInsert } from '../../platform/collections/maps.js';
 import { NO_META, type AnyBatch, type AnyChange, type AnyEvent } from '../batch.js';
 import type { WrittenSchema } from '../byte-log.js';
-import type { BatchSelection } from '../history/batch-selection.js';
+import type { BatchSelection, UpdateFilter } from '../history/batch-selection.js';
 import { isReserved } from '../system-catalog/sequences.js';
 import { changeOf, NO_EVENTS, readBatchHead, withContent, type BatchDecoder, type BatchHead } from './batch-coder.js';
 import { rekeyChanges, type DecodedChange } from './primary-key-migration.js';
@@ -14,8 +14,9 @@ import { rekeyChanges, type DecodedChange } from './primary-key-migration.js';
 /** The codecs whose bytes are known to match the Avro schema that they declare. */
 const SKIPPABLE_CODECS: readonly unknown[] = ['avro', 'json'];
 
-/** For the rows of each table and the data of each event type, in the order of the stored schema. */
+/** By table or event type, in the order of the stored schema. */
 interface Skippers {
+  readonly changes: readonly (Skipper | undefined)[];
   readonly rows: readonly (Skipper | undefined)[];
   readonly events: readonly (Skipper | undefined)[];
 }
@@ -46,20 +47,24 @@ export class SelectiveDecoder {
   }
 }
 
-const NO_SKIPPERS: Skippers = { rows: [], events: [] };
+const NO_SKIPPERS: Skippers = { changes: [], rows: [], events: [] };
 
 /** Finds the types of rows and events in a schema that has the fields of `BatchEncoder`. */
 function skippersOf({ avro, notes }: WrittenSchema): Skippers {
   if (!SKIPPABLE_CODECS.includes(notes['memoir.codec'])) return NO_SKIPPERS;
   try {
     const { fields } = JSON.parse(avro) as ComplexType;
-    const firstFieldsIn = (list: string): AvroType[] => {
+    const branchesOf = (list: string): readonly ComplexType[] => {
       const array = fields!.find(({ name }) => name === list)?.type as ComplexType | undefined;
-      return ((array?.items ?? []) as ComplexType[]).map((branch) => branch.fields![0]!.type);
+      return (array?.items ?? []) as ComplexType[];
     };
-    const rows = firstFieldsIn('changes').map((nullOrRow) => avroSkipper((nullOrRow as AvroType[])[1]!));
-    const events = firstFieldsIn('events').map(avroSkipper);
-    return [...rows, ...events].every((skip) => skip === undefined) ? NO_SKIPPERS : { rows, events };
+    const changes = branchesOf('changes').map(avroSkipper);
+    // The first field of a change is a union of null and the row.
+    const rows = branchesOf('changes').map((change) => avroSkipper((change.fields![0]!.type as AvroType[])[1]!));
+    // An event has its data and its place in a stream. Only the first event type defines the type of the place.
+    const place = branchesOf('events')[0]?.fields![1];
+    const events = branchesOf('events').map((event) => avroSkipper({ ...event, fields: [event.fields![0]!, place!] }));
+    return [...changes, ...events].every((skip) => skip === undefined) ? NO_SKIPPERS : { changes, rows, events };
   } catch {
     // A custom log may not keep the Avro schema, which `BatchDecoder` does not need.
     return NO_SKIPPERS;
@@ -69,9 +74,10 @@ function skippersOf({ avro, notes }: WrittenSchema): Skippers {
 interface TablePlan {
   readonly reading: TableReader;
   /** Set if the table is not selected. */
-  readonly skip: Skipper | undefined;
-  /** Set if the table is selected without the old rows of updates. */
-  readonly skipBefore: Skipper | undefined;
+  readonly skip?: Skipper | undefined;
+  /** Set if the old row of an update may not be needed. */
+  readonly skipBefore?: Skipper | undefined;
+  readonly needsUpdate?: UpdateFilter | undefined;
 }
 
 /** Reads batches for one selection. A table or event type that has no skipper is decoded. */
@@ -86,7 +92,7 @@ class SelectionReader {
   constructor(whole: BatchDecoder, skippers: Skippers, selection: BatchSelection) {
     const { tables, events = [] } = whole.readers;
     this.#whole = whole;
-    this.#tables = tables.map((reading, i) => planTable(reading, skippers.rows[i], selection));
+    this.#tables = tables.map((reading, i) => planTable(reading, skippers.changes[i], skippers.rows[i], selection));
     this.#eventSkippers = events.map(({ type }, i) =>
       selection.events.includes(type!) ? undefined : skippers.events[i],
     );
@@ -112,7 +118,7 @@ class SelectionReader {
         const branch = readBranch(from, this.#eventSkippers.length);
         if (readers.events![branch]!.type === undefined) return undefined;
         const skip = this.#eventSkippers[branch];
-        if (skip !== undefined) skipEvent(from, skip);
+        if (skip !== undefined) skip(from);
         else eventDecoder!.readEvent(from, (head ??= this.#readHead(from, offset, at)), events, branch);
       }
     }
@@ -131,14 +137,9 @@ class SelectionReader {
     for (let count = from.count(); count > 0; count = from.count()) {
       for (let i = 0; i < count; i++) {
         const branch = readBranch(from, this.#tables.length);
-        const { reading, skip, skipBefore } = this.#tables[branch]!;
-        if (skip !== undefined) {
-          skipRow(from, skip);
-          skipRow(from, skip);
-        } else if (skipBefore !== undefined && skipToUpdatedRow(from, skipBefore)) {
-          const after = reading.read(from) as DecodedChange['after'];
-          decoded.push({ reading, before: after, after });
-        } else this.#whole.readChange(from, decoded, offset, branch);
+        const plan = this.#tables[branch]!;
+        if (plan.skip !== undefined) plan.skip(from);
+        else if (!readWithoutBefore(from, plan, decoded)) this.#whole.readChange(from, decoded, offset, branch);
       }
     }
     if (decoded.length === 0) return [];
@@ -146,13 +147,19 @@ class SelectionReader {
   }
 }
 
-function planTable(reading: TableReader, skip: Skipper | undefined, selection: BatchSelection): TablePlan {
+function planTable(
+  reading: TableReader,
+  skipChange: Skipper | undefined,
+  skipRow: Skipper | undefined,
+  { tables, withoutBefore, updateFilters }: BatchSelection,
+): TablePlan {
   const { table, isMigrated } = reading;
-  if (table === undefined || selection.tables?.includes(table) === false)
-    return { reading, skip, skipBefore: undefined };
+  if (table === undefined || tables?.includes(table) === false) return { reading, skip: skipChange };
   // A migration can give the two rows of an update different keys.
-  const needsBefore = isMigrated || selection.withoutBefore?.includes(table) !== true;
-  return { reading, skip: undefined, skipBefore: needsBefore ? undefined : skip };
+  if (isMigrated) return { reading };
+  if (withoutBefore?.includes(table) === true) return { reading, skipBefore: skipRow };
+  const needsUpdate = updateFilters?.get(table);
+  return needsUpdate === undefined ? { reading } : { reading, skipBefore: skipRow, needsUpdate };
 }
 
 function skipString(from: ByteReader): void {
@@ -171,25 +178,23 @@ function skipProgramSequences(from: ByteReader): boolean {
   return true;
 }
 
-/** Skips the `before` or `after` of a change. Returns false if the change has no such row. */
-function skipRow(from: ByteReader, skip: Skipper): boolean {
-  const hasRow = readBranch(from, 2) === 1;
-  if (hasRow) skip(from);
-  return hasRow;
-}
-
-/** Moves to the new row of an update. For an insert or a deletion, returns false and does not move. */
-function skipToUpdatedRow(from: ByteReader, skip: Skipper): boolean {
+/** Adds or drops an update whose old row is not needed. For any other change, returns false and does not move. */
+function readWithoutBefore(from: ByteReader, plan: TablePlan, decoded: DecodedChange[]): boolean {
+  const { reading, skipBefore, needsUpdate } = plan;
   const { at } = from;
-  if (skipRow(from, skip) && readBranch(from, 2) === 1) return true;
+  if (skipBefore !== undefined && skipToUpdatedRow(from, skipBefore)) {
+    const after = reading.read(from) as DecodedChange['after'];
+    const update = { reading, before: after, after };
+    if (needsUpdate === undefined) decoded.push(update);
+    if (needsUpdate?.(changeOf(update)) !== true) return true;
+  }
   from.at = at;
   return false;
 }
 
-function skipEvent(from: ByteReader, skipData: Skipper): void {
-  skipData(from);
-  const isInStream = readBranch(from, 2) === 1;
-  if (!isInStream) return;
-  skipString(from);
-  from.long();
+/** Returns false for an insert or a deletion. */
+function skipToUpdatedRow(from: ByteReader, skipRow: Skipper): boolean {
+  if (readBranch(from, 2) === 0) return false;
+  skipRow(from);
+  return readBranch(from, 2) === 1;
 }

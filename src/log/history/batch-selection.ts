@@ -1,3 +1,8 @@
+import type { AnyChange } from '../batch.js';
+
+/** Decides by its key whether an update is needed. It gets the new row also as `before`, and must not keep it. */
+export type UpdateFilter = (update: AnyChange) => boolean;
+
 /**
  * The parts of stored batches that a reader needs. It gets every batch, with at least these parts, and must ignore the
  * others. Such a batch may be partial, so it must not reach a program, a cache or a log unfiltered. A batch without
@@ -11,6 +16,8 @@ export interface BatchSelection {
   readonly events: readonly string[];
   /** Selected tables in whose updates `before` is not needed. It may then be the same row as `after`. */
   readonly withoutBefore?: readonly string[] | undefined;
+  /** For selected tables of which only a few rows are needed. */
+  readonly updateFilters?: ReadonlyMap<string, UpdateFilter> | undefined;
   /** True if `id`, `meta` and the program's `sequences` are not needed. */
   readonly withoutMeta?: boolean | undefined;
 }

@@ -14,6 +14,7 @@ import { createStore, MemoirError, table, type Events, type Table, type Tables }
 import { BatchDecoder } from '../../../src/log/format/batch-coder.js';
 import { batchFormat } from '../../../src/log/format/batch-schema.js';
 import type { AnyBatch, AnyChange, AnyEvent } from '../../../src/log/batch.js';
+import { canGenerate, selectedIn, selections } from './selections.js';
 import { plain, samples, texts, type Sample } from './random-codecs.js';
 import { objectsOfClasses } from './row-codec-properties.js';
 import { runs } from '../setup/runs.js';
@@ -180,6 +181,47 @@ export function checkBatchRoundTrip(codec: ByteCodec): void {
     }),
     { numRuns: runs(60) },
   );
+}
+
+/** The selected parts of a batch are those of the whole batch, also if its bytes were changed. */
+export function checkSelectedParts(codec: ByteCodec): void {
+  const selected = selections(['plain', 'events', 'gone'], ['Happened', 'Gone']);
+  let count = 0;
+  let declined = 0;
+  fc.assert(
+    fc.property(given, selected, fc.nat(), fc.nat(255), (one, selection, at, byte) => {
+      const row = t.type({ id: t.string, v: one.sample.codec });
+      const tables = tablesOf(row);
+      if (tables === undefined) return;
+      const { encoder, decoder, selective } = batchFormat(codec, schemaOfTables(tables, eventsOf(row)));
+      for (const batch of batchesOf(tables, eventsOf(row), one)) {
+        const body = encoder.encode(batch);
+        const read = selective.decode(body, selection);
+        count++;
+        if (read === undefined) declined++;
+        else expectBatch(selectedIn(read, selection), selectedIn(batch, selection));
+        expect(read?.events.filter(({ type }) => !selection.events.includes(type)) ?? []).toEqual([]);
+        expect(read?.changes.filter((change) => selection.tables?.includes(change.table) === false) ?? []).toEqual([]);
+        expect(selective.decode(body.subarray(0, at % body.length), selection)).toBeUndefined();
+        body[at % body.length] = byte;
+        const part = selective.decode(body, selection);
+        const whole = unlessDamaged(() => decoder.decode(body));
+        if (part && whole) expectBatch(selectedIn(part, selection), selectedIn(whole, selection));
+      }
+    }),
+    { numRuns: runs(60) },
+  );
+  if (canGenerate) expect(declined).toBeLessThan(count / 20);
+  else expect(declined).toBe(count);
+}
+
+function unlessDamaged(decode: () => AnyBatch): AnyBatch | undefined {
+  try {
+    return decode();
+  } catch (error) {
+    if (error instanceof ValueError) return undefined;
+    throw error;
+  }
 }
 
 /** Truncated or changed bytes decode to a batch, or fail with `Damaged`. */

@@ -12,10 +12,10 @@ export class ConflictCheck {
   }
 
   firstConflict({ changes }: AnyBatch): AnyChange | undefined {
-    return changes.find((change) => this.#isConflict(change));
+    return changes.find((change) => this.isConflict(change));
   }
 
-  #isConflict(change: AnyChange): boolean {
+  isConflict(change: AnyChange): boolean {
     let isRead = false;
     try {
       this.#ranges.findReaders(change, () => (isRead = true));

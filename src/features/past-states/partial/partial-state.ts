@@ -82,6 +82,10 @@ export class PartialState implements PastRows {
     return ROW_BYTES * rows + (base === undefined ? 0 : this.#reconstruction.parts.retention.pinnedBytesFrom(base));
   }
 
+  hasWholeTable(name: string): boolean {
+    return this.#tables.has(name);
+  }
+
   /** True if the change affects loaded data, and so is needed to move this state to another offset. */
   needs({ table, key }: AnyChange): boolean {
     return this.#tables.has(table) || this.#lookedUp.get(table)?.rows.has(rowId('', tupleOf(key))) === true;

@@ -1,6 +1,7 @@
+import { PRIMARY } from '../../../codecs/definitions/check-index.js';
 import { roleOf } from '../../../codecs/schema/table-roles.js';
 import type { BatchReader } from '../../../log/history/archive.js';
-import type { AnyBatch } from '../../../log/batch.js';
+import type { AnyBatch, AnyChange } from '../../../log/batch.js';
 import { projectionsIn } from '../../../log/system-catalog/projection-versions.js';
 import { settled, type Steps } from '../../../platform/async/steps.js';
 import type { Pacer } from '../../../platform/scheduling/pacer.js';
@@ -59,6 +60,8 @@ export class StateWalk {
   /** The changes since the last evaluation. */
   #changes: PastChanges;
   #batches: TableBatches;
+  /** The tables of which `#batches` omits the updates of rows that the query has not read. */
+  #filtered: readonly string[] = [];
   #reads = new ConflictCheck([]);
   /**
    * The last evaluation's tables that are unreadable at some offsets, and whether each was readable. That can change
@@ -97,8 +100,7 @@ export class StateWalk {
       .map((table) => [table, this.#isReadable(table)] as const)
       .filter(([table, isReadable]) => !isReadable || roleOf(this.#parts, table).owner === 'projection');
     const tables = [...new Set([...this.#state.names, ...recomputed.recordedAt(this.offset, tablesOf(result.reads))])];
-    if (tables.some((name) => !this.#batches.tables.includes(name)))
-      this.#batches = new TableBatches(this.#parts.retained, tables, this.#pacer);
+    this.#follow(tables, result);
     return result;
   }
 
@@ -108,12 +110,14 @@ export class StateWalk {
     const isWatching = this.#refusable.length + this.#folded.length > 0;
     const watched = this.#folded.length > 0 ? this.#allBatches : this.#batches.reader;
     while (this.offset < last) {
-      const batch = yield* isWatching ? watched.at(this.offset + 1) : this.#next(last);
+      const next = this.offset + 1;
+      const batch = isWatching ? yield* watched.at(next) : (this.#batches.find(next) ?? (yield* this.#next(last)));
       if (batch === undefined) break;
       // On a shared log, only `inspectState` detects that a release lacked a projection.
       if (isWatching && archive !== undefined && projectionsIn(batch.sequences).length > 0)
         yield* archive.inspectState(batch.offset, this.#pacer);
       this.#pass(batch);
+      if (!isWatching && batch.changes.length === 0) continue;
       if (yield* this.#changesReadRows(batch)) return batch;
       if (this.#refusable.some(([table, wasReadable]) => this.#isReadable(table) !== wasReadable)) return batch;
       if (isWatching && (yield* this.#isDiscontinuous(batch))) return batch;
@@ -139,6 +143,18 @@ export class StateWalk {
   close(): void {
     this.#state.close();
     this.#recomputed.close();
+  }
+
+  /** Makes sure that `#batches` has all changes of the tables that the state or the query's result depends on. */
+  #follow(tables: readonly string[], { reads }: Evaluation): void {
+    const isReadByKey = (table: string): boolean =>
+      !this.#state.hasWholeTable(table) &&
+      reads.every(({ index: { place } }) => place.table !== table || place.index === PRIMARY);
+    if (tables.every((table) => this.#batches.tables.includes(table)) && this.#filtered.every(isReadByKey)) return;
+    const isNeeded = (update: AnyChange): boolean => this.#state.needs(update) || this.#reads.isConflict(update);
+    this.#filtered = tables.filter(isReadByKey);
+    const filters = new Map(this.#filtered.map((table) => [table, isNeeded]));
+    this.#batches = new TableBatches(this.#parts.retained, tables, this.#pacer, filters);
   }
 
   #next(last: number): Steps<AnyBatch | undefined> {
@@ -172,7 +188,8 @@ export class StateWalk {
   }
 
   #pass({ offset, changes }: AnyBatch): void {
-    this.#changes.add(this.#rows.changes(changes.filter((change) => this.#state.needs(change))));
+    if (changes.length > 0)
+      this.#changes.add(this.#rows.changes(changes.filter((change) => this.#state.needs(change))));
     this.offset = offset;
   }
 }

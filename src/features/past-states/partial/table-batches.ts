@@ -7,6 +7,7 @@ import type { Pacer } from '../../../platform/scheduling/pacer.js';
 import type { LoadedRows } from '../loaded-rows.js';
 import { THRESHOLDS } from './thresholds.js';
 import type { PastChanges } from './shared-keys.js';
+import type { BatchSelection } from '../../../log/history/batch-selection.js';
 
 /** The result of a search. */
 interface Searched {
@@ -18,8 +19,8 @@ interface Searched {
 }
 
 /**
- * Reads the batches that may change some tables, oldest first, and skips the others if the log has an index. The batches
- * may lack their `meta`, their events, and the changes of other tables.
+ * Reads the batches that may change some tables, oldest first, and skips the others if the log has an index.
+ * The batches may lack their `meta`, their events, and the changes of other tables.
  */
 export class TableBatches {
   readonly tables: readonly string[];
@@ -29,11 +30,23 @@ export class TableBatches {
   readonly #pacer: Pacer;
   #searched: Searched | undefined;
 
-  constructor(retained: RetainedLog, tables: readonly string[], pacer: Pacer) {
+  constructor(
+    retained: RetainedLog,
+    tables: readonly string[],
+    pacer: Pacer,
+    updateFilters?: BatchSelection['updateFilters'],
+  ) {
     this.tables = tables;
     this.#retained = retained;
     this.#pacer = pacer;
-    this.reader = retained.reader(pacer, undefined, { tables, events: [], withoutMeta: true });
+    this.reader = retained.reader(pacer, undefined, { tables, events: [], withoutMeta: true, updateFilters });
+  }
+
+  /** A fast path for `first`. Undefined unless all batches are being read, and this one is ready. */
+  find(offset: number): AnyBatch | undefined {
+    const searched = this.#searched;
+    if (searched === undefined || searched.offsets !== undefined) return undefined;
+    return offset >= searched.from && offset <= searched.to ? searched.reader.find?.(offset) : undefined;
   }
 
   /** The first batch in [from, to] that may change the tables. */

@@ -1,0 +1,51 @@
+import { expect, it, vi } from 'vitest';
+import * as z from 'zod';
+
+import { createStore } from '../../../../src/entries/index.js';
+import { BatchDecoder } from '../../../../src/log/format/batch-coder.js';
+import type { Store } from '../../../model/harness/store-types.js';
+import { emit, openRelease, put, releaseFolder, rowsWith, text } from '../../../support/stores/releases.js';
+import { readStream } from '../../../support/stores/selective-reads.js';
+import { subscribe } from '../../../support/stores/subscribers.js';
+
+const release = { tables: { a: rowsWith({ text }) }, events: { Paid: z.object({}) } };
+const fill = (count: number) => (store: Store) =>
+  Promise.all(Array.from({ length: count }, async (_, i) => put('a', { id: `row ${i}`, text: `secret ${i}.` })(store)));
+
+const WINDOWS = [{}, { keep: { batches: 2 }, retain: 'all' }];
+
+it.each(WINDOWS)('streams of events do not migrate the rows of a folder, with %j', async (options) => {
+  const folder = releaseFolder(true);
+  await folder.run(release, fill(20), emit('Paid', {}));
+  const step = vi.fn((row: object) => row);
+  await using store = await openRelease({ ...release, ...options, migrate: { a: { 2: step } } }, folder.log);
+  step.mockImplementation(() => {
+    throw new Error('cannot be migrated');
+  });
+  expect(await readStream(store, { events: ['Paid'] })).toMatchObject({ batches: [{ offset: 21 }] });
+  await subscribe(store, { name: 'broker', from: 1, events: ['Paid'] }).gets('21: Paid');
+  for (const needsRows of [{ tables: ['a'] }, { events: ['Paid'], erasures: 'replicate' }])
+    expect(await readStream(store, needsRows)).toEqual({ batches: [], code: 'SchemaIncompatible' });
+});
+
+it.each(WINDOWS)('a filtered stream returns no erased value that it has read ahead, with %j', async (options) => {
+  const folder = releaseFolder(true);
+  await folder.run(release, fill(40));
+  await using store = await openRelease({ ...release, ...options }, folder.log);
+  const items = store.follow({ from: 1, tables: ['a'], erasures: 'handled' });
+  for (let i = 0; i < 12; i++) await items.next();
+  await store.erase({ table: 'a', key: 'row 12' }, { fields: { text: 'erased' } });
+  expect((await items.next()).value).toMatchObject({ offset: 13, changes: [{ after: { text: 'erased' } }] });
+});
+
+it('a stream of events skips the rows of batches that are encoded in memory', async () => {
+  const store = createStore({ ...release, mode: 'production' }) as unknown as Store;
+  await emit('Paid', {})(store);
+  await fill(5200)(store);
+  using readChange = vi.spyOn(BatchDecoder.prototype, 'readChange');
+  await expect.poll(() => store.batch(2) && readChange.mock.calls.length).toBeGreaterThan(0);
+  readChange.mockClear();
+  expect(await readStream(store, { events: ['Paid'] })).toMatchObject({ batches: [{ offset: 1 }] });
+  expect(readChange).not.toHaveBeenCalled();
+  await store.close();
+});
