@@ -4,7 +4,7 @@ function baseClassOf(type: DateConstructor): DateConstructor {
   return 'prototype' in parent ? baseClassOf(parent) : type;
 }
 
-const BuiltInDate = /* @__PURE__ */ baseClassOf(Date);
+export const BuiltInDate = /* @__PURE__ */ baseClassOf(Date);
 
 /** A fast `instanceof Date`. Under the purity guard, the global `Date` is a proxy, which makes `instanceof` slow. */
 export function isDate(value: unknown): value is Date {

@@ -85,7 +85,7 @@ export function copyPlain(value: unknown, code: ErrorCode, limits = new Traversa
 function copyObject(value: object, code: ErrorCode, limits: TraversalLimits): unknown {
   if (isDate(value)) {
     if (Number.isNaN(value.getTime())) throw new ValueError(code, 'is an invalid Date');
-    return new Date(value);
+    return limits.copyDate(value);
   }
   if (value instanceof Uint8Array) return new Uint8Array(value);
   limits.enter();

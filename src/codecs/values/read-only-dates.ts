@@ -1,13 +1,16 @@
 // `Object.freeze` does not protect the time of a Date. So a read-only Date has a prototype whose setters throw. That
 // prototype inherits `constructor`: libraries that call it make ordinary Dates, and the purity guard covers it.
 
-import { isDate } from './is-date.js';
+import { BuiltInDate, isDate } from './is-date.js';
 
 /** Marks the read-only prototypes. The symbol is global, so that two copies of memoir recognise each other's Dates. */
 const READ_ONLY = /* @__PURE__ */ Symbol.for('memoir.readOnlyDate');
 
 /** The read-only prototype for each ordinary one. There can be several, because fake timers subclass `Date`. */
 const prototypes = /* @__PURE__ */ new WeakMap<object, object>();
+
+/** The class of read-only Dates, unless timers are faked. */
+const ReadOnlyDate = /* @__PURE__ */ createClass();
 
 export function isReadOnly(date: Date): boolean {
   return READ_ONLY in date;
@@ -27,7 +30,7 @@ export function lockDates(value: unknown): void {
 export function lockDate(date: Date): void {
   if (isReadOnly(date)) return;
   const ordinary = Object.getPrototypeOf(date) as object;
-  Object.setPrototypeOf(date, prototypes.get(ordinary) ?? createPrototype(ordinary));
+  Object.setPrototypeOf(date, prototypes.get(ordinary) ?? refuseSetters(Object.create(ordinary) as object));
 }
 
 /** Returns a Date through which the given one cannot be modified: itself if it is read-only, and otherwise a copy. */
@@ -35,17 +38,28 @@ export function shareDate(date: Date): Date {
   return isReadOnly(date) ? date : new Date(date);
 }
 
-function createPrototype(ordinary: object): object {
-  const prototype = Object.create(ordinary, { [READ_ONLY]: { value: true } }) as object;
-  for (const name of setterNames(ordinary)) Object.defineProperty(prototype, name, { value: () => refuse(name) });
-  prototypes.set(ordinary, prototype);
-  return prototype;
+/** Makes a read-only copy, in about half the time of a copy and `lockDate` (measured on Node 24). */
+export function readOnlyCopy(date: Date): Date {
+  if (Date.prototype === BuiltInDate.prototype) return new ReadOnlyDate(date);
+  const fake = new Date(date);
+  lockDate(fake);
+  return fake;
 }
 
-function setterNames(prototype: object | null): readonly string[] {
-  if (prototype === null) return [];
-  const own = Object.getOwnPropertyNames(prototype).filter((name) => name.startsWith('set'));
-  return [...new Set([...own, ...setterNames(Reflect.getPrototypeOf(prototype))])];
+function createClass(): new (date: Date) => Date {
+  class StoredDate extends BuiltInDate {}
+  Reflect.deleteProperty(StoredDate.prototype, 'constructor');
+  refuseSetters(StoredDate.prototype);
+  return StoredDate;
+}
+
+/** Turns an empty object into the read-only prototype for the one from which it inherits. */
+function refuseSetters(prototype: object): object {
+  Object.defineProperty(prototype, READ_ONLY, { value: true });
+  for (const name of Object.getOwnPropertyNames(BuiltInDate.prototype))
+    if (name.startsWith('set')) Object.defineProperty(prototype, name, { value: () => refuse(name) });
+  prototypes.set(Object.getPrototypeOf(prototype) as object, prototype);
+  return prototype;
 }
 
 /** Throws a `TypeError`, as an assignment to a frozen row does. */

@@ -3,6 +3,7 @@ import { isStackFull } from '../../platform/runtime/stack-guard.js';
 import { retainHiddenClass } from '../../platform/runtime/v8-hidden-classes.js';
 import { ValueError } from '../bytes/value-error.js';
 import { isDate } from './is-date.js';
+import { readOnlyCopy } from './read-only-dates.js';
 
 /** Data nested deeper than this is assumed to be cyclic. */
 const DEPTH_MAX = 256;
@@ -16,6 +17,8 @@ export class TraversalLimits {
   depth = 0;
   /** The number of objects entered. A caller that visits a value again must restore it. */
   objects = 0;
+  /** If true, a traversal that copies the value makes read-only Dates, which is faster than locking them later. */
+  readOnlyDates = false;
   readonly #code: ErrorCode;
   readonly #tooMany: ErrorCode;
   readonly #objectsMax: number;
@@ -39,6 +42,10 @@ export class TraversalLimits {
 
   leave(): void {
     this.depth--;
+  }
+
+  copyDate(date: Date): Date {
+    return this.readOnlyDates ? readOnlyCopy(date) : new Date(date);
   }
 }
 

@@ -17,7 +17,7 @@ const SCALARS = new Map([
   ['bigint', { test: `typeof item === 'bigint'`, copy: 'item' }],
   ['boolean', { test: `typeof item === 'boolean'`, copy: 'item' }],
   ['null', { test: 'item === null', copy: 'item' }],
-  ['date', { test: 'isValidDate(item)', copy: 'new Date(item)' }],
+  ['date', { test: 'isValidDate(item)', copy: 'limits.copyDate(item)' }],
 ]);
 
 /** @throws `UnsupportedSchema` */
