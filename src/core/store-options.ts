@@ -68,7 +68,11 @@ export interface CoreOptions<S extends Tables> extends Partial<Limits> {
    * `RowInvalid`. The callback of `update` can always clear a field, and so can folds and erasures. Default: `clear`.
    */
   readonly undefinedInPatch?: 'clear' | 'refuse';
-  /** With true, the setters of stored Dates throw, in every mode. Default: false; with the edition 2027.1, true. */
+  /**
+   * With true, the setters of the Dates in stored rows, keys, events and `meta` throw a `TypeError`, in every mode.
+   * Bytes stay mutable, and so do private copies, such as the row in the callback of `update`. A fork can differ from
+   * its parent only if it has its own `tables`. Default: false; with the edition 2027.1, true.
+   */
   readonly readOnlyDates?: boolean;
   /**
    * With true, a write fails with `RowInvalid` in every mode unless the table's schema accepts its own output
