@@ -91,7 +91,12 @@ describe('a stored Date', () => {
 
   it('needs no copy of its row in development mode', () => {
     const indexed = new Set<unknown>();
-    const byDue = { by: (row: z.infer<typeof Loan>) => indexed.add(row) && [row.due] };
+    const byDue = {
+      by: (row: z.infer<typeof Loan>) => {
+        indexed.add(row);
+        return [row.due] as const;
+      },
+    };
     const loans = table(Loan, { primaryKey: 'id', indexes: { byDue } });
     const store = createStore({ tables: { loans }, readOnlyDates: true });
     store.transact((tx) => tx.loans.insert(loan(1)));
@@ -138,10 +143,10 @@ describe.each([{ mode: 'development' }, { mode: 'production' }, { mode: 'product
     it('in changes, live queries, history and folds', async () => {
       const seen: unknown[] = [];
       const store = createStore({ ...options, projections: [recording(seen)] });
-      const changes = watch(store.changes());
-      const live = watch(store.live((db) => db.loans.get(1)));
+      const changed = firstValueFrom(store.changes());
       await filled(store);
-      expectReadOnlyDates(seen, changes.last(), live.last(), store.history('loans', 1), store.diff(0, 2));
+      const live = await firstValueFrom(store.live((db) => db.loans.get(1)));
+      expectReadOnlyDates(seen, await changed, live, store.history('loans', 1), store.diff(0, 2));
     });
 
     it.each([{}, { streamsAsState: ['loan-'] }])('in event streams with %j', async (streams) => {
