@@ -95,7 +95,7 @@ export async function readStream(store: Store, options: object = {}) {
   const batches: AnyBatch[] = [];
   try {
     for await (const item of store.follow({ from: 1, markers: true, erasures: 'handled', ...options })) {
-      if (!('marker' in item)) batches.push(item as AnyBatch);
+      if (!('marker' in item)) batches.push(item);
       else if (item.marker === 'caughtUp') break;
     }
     return { batches, code: undefined };

@@ -43,7 +43,11 @@ it('a stream of events skips the rows of batches that are encoded in memory', as
   await emit('Paid', {})(store);
   await fill(5200)(store);
   using readChange = vi.spyOn(BatchDecoder.prototype, 'readChange');
-  await expect.poll(() => store.batch(2) && readChange.mock.calls.length).toBeGreaterThan(0);
+  const isEncoded = (): boolean => {
+    store.batch(2);
+    return readChange.mock.calls.length > 0;
+  };
+  await expect.poll(isEncoded).toBe(true);
   readChange.mockClear();
   expect(await readStream(store, { events: ['Paid'] })).toMatchObject({ batches: [{ offset: 1 }] });
   expect(readChange).not.toHaveBeenCalled();
