@@ -64,33 +64,38 @@ function expectFrozenChanges(value: unknown, seen = new Set<unknown>()): void {
 export const modifyingCaller = feature({
   name: 'a modifying caller',
   settings: (random) => ({ freezeRows: random.bool(0.7), readOnlyDates: random.bool(0.5) }),
-  start: (world, tookEffect, { freezeRows, readOnlyDates }) => ({
-    options: () => ({ freezeRows, readOnlyDates }),
-    onShared(value, what) {
-      if (readOnlyDates && what === 'result') expectReadOnlyDates(value);
-      if (what !== 'result' || world.mode !== 'production') deface(value, undefined);
-      else if (!freezeRows) deface(value, isStored);
-      else {
-        expectFrozenChanges(value);
-        deface(value, isStoredAndMutable);
-      }
-      tookEffect();
-    },
-    checkView(db) {
-      if (readOnlyDates)
-        for (const table of Object.keys(world.tables)) expectReadOnlyDates([...db[table]!.scan()], true);
-    },
-    expectsError: (error) => error instanceof MemoirError && error.reason === 'StoredValueModified',
-    statements: {
-      postpone: statement({
-        draw: (random) => drawKey(random, world, 'orders'),
-        run: (tx, key) =>
-          tx['orders']!.update(key, (row) => {
-            const due = row['due'] as Date;
-            due.setTime(due.getTime() + MINUTE);
-            return { ...row };
-          }),
-      }),
-    },
-  }),
+  start(world, tookEffect, settings) {
+    const { freezeRows } = settings;
+    // `createFsm` refuses the option.
+    const readOnlyDates = settings.readOnlyDates && world.kind !== 'state machine';
+    return {
+      options: () => ({ freezeRows, ...(readOnlyDates && { readOnlyDates }) }),
+      onShared(value, what) {
+        if (readOnlyDates && what === 'result') expectReadOnlyDates(value);
+        if (what !== 'result' || world.mode !== 'production') deface(value, undefined);
+        else if (!freezeRows) deface(value, isStored);
+        else {
+          expectFrozenChanges(value);
+          deface(value, isStoredAndMutable);
+        }
+        tookEffect();
+      },
+      checkView(db) {
+        if (readOnlyDates)
+          for (const table of Object.keys(world.tables)) expectReadOnlyDates([...db[table]!.scan()], true);
+      },
+      expectsError: (error) => error instanceof MemoirError && error.reason === 'StoredValueModified',
+      statements: {
+        postpone: statement({
+          draw: (random) => drawKey(random, world, 'orders'),
+          run: (tx, key) =>
+            tx['orders']!.update(key, (row) => {
+              const due = row['due'] as Date;
+              due.setTime(due.getTime() + MINUTE);
+              return { ...row };
+            }),
+        }),
+      },
+    };
+  },
 });

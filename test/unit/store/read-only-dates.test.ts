@@ -239,7 +239,7 @@ describe.each([{ mode: 'development' }, { mode: 'production' }, { mode: 'product
       expectReadOnlyDates(fork.transact((tx) => tx.loans.put(loan(1, 3))));
       await store.merge(fork);
       expectReadOnlyDates(store.lastBatch());
-      await store.undo(store.head);
+      store.undo(store.head);
       expectReadOnlyDates(store.lastBatch());
     });
 
@@ -270,7 +270,7 @@ describe.each([{ mode: 'development' }, { mode: 'production' }, { mode: 'product
       const client = connect({ url: 'http://localhost/', fetch, tables, commands, user, ...mode, readOnlyDates: true });
       onTestFinished(async () => {
         await client.close();
-        await handler.close();
+        handler.close();
       });
       const rows = watch(client.live(queryOn(tables)('loans')));
       const groups = watch(client.live(queryOn(tables)('loans', { groupBy: ['due'] })));
