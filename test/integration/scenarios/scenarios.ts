@@ -3,7 +3,7 @@ import { deciderStateAt, readAt, table, upgrade, type FactOf } from 'memoir';
 import { commandOn } from 'memoir/commands';
 import { replay } from 'memoir/replay';
 import { firstValueFrom, merge, mergeMap, take, tap, toArray } from 'rxjs';
-import { expect } from 'vitest';
+import { expect, vi } from 'vitest';
 import * as z from 'zod';
 
 import { commandsWithFee, contacts, Customer, ordered, points, shop, statements } from './shop.js';
@@ -81,8 +81,10 @@ export const SCENARIOS = {
       { allow: true, personal: [] },
     );
     const store = await site.deploy({ ...shop, projections: [totals], commands: { ...shop.commands, order } });
+    using logged = vi.spyOn(console, 'error').mockReturnValue();
     // The second check would miss the first order.
     await expect(site.run('order', ada(2))).rejects.toMatchObject({ code: 'OptionInvalid' });
+    expect(String(logged.mock.calls)).toContain('reads ordered after it has written to orders');
     await site.run('order', ada(1));
     expect(store.now().orders.size).toBe(1);
   },
