@@ -74,7 +74,7 @@ export function withProtectedTables<C extends new (...args: never[]) => object>(
 }
 
 /** Wraps a table to protect its rows. Rows without Dates or bytes need no wrapper, because they are frozen. */
-function protectTable(table: UntypedTableReader): UntypedTableReader {
+export function protectTable(table: UntypedTableReader): UntypedTableReader {
   return table.hasMutableValues ? new Proxy(table, { get: protectedMember }) : table;
 }
 
