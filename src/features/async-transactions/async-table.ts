@@ -198,7 +198,8 @@ export class AsyncTable extends UntypedTableReader {
       loadReferenced(this.#context, references, this.table.name, isKeyRead ? before : undefined, row);
       checkWrittenRow(all.tx, references, own.table, before, row);
     });
-    all.list.push({ table: this.table.name, row });
+    // A row that was not read may differ by the commit, so writing it counts as a change even if it is equal now.
+    all.record({ table: this.table.name, row }, isKeyRead && row === before ? [] : [this.table.name]);
     return row;
   }
 
@@ -211,7 +212,7 @@ export class AsyncTable extends UntypedTableReader {
       deleteReferrers(own.all.tx, references, own.table, keys);
       cascades = own.all.tablesChangedSince(savepoint);
     });
-    own.all.list.push({ table: name, row: undefined, keys, cascades });
+    own.all.record({ table: name, row: undefined, keys }, [name, ...cascades]);
   }
 
   /** Enforces the references that a statement affects, and undoes the statement if that fails. */

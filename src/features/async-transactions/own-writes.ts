@@ -16,8 +16,6 @@ export type Write =
       readonly table: string;
       readonly row: undefined;
       readonly keys: readonly Key[];
-      /** The tables that the deletion has changed through `onDelete`. */
-      readonly cascades: readonly string[];
     };
 
 /** A point in a transaction to which its writes can be rolled back. */
@@ -60,6 +58,8 @@ export class OwnWrites implements BodyWrites {
   readonly #loads: OwnTable[] = [];
   /** The effects of all statements, in order, to repeat them at the commit. */
   readonly list: Write[] = [];
+  /** For each changed table, the index in `list` of the first write that changed it. */
+  readonly #firstChanges = new Map<string, number>();
   readonly hidden = new HiddenRanges();
 
   /**
@@ -78,10 +78,13 @@ export class OwnWrites implements BodyWrites {
   }
 
   hasWritten(name: string): boolean {
-    if (!this.#tables.has(name)) return false;
-    return this.list.some(
-      (write) => write.table === name || (write.row === undefined && write.cascades.includes(name)),
-    );
+    return this.#firstChanges.has(name);
+  }
+
+  /** Records the effect of a statement, and the tables that it has changed. */
+  record(write: Write, changed: readonly string[]): void {
+    for (const name of changed) if (!this.#firstChanges.has(name)) this.#firstChanges.set(name, this.list.length);
+    this.list.push(write);
   }
 
   /** The tables whose rows were written or loaded after a savepoint. */
@@ -146,6 +149,7 @@ export class OwnWrites implements BodyWrites {
   #forgetSince({ savepoint, loads, writes }: Mark): void {
     this.hidden.forgetAfter(savepoint);
     this.list.length = writes;
+    for (const [name, index] of this.#firstChanges) if (index >= writes) this.#firstChanges.delete(name);
     while (this.#loads.length > loads) this.#loads.pop()!.copied--;
   }
 }

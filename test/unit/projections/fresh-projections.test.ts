@@ -65,10 +65,11 @@ describe.each([
     expect(await run((tx) => [paid.read(tx), tx.orders.size])).toEqual([0, 1]);
   });
 
-  it('can read after other writes, and after a refused one', async () => {
+  it('can read after other writes, an update that changes nothing, and a refused write', async () => {
     await setUp()((tx) => {
       tx.customers.insert({ id: 'bob' });
       tx.customers.delete('bob');
+      tx.orders.update(1, { customer: 'ada' });
       tx.emit('Viewed', {});
       expect(() => tx.orders.insert({ ...order(2), customer: 'bob' })).toThrow('bob');
       expect([tx.counts.size, paid.read(tx)]).toEqual([1, 0]);
