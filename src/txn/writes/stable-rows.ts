@@ -5,7 +5,8 @@ import { ValueError } from '../../codecs/bytes/value-error.js';
 import type { Row } from '../../codecs/definitions/index-definition.js';
 import { checkOutput } from '../../codecs/standard-schema/run-schema.js';
 import { equalPlain } from '../../codecs/values/equality.js';
-import { getOwn, isPlainObject } from '../../codecs/values/plain-data.js';
+import { isDate } from '../../codecs/values/is-date.js';
+import { copyPlain, getOwn, isPlainObject } from '../../codecs/values/plain-data.js';
 import { TraversalLimits } from '../../codecs/values/traversal-limits.js';
 import type { TableState } from '../../engine/tables/table-state.js';
 import { MemoirError } from '../../platform/errors.js';
@@ -24,6 +25,18 @@ interface Stages<V> {
 
 export function needsStabilityCheck({ rules }: WriteContext, { definition }: TableState): boolean {
   return rules.requireStableRows && definition.validate.mayChangeValues === true;
+}
+
+/**
+ * Replaces the fields that an update repeats with the stored ones, which the schema gets as copies. A transform that
+ * modifies its argument would otherwise modify the input too, and its change would look like part of the update.
+ */
+export function withStoredFields(input: unknown, before: Row | undefined): unknown {
+  if (before === undefined || !isPlainObject(input)) return input;
+  let row = input;
+  for (const name in before)
+    if (input[name] !== before[name] && equalPlain(input[name], before[name])) row = { ...row, [name]: before[name] };
+  return row;
 }
 
 /** @throws `RowInvalid` if the schema changes its own output, or has changed a value that the write leaves alone */
@@ -68,10 +81,11 @@ function changedPath({ before, input, output, reparsed }: Stages<unknown>): read
   if (before === undefined || equalPlain(input, output) || equalPlain(before, reparsed)) return undefined;
   if (!haveSameForm(input, output) && equalPlain(before, input)) return [];
   if (!hasParts(input)) return undefined;
+  const storedName = storedNames(before);
   for (const [name, item] of Object.entries(input)) {
     const result = partOf(output, name);
     if (equalPlain(item, result)) continue;
-    const old = storedName(before, name, item);
+    const old = storedName(name, item);
     const parts = { before: partOf(before, old), input: item, output: result, reparsed: partOf(reparsed, old) };
     const path = changedPath(parts);
     if (path !== undefined) return [name, ...path];
@@ -79,11 +93,29 @@ function changedPath({ before, input, output, reparsed }: Stages<unknown>): read
   return undefined;
 }
 
-/** Where a part of the input was stored. An update may have moved an item within its list. */
-function storedName(before: unknown, name: string, item: unknown): string {
-  if (!Array.isArray(before) || equalPlain(partOf(before, name), item)) return name;
-  const index = before.findIndex((old) => equalPlain(old, item));
-  return index < 0 ? name : String(index);
+/** Returns a function that finds where a part of the input was stored. An update may move an item within its list. */
+function storedNames(before: unknown): (name: string, item: unknown) => string {
+  let indexes: ReadonlyMap<string, number> | undefined;
+  return (name, item) => {
+    if (!Array.isArray(before) || equalPlain(partOf(before, name), item)) return name;
+    indexes ??= new Map(before.map((old, index) => [textOf(old), index]));
+    try {
+      return String(indexes.get(textOf(copyPlain(item, 'RowInvalid'))) ?? name);
+    } catch (error) {
+      // A transform can take what is not plain data, but no stored item equals that.
+      if (error instanceof ValueError) return name;
+      throw error;
+    }
+  };
+}
+
+/** A text that identifies plain data. The order of an object's fields does not count. */
+function textOf(value: unknown): string {
+  if (typeof value === 'string') return JSON.stringify(value);
+  if (isDate(value)) return `date(${value.getTime()})`;
+  if (Array.isArray(value)) return `[${value.map(textOf).join()}]`;
+  if (!isPlainObject(value)) return `${typeof value}(${String(value)})`;
+  return `{${Object.entries(value).map(textOf).sort().join()}}`;
 }
 
 /** True for two objects, and for two lists of the same length. */

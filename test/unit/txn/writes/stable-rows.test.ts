@@ -143,3 +143,26 @@ describe.each(['development', 'production'] as const)('a row from before a trans
     expect(store.now().posts.get(1)?.tags).toEqual([]);
   });
 });
+
+it('checks an update of a list in linear time', () => {
+  const List = z.object({ id: z.int(), lines: z.array(z.object({ text: z.string().trim() })) });
+  const store = createStore({ edition, mode: 'production', tables: { lists: table(List, { primaryKey: 'id' }) } });
+  const stored = Array.from({ length: 300 }, (_, i) => ({ text: `old ${i}` }));
+  store.transact((tx) => tx.lists.insert({ id: 1, lines: stored }));
+  const get = vi.fn<() => string>(() => ' new');
+  const lines = stored.map((line) => Object.defineProperty({ ...line }, 'text', { get }));
+  store.transact((tx) => tx.lists.update(1, { lines }));
+  expect(get.mock.calls.length).toBeLessThan(30 * lines.length);
+});
+
+it('keeps an older value from a transform that modifies its argument', () => {
+  let isNewer = false;
+  const due = z.date().overwrite((date) => (isNewer ? new Date(date.setUTCHours(0)) : date));
+  const loans = table(z.object({ id: z.int(), due, views: z.int() }), { primaryKey: 'id' });
+  const store = createStore({ edition, tables: { loans } });
+  store.transact((tx) => tx.loans.insert({ id: 1, due: new Date('2027-01-01T12:00Z'), views: 0 }));
+  isNewer = true;
+  expect(() => store.transact((tx) => tx.loans.update(1, (loan) => ({ ...loan, views: 1 })))).toThrow(
+    refusal('MigrationNeeded', 'due'),
+  );
+});
