@@ -40,7 +40,7 @@ export function setup(project: TestProject): () => void {
   return () => rmSync(folder, { recursive: true });
 }
 
-/** Builds program.ts with the sources of an earlier commit. @param flags for its raftd, which is built only with them */
+/** Builds program.ts with the sources of an earlier commit. @param flags for its raftd, built only with them */
 function buildReleased(commit: string, folder: string, flags?: readonly string[]): void {
   mkdirSync(folder);
   const archive = join(folder, 'sources.tar');
