@@ -37,7 +37,7 @@ function reportOf({ groups, origins }: Summary, name: string): string | undefine
   const report = GROUPS[name]?.report(new Figures(groups[name]!));
   const origin = origins?.[name];
   if (report === undefined || origin === undefined) return report;
-  const measured = `Measured separately, at commit ${origin.commit}, on ${shownOrigin(origin)}.`;
+  const measured = `Measured separately, on ${shownOrigin(origin)}.`;
   return `${report}\n\n${measured} Versions: ${versionsOf(origin)}.`;
 }
 

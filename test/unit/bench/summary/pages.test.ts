@@ -112,7 +112,7 @@ describe('publishing', () => {
   it('states the origin of groups that were measured on other sources or another machine', () => {
     const later = { ...run({ commits }), commit: 'ba9876543210', versions: { node: '20.1.0', memoir: '2.0.0' } };
     const summary = merged(run(), later, () => false);
-    expect(sectionsOf(summary)['commits']).toContain('at commit ba9876543210, on 2026-01-02, 2 × Z80');
+    expect(sectionsOf(summary)['commits']).toContain('Measured separately, on 2026-01-02, 2 × Z80');
     expect(sectionsOf(summary)['machine']).toContain('Measured separately (commits): memoir 2.0.0');
     expect(summary.versions).toEqual(run().versions);
     expect(merged(summary, later, () => true).origins).toEqual({});
