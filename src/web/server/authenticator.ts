@@ -23,8 +23,8 @@ export class Authenticator {
   /** Undefined if the program has not stated it. */
   readonly #reconnectMs: number | undefined;
   readonly #parts: ServerParts;
-  /** The reject functions of the calls that are still pending. */
-  readonly #pending = new Set<(error: unknown) => void>();
+  /** The reject functions of the calls that are still pending, with the option that was called. */
+  readonly #pending = new Map<(error: unknown) => void, string>();
   #probes = 0;
 
   /** @throws `DefinitionInvalid` */
@@ -36,8 +36,12 @@ export class Authenticator {
     this.#intervalMs = reauthenticateMs;
     this.#reconnectMs = reconnectMs;
     this.#parts = parts;
+    parts.draining.addEventListener('abort', () => {
+      // Calls of the other options continue, because `run` makes them too.
+      for (const [fail, option] of this.#pending) if (option === 'authenticate') fail(closedError());
+    });
     parts.closed.addEventListener('abort', () => {
-      for (const fail of this.#pending) fail(closedError());
+      for (const fail of this.#pending.keys()) fail(closedError());
     });
   }
 
@@ -106,7 +110,7 @@ export class Authenticator {
       onError(new Error(`${option} has not returned within ${limits.msPerAuthentication} ms`));
       fail(timedOut(503, limits, 'msPerAuthentication'));
     });
-    this.#pending.add(fail);
+    this.#pending.set(fail, option);
     try {
       return await Promise.race([found, failure]);
     } finally {

@@ -69,6 +69,23 @@ export interface ReadAsOptions extends Partial<StoreRequest> {
 /** The result of `serve`: a `StoreHandler` that can also read as a user, and run its commands `C` for one. */
 export interface ServedHandler<U extends User = User, C = unknown> extends StoreHandler<U> {
   /**
+   * Ends all streams and answers requests with 503, as `close` does, but `run` and `readAs` keep working. Call it first
+   * in a shutdown, so that running routes, effects and subscribers can finish their commands. It waits for nothing.
+   *
+   * @example
+   * ```ts
+   * import type { DurableStore, Tables } from 'memoir';
+   * import type { ServedHandler } from 'memoir/server';
+   *
+   * export async function shutDown(handler: ServedHandler, store: DurableStore<Tables>, routes: Promise<unknown>[]) {
+   *   handler.drain();
+   *   await Promise.allSettled(routes);
+   *   await store.close().finally(() => handler.close());
+   * }
+   * ```
+   */
+  drain(): void;
+  /**
    * Runs a query in this process, and returns what a client of the user would get: no hidden rows or fields. The limits
    * of the server do not apply.
    *

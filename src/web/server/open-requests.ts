@@ -12,12 +12,12 @@ export class OpenRequests {
   readonly #all = new Set<RequestContext>();
   /** The requests whose whole answer only waits to be read. */
   readonly #answered = new WeakSet<RequestContext>();
-  readonly #closed: AbortSignal;
+  readonly #draining: AbortSignal;
   #mark: Mark = {};
 
-  constructor(closed: AbortSignal) {
-    this.#closed = closed;
-    closed.addEventListener('abort', () => {
+  constructor(draining: AbortSignal) {
+    this.#draining = draining;
+    draining.addEventListener('abort', () => {
       for (const context of this.#all) if (!this.#answered.has(context)) context.abort(closedError());
     });
   }
@@ -29,7 +29,7 @@ export class OpenRequests {
 
   /** Adds a request. Aborts it if a `disconnect` after `since` selects it: `authenticate` may have raced a logout. */
   add(context: RequestContext, since: Mark): void {
-    if (this.#closed.aborted) context.abort(closedError());
+    if (this.#draining.aborted) context.abort(closedError());
     for (let call = since.next; call !== undefined; call = call.mark.next) endIfSelected(context, call.selects);
     this.#all.add(context);
     context.onAbort(() => this.#all.delete(context));

@@ -49,7 +49,7 @@ export class Responder {
   }
 
   async respond(incoming: Incoming): Promise<Outgoing> {
-    const { origins, closed } = this.#parts;
+    const { origins, draining } = this.#parts;
     const delivery = new Delivery(this.#parts);
     let answer: Answer;
     try {
@@ -63,20 +63,20 @@ export class Responder {
     const headers: Record<string, string> = Object.assign({}, origins.headersFor(incoming), answer.headers);
     Object.assign(headers, this.#parts.headersFor?.(incoming));
     // Close the connection: a client that retries on it would keep the HTTP server from closing.
-    if (closed.aborted) Object.assign(headers, CLOSE_CONNECTION);
+    if (draining.aborted) Object.assign(headers, CLOSE_CONNECTION);
     if (incoming.head.method !== 'HEAD') return { status, headers, body, delivery };
     if (typeof body === 'string' && body !== '') headers['content-length'] = String(byteLengthOf(body));
     return { status, headers, body: undefined, delivery };
   }
 
   async #route(incoming: Incoming, delivery: Delivery): Promise<Answer> {
-    const { router, origins, authenticator, requests, closed } = this.#parts;
+    const { router, origins, authenticator, requests, draining } = this.#parts;
     const match = router.match(incoming.target);
     if (match === undefined) throw router.notFound();
     origins.check(incoming);
     if (incoming.head.method === 'OPTIONS') return optionsReply(incoming, methodsOf(match));
     const route = routeOf(match, incoming.head.method);
-    if (closed.aborted) throw closedError();
+    if (draining.aborted) throw closedError();
     const { mark } = requests;
     const login = await authenticator.loginOf(incoming);
     const context = new RequestContext(incoming, decodeParams(match), this.#parts, login);

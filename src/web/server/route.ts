@@ -31,6 +31,8 @@ export interface ServerParts extends RequestParts {
   readonly onError: (error: unknown) => void;
   /** Warns once for the handler, however many stores it serves. */
   readonly warn: Warn;
+  /** Aborts when the handler stops taking HTTP requests: when it drains, or just before it closes. */
+  readonly draining: AbortSignal;
   /** Aborts when the handler is closed. */
   readonly closed: AbortSignal;
 }

@@ -180,6 +180,7 @@ function createHandler(
   const { onError: report = host.logError } = given;
   const onError = withoutRepeatedRuleErrors((error) => void reportError(report, error));
   const { warn } = warnOnce(onError);
+  const draining = new AbortController();
   const closing = new AbortController();
   const limits = resolveLimits(given.limits);
   const store = storeOf(served);
@@ -198,9 +199,10 @@ function createHandler(
     forwardFailures: new ForwardFailures(onError),
     onError,
     warn,
+    draining: draining.signal,
     closed: closing.signal,
   };
-  const requests = new OpenRequests(parts.closed);
+  const requests = new OpenRequests(parts.draining);
   const routing = routingOf(parts);
   warnOfOpenChildren(parts, given);
   const responder = new Responder({ ...parts, ...routing, origins: new Origins(given.origins), requests });
@@ -212,7 +214,11 @@ function createHandler(
   return Object.assign(handler, direct, {
     readAs: routing.readAs,
     run: directRun(parts, routing, given) as ServedHandler['run'],
-    close: () => closing.abort(),
+    drain: () => draining.abort(),
+    close() {
+      draining.abort();
+      closing.abort();
+    },
     disconnect: (who: unknown) => requests.disconnect(selectorOf(who)),
   });
 }

@@ -65,7 +65,7 @@ export class Peers {
     const stopWatching = this.#moves.add(address, { name: context.storeName!, forwarding, onMove: call.cancel });
     const stopListening = context.onAbort(() => {
       // On shutdown, give the answer time to arrive: it may be the outcome of a command.
-      if (this.#parts.closed.aborted) startBackgroundTimer(CLOSING_MS, call.cancel);
+      if (this.#parts.draining.aborted) startBackgroundTimer(CLOSING_MS, call.cancel);
       else call.cancel();
     });
     // Also time out: a proxy in front of the owner may hang, while the owner is healthy and keeps its stores.

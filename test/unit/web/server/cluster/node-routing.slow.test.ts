@@ -280,5 +280,7 @@ it('makes in-process calls wait for the node to start, and uses the user as it w
   user.id = 'eve';
   cluster.elect('a');
   expect(await Promise.all(calls)).toEqual(['ada', []]);
+  handler.drain();
+  expect(await handler.run('who', null, { user })).toBe('eve');
   handler.close();
 });

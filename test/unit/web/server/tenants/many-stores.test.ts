@@ -5,6 +5,7 @@ import { commandOn } from '../../../../../src/entries/commands.js';
 import { MemoirError, table, type Tables } from '../../../../../src/entries/index.js';
 import { queryOn } from '../../../../../src/entries/query.js';
 import { fileLogs, openStores } from '../../../../../src/entries/stores.js';
+import { deferred } from '../../../../../src/platform/async/promises.js';
 import { Tokens } from '../../../../../src/web/server/sync/tokens.js';
 import { HOSTING, type Hosting } from '../../../../../src/tenants/hosting.js';
 import { testFolder } from '../../../../support/folders/temporary-folders.js';
@@ -54,6 +55,17 @@ it('runs a command only in the store that storeOf chooses', async () => {
   await expect(run(undefined, 'a')).rejects.toMatchObject({ code: 'OptionInvalid', path: 'store' });
   for (const name of ['a', 'b'])
     expect(await stores.use(name, (store) => [...store.now().notes.scan()])).toEqual([{ id: `of ${name}` }]);
+});
+
+it('runs a command while it drains, also if storeOf is pending and the store is not open', async () => {
+  const team = deferred<string>();
+  const { a, handler, stores } = await setUp({ storeOf: () => team.promise });
+  const running = handler.run('add', 'late' as never, { user: { id: 'ada', team: 'a' } });
+  handler.drain();
+  team.resolve('a');
+  await running;
+  expect((await a.post('/commands', { id: 'c1', name: 'add', input: 'refused' })).status).toBe(503);
+  expect(await stores.use('a', (store) => [...store.now().notes.scan()])).toEqual([{ id: 'late' }]);
 });
 
 it('warns once of a hidden field in a result, whatever the store', async () => {
