@@ -3,6 +3,7 @@ import type { Tables } from '../../codecs/definitions/table-types.js';
 import { currentSchema } from '../../codecs/evolution/current-schema.js';
 import { isRowMismatch, type RowMismatch } from '../../codecs/evolution/row-converter.js';
 import { nodeReleaseOf } from '../../codecs/schema-history/schema-history.js';
+import { roleOf } from '../../codecs/schema/table-roles.js';
 import { flagOrDefault } from '../../core/store-settings.js';
 import type { StoreWriter } from '../../core/store-writer.js';
 import { loadHistory, newestStoredSchema } from '../../features/encoding/log-history.js';
@@ -245,6 +246,8 @@ class Rehearsal {
     const now = this.#settings.clock();
     for (const [name, table] of parts.engine.tables) {
       this.#tried.rows += table.rowCountAt(Infinity);
+      // Command ids and sessions expire all the time, whatever the release.
+      if (roleOf(parts, name).owner === 'sessions') continue;
       let due = 0;
       for (let slot = 0; slot < table.rows.length; slot++) if (isExpired(table, table.rows.at(slot), now)) due++;
       if (due > 0)

@@ -5,6 +5,7 @@ import * as z from 'zod';
 
 import { effects, event, planRelease, projection, upgrade, valueProjection } from '../../../../src/entries/index.js';
 import { sharedLog } from '../../../../src/entries/log-shared.js';
+import { sessionTables } from '../../../../src/entries/server.js';
 import { BlockMedium } from '../../../support/logs/memory-block-store.js';
 import {
   emit,
@@ -117,6 +118,17 @@ it('warns of rows that the release would delete as expired', async () => {
   const orders = rowsWith({ until: z.number() }, { expires: 'until', fields: { until: { default: 0 } } });
   const { warnings } = await planRelease({ tables: { orders }, log });
   expect(warnings).toEqual([expect.stringContaining('2 rows of orders have expired')]);
+});
+
+it('does not warn of expired sessions', async () => {
+  const { run, log } = releaseFolder();
+  const tables = sessionTables();
+  const expires = Date.now() + 3_600_000;
+  await run({ tables }, put('memoir.sessions', { user: 'ada', client: 'c1', sequence: 0, confirmed: 0, expires }));
+  expect(await planRelease({ tables, log, clock: () => expires + 1 })).toMatchObject({
+    warnings: [],
+    tried: { rows: 1 },
+  });
 });
 
 it('reports a new projection as safe to roll back, but limited while both releases run', async () => {
