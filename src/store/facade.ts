@@ -52,6 +52,7 @@ export type { FollowingOptions, FollowingStore } from './types/following-store.j
 export type { NoTables, OpenOptions, OptionalTables, Sampling, StoreOptions, SyncOptions } from './types/options.js';
 export type { CheckableStore, ProjectedStore, ReadableStore } from './types/readable-store.js';
 export type { SharedStore } from './types/shared-store.js';
+export { isHandover, type CloseOptions } from './close-options.js';
 export type { AnyStore, DurableStore, ForkMethod, Store, SyncStore } from './types/writable-store.js';
 export {
   COMMAND_STACKS,

@@ -24,6 +24,7 @@ import type { AnyChangesOptions } from '../features/subscriptions/subscription-s
 import { ConsumerLag } from '../features/consumers/consumer-lag.js';
 import type { StoreStats } from '../features/statistics/stats.js';
 import { storeConsumerAdmin, type ConsumerAdmin } from '../features/subscriptions/consumer-admin.js';
+import { isHandover, type CloseOptions } from './close-options.js';
 import { CONSUMER_ADMIN, type LoggedInternals } from './internals.js';
 import { DURABLE_SUBSCRIPTIONS } from './store-reader.js';
 import { WritableStore, type WritableStoreParts } from './writable-store.js';
@@ -95,9 +96,9 @@ export class LoggedStore<S extends Tables, E extends Events, IsAsync extends boo
     return { ...stats, consumers: this.#lag.stats(positions) };
   }
 
-  override async close(): Promise<void> {
+  override async close(options?: CloseOptions): Promise<void> {
     // Running handlers may still write to the store.
-    const draining = this.#subscribers.close();
+    const draining = this.#subscribers.close(isHandover(options));
     if (draining !== undefined) await draining;
     if (this.#parts.effects !== undefined) await this.#parts.effects.close();
     // From now on, transactions and new streams are refused.

@@ -3,6 +3,7 @@ import type { LogReport } from '../storage/file/repair/verify.js';
 import { checkOptions, MemoirError, show } from '../platform/errors.js';
 import { platform } from '../platform/platform.js';
 import { backoffMs } from '../platform/scheduling/backoff.js';
+import { isHandover, type CloseOptions } from '../store/close-options.js';
 import { CatalogPoller } from './catalog-poller.js';
 import type { Catalog, Elsewhere } from './catalog.js';
 import { checkFolderPath, checkImport } from './fleet/copy-checks.js';
@@ -135,8 +136,8 @@ export class NamedStores implements Stores<HostedStore>, HasHosting {
     return this.#cache.stats();
   }
 
-  close(): Promise<void> {
-    this.#closed ??= this.#close();
+  close(options?: CloseOptions): Promise<void> {
+    this.#closed ??= this.#close(isHandover(options));
     return this.#closed;
   }
 
@@ -144,12 +145,12 @@ export class NamedStores implements Stores<HostedStore>, HasHosting {
     return this.close();
   }
 
-  async #close(): Promise<void> {
+  async #close(handover: boolean): Promise<void> {
     this.#poller.stopWaking();
     const finishing = this.#cache.finishEffects()?.then(() => (this.#isFinishing = false));
     this.#isFinishing = finishing !== undefined;
     await Promise.all([finishing, this.#catalog.withdraw().catch(this.#settings.report)]);
-    await this.#cache.close();
+    await this.#cache.close(handover);
     await Promise.allSettled(this.#calls);
     await this.#poller.close();
     await this.#catalog.close();

@@ -156,7 +156,7 @@ export class ResidentStore {
    *
    * @param isEvicted whether it makes room for others, so that failing deliveries must not bring it back at once
    */
-  async close(isEvicted: boolean): Promise<void> {
+  async close(isEvicted: boolean, handover = false): Promise<void> {
     const { parts, effects } = this.#internals;
     const { hasFailed } = this;
     const now = parts.settings.clock();
@@ -165,7 +165,7 @@ export class ResidentStore {
     let wakeAt = 0;
     let leftBy: number | undefined;
     try {
-      await this.store.close();
+      await this.store.close({ handover });
       if (hasFailed || parts.committer.pending.length > 0 || this.#hasScriptWritten()) return;
       const later = now + WAKE_AGAIN_MS;
       const deliverAt = isEvicted && this.claim.isOwner ? later : 0;

@@ -99,8 +99,8 @@ export class StoreCache {
   }
 
   /** Closes each store when its callers have left. No slot may be added any more. */
-  async close(): Promise<void> {
-    for (const slot of this.#slots.values()) slot.end('closing');
+  async close(isHandover: boolean): Promise<void> {
+    for (const slot of this.#slots.values()) slot.end('closing', isHandover);
     if (this.#slots.size > 0) await new Promise<void>((resolve) => (this.#onEmpty = resolve));
   }
 

@@ -44,6 +44,7 @@ export class StoreSlot {
   readonly #parts: SlotParts;
   readonly #steps = new SerialQueue();
   readonly #holds = new Set<CallerHold>();
+  #isHandover = false;
   #callers = 0;
   #failure: { readonly error: unknown; readonly until: number } | undefined;
   /** Why the store closes as soon as its callers have left. */
@@ -107,11 +108,13 @@ export class StoreSlot {
   close(isEvicted = false): void {
     if (this.#steps.size > 0) return;
     const resident = this.#detach();
-    if (resident !== undefined) void this.#inBackground(() => this.#parts.limit.count(resident.close(isEvicted)));
+    if (resident !== undefined)
+      void this.#inBackground(() => this.#parts.limit.count(resident.close(isEvicted, this.#isHandover)));
   }
 
   /** Asks the callers to release their holds, and closes the store once they have. */
-  end(why: 'deleted' | 'closing'): void {
+  end(why: 'deleted' | 'closing', isHandover = false): void {
+    this.#isHandover = isHandover;
     this.#ending ??= why;
     this.#abortHolds();
     this.#changed();

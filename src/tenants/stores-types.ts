@@ -4,6 +4,7 @@ import type { LogOptions } from '../store/types/options.js';
 import type { LogReport } from '../storage/file/repair/verify.js';
 import type { StoreLogs } from './catalog.js';
 import type { ForEachOptions, ForEachResult, ImportedStore, ImportStoreOptions } from './fleet/fleet-types.js';
+import type { CloseOptions } from '../store/close-options.js';
 
 /** The options of `openStore` that describe one log, and so do not apply to many. */
 type OfOneLog = 'log' | 'snapshot' | 'lineage' | 'readOnly' | 'waitForLock' | 'standby';
@@ -133,6 +134,8 @@ export interface Stores<Store> extends AsyncDisposable {
    */
   forEach(work: (store: Store, name: string) => unknown, options?: ForEachOptions): Promise<ForEachResult>;
   stats(): StoresStats;
+  /** With `handover`, leaves the backlog of subscriptions to the next process. */
+  close(options: CloseOptions | undefined): Promise<void>;
   /**
    * Lets running effects finish, then refuses new callers and waits for the present ones. Closes all stores, and lets
    * other processes take them.

@@ -12,7 +12,7 @@ interface Closable {
   readonly isEnded: boolean;
   /** True while acknowledgements are still expected, even after the subscriber has ended. */
   readonly isWorking: boolean;
-  close(): Promise<void>;
+  close(isHandover: boolean): Promise<void>;
 }
 
 /** The subscribers whose positions outlive a store. They end before the store saves positions for the last time. */
@@ -29,11 +29,11 @@ export class DurableSubscribers {
   }
 
   /** Returns a promise only if there is something to wait for, so that an idle store closes in the same turn. */
-  close(): Promise<unknown> | undefined {
+  close(isHandover = false): Promise<unknown> | undefined {
     if (this.isClosed) return this.#closing;
     this.isClosed = true;
     const isWorking = [...this.#all].some((one) => one.isWorking);
-    const closing = Promise.all([...this.#all].map((one) => one.close()));
+    const closing = Promise.all([...this.#all].map((one) => one.close(isHandover)));
     return (this.#closing = isWorking ? closing : undefined);
   }
 }

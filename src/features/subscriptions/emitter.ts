@@ -47,6 +47,11 @@ export interface EmitterParts {
 const DRAIN_PAUSE_MS = 1000;
 const DRAIN_MS_MAX = 10_000;
 
+/** How long `handOver` lets the queue run, in ms. Finishing a short queue is faster than the pause after a drop. */
+const QUEUE_MS_MAX = 250;
+/** How long `handOver` then waits for the running handler, in ms. */
+const HANDLER_MS_MAX = 5000;
+
 /** Limits the size of unacknowledged batches. The first `UNMEASURED` batches are not counted. */
 const UNACKED_BYTES_MAX = 16 * 2 ** 20;
 const UNMEASURED = 8;
@@ -75,6 +80,8 @@ export class Emitter {
   #isStopped = false;
   /** The time of `stop`, or of the last acknowledgement after it. */
   #activeAt = Infinity;
+  /** Set while `handOver` waits for the running handler. */
+  #onNextAck: (() => void) | undefined;
 
   constructor(parts: EmitterParts) {
     const { term, settings, onLeaseLost } = parts;
@@ -160,7 +167,32 @@ export class Emitter {
   /** Stops emitting, and waits for the outstanding acknowledgements. */
   async drain(pauseMs = DRAIN_PAUSE_MS): Promise<void> {
     this.stop();
-    const end = platform.elapsed() + DRAIN_MS_MAX;
+    await this.#waitForAcks(pauseMs, platform.elapsed() + DRAIN_MS_MAX);
+  }
+
+  /**
+   * Like `drain`, but has the subscriber drop a long queue. Only acknowledgements show whether handlers still run
+   * afterwards, concurrently or from a queue outside RxJS, so it also waits until those pause.
+   *
+   * @param dropQueue is called inside an `ack`, before the RxJS operator starts on the next message
+   */
+  async handOver(dropQueue: () => void, pauseMs = DRAIN_PAUSE_MS): Promise<void> {
+    this.stop();
+    const start = platform.elapsed();
+    await settlesWithin(QUEUE_MS_MAX, this.#waitForAcks(QUEUE_MS_MAX, start + QUEUE_MS_MAX));
+    if (this.unacked === 0) return;
+    const acked = new Promise<void>((resolve) => {
+      this.#onNextAck = () => {
+        this.#onNextAck = undefined;
+        if (this.unacked > 0) dropQueue();
+        resolve();
+      };
+    });
+    if (await settlesWithin(HANDLER_MS_MAX, acked)) await this.#waitForAcks(pauseMs, start + DRAIN_MS_MAX);
+    else this.#onNextAck = undefined;
+  }
+
+  async #waitForAcks(pauseMs: number, end: number): Promise<void> {
     while (this.unacked > 0 && platform.elapsed() < end) if (!(await settlesWithin(pauseMs, this.nextChange()))) return;
   }
 
@@ -232,6 +264,7 @@ export class Emitter {
     }
     if (term.ending.aborted || !isFresh) onLateAck(content);
     this.wake();
+    this.#onNextAck?.();
     if (this.#isStopped) return void (this.#activeAt = platform.elapsed());
     if (this.unacked === 0) return this.#acks.end(this);
     if (mark !== undefined) this.#acks.begin(this);

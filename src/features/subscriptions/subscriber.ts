@@ -56,6 +56,8 @@ export class ChangeSubscriber {
   #claim: ConsumerClaim | undefined;
   #emitter: Emitter | undefined;
   #isClosing = false;
+  /** True once a handover has ended the stream. `close` keeps the claim while handlers may still run. */
+  #isQueueDropped = false;
 
   constructor(source: Source, sink: SafeSink<AnyMessage>) {
     this.#source = source;
@@ -99,16 +101,29 @@ export class ChangeSubscriber {
   }
 
   unsubscribe(): void {
+    if (this.#isQueueDropped) return;
     if (this.#end() && this.isWorking) this.#source.reports.onAbandoned(this.#emitter!.oldestUnacked!);
   }
 
   /** Stops emitting, and ends the stream. If `isWorking`, it first waits for the outstanding acknowledgements. */
-  async close(): Promise<void> {
+  async close(isHandover: boolean): Promise<void> {
     this.#isClosing = true;
-    const isContested = this.#source.store.sync !== undefined && !this.isEnded;
-    if (this.isWorking) await this.#emitter!.drain(isContested ? SHARED_PAUSE_MS : undefined);
+    if (this.isWorking) await this.#waitForHandlers(this.#emitter!, isHandover);
+    if (this.#end() && !this.#isQueueDropped) this.#endStream();
+  }
+
+  #waitForHandlers(emitter: Emitter, isHandover: boolean): Promise<void> {
+    if (this.isEnded) return emitter.drain();
+    const pauseMs = this.#source.store.sync === undefined ? undefined : SHARED_PAUSE_MS;
+    if (!isHandover) return emitter.drain(pauseMs);
+    return emitter.handOver(() => {
+      this.#isQueueDropped = true;
+      this.#endStream();
+    }, pauseMs);
+  }
+
+  #endStream(): void {
     const unacked = this.#emitter?.unacked ?? 0;
-    if (!this.#end()) return;
     if (this.#storeFailure !== undefined) return this.#sink.error(this.#storeFailure);
     // The next owner gets the unacknowledged messages, and only an error makes RxJS operators drop them here.
     if (unacked > 0) this.#sink.error(closedEarlyError(this.#source.settings, unacked));

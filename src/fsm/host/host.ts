@@ -292,24 +292,24 @@ export class Host {
     return new MemoirError('LogRefused', message + advice, { reason: 'ReleaseInactive' });
   }
 
-  close(): Promise<void> {
-    this.#closed ??= this.#close();
+  close(isHandover = false): Promise<void> {
+    this.#closed ??= this.#close(isHandover);
     return this.#closed;
   }
 
-  async #close(): Promise<void> {
+  async #close(isHandover: boolean): Promise<void> {
     try {
-      await this.#handOver();
+      await this.#handOver(isHandover);
     } finally {
       await this.#stop();
     }
   }
 
   /** Finishes the work that needs the cluster. The node is still a running member, and can be elected meanwhile. */
-  async #handOver(): Promise<void> {
+  async #handOver(dropsBacklog: boolean): Promise<void> {
     const { state, machines, consensus } = this;
     await machines.current.fsm.setup.effects?.close();
-    await this.subscriptions.close();
+    await this.subscriptions.close(dropsBacklog);
     this.#isDraining = true;
     await this.#waitUntil(() => this.#proposals.size === 0 && this.#window.waiting === 0);
     const hasSuccessor = state.members.some(

@@ -3,6 +3,7 @@ import type { EventSchemas, LogPlan, NoEvents, OutcomeRule, Tables } from '../..
 import type { User } from '../../features/sessions/caller.js';
 import type {
   Keep,
+  CloseOptions,
   NamedConsumerMethods,
   Projection,
   ReadableStore,
@@ -357,6 +358,8 @@ export interface ClusterNode<
   restore(backup: Uint8Array | AsyncIterable<Uint8Array> | LogPlan, options?: NodeRestoreOptions): Promise<void>;
   /** Says that the cluster belongs to the `environment` of this node. Effects then wait for `effects.resume`. */
   confirmEnvironment(options?: RequestOptions): Promise<void>;
+  /** With `handover`, leaves the backlog of subscriptions to the next process. */
+  close(options: CloseOptions | undefined): Promise<void>;
   /**
    * Hands over the leadership, if this node has it, and stops the node. It stays a member. Afterwards the node has no
    * timer or open file, even if the call rejects.

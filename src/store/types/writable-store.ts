@@ -27,6 +27,7 @@ import type { FiredTimers } from '../../features/timers/timer-types.js';
 import type { Projection, TablesOf } from '../../projections/definition/projection-types.js';
 import type { Abort } from '../../platform/async/abort.js';
 import type { LogPlan } from '../../log/byte-log.js';
+import type { CloseOptions } from '../close-options.js';
 
 /** The methods that all writable stores share. */
 export interface AnyStore<S extends Tables, E extends Events = NoEvents>
@@ -127,6 +128,8 @@ export interface DurableStore<S extends Tables, E extends Events = NoEvents>
    *   `WaitAborted`; `StoreClosed`
    */
   waitForRebuilds(options?: { readonly signal?: Abort }): Promise<void>;
+  /** With `handover`, leaves the backlog of subscriptions to the next process. */
+  close(options: CloseOptions | undefined): Promise<void>;
   /**
    * Waits until pending transactions are in the log, then ends change streams, live queries and `waitFor`, and unlocks
    * the log. Running effect handlers first get five seconds to finish; then their `signal` is aborted, and they get one
@@ -161,6 +164,8 @@ export interface SyncStore<S extends Tables, E extends Events = NoEvents>
   readonly addIndex: SchemaMethods<S, E, 'sync'>['addIndex'] & Store<S, E>['addIndex'];
   readonly dropIndex: SchemaMethods<S, E, 'sync'>['dropIndex'] & Store<S, E>['dropIndex'];
   readonly addTable: SchemaMethods<S, E, 'sync'>['addTable'] & Store<S, E>['addTable'];
+  /** With `handover`, leaves the backlog of subscriptions to the next process. */
+  close(options: CloseOptions | undefined): Promise<void>;
   /** Ends change streams, live queries and `waitFor`, and unlocks the log. All batches are already in the log. */
   // oxlint-disable-next-line typescript/no-misused-promises -- nothing is lost if the caller does not wait
   close(): Promise<void>;

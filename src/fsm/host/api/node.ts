@@ -1,6 +1,6 @@
 import { Rejection } from '../../../commands/rejection.js';
 import { checkFlag, checkOptions, MemoirError, type Abort, type LogPlan, type Tables } from '../../../core/facade.js';
-import type { ReadableStore, StoreEffects } from '../../../store/facade.js';
+import { isHandover, type CloseOptions, type ReadableStore, type StoreEffects } from '../../../store/facade.js';
 import { checkIndex } from '../../entry-indexes.js';
 import type { Answer, WaitOptions, Watched, WatchOptions } from '../../types.js';
 import type { View } from '../../watch.js';
@@ -266,8 +266,8 @@ export class Node {
     });
   }
 
-  close(): Promise<void> {
-    return this.#host.close();
+  close(options?: CloseOptions): Promise<void> {
+    return this.#host.close(isHandover(options));
   }
 
   [Symbol.asyncDispose](): Promise<void> {

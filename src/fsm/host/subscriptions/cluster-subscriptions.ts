@@ -114,9 +114,11 @@ export class ClusterSubscriptions implements Replication {
   }
 
   /** Lets the subscribers finish their current batches, and saves their positions for the next leader. */
-  async close(): Promise<void> {
+  async close(isHandover: boolean): Promise<void> {
+    // In a plain close without replicated positions, the subscribers end later, with the store.
+    if (isHandover || this.#running !== undefined)
+      await this.#host.machines.current.folder?.subscribers.close(isHandover);
     if (this.#running === undefined) return;
-    await this.#host.machines.current.folder!.subscribers.close();
     this.#stopped.abort();
     await this.#running;
     if (this.#host.state.leader !== undefined) await this.#save();
