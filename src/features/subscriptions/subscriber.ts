@@ -90,6 +90,8 @@ export class ChangeSubscriber {
         if (!term.ending.aborted) await this.#deliver(term);
         // An operator may have moved the position, so the next term must not resume from this delivery.
         if (term.ending.aborted && !this.isEnded) delete this.#source.relay?.reader;
+        // A new term would discard the acknowledgements that `close` waits for.
+        if (this.#isClosing) return;
       }
       if (!this.#isClosing && this.#end()) this.#sink.complete();
     } catch (error) {
