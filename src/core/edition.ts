@@ -34,7 +34,13 @@ const EDITIONS = {
   2027.1: {
     ...EDITION_2027,
     core: { ...EDITION_2027.core, ...ROWS_2027_1 },
-    store: { ...EDITION_2027.store, ...ROWS_2027_1, requireFreshProjections: true, projectionPast: 'recomputed' },
+    store: {
+      ...EDITION_2027.store,
+      ...ROWS_2027_1,
+      requireFreshProjections: true,
+      projectionPast: 'recomputed',
+      requireSubscriptionEnvironment: true,
+    },
     node: { inactiveReads: 'refuse', onDivergence: 'stop' },
     client: { ...EDITION_2027.client, ...ROWS_2027_1 },
   },

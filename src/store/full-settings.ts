@@ -116,6 +116,7 @@ export const STORE_OPTIONS = [
   'personalMeta',
   'requireRetain',
   'requireEnvironment',
+  'requireSubscriptionEnvironment',
   'requireDropList',
   'requirePersonal',
   'privateFolders',

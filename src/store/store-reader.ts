@@ -6,6 +6,7 @@ import { currentSchema } from '../codecs/evolution/current-schema.js';
 import { traceName } from '../codecs/schema-history/trace-name.js';
 import { environmentMismatch, requireEnvironmentFor } from '../features/effects/environment.js';
 import type { AnyConsumeOptions } from '../features/consumers/consumers.js';
+import { withSources } from '../features/erasure/refolding/followers.js';
 import { openStream, scanStream } from '../features/events/stream-methods.js';
 import { foldPastStream } from '../features/events/past-stream.js';
 import type { FirstState, ReadOptions, Step, StepsRange } from '../features/past-states/past-types.js';
@@ -209,8 +210,9 @@ export class StoreReader<S extends Tables, E extends Events>
     if (!isSubscription(options)) return super.changes(options);
     const parts = this.#parts;
     const canLag = !('transact' in this) || parts.settings.machine !== undefined;
+    const stored = parts.settings.isStored ? withSources(parts).at(-1) : undefined;
     return subscription(
-      { parts, store: this, canLag, ...this[DURABLE_SUBSCRIPTIONS](options) },
+      { parts, store: this, canLag, stored, ...this[DURABLE_SUBSCRIPTIONS](options) },
       options,
     ) as Observable<Item>;
   }

@@ -60,8 +60,9 @@ export const OWN_LIBRARY: Library = {
 };
 
 const NAMES = ['tables', 'events', 'projections', 'migrate', 'updateCopy'] as const;
-/** The rules of the edition that no command follows: it runs no effects, and leaves the retention to the program. */
-const WAIVED_RULES = { requireEnvironment: false, requireRetain: false };
+/** The rules of editions that no command follows: it publishes nothing, and leaves the retention to the program. */
+const WAIVED_RULES_2027 = { requireEnvironment: false, requireRetain: false };
+const WAIVED_RULES = { ...WAIVED_RULES_2027, requireSubscriptionEnvironment: false };
 const NAMES_TO_WRITE = ['upgrades', 'limits', 'rowBytesMax'] as const;
 /** The other options that decide how a release opens a log, and whether it can fire its timers. */
 const NAMES_TO_PLAN = ['drop', 'effects', 'streamsAsState', 'repeats'] as const;
@@ -107,7 +108,7 @@ export async function loadDefinitions(path: string): Promise<Program> {
   const toWrite = {
     ...definitions,
     ...pick(NAMES_TO_WRITE),
-    ...(rules.edition !== undefined && WAIVED_RULES),
+    ...(rules.edition !== undefined && (isBefore010(library) ? WAIVED_RULES_2027 : WAIVED_RULES)),
     ...(!isBefore04(library) && { timers: 'manual' as const }),
   };
   return {

@@ -21,6 +21,7 @@ export interface EnvironmentSettings {
   /** Undefined if the `environment` option is not set. */
   readonly environment: string | undefined;
   readonly requireEnvironment: boolean;
+  readonly requireSubscriptionEnvironment: boolean;
 }
 
 type Needed = Pick<StoreParts, 'transactions' | 'metadata' | 'log'> & {
@@ -33,17 +34,32 @@ export function environmentSettings(options: Partial<Record<keyof EnvironmentSet
   const isName = typeof environment === 'string' && environment !== '' && environment.isWellFormed();
   if (environment !== undefined && !isName)
     throw invalid('environment', `must be a name such as 'production', got ${show(environment)}`);
-  return { environment, requireEnvironment: flagOrDefault('requireEnvironment', options.requireEnvironment) };
+  return {
+    environment,
+    requireEnvironment: flagOrDefault('requireEnvironment', options.requireEnvironment),
+    requireSubscriptionEnvironment: flagOrDefault(
+      'requireSubscriptionEnvironment',
+      options.requireSubscriptionEnvironment,
+    ),
+  };
 }
 
-/** Call before effects or a mirror start on a stored log. @throws `DefinitionInvalid` */
-export function requireEnvironmentFor(what: 'effects' | 'a mirror', settings: EnvironmentSettings): void {
-  if (!settings.requireEnvironment || settings.environment !== undefined) return;
+/** The work that reaches other systems, and the option with which it requires an environment. */
+const RULES = {
+  effects: 'requireEnvironment',
+  'a mirror': 'requireEnvironment',
+  'a subscription with `name` or `after`': 'requireSubscriptionEnvironment',
+} as const;
+
+/** Call before such work starts on a stored log. @throws `DefinitionInvalid` */
+export function requireEnvironmentFor(what: keyof typeof RULES, settings: EnvironmentSettings): void {
+  const rule = RULES[what];
+  if (!settings[rule] || settings.environment !== undefined) return;
   throw invalid(
     'environment',
     `is required for ${what} on a stored log, so that a copy of the data cannot act as production. Give the store a ` +
-      "name such as `environment: 'production'`, and keep it in a rollback. `requireEnvironment: false` turns this " +
-      'check off',
+      "name such as `environment: 'production'`, and keep it in a rollback. " +
+      `\`${rule}: false\` turns this check off`,
   );
 }
 

@@ -15,6 +15,7 @@ import { endOfLineage } from '../../log/system-catalog/recoveries.js';
 import { encodeBatch } from '../../txn/commit/encode-batch.js';
 import { changeOf } from '../../txn/writes/row-change.js';
 import { requireEnvironmentFor, type EnvironmentSettings } from '../effects/environment.js';
+import { checkSubscriptionEnvironment } from '../subscriptions/required-environment.js';
 import { NO_LIMITS } from '../effects/outbox-change.js';
 import type { ExpiryParts } from '../expiry/expiry-feature.js';
 import type { EventParts } from '../events/events-feature.js';
@@ -145,6 +146,11 @@ export class HostedState {
     const { settings } = this.#parts;
     if (settings.outbox !== undefined) requireEnvironmentFor('effects', settings);
     if (log !== undefined && settings.privateFolders) usePrivateFolders(log);
+  }
+
+  /** Throws if the release would refuse these options of `changes` for lack of an environment. */
+  checkSubscription(options: object): void {
+    checkSubscriptionEnvironment(this.#parts.settings, options);
   }
 
   /** The schema that this machine writes, with its history. */

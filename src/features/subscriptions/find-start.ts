@@ -2,6 +2,7 @@ import type { HistoryStamp } from '../../log/history/history-stamp.js';
 import { isSameLog } from '../../log/lineage.js';
 import { streamFloor } from '../../log/streams/cursor.js';
 import type { Relay } from '../../log/streams/relay.js';
+import { isNamed } from '../../log/system-catalog/environment.js';
 import { endOfLineage } from '../../log/system-catalog/recoveries.js';
 import { onAbort } from '../../platform/async/abort.js';
 import { settled, type Steps } from '../../platform/async/steps.js';
@@ -10,6 +11,7 @@ import { environmentMismatch } from '../effects/environment.js';
 import { emptyCheckpoint, readCheckpoint, storedCheckpoint, type Checkpoint } from './checkpoint.js';
 import { isInHistory, type History } from './copy-validity.js';
 import type { Delivery, DeliveryParts, Start } from './delivery.js';
+import { unnamedLogError, type StoredSource } from './required-environment.js';
 import { firstPosition } from './subscription-settings.js';
 
 export interface SubscribedStore extends History {
@@ -27,6 +29,7 @@ export interface StartParts extends DeliveryParts {
   readonly store: SubscribedStore;
   /** True if other processes write the batches, so the store can be behind a saved position. */
   readonly canLag: boolean;
+  readonly stored: StoredSource | undefined;
   readonly remembered: Remembered | undefined;
   readonly relay: Relay<Delivery> | undefined;
 }
@@ -75,13 +78,29 @@ function* takeOver(parts: StartParts, before: Delivery): Steps<Start> {
 }
 
 /** Waits while the log belongs to another environment, so that a copy never writes to the original's targets. */
-function* whenInOwnEnvironment({ parts, term, emitter, reports }: StartParts): Steps<void> {
+function* whenInOwnEnvironment(start: StartParts): Steps<void> {
+  const { parts, term, emitter, reports } = start;
+  const stored = parts.settings.requireSubscriptionEnvironment ? start.stored : undefined;
+  if (stored !== undefined)
+    yield* watched(start, () => 'waits for the leader to record its `environment`', whenNamed(start, stored));
+  const { metadata } = stored ?? parts;
   for (;;) {
-    const mismatch = environmentMismatch(parts.settings.environment, parts.metadata.sequences);
+    const mismatch = environmentMismatch(parts.settings.environment, metadata.sequences);
     if (mismatch === undefined) return;
     parts.streams.checkOpen();
     reports.waitsForEnvironment(mismatch);
     term.stepDown();
+    yield emitter.nextChange();
+  }
+}
+
+/** Makes sure that the log has an environment, unless this store records one with its next batch. */
+function* whenNamed({ parts, emitter }: StartParts, { settings, metadata }: StoredSource): Steps<void> {
+  if (settings.isReadOnly && !isNamed(metadata.sequences)) throw unnamedLogError();
+  if (settings.machine === undefined) return;
+  // A node that is catching up does not know yet whether its cluster is a copy.
+  while (!isNamed(metadata.sequences)) {
+    parts.streams.checkOpen();
     yield emitter.nextChange();
   }
 }

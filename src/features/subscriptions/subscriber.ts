@@ -13,6 +13,7 @@ import { Delivery } from './delivery.js';
 import type { Attempts, DurableSubscribers } from './durable-subscribers.js';
 import { Emitter, type SubscriptionParts } from './emitter.js';
 import { findStart, type Remembered, type StartParts, type SubscribedStore } from './find-start.js';
+import type { StoredSource } from './required-environment.js';
 import { closedEarlyError, leaseLostError } from './subscription-reports.js';
 import { firstPosition, locateStart, type SubscriptionSettings } from './subscription-settings.js';
 import type { AnyMessage } from './subscription-types.js';
@@ -28,6 +29,8 @@ export interface SubscriptionHost {
   readonly store: SubscribedStore;
   /** True if other processes write the store's batches. */
   readonly canLag: boolean;
+  /** Undefined if the batches are only in memory. */
+  readonly stored: StoredSource | undefined;
   /** Set only if the store writes to a log. */
   readonly durable?: DurableSubscribers;
   /** Stores the position. Set only for a named subscription on a store that writes to a log. */

@@ -56,6 +56,11 @@ export function isSubscription(options: unknown): boolean {
   return 'name' in options || 'initial' in options || 'after' in options;
 }
 
+/** True for the options of a subscription whose position is stored. */
+export function isDurable(options: { readonly name?: unknown }): boolean {
+  return 'after' in options || options.name !== undefined;
+}
+
 /** @throws `OptionInvalid`, `EventUnknown`, `StoreClosed` */
 export function subscriptionSettings(parts: ProjectionParts, options: AnyChangesOptions): SubscriptionSettings {
   checkOptions('a subscription', options, OPTIONS);
@@ -86,7 +91,7 @@ export function subscriptionSettings(parts: ProjectionParts, options: AnyChanges
     needsOrder: !checkFlag('anyOrder', anyOrder) && initial,
     initial,
     hasAfter,
-    isDurable: hasAfter || name !== undefined,
+    isDurable: isDurable(options),
     after,
     maxUnacked: checkCount('maxUnacked', maxUnacked),
     ackWaitMs: checkCount('ackWaitMs', ackWaitMs),

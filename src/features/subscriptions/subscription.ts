@@ -7,6 +7,7 @@ import { getOrInsert } from '../../platform/collections/maps.js';
 import { MemoirError } from '../../platform/errors.js';
 import type { Delivery } from './delivery.js';
 import type { Attempts } from './durable-subscribers.js';
+import { checkSubscriptionEnvironment } from './required-environment.js';
 import { ChangeSubscriber, type Source, type SubscriptionHost } from './subscriber.js';
 import { Reports } from './subscription-reports.js';
 import { subscriptionSettings, type AnyChangesOptions } from './subscription-settings.js';
@@ -24,7 +25,11 @@ interface InternalOptions extends AnyChangesOptions {
   readonly [IS_PAUSED]?: () => boolean;
 }
 
-/** `changes` with `name`, `initial` or `after`. @throws `OptionInvalid`, `EventUnknown`, `StoreClosed` */
+/**
+ * `changes` with `name`, `initial` or `after`.
+ *
+ * @throws `OptionInvalid`, `DefinitionInvalid`, `EventUnknown`, `StoreClosed`
+ */
 export function subscription(host: SubscriptionHost, given: AnyChangesOptions): Observable<AnyMessage> {
   const { [RELAY]: handover, [REGISTRY]: registry, [IS_PAUSED]: isPaused, ...options } = given as InternalOptions;
   // An external registry outlives the store and keeps the position, so it needs no handover.
@@ -40,6 +45,7 @@ export function subscription(host: SubscriptionHost, given: AnyChangesOptions): 
     const advice = 'Leave it out, and keep the `position` of the messages for `after`';
     throw new MemoirError('OptionInvalid', `\`name\` needs a store from \`openStore\` that can write. ${advice}`);
   }
+  if (host.stored !== undefined) checkSubscriptionEnvironment(parts.settings, options);
   const create = (): Attempts => ({ reports: new Reports(parts, settings), owner: {} });
   const attempts = name === undefined ? create() : getOrInsert(durable!.attempts, name, create);
   const readers = { epoch: 0, lateAcks: 0 };

@@ -107,7 +107,7 @@ export class Host {
     this.machines = machines;
     this.subscriptions = new ClusterSubscriptions(this);
     // The store is created before consensus starts, because any entry may close the machine in order to replace it.
-    this.store = nodeStore(machines, this.subscriptions, () => this.isStopped);
+    this.store = nodeStore(machines, this.subscriptions, () => this.isStopped, releases.newest.encoder.setup.hosted);
     const rejections = new Rejections(rejected, state);
     this.#applier = new LogApplier({
       machines,

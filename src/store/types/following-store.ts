@@ -18,6 +18,7 @@ export interface FollowingOptions<S extends Tables, E extends Events = NoEvents>
   | 'effects'
   | 'environment'
   | 'requireEnvironment'
+  | 'requireSubscriptionEnvironment'
   | 'privateFolders'
   | 'streamsAsState'
   | 'history'

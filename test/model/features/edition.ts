@@ -1,8 +1,9 @@
 // The edition. Other features run as they do without it; those that leave out a required option turn off that rule.
 import { readStale } from '../../../src/entries/index.js';
 import { feature } from '../harness/feature.js';
-import { WRITABLE } from '../harness/kinds.js';
+import { ON_A_LOG, WRITABLE } from '../harness/kinds.js';
 import { expectMatch, expectTrue } from '../harness/match.js';
+import { attempt } from '../harness/outcome.js';
 import { step } from '../harness/part.js';
 import type { Tx } from '../harness/store-types.js';
 import type { World } from '../harness/world.js';
@@ -32,11 +33,19 @@ function readAfterWrite(world: World, key: string): void {
   );
 }
 
+function subscribeWithoutEnvironment(world: World): void {
+  for (const store of world.stores) {
+    const { code } = attempt(() => store.changes({ after: null }));
+    expectMatch('the refusal of a subscription', code, world.is(ON_A_LOG) ? 'DefinitionInvalid' : undefined);
+  }
+}
+
 export const edition = feature({
   name: 'edition',
   kinds: WRITABLE,
   start(world, tookEffect) {
     const { transactions, features } = world;
+    const subscribes = features.has('subscriptions');
     let empties = 0;
     return {
       options: () => ({
@@ -45,6 +54,9 @@ export const edition = feature({
         requireFreshProjections: true,
         requireRetain: false,
         requireEnvironment: false,
+        // The subscribers of a read-only store start while the log is empty, and so has no environment.
+        requireSubscriptionEnvironment: !(subscribes && world.kind === 'read-only'),
+        ...(subscribes && { environment: 'production' }),
         requirePersonal: features.has('personal fields'),
       }),
       steps: {
@@ -53,6 +65,7 @@ export const edition = feature({
           draw: (random) => drawKey(random, world, 'people'),
           run(key) {
             readAfterWrite(world, key);
+            if (!subscribes && !features.has('effects')) subscribeWithoutEnvironment(world);
             transactions.track(
               () => world.deployment.transact((tx) => tx['people']!.update(key, { mail: undefined }), {}),
               (outcome) => {

@@ -21,11 +21,13 @@ type Named = { readonly name?: unknown } | undefined;
  * replaces that one. Call it while the current machine is open.
  *
  * @param isPaused whether named subscriptions must deliver nothing
+ * @param newest the newest release. It checks each subscription early, so that its activation does not end one.
  */
 export function nodeStore(
   machines: Pick<NodeMachines, 'current' | 'replacements'>,
   shared: Subscriptions,
   isPaused = (): boolean => false,
+  newest?: { checkSubscription(options: object): void },
 ): ReadableStore<Tables> {
   const stores = new StoreSwitch(generationOf(machines.current));
   machines.replacements.subscribe({
@@ -44,6 +46,7 @@ export function nodeStore(
   const { changes, follow } = store as unknown as Record<'changes' | 'follow', (options?: object) => unknown>;
   return Object.assign(store, {
     changes(options: Named) {
+      newest?.checkSubscription({ ...options });
       if (options?.name === undefined) return changes(options);
       return changes({ ...options, [IS_PAUSED]: isPaused, ...(shared.has(options.name) && { [REGISTRY]: shared }) });
     },

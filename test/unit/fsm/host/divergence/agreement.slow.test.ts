@@ -36,7 +36,11 @@ describe('a follower that differs from the majority', () => {
   });
 
   it('stops answering with the edition, and answers again after an erasure has replaced its state', async () => {
-    const { nodes } = await divergingCluster(['right', 'right', 'wrong'], { edition: 2027.1, requirePersonal: false });
+    const { nodes } = await divergingCluster(['right', 'right', 'wrong'], {
+      edition: 2027.1,
+      environment: 'test',
+      requirePersonal: false,
+    });
     const [n1, , n3] = nodes;
     const handler = serve(n3, {
       access: { jobs: { read: true, past: true } },
