@@ -47,6 +47,7 @@ export { json } from '../codecs/json/json-codec.js';
 export { decodeKey, encodeKey } from '../codecs/keys/key-encoding.js';
 export { compareKeys, type Key, type KeyPart } from '../codecs/keys/key.js';
 export type { ByteCodec } from '../codecs/schema/byte-codec.js';
+export { tableNamespace, type TableSchema } from '../codecs/schema/store-schema.js';
 export { valueCoder, type ValueCoder } from '../codecs/schema/value-coder.js';
 export {
   COMMAND_IDS,
@@ -56,6 +57,7 @@ export {
   systemTable,
   systemTableOfChange,
 } from '../codecs/schema/table-roles.js';
+export { flatFields, type FlatField, type FlatKind } from '../codecs/shapes/flat-fields.js';
 export { dereference, namedShapes } from '../codecs/shapes/named-shapes.js';
 export type { FieldShape, Shape } from '../codecs/shapes/shape.js';
 export { outputCodec } from '../codecs/standard-schema/output-codec.js';

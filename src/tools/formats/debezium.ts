@@ -3,7 +3,13 @@
 
 import { systemTableOfChange, type AnyChange } from '../../core/facade.js';
 import { encodeRow } from './encode-value.js';
-import { formatSettings, type FormatInput, type FormatOptions } from './format-input.js';
+import {
+  formatSettings,
+  type BatchOrMessage,
+  type FormatInput,
+  type FormatOptions,
+  type FormatSettings,
+} from './format-input.js';
 import { messageId } from './message-id.js';
 import { toJson } from './untagged-json.js';
 
@@ -35,12 +41,21 @@ export interface DebeziumChange {
 
 const OPERATIONS = { insert: 'c', update: 'u', delete: 'd' } as const;
 
+export function operationOf(change: AnyChange, { load }: BatchOrMessage): DebeziumChange['op'] {
+  return load === undefined ? OPERATIONS[change.kind] : 'r';
+}
+
+export function sourceOf(table: string, batch: BatchOrMessage, settings: FormatSettings): DebeziumChange['source'] {
+  const { source: name, lineage } = settings;
+  const snapshot = batch.load === undefined ? 'false' : 'true';
+  return { connector: 'memoir', name, table, lineage, offset: batch.offset, snapshot, ts_ms: batch.at };
+}
+
 /**
  * Converts the changes of a batch to Debezium's envelope, ready for `JSON.stringify`. A reset of a subscription
  * becomes a truncation of each of its tables. Other markers, and changes of system tables, give nothing.
  *
- * A truncation has no key, so a compacted Kafka topic refuses it. Send tombstones for the keys that the load lacks
- * instead, as the manual's Kafka recipe does.
+ * For Kafka, use `toConnectRecords`: Kafka Connect needs schemas, and a compacted topic refuses a truncation.
  *
  * A change has another `id` if its row enters or leaves a subscription's `where`.
  *
@@ -60,22 +75,21 @@ const OPERATIONS = { insert: 'c', update: 'u', delete: 'd' } as const;
  */
 export function toDebezium(batch: FormatInput, options: FormatOptions = {}): DebeziumChange[] {
   if (!('changes' in batch)) return [];
-  const { lineage, source: name } = formatSettings('toDebezium', batch, options);
+  const settings = formatSettings('toDebezium', batch, options);
   const { offset, at, load } = batch;
-  const isLoad = load !== undefined;
   const envelope = (op: DebeziumChange['op'], table: string, change?: AnyChange): DebeziumChange => ({
     // Identify a change by its row, not its list index, which filters and erasures can shift. Include `op`, because the
     // same update is a deletion for a filter that the row leaves.
-    id: messageId(lineage, offset, ['change', load ?? null, op, table, change?.key ?? null]),
+    id: messageId(settings.lineage, offset, ['change', load ?? null, op, table, change?.key ?? null]),
     key: toJson(change?.key),
     op,
     before: encodeRow(table, change?.before, options),
     after: encodeRow(table, change?.after, options),
-    source: { connector: 'memoir', name, table, lineage, offset, snapshot: isLoad ? 'true' : 'false', ts_ms: at },
+    source: sourceOf(table, batch, settings),
     ts_ms: at,
   });
   if (batch.marker === 'reset') return (batch.tables ?? []).map((table) => envelope('t', table));
   return batch.changes
     .filter((change) => systemTableOfChange(change) === undefined)
-    .map((change) => envelope(isLoad ? 'r' : OPERATIONS[change.kind], change.table, change));
+    .map((change) => envelope(operationOf(change, batch), change.table, change));
 }

@@ -9,7 +9,7 @@ import {
 } from '../../core/facade.js';
 
 /** A batch, or a message of a subscription. */
-interface BatchOrMessage extends Pick<AnyBatch, 'offset' | 'at' | 'changes' | 'events' | 'idLineage'> {
+export interface BatchOrMessage extends Pick<AnyBatch, 'offset' | 'at' | 'changes' | 'events' | 'idLineage'> {
   readonly lineage?: string | undefined;
   readonly marker?: string | undefined;
   /** With a reset: the tables that are loaded again. */
@@ -35,15 +35,13 @@ export interface FormatOptions {
   readonly encode?: { readonly tables?: Tables; readonly events?: EventSchemas };
 }
 
+export type FormatSettings = Required<Omit<FormatOptions, 'encode'>>;
+
 /** The characters of RFC 3986. */
 const URI_REFERENCE = /^[\w.~:/?#[\]@!$&'()*+,;=%-]+$/;
 
 /** The options with their defaults, and the lineage for the ids of a batch. @throws `OptionInvalid` */
-export function formatSettings(
-  subject: string,
-  batch: BatchOrMessage,
-  options: FormatOptions,
-): Required<Omit<FormatOptions, 'encode'>> {
+export function formatSettings(subject: string, batch: BatchOrMessage, options: FormatOptions): FormatSettings {
   checkOptions(subject, options, ['lineage', 'source', 'encode']);
   const { source = 'memoir' } = options;
   if (typeof source !== 'string' || !URI_REFERENCE.test(source)) {

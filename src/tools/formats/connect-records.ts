@@ -1,0 +1,128 @@
+import {
+  checkOptions,
+  getOrInsert,
+  getOwn,
+  isPlainObject,
+  MemoirError,
+  show,
+  systemTableOfChange,
+  type AnyChange,
+} from '../../core/facade.js';
+import { internalsOf, SETUP } from '../../store/facade.js';
+import { ConnectTable } from './connect-table.js';
+import { operationOf, sourceOf, type DebeziumChange } from './debezium.js';
+import { formatSettings, type FormatInput, type FormatOptions } from './format-input.js';
+
+/** A record for a Kafka topic. Send its key and its value unchanged, in UTF-8. */
+export interface ConnectRecord {
+  /** The table of the row. Each table needs a topic of its own. */
+  readonly table: string;
+  /** The fields of the primary key, as JSON with a schema. */
+  readonly key: string;
+  /** Debezium's envelope, as JSON with a schema. Absent in a tombstone. */
+  readonly value?: string;
+}
+
+/** Options of `toConnectRecords`. */
+export interface ConnectOptions extends Pick<FormatOptions, 'source'> {
+  /** The store that the changes come from, such as `node.store` in a cluster. Its tables determine the schemas. */
+  readonly store: { readonly lineage: string };
+  /**
+   * By table: the keys that its topic has, and that the current load has not sent. They are checked at the marker
+   * `reset`, and deleted at `loaded`. Without them, rows that a load lacks stay in the topic, even erased ones.
+   */
+  readonly staleKeys?: Readonly<Record<string, ReadonlySet<string> | readonly string[]>>;
+}
+
+type Source = DebeziumChange['source'];
+
+/**
+ * Converts the changes of a batch, or of a subscription's message, to records for Kafka Connect's `JsonConverter`.
+ * A deletion gives a delete record and a tombstone. So does each of `staleKeys` at the end of a load. Other markers,
+ * and changes of system tables, give nothing. The manual's Kafka recipe is a complete publisher.
+ *
+ * @throws `OptionInvalid`; `RowInvalid` if a value does not fit its type, such as an integer beyond 64 bits;
+ * `SchemaIncompatible` if a stale key has another format or belongs to another primary key
+ *
+ * @example
+ * ```ts
+ * import * as t from 'io-ts';
+ * import { createStore, table } from 'memoir';
+ * import { toConnectRecords } from 'memoir/formats';
+ *
+ * const store = createStore({ tables: { tasks: table(t.strict({ id: t.string }), { primaryKey: 'id' }) } });
+ * store.transact((tx) => tx.tasks.insert({ id: 't1' }));
+ * store.transact((tx) => tx.tasks.delete('t1'));
+ * for (const { value } of toConnectRecords(store.batch(2), { store }))
+ *   console.log(value ? JSON.parse(value).payload.op : 'tombstone'); // d, then tombstone
+ * ```
+ */
+export function toConnectRecords(batch: FormatInput, options: ConnectOptions): ConnectRecord[] {
+  checkOptions('toConnectRecords', options, ['store', 'source', 'staleKeys']);
+  const { store, staleKeys = {}, ...others } = options;
+  const tableNamed = tablesOf(store);
+  checkStaleKeys(staleKeys, tableNamed);
+  if (!('changes' in batch)) return [];
+  const settings = formatSettings('toConnectRecords', batch, { ...others, lineage: store.lineage });
+
+  if (batch.marker === 'reset' || batch.marker === 'loaded')
+    return (batch.tables ?? []).flatMap((name) => {
+      const table = tableNamed(name);
+      const keys = [...((getOwn(staleKeys, name) ?? []) as Iterable<string>)];
+      if (!keys.every((key) => table.isOwnKey(key))) throw incompatibleTopic(name);
+      if (batch.marker === 'reset') return [];
+      return keys.flatMap((key) => deletion(table, sourceOf(name, batch, settings), key, table.rowOfKey(key)));
+    });
+
+  return batch.changes
+    .filter((change) => systemTableOfChange(change) === undefined)
+    .flatMap((change) => {
+      const source = sourceOf(change.table, batch, settings);
+      return recordsOf(tableNamed(change.table), source, operationOf(change, batch), change);
+    });
+}
+
+function recordsOf(table: ConnectTable, source: Source, op: DebeziumChange['op'], change: AnyChange): ConnectRecord[] {
+  const key = table.key(change.key);
+  // Flink refuses an update or a deletion without `before`, so the key replaces a row that an erasure hides.
+  const oldRow = change.before === undefined ? table.rowOfKey(key) : table.row(change.before);
+  if (change.after === undefined) return deletion(table, source, key, oldRow);
+  const before = op === 'u' ? oldRow : 'null';
+  return [{ table: source.table, key, value: table.value({ op, source, before, after: table.row(change.after) }) }];
+}
+
+/** Compaction needs the tombstone. Flink and `ExtractNewRecordState` ignore it, and need the delete record. */
+function deletion(table: ConnectTable, source: Source, key: string, before: string): ConnectRecord[] {
+  const tombstone = { table: source.table, key };
+  return [{ ...tombstone, value: table.value({ op: 'd', source, before, after: 'null' }) }, tombstone];
+}
+
+/** Looks up the store's current tables, which change when a cluster activates a release. */
+function tablesOf(store: unknown): (name: string) => ConnectTable {
+  const setup = internalsOf(store)[SETUP]?.();
+  if (setup === undefined) throw invalid('store', 'store must be a store of the entry `memoir`');
+  const tables = new Map<string, ConnectTable>();
+  return (name) =>
+    getOrInsert(tables, name, () => {
+      const schema = setup.schema.tables.find((table) => table.name === name);
+      if (schema === undefined) throw invalid('store', `the store has no table ${show(name)}`);
+      return new ConnectTable(schema);
+    });
+}
+
+function checkStaleKeys(staleKeys: unknown, checkTable: (name: string) => unknown): void {
+  if (!isPlainObject(staleKeys)) throw invalid('staleKeys', 'staleKeys must be an object, such as { prices: keys }');
+  for (const name of Object.keys(staleKeys)) checkTable(name);
+}
+
+function invalid(path: string, message: string): MemoirError {
+  return new MemoirError('OptionInvalid', `toConnectRecords: ${message}`, { path });
+}
+
+/** A sink compares the values of keys, so deleting a key of another schema could delete a current row. */
+function incompatibleTopic(table: string): MemoirError {
+  const message =
+    `table ${show(table)}: its topic has keys of another format, or of another primary key; ` +
+    'publish to a new topic under a new name, and delete the old topic';
+  return new MemoirError('SchemaIncompatible', message, { table });
+}

@@ -1,0 +1,62 @@
+// Kafka Connect's JsonConverter (connect/json in Kafka's source) does not check a value against its schema: it reads a
+// string in a numeric field as 0, and truncates an integer to 64 bits. So each type here checks its values.
+
+import { plainToJson, type FlatKind } from '../../core/facade.js';
+import { toJson } from './untagged-json.js';
+
+export interface ConnectType {
+  readonly schema: { readonly type: string; readonly name?: string };
+  readonly accepts: (value: unknown) => boolean;
+  /** Returns the JSON of an accepted value. It is text, because `JSON.stringify` cannot write a bigint as a number. */
+  readonly write: (value: unknown) => string;
+}
+
+const writeJson = (value: unknown): string => JSON.stringify(toJson(value));
+
+/** JSON has no infinities, but parsers round these numbers to them. NaN becomes null. */
+function writeDouble(value: unknown): string {
+  if (value === Infinity) return '1e999';
+  if (value === -Infinity) return '-1e999';
+  return JSON.stringify(value);
+}
+
+function isInt64(value: unknown): boolean {
+  if (typeof value !== 'bigint' && !Number.isInteger(value)) return false;
+  const integer = BigInt(value as bigint | number);
+  return BigInt.asIntN(64, integer) === integer;
+}
+
+const INT64: ConnectType = {
+  schema: { type: 'int64' },
+  accepts: isInt64,
+  write: (value) => String(BigInt(value as bigint | number)),
+};
+
+export const VALUE_TYPES: Readonly<Record<FlatKind, ConnectType>> = {
+  boolean: { schema: { type: 'boolean' }, accepts: (value) => typeof value === 'boolean', write: writeJson },
+  string: { schema: { type: 'string' }, accepts: (value) => typeof value === 'string', write: writeJson },
+  bytes: { schema: { type: 'bytes' }, accepts: (value) => value instanceof Uint8Array, write: writeJson },
+  number: { schema: { type: 'double' }, accepts: (value) => typeof value === 'number', write: writeDouble },
+  int: INT64,
+  bigint: INT64,
+  date: {
+    schema: { type: 'string', name: 'io.debezium.time.ZonedTimestamp' },
+    accepts: (value) => value instanceof Date,
+    write: writeJson,
+  },
+  json: {
+    schema: { type: 'string', name: 'io.debezium.data.Json' },
+    accepts: () => true,
+    write: (value) => JSON.stringify(writeJson(value)),
+  },
+};
+
+/** A JSON column cannot be a primary key in SQL. The tags keep keys such as `1n` and `'1'` apart. */
+export const KEY_TYPES: typeof VALUE_TYPES = {
+  ...VALUE_TYPES,
+  json: {
+    schema: { type: 'string' },
+    accepts: () => true,
+    write: (value) => JSON.stringify(plainToJson(value === 0 ? 0 : value)), // -0 is the same key as 0
+  },
+};
