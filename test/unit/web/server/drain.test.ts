@@ -30,7 +30,7 @@ it('refuses requests, but runs the commands of the program until it closes', asy
 });
 
 it('answers a request that waits for its login', async () => {
-  const handler = serve(createStore({ tables }), { commands, authenticate: () => deferred<undefined>().promise });
+  const handler = serve(createStore({ tables }), { commands, authenticate: () => new Promise<never>(() => {}) });
   onTestFinished(() => handler.close());
   const waiting = poster(handler)(OPEN);
   handler.drain();

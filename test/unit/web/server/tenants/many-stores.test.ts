@@ -58,11 +58,11 @@ it('runs a command only in the store that storeOf chooses', async () => {
 });
 
 it('runs a command while it drains, also if storeOf is pending and the store is not open', async () => {
-  const team = deferred<string>();
-  const { a, handler, stores } = await setUp({ storeOf: () => team.promise });
+  const lookup = deferred();
+  const { a, handler, stores } = await setUp({ storeOf: () => lookup.promise.then(() => 'a') });
   const running = handler.run('add', 'late' as never, { user: { id: 'ada', team: 'a' } });
   handler.drain();
-  team.resolve('a');
+  lookup.resolve();
   await running;
   expect((await a.post('/commands', { id: 'c1', name: 'add', input: 'refused' })).status).toBe(503);
   expect(await stores.use('a', (store) => [...store.now().notes.scan()])).toEqual([{ id: 'late' }]);
