@@ -18,7 +18,7 @@ const LAYERS = [
   'fsm',
   'tenants',
   ...['protocol', 'server', 'client', 'react'].map((name) => `web/${name}`),
-  ...['inspector', 'metrics', 'control', 'mirror', 'formats', 'replay', 's3', 'testing', 'fp'].map(
+  ...['inspector', 'metrics', 'control', 'lifecycle', 'mirror', 'formats', 'replay', 's3', 'testing', 'fp'].map(
     (name) => `tools/${name}`,
   ),
   'entries',

@@ -21,6 +21,7 @@ import { schemaCommand } from './subcommands/schema.js';
 import { sqlCommand } from './subcommands/sql.js';
 import { storesCommand } from './subcommands/stores.js';
 import { studioCommand } from './subcommands/studio.js';
+import { deployCommand, superviseCommand } from './subcommands/supervise.js';
 import { undoCommand } from './subcommands/undo.js';
 import { verifyCommand } from './subcommands/verify.js';
 import { EXIT_CODES } from './failure.js';
@@ -73,7 +74,8 @@ export function createProgram(terminal: Terminal, write: (text: string) => void)
     if (command.name() !== 'stores')
       command.option('--store <name>', 'with a root folder or a URL: one of many stores');
   // These work on a node and on a project, so they have none of the options that name a log.
-  program.addCommand(clusterCommand(terminal)).addCommand(initCommand(terminal));
+  for (const create of [clusterCommand, initCommand, superviseCommand, deployCommand])
+    program.addCommand(create(terminal));
   for (const command of [program, ...program.commands])
     command
       .exitOverride()

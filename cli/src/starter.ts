@@ -13,7 +13,6 @@ const CLUSTER = 'cluster';
 const SHARED_FILES = new Set([
   'Dockerfile.dockerignore',
   'config.ts',
-  'ignore-closed-output.ts',
   'login.ts',
   'package.json',
   'stop-early.mjs',
@@ -50,9 +49,9 @@ export function serverStarter(folder: string): Starter {
       dev: `tsx watch ${folder}/main.ts --dev`,
       ...scriptsOf(folder, ['seed', 'reset', 'plan', 'resume']),
       // npm passes SIGTERM only to its shell, and dash does not pass it on. These two never run on Windows.
-      supervise: `exec node --import tsx ${folder}/scripts/supervise.ts`,
+      supervise: `exec memoir supervise --folder ${folder}`,
       // The shell knows npm's process id even if npm is killed while Node starts.
-      deploy: `DEPLOY_PARENT=$PPID exec node --import tsx ${folder}/scripts/deploy.ts`,
+      deploy: `DEPLOY_PARENT=$PPID exec memoir deploy --folder ${folder}`,
     },
     nextSteps: ['npm install', 'npm run test', 'npm run seed', 'npm run dev'],
   };

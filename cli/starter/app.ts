@@ -1,9 +1,10 @@
-import { MemoirError, openStore, type LogPlan, type StandbyOptions, type StoreStats } from 'memoir';
+import { MemoirError, openStore, type LogPlan, type StandbyOptions } from 'memoir';
 import { fileLog } from 'memoir/log/file';
 import { serve } from 'memoir/server';
 
 import { commands } from './commands.js';
 import type { Config } from './config.js';
+import { effectCommands } from './effect-commands.js';
 import { tokenLogin } from './login.js';
 import * as schema from './schema.js';
 
@@ -13,13 +14,6 @@ export const outcomeOptions = {
   // One user gets at most half of the store's bytes, so raise both.
   limits: { outcomeBytesPerUser: 60 * 2 ** 20, outcomeBytesPerStore: 120 * 2 ** 20 },
 };
-
-const SUBSCRIPTION_LATE_MS = 60_000;
-
-/** False if a restore has invalidated the position of a named subscription, or if one has stopped acknowledging. */
-export function areSubscriptionsRunning({ consumers = [] }: StoreStats): boolean {
-  return consumers.every(({ status, ageMs }) => status !== 'invalid' && ageMs < SUBSCRIPTION_LATE_MS);
-}
 
 let quietUntil = 0;
 
@@ -32,6 +26,8 @@ export function onError(error: unknown): void {
   }
   console.error(error);
 }
+
+export type App = Awaited<ReturnType<typeof openApp>>;
 
 export async function openApp(
   { dir, mode, environment, secret, tokens }: Config,
@@ -57,6 +53,7 @@ export async function openApp(
       secret, // clients resume after a restart, instead of downloading their rows again
       onError,
     });
+    effectCommands.connect(handler);
     return { store, handler };
   } catch (error) {
     await store.close(); // releases the folder, and the claim on a backup

@@ -24,3 +24,15 @@ export const events = {
   // `personal` tells an erasure which fields hold personal data. This event has none.
   TaskCompleted: event(z.object({ task: z.string() }), { personal: [] }),
 };
+
+// Export your effects here, such as emails: see node_modules/memoir/docs/changes/effects.md. For example:
+//   import { effects as defineEffects } from 'memoir';
+//   import { effectCommands } from './effect-commands.js';
+//   export const effects = [
+//     defineEffects({ name: 'review', events, on: {
+//       async TaskCompleted({ data }, { key }) {
+//         await sendEmail(`Task ${data.task} is done.`, { idempotencyKey: key });
+//         await effectCommands.run('add', { title: `Review ${data.task}` }, { user: { id: 'bob' }, id: key });
+//       },
+//     } }),
+//   ];

@@ -1,46 +1,43 @@
-// The starter's supervisor and deploy command, with fake servers. test/cluster/deploys.test.ts has real ones.
+// `memoir supervise` and `memoir deploy`, with fake servers. test/cluster/deploys.test.ts has real ones.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import {
-  existsSync,
-  mkdirSync,
-  readFileSync,
-  realpathSync,
-  rmSync,
-  statSync,
-  symlinkSync,
-  writeFileSync,
-} from 'node:fs';
+import { existsSync, mkdirSync, realpathSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { delimiter, dirname, join } from 'node:path';
 
-import { transformSync } from 'esbuild';
-import { beforeEach, expect, it, onTestFinished, vi } from 'vitest';
+import { buildSync } from 'esbuild';
+import { openStore } from 'memoir';
+import { fileLog } from 'memoir/log/file';
+import { beforeAll, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
 
 import { testFolder } from '../../test/support/folders/temporary-folders.js';
+import { buildProgram } from '../../test/support/processes/build-program.js';
 import { serverStarter } from '../src/starter.js';
 
 const PATIENCE = { timeout: 120_000, interval: 25 };
 const starter = serverStarter('server');
-const fakeServer = readFileSync(join(import.meta.dirname, 'support/fake-server.ts'), 'utf8');
 
 /** Compiled once, because tsx would take most of each process's time. */
-const compiled = starter.files
-  .filter(({ path }) => path.endsWith('.ts'))
-  .map(({ path, text }) => {
-    const source = path === 'main.ts' ? fakeServer.replace('../../starter/', './') : text;
-    return { path, code: transformSync(source, { loader: 'ts' }).code };
-  });
+const fakeServer = buildSync({
+  entryPoints: [join(import.meta.dirname, 'support/fake-server.ts')],
+  bundle: true,
+  format: 'esm',
+  platform: 'node',
+  write: false,
+}).outputFiles[0]!.text;
 
 const PROJECT = {
   'package.json': '{ "type": "module" }',
   'node_modules/tsx/package.json': '{ "exports": "./index.js" }',
   'node_modules/tsx/index.js': '',
-  'node_modules/memoir/package.json': '{ "type": "module", "main": "index.js", "bin": { "memoir": "plan.js" } }',
-  'node_modules/memoir/index.js': 'export class MemoirError extends Error {}',
+  'node_modules/memoir/package.json': '{ "type": "module", "bin": { "memoir": "plan.js" } }',
   // This plan always fails. Like memoir's command line, it exits with 0 if its output is closed.
-  'node_modules/memoir/plan.js': "process.stdout.write('unsafe', (error) => process.exit(error ? 0 : 3));",
+  'node_modules/memoir/plan.js': `
+    console.error('plan:', ...process.execArgv, process.env.MAIL_KEY, ...process.argv.slice(6));
+    if (process.getBuiltinModule('fs').existsSync('pause-plan')) setInterval(() => {}, 1000);
+    else process.stdout.write('unsafe', (error) => process.exit(error ? 0 : 3));`,
 };
 
+let command: string;
 let dir: string;
 let supervisor: Program;
 
@@ -55,11 +52,8 @@ const remove = (path: string) => rmSync(join(dir, path));
 
 /** @param controls the names of the files that control the fake server */
 function createRelease(name: string, ...controls: string[]): void {
-  for (const { path, code } of compiled) {
-    const file = join(name, 'server', path.replace(/\.ts$/, '.js'));
-    write(file, code);
-    symlinkSync(join(dir, file), join(dir, name, 'server', path)); // the scripts name the .ts files
-  }
+  write(join(name, 'server/main.js'), fakeServer);
+  symlinkSync('main.js', join(dir, name, 'server/main.ts'));
   for (const control of controls) write(join(name, control));
 }
 
@@ -68,14 +62,14 @@ function run(release: string, line: string) {
   const env = {
     PATH: dirname(process.execPath) + delimiter + process.env['PATH'],
     DEPLOY_DIR: dir,
-    DATA_DIR: dir,
-    APP_ENV: 'production',
-    MEMOIR_SECRET: 'secret',
-    API_TOKENS: `ada:${'a'.repeat(32)}`,
+    DATA_DIR: join(dir, 'data'),
     HOST: '127.0.0.1',
     PORT: '0',
   };
-  const child = spawn('sh', ['-c', line], { cwd: join(dir, release), env });
+  const child = spawn('sh', ['-c', line.replace('exec memoir', `exec node $FLAGS ${command}`)], {
+    cwd: join(dir, release),
+    env,
+  });
   let output = '';
   for (const stream of [child.stdout, child.stderr]) stream.on('data', (chunk) => (output += chunk));
   // `close` also waits for the processes that share the output.
@@ -101,7 +95,10 @@ const deploy = (release: string) => run(release, DEPLOY);
 const deployWithParent = (release: string, variables = '') => run(release, `sh -c '${variables} ${DEPLOY}'; exit`);
 
 async function startSupervisor(): Promise<void> {
-  supervisor = run('old', starter.scripts['supervise']!);
+  supervisor = run(
+    'old',
+    `FLAGS='--max-old-space-size=900 --no-warnings'; MAIL_KEY=key ${starter.scripts['supervise']}`,
+  );
   await supervisor.prints('The supervisor listens');
   await supervisor.prints(' serves ');
 }
@@ -117,9 +114,14 @@ async function expectEnd({ ended }: Program, exitCode: number | null, message = 
   expect(code, output).toBe(exitCode);
 }
 
+beforeAll(async () => {
+  command = await buildProgram('cli/src/memoir.ts');
+}, 240_000);
+
 beforeEach(async () => {
   dir = realpathSync(testFolder());
   for (const [path, text] of Object.entries(PROJECT)) write(path, text);
+  mkdirSync(join(dir, 'data'));
   createRelease('old');
   await startSupervisor();
 }, 240_000);
@@ -148,14 +150,19 @@ it('obeys the plan and deploys when the output of the supervisor and of the comm
     program.child.stdin.end('\n');
     return program;
   };
-  await expectEnd(runWithoutOutput(DEPLOY), 0);
   await expectEnd(runWithoutOutput(starter.scripts['deploy']!), 3);
+  await expectEnd(runWithoutOutput(DEPLOY), 0);
   expect(await serving()).toMatchObject({ name: 'new' });
 });
 
-it('refuses to require a safe plan and to skip it', async () => {
-  createRelease('new');
-  await expectEnd(run('new', `${DEPLOY} --require-safe`), 1, 'needs the plan');
+it('gives the server and the plan its memory flags and variables, and can cancel the plan', async () => {
+  createRelease('new', 'pause-plan');
+  await supervisor.prints('server: --max-old-space-size=900 --import tsx key');
+  const planning = run('new', `${starter.scripts['deploy']} --require-safe`);
+  await planning.prints('plan: --max-old-space-size=900 --import tsx key --check-projections --require-safe');
+  planning.child.kill('SIGINT');
+  await expectEnd(planning, 1, 'The plan was cancelled');
+  await expectEnd(run('new', `${DEPLOY} --require-safe`), 2, 'needs the plan');
   expect(await serving()).toMatchObject({ name: 'old' });
 });
 
@@ -221,4 +228,30 @@ it('restarts a server that crashes while the new release hangs in its start', as
   remove('new/pause-start');
   await expectEnd(deploying, 0);
   expect(await serving()).toMatchObject({ name: 'new' });
+});
+
+it('falls back while the old process has not exited yet', async () => {
+  createRelease('lingering', 'ignores-SIGTERM');
+  createRelease('new', 'fail-takeOver');
+  await expectEnd(deploy('lingering'), 0);
+  const { pid } = await serving();
+  remove('lingering/ignores-SIGTERM');
+  await expectEnd(deploy('new'), 1, 'is serving again');
+  expect(process.kill(pid, 'SIGKILL')).toBe(true);
+});
+
+it('starts no release on unknown data, not even as a fallback, until a deploy succeeds', async () => {
+  await supervisor.stop('SIGTERM');
+  await (await openStore({ tables: {}, log: fileLog({ dir: join(dir, 'data') }) })).close();
+  createRelease('other', 'fail-takeOver');
+  supervisor = run('other', starter.scripts['supervise']!);
+  await supervisor.prints('has no record');
+  await expectEnd(deploy('other'), 1, 'NO RELEASE IS SERVING');
+  remove('other/fail-takeOver');
+  await expectEnd(deploy('other'), 0);
+  expect(supervisor.output()).not.toContain(`Starting ${join(dir, 'old')}`);
+
+  await supervisor.stop('SIGTERM');
+  await startSupervisor();
+  expect(await serving()).toMatchObject({ name: 'other' });
 });

@@ -69,3 +69,7 @@ export { recoveryEntry } from '../fsm/host/applying/recovery.js';
 export { recoverRaft } from '../fsm/raft/recover.js';
 export { newestEdition, withEdition } from '../core/edition.js';
 export { adoptReleases } from '../tenants/restored-releases.js';
+export { isSameLog } from '../log/lineage.js';
+export { ignoreClosedOutput } from '../tools/lifecycle/process-output.js';
+export { RESTARTS_VARIABLE, type ServerMessage } from '../tools/lifecycle/supervisor-channel.js';
+export { diskProblem } from '../tools/lifecycle/trial-write.js';

@@ -114,3 +114,4 @@ export type {
 export { continuedCheckpoint, readCheckpoint, writeCheckpoint } from '../features/subscriptions/checkpoint.js';
 export { IS_PAUSED, REGISTRY } from '../features/subscriptions/subscription.js';
 export type { SharedLogPlan } from '../storage/blocks/shared-log.js';
+export type { StandbyOptions } from './standby/standby-options.js';

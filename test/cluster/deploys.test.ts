@@ -1,22 +1,19 @@
-// The starter's supervisor deploys releases on one folder, under load. Each test continues after the previous one.
+// The supervisor deploys releases of the starter on one folder, under load. Each test continues after the previous one.
 // cli/test/supervisor.slow.test.ts has the cases that need no store.
-import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdirSync, readFileSync, realpathSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import { Agent, request, type IncomingMessage } from 'node:http';
 import { join } from 'node:path';
 import { buffer, text } from 'node:stream/consumers';
 
-import { afterAll, afterEach, beforeAll, expect, it, vi } from 'vitest';
+import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
 
-import { freePorts } from '../support/databases/database-cluster.js';
 import { S3Server } from '../support/databases/s3-server.js';
 import { suiteFolder } from '../support/folders/temporary-folders.js';
-import { Clients, HEADERS, PATIENCE, TOKEN } from './deploys/clients.js';
+import { HEADERS, PATIENCE, type Clients } from './deploys/clients.js';
+import { expectFailed, Machine, type Program } from './deploys/machine.js';
 import {
   answeringRoute,
-  createRelease,
-  createStarter,
   failureAfterWrite,
   LARGE_BYTES,
   migration,
@@ -27,70 +24,20 @@ import {
   readablePast,
   throwingUpgrade,
   waitingRoute,
-  type Change,
 } from './deploys/releases.js';
 
 const scratch = suiteFolder();
-const project = join(scratch, 'project');
-const running = new Set<ChildProcess>();
+let machine: Machine;
 let url: string;
 let clients: Clients;
 let s3: S3Server | undefined;
-let supervisor: ReturnType<typeof runScript>;
+let supervisor: Program;
 
-const folderOf = (name: string) => join(realpathSync(scratch), name);
-const serving = () => clients.request<{ pid: number; release: string }>('/process');
 const points = () => clients.request<{ name: string; sum: number }>('/points');
-const proceed = (name: string) => writeFileSync(join(folderOf(name), 'continue'), '');
+const proceed = (name: string) => writeFileSync(join(machine.pathOf(name), 'continue'), '');
 
 /** What the releases have in common after the migration and the change of the projection. */
 const LATER = [migration(1), projections('points2')];
-
-/** Runs a script of package.json without npm and its shell, so that SIGKILL reaches it. */
-function runScript(release: string, script: string, flags: readonly string[] = [], variables: object = {}) {
-  const cwd = folderOf(release);
-  const { scripts } = JSON.parse(readFileSync(join(cwd, 'package.json'), 'utf8')) as {
-    scripts: Record<string, string>;
-  };
-  const NODE_COMPILE_CACHE = process.env['NODE_COMPILE_CACHE'] ?? join(scratch, 'compiled');
-  const env = { NODE_COMPILE_CACHE, DEPLOY_DIR: scratch, ...variables };
-  const words = scripts[script]!.split(' ');
-  const child = spawn(process.execPath, [...words.slice(words.indexOf('node') + 1), ...flags], { cwd, env });
-  running.add(child);
-  let output = '';
-  for (const stream of [child.stdout, child.stderr]) stream.on('data', (chunk) => (output += chunk));
-  // The supervisor's children share its output, so `close` also waits for them, unless that is closed.
-  const ended = once(child, 'close').then(() => {
-    running.delete(child);
-    return { code: child.exitCode, output };
-  });
-  const prints = (wanted: string) => vi.waitFor(() => expect(output).toContain(wanted), PATIENCE);
-  return { child, ended, prints, output: () => output };
-}
-
-function supervise(variables: object = {}) {
-  const settings = { APP_ENV: 'production', DATA_DIR: folderOf('data'), MEMOIR_SECRET: TOKEN };
-  const address = { HOST: '127.0.0.1', PORT: new URL(url).port };
-  return runScript('first', 'supervise', [], { ...settings, ...address, ...variables, API_TOKENS: `ada:${TOKEN}` });
-}
-
-function deploy(name: string, changes: readonly Change[], ...flags: string[]) {
-  createRelease(project, folderOf(name), changes);
-  return runScript(name, 'deploy', flags);
-}
-
-async function expectDeployed(name: string, { ended }: ReturnType<typeof deploy>): Promise<void> {
-  const { code, output } = await ended;
-  expect(code, output).toBe(0);
-  expect(await serving()).toMatchObject({ release: folderOf(name) });
-  expect(realpathSync(join(scratch, 'current'))).toBe(folderOf(name));
-}
-
-async function expectFailed({ ended }: ReturnType<typeof deploy>, exitCode: number, ...messages: string[]) {
-  const { code, output } = await ended;
-  for (const message of messages) expect(output).toContain(message);
-  expect(code, output).toBe(exitCode);
-}
 
 /** After a kill, only clients that retry are promised an answer. */
 async function allowRetries(): Promise<void> {
@@ -105,12 +52,10 @@ async function get(path: string, agent: Agent | false = false) {
 }
 
 beforeAll(async () => {
-  createStarter(project);
-  mkdirSync(folderOf('data'));
-  createRelease(project, folderOf('first'), [projections('points'), waitingRoute, readablePast]);
-  url = `http://127.0.0.1:${(await freePorts(1))[0]}`;
-  clients = new Clients(url);
-  supervisor = supervise();
+  machine = await Machine.create(scratch);
+  ({ url, clients } = machine);
+  machine.addRelease('first', [projections('points'), waitingRoute, readablePast]);
+  supervisor = machine.supervise('first');
   await supervisor.prints(' serves ');
   supervisor.child.stdout.destroy(); // the servers share it, and must work without it
   clients.start();
@@ -123,15 +68,13 @@ afterEach(async () => {
 }, 600_000);
 
 afterAll(async () => {
-  const closed = [...running].map((child) => once(child, 'close'));
-  for (const child of running) child.kill('SIGKILL');
-  await Promise.all([...closed, clients.stop()]);
+  await machine.stop();
   await s3?.stop();
 });
 
 it('keeps idle connections, waiting requests and stalled clients through a deploy, and ends streams', async () => {
   const changes = [projections('points'), optionalField, answeringRoute, pauseBefore('warmUp')];
-  const deploying = deploy('second', changes, '--require-safe');
+  const deploying = machine.deploy('second', changes, '--require-safe');
   await deploying.prints('paused');
   const agent = new Agent({ keepAlive: true });
   await text((await get('/health', agent)).answer);
@@ -142,7 +85,7 @@ it('keeps idle connections, waiting requests and stalled clients through a deplo
   upload.write('{"query":');
 
   proceed('second');
-  await expectDeployed('second', deploying);
+  await machine.expectDeployed('second', deploying);
   expect(await get('/health', agent)).toMatchObject({ answer: { statusCode: 200 }, isReused: true });
   expect(await stream).toContain('"type":"error"');
   expect((await waiting).answer.statusCode).toBe(200);
@@ -152,73 +95,86 @@ it('keeps idle connections, waiting requests and stalled clients through a deplo
 });
 
 it('rolls back', async () => {
-  await expectDeployed('first', runScript('first', 'deploy'));
-  await expectFailed(runScript('first', 'deploy', ['--skip-plan']), 1, 'is already serving');
+  await machine.expectDeployed('first', machine.runScript('first', 'deploy'));
+  await expectFailed(machine.runScript('first', 'deploy', ['--skip-plan']), 1, 'is already serving');
 });
 
 it('migrates, and answers more waiting requests than a user may have open', async () => {
-  const deploying = deploy('migrated', [migration(1), projections('points'), pauseBefore('listening')]);
+  const deploying = machine.deploy('migrated', [migration(1), projections('points'), pauseBefore('listening')]);
   await deploying.prints('paused');
   const burst = Promise.all(Array.from({ length: 250 }, () => clients.add()));
   // The supervisor answers this itself, after it has accepted the earlier connections.
   const tooLarge = await fetch(`${url}/commands`, { method: 'POST', body: Buffer.alloc(2 ** 20 + 1) });
   expect(tooLarge.status).toBe(413);
   proceed('migrated');
-  await Promise.all([burst, expectDeployed('migrated', deploying)]);
+  await Promise.all([burst, machine.expectDeployed('migrated', deploying)]);
 });
 
 it('keeps a projection readable while two deploys replace it', async () => {
-  await expectDeployed('both', deploy('both', [migration(1), projections('points2', 'points'), onlineRebuild]));
+  await machine.expectDeployed(
+    'both',
+    machine.deploy('both', [migration(1), projections('points2', 'points'), onlineRebuild]),
+  );
   await expect.poll(points, PATIENCE).toMatchObject({ name: 'points2' });
-  await expectDeployed('later', deploy('later', LATER, '--skip-plan'));
+  await machine.expectDeployed('later', machine.deploy('later', LATER, '--skip-plan'));
 });
 
 it('keeps the old process if a fold throws in the plan', async () => {
-  const old = await serving();
-  await expectFailed(deploy('fold', [migration(1), projections('points2', 'broken')]), 3, 'the fold is broken');
-  expect(await serving()).toEqual(old);
+  const old = await machine.serving();
+  await expectFailed(machine.deploy('fold', [migration(1), projections('points2', 'broken')]), 3, 'the fold is broken');
+  expect(await machine.serving()).toEqual(old);
 });
 
 it('keeps the old process if a release cannot warm up, such as one from before the migration', async () => {
-  const old = await serving();
-  await expectFailed(runScript('second', 'deploy', ['--skip-plan']), 1, 'SchemaIncompatible', 'is still serving');
-  expect(await serving()).toEqual(old);
+  const old = await machine.serving();
+  await expectFailed(
+    machine.runScript('second', 'deploy', ['--skip-plan']),
+    1,
+    'SchemaIncompatible',
+    'is still serving',
+  );
+  expect(await machine.serving()).toEqual(old);
 });
 
 it('starts the old release again if an upgrade throws in the takeover', async () => {
-  await expectFailed(deploy('upgrade', [...LATER, throwingUpgrade]), 1, 'the upgrade is broken', 'is serving again');
-  expect(await serving()).toMatchObject({ release: folderOf('later') });
+  await expectFailed(
+    machine.deploy('upgrade', [...LATER, throwingUpgrade(true)]),
+    1,
+    'the upgrade is broken',
+    'is serving again',
+  );
+  expect(await machine.serving()).toMatchObject({ release: machine.pathOf('later') });
 });
 
 it('does not restart a release that is killed during the warm-up of the next', async () => {
-  const deploying = deploy('successor', [...LATER, pauseBefore('warmUp')], '--skip-plan');
+  const deploying = machine.deploy('successor', [...LATER, pauseBefore('warmUp')], '--skip-plan');
   await deploying.prints('paused');
   const start = supervisor.output().length;
-  process.kill((await serving()).pid, 'SIGKILL');
+  process.kill((await machine.serving()).pid, 'SIGKILL');
   await deploying.prints('No release serves');
   proceed('successor');
-  await expectDeployed('successor', deploying);
+  await machine.expectDeployed('successor', deploying);
   await allowRetries();
-  expect(supervisor.output().slice(start)).not.toContain(`Starting ${folderOf('later')}`);
+  expect(supervisor.output().slice(start)).not.toContain(`Starting ${machine.pathOf('later')}`);
 });
 
 it('restarts the current release after a kill of the server, and of the supervisor', async () => {
-  const { pid, release } = await serving();
+  const { pid, release } = await machine.serving();
   process.kill(pid, 'SIGKILL');
-  expect(await serving()).toEqual({ release, pid: expect.toSatisfy((other) => other !== pid) });
+  expect(await machine.serving()).toEqual({ release, pid: expect.toSatisfy((other) => other !== pid) });
 
   supervisor.child.kill('SIGKILL');
   await supervisor.ended;
-  supervisor = supervise();
-  expect(await serving()).toMatchObject({ release });
+  supervisor = machine.supervise('first');
+  expect(await machine.serving()).toMatchObject({ release });
   await allowRetries();
 });
 
 it('says that a migration forbids the old release, and tries the new one again', async () => {
-  const deploying = deploy('failing', [migration(2), projections('points2'), failureAfterWrite], '--skip-plan');
+  const deploying = machine.deploy('failing', [migration(2), projections('points2'), failureAfterWrite], '--skip-plan');
   await expectFailed(deploying, 1, 'NO RELEASE IS SERVING', 'the data have been migrated');
   proceed('failing');
-  expect(await serving()).toMatchObject({ release: folderOf('failing') });
+  expect(await machine.serving()).toMatchObject({ release: machine.pathOf('failing') });
   await allowRetries();
 });
 
@@ -226,11 +182,11 @@ it("passes on the claim of a backup, and the command line's socket", async () =>
   s3 = await S3Server.start();
   supervisor.child.kill('SIGTERM');
   await supervisor.ended;
-  supervisor = supervise({ ...s3.env, BACKUP_URL: s3.url('tasks') });
+  supervisor = machine.supervise('first', { ...s3.env, BACKUP_URL: s3.url('tasks') });
   await allowRetries();
-  await expectDeployed('backup', deploy('backup', [migration(2), projections('points2')]));
+  await machine.expectDeployed('backup', machine.deploy('backup', [migration(2), projections('points2')]));
   await expect.poll(async () => (await fetch(`${url}/health/backup`)).status, PATIENCE).toBe(200);
-  const resuming = runScript('backup', 'resume', ['latest'], { DATA_DIR: folderOf('data') });
+  const resuming = machine.runScript('backup', 'resume', ['latest'], { DATA_DIR: machine.pathOf('data') });
   await expectFailed(resuming, 1, 'the store has no effects'); // this answer comes from the server
 });
 
@@ -245,5 +201,5 @@ it('has run every acknowledged command once, and stops on SIGTERM', async () => 
 
   supervisor.child.kill('SIGTERM');
   expect(await supervisor.ended).toMatchObject({ code: 0 });
-  await expectFailed(runScript('later', 'deploy'), 1, 'Cannot reach the supervisor');
+  await expectFailed(machine.runScript('later', 'deploy'), 1, 'Cannot reach the supervisor');
 });

@@ -6,7 +6,7 @@ import { openControlSocket } from 'memoir/control';
 import { metrics } from 'memoir/metrics';
 import { nodeHandler } from 'memoir/server/node';
 
-import '../ignore-closed-output.js';
+import './ignore-closed-output.js';
 import '../stop-early.mjs';
 import { adminHandler } from './admin.js';
 import { openApp } from './app.js';

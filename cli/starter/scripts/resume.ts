@@ -13,7 +13,7 @@ if (!dir || (from !== 'earliest' && from !== 'restore' && from !== 'latest')) {
 
 const resumed = (await askProgram(dir, { kind: 'resumeEffects', from }))?.resumed;
 if (resumed === undefined) {
-  console.error(`No server with BACKUP_URL is running on ${dir}.`);
+  console.error(`No server is running on ${dir}.`);
   process.exit(1);
 }
 console.log(resumed.length === 0 ? 'No effect is paused.' : `Resumed ${resumed.join(', ')}.`);

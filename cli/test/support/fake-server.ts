@@ -7,7 +7,7 @@ import type { AddressInfo } from 'node:net';
 import { basename, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 
-import { stopWithSupervisor, tellSupervisor, waitForTurn } from '../../starter/deploy/child.js';
+import { stopWithSupervisor, tellSupervisor, waitForTurn } from '../../../src/tools/lifecycle/supervisor-channel.js';
 
 async function step(name: 'start' | 'warmUp' | 'takeOver'): Promise<void> {
   if (existsSync(`pause-${name}`)) console.error('paused');
@@ -16,6 +16,7 @@ async function step(name: 'start' | 'warmUp' | 'takeOver'): Promise<void> {
 }
 
 if (existsSync('ignores-SIGTERM')) process.on('SIGTERM', () => console.error('ignored SIGTERM'));
+console.error('server:', ...process.execArgv, process.env['MAIL_KEY']);
 stopWithSupervisor();
 await step('start');
 await waitForTurn();

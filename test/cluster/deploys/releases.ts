@@ -1,6 +1,15 @@
 // Releases of the starter, as folders that share one node_modules.
 import { execFileSync } from 'node:child_process';
-import { appendFileSync, cpSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
+import {
+  appendFileSync,
+  cpSync,
+  mkdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 
 import { inject } from 'vitest';
@@ -18,6 +27,8 @@ export function createStarter(project: string): void {
   cpSync(join(inject('installed'), 'node_modules/memoir'), join(project, 'node_modules/memoir'), { recursive: true });
   for (const name of ['@aws-sdk', 'fp-ts', 'io-ts', 'rxjs', 'tsx', 'zod'])
     symlinkSync(join(root, 'node_modules', name), join(project, 'node_modules', name));
+  mkdirSync(join(project, 'node_modules/.bin'));
+  symlinkSync('../memoir/dist/cli/memoir.js', join(project, 'node_modules/.bin/memoir'));
   writeFileSync(join(project, 'package.json'), '{"dependencies":{"memoir":"*"}}');
   execFileSync(process.execPath, ['node_modules/memoir/dist/cli/memoir.js', 'init'], { cwd: project });
 }
@@ -26,7 +37,14 @@ export function createRelease(project: string, release: string, changes: readonl
   mkdirSync(release);
   for (const name of ['package.json', 'server']) cpSync(join(project, name), join(release, name), { recursive: true });
   symlinkSync(join(project, 'node_modules'), join(release, 'node_modules'));
-  for (const change of [testRoutes, ...changes]) change(join(release, 'server'));
+  for (const change of [withRoutes, testRoutes, ...changes]) change(join(release, 'server'));
+}
+
+export function scriptsOf(release: string): Readonly<Record<string, string>> {
+  const manifest = JSON.parse(readFileSync(join(release, 'package.json'), 'utf8')) as {
+    scripts: Record<string, string>;
+  };
+  return manifest.scripts;
 }
 
 function replace(file: string, from: string, to: string): Change {
@@ -45,8 +63,24 @@ function all(...changes: readonly Change[]): Change {
   return (server) => changes.forEach((change) => change(server));
 }
 
+/** Puts routes in front of the starter's, in the form of the main.ts of 0.9, so that `route` can extend both. */
+const withRoutes = all(
+  replace('main.ts', '{ log, standby }', '{ log, standby, signal }'),
+  replace(
+    'main.ts',
+    'return { ...app, routes: createRoutes(app) };',
+    `const { store } = app;
+    const api = createRoutes(app);
+    return { ...app, routes(request, response, next) {
+      const answer = (isOk) => response.writeHead(isOk ? 200 : 503).end();
+      if (request.url === '/head') response.end(String(store.head));
+      else return api(request, response, next);
+    } };`,
+  ),
+);
+
 function route(path: string, code: string): Change {
-  return before('main.ts', '  else api(', `else if (request.url === '${path}') ${code};`);
+  return before('main.ts', '  else return api(', `else if (request.url === '${path}') ${code};`);
 }
 
 const testRoutes = all(
@@ -55,14 +89,63 @@ const testRoutes = all(
   route('/large', `response.end(Buffer.alloc(${LARGE_BYTES}))`),
 );
 
-/** A request that waits until the handler closes, as a query for a future position does. */
-export const waitingRoute = all(
-  before('main.ts', 'const api = ', "const draining = once(process, 'message');"),
-  route('/waiting', 'void draining.then(() => answer(false))'),
+/** Replaces the files and the scripts by those that `memoir init` of 0.9 wrote. */
+export const earlierStarter = all(
+  (server) => {
+    rmSync(server, { recursive: true });
+    mkdirSync(server);
+    const input = execFileSync('git', ['archive', '9458382b:cli/starter'], { cwd: root });
+    execFileSync('tar', ['-x'], { cwd: server, input });
+    renameSync(join(server, 'package.json.template'), join(server, 'package.json'));
+  },
+  replace('deploy/release-process.ts', '__folder__', 'server'),
+  ...['supervise', 'deploy'].map((name) =>
+    replace('../package.json', `memoir ${name} --folder server`, `node --import tsx server/scripts/${name}.ts`),
+  ),
+  replace('main.ts', 'else api(', 'else return api('),
+  testRoutes,
 );
+
+/** While the file `slow` exists, these services answer only after the server has begun to drain. */
+const SERVICES = `
+  const sleep = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
+  const draining = new Promise((resolve) => signal.addEventListener('abort', resolve));
+  const call = async (name, ms) => {
+    if (!process.getBuiltinModule('fs').existsSync('slow')) return;
+    console.log(name, 'waits');
+    await draining.then(() => sleep(ms));
+  };
+  Object.assign(globalThis, {
+    verifyPayment: () => call('payment', 100).then(() => ({ id: crypto.randomUUID(), customer: 'ada' })),
+    sendEmail: () => call('email', 600).then(() => console.log(process.pid, 'has sent')),
+    search: {
+      clear() {},
+      put: (row) => call('search', 200).then(() => console.log(process.pid, 'indexes', JSON.stringify(row))),
+    },
+  });
+  process.on('exit', (code) => console.log(process.pid, 'exits with', code));`;
+
+/** Replaces a file's empty function by the example in its comments. */
+function uncomment(file: string): Change {
+  return (server) => {
+    const text = readFileSync(join(server, file), 'utf8').replace(/^export function \w+/m, 'function empty');
+    writeFileSync(join(server, file), text.replaceAll(/^\/\/ {3}/gm, ''));
+  };
+}
+
+/** The starter's webhook, effect and subscription, and a timer that would keep the server and the plan alive. */
+export const examples = all(
+  ...['routes.ts', 'schema.ts', 'subscriptions.ts'].map(uncomment),
+  replace('schema.ts', "'bob'", "'ada'"),
+  before('main.ts', 'const app = ', SERVICES),
+  define('setInterval(() => {}, 1000);'),
+);
+
+/** A request that waits until the server drains, as a query for a future position does. */
+export const waitingRoute = route('/waiting', "signal.addEventListener('abort', () => answer(false))");
 export const answeringRoute = route('/waiting', 'answer(true)');
 
-const STEPS = { warmUp: 'if (log) handleSignals', listening: 'const api = ' };
+const STEPS = { warmUp: 'const app = ', listening: 'const api = ' };
 
 /** Runs code in the server before one of its steps. */
 function runBefore(step: keyof typeof STEPS, code: string): Change {
@@ -130,10 +213,12 @@ export function projections(...names: readonly (keyof typeof FOLDS)[]): Change {
 export const onlineRebuild = define("export const rebuild = 'online';");
 
 /** It passes the plan, as an upgrade does that fails on a row which is written later. */
-export const throwingUpgrade = define(`
+export const throwingUpgrade = (hasMigration: boolean) =>
+  define(`
   import { upgrade } from 'memoir';
   const run = () => {
     if (process.argv.includes('--supervised')) throw new Error('the upgrade is broken');
   };
-  export const upgrades = [upgrade({ name: 'broken', from: { tasks: tables.tasks }, migrate, to: tables, run })];
+  const from = { tasks: tables.tasks };
+  export const upgrades = [upgrade({ name: 'broken', from, ${hasMigration ? 'migrate,' : ''} to: tables, run })];
 `);

@@ -1,17 +1,30 @@
 import { spawn, type ChildProcess } from 'node:child_process';
 import { setMaxListeners } from 'node:events';
 import { Agent, request, type IncomingMessage, type RequestOptions } from 'node:http';
-import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 
-import type { ChildMessage } from './child.js';
+import { RESTARTS_VARIABLE, type ServerMessage } from 'memoir/internal';
 
-/** How long a route of your own may delay a deploy. memoir's routes answer immediately when the handler closes. */
+/** How long the program's own routes may delay a deploy. memoir's routes answer immediately when it drains. */
 const DRAIN_MS_MAX = 5000;
 const STOP_MS_MAX = 30_000;
 
 export type Report = (line: string) => void;
+
+export interface ServerSettings {
+  /** The server's module, relative to a release. */
+  readonly main: string;
+  readonly dataDir: string;
+}
+
+/** V8 also accepts underscores in its flags. */
+const MEMORY_FLAG = /^--[\w-]*(space|heap|stack)[-_]size[\w-]*=/;
+
+/** The flags for a process that loads a release's data. Others of this process, such as `--inspect`, would conflict. */
+export function nodeFlags(): readonly string[] {
+  return [...process.execArgv.filter((flag) => MEMORY_FLAG.test(flag)), '--import', 'tsx'];
+}
 
 /** A child process that runs the server of a release, on a port of the loopback interface. */
 export class ReleaseProcess {
@@ -23,9 +36,13 @@ export class ReleaseProcess {
   readonly warm: Promise<boolean>;
   /** True when the process takes requests. False if it exits first. */
   readonly listening: Promise<boolean>;
+  /** True when the process asks for a restart, because its log has failed. False if it exits first. */
+  readonly needsRestart: Promise<boolean>;
   readonly exited: Promise<void>;
   /** Whether the process has failed because a newer release has migrated the data. */
   isTooOld = false;
+  /** The lineage of its log, once it listens. A starter of 0.9 does not report it. */
+  lineage: string | undefined;
   readonly #child: ChildProcess;
   readonly #agent = new Agent({ keepAlive: true });
   readonly #unanswered = new Set<Promise<unknown>>();
@@ -33,11 +50,11 @@ export class ReleaseProcess {
   #port: number | undefined;
 
   /** @param report gets the errors and the progress of the process until it listens */
-  constructor(release: string, dataDir: string, report: Report) {
+  constructor(release: string, { main, dataDir }: ServerSettings, restarts: number, report: Report) {
     this.release = release;
-    const child = spawn(process.execPath, ['--import', 'tsx', join('__folder__', 'main.ts'), '--supervised'], {
+    const child = spawn(process.execPath, [...nodeFlags(), main, '--supervised'], {
       cwd: release,
-      env: { ...process.env, DATA_DIR: dataDir, HOST: '127.0.0.1', PORT: '0' },
+      env: { ...process.env, DATA_DIR: dataDir, HOST: '127.0.0.1', PORT: '0', [RESTARTS_VARIABLE]: String(restarts) },
       stdio: ['ignore', 'inherit', 'pipe', 'ipc'],
     });
     this.#child = child;
@@ -45,9 +62,12 @@ export class ReleaseProcess {
     const print = (line: string) => (this.#port === undefined ? report(line) : console.error(line));
     createInterface(child.stderr!).on('line', print);
     child.on('error', (error) => print(`${release}: ${error.message}`));
-    child.on('message', (message: ChildMessage) => {
+    child.on('message', (message: ServerMessage) => {
       if (message.kind === 'notWarm') print(`The standby is not warm: ${message.reason}`);
-      if (message.kind === 'listening') this.#port = message.port;
+      if (message.kind === 'listening') {
+        this.#port = message.port;
+        this.lineage = message.lineage;
+      }
       if (message.kind === 'tooOld') this.isTooOld = true;
     });
     this.exited = new Promise((resolve) => {
@@ -57,6 +77,7 @@ export class ReleaseProcess {
     });
     this.ready = this.#reports('ready');
     this.listening = this.#reports('listening');
+    this.needsRestart = this.#reports('restart');
     this.warm = Promise.race([this.#reports('warm'), this.listening]);
   }
 
@@ -91,6 +112,7 @@ export class ReleaseProcess {
 
   /** Sends SIGTERM only when every request has an answer, since the process then closes its store. */
   async stop(): Promise<void> {
+    if (this.stopping.aborted) return this.exited;
     this.#stopping.abort();
     // An idle connection would delay the exit.
     this.#agent.maxFreeSockets = 0;
@@ -107,9 +129,9 @@ export class ReleaseProcess {
     await this.exited;
   }
 
-  #reports(kind: ChildMessage['kind']): Promise<boolean> {
+  #reports(kind: ServerMessage['kind']): Promise<boolean> {
     return new Promise((resolve) => {
-      this.#child.on('message', (message: ChildMessage) => message.kind === kind && resolve(true));
+      this.#child.on('message', (message: ServerMessage) => message.kind === kind && resolve(true));
       void this.exited.then(() => resolve(false));
     });
   }

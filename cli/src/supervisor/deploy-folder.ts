@@ -2,8 +2,13 @@
 // - The link `current` leads to the release that has served last.
 // - The file `unfinished` lists the releases that were allowed to open the data, but have not served. Any of them may
 //   have migrated the data, so that `current` cannot start.
+// - The file `lineage` identifies the data that `current` has served.
 import * as fs from 'node:fs';
 import { join, resolve } from 'node:path';
+
+import { messageOf } from 'memoir';
+
+import { EXIT, Failure } from '../failure.js';
 
 /** `sun_path` has 104 bytes on macOS, with a final zero. Node 20 silently truncates a longer path. */
 const SOCKET_PATH_BYTES_MAX = 103;
@@ -13,11 +18,14 @@ export class DeployFolder {
   readonly #dir: string;
 
   constructor(dir = process.env['DEPLOY_DIR']) {
-    if (process.platform === 'win32') throw new Error('The supervisor does not run on Windows. Use "npm run start".');
-    if (!dir || !fs.existsSync(dir)) throw new Error('Set DEPLOY_DIR to an existing folder, such as /srv/tasks.');
+    if (process.platform === 'win32')
+      throw new Failure(EXIT.usage, 'The supervisor does not run on Windows. Use "npm run start".');
+    if (!dir || !fs.existsSync(dir))
+      throw new Failure(EXIT.usage, 'Set DEPLOY_DIR to an existing folder, such as /srv/tasks.');
     this.#dir = resolve(dir);
     this.socket = join(this.#dir, 'deploy.sock');
-    if (Buffer.byteLength(this.socket) > SOCKET_PATH_BYTES_MAX) throw new Error('DEPLOY_DIR is too long for a socket.');
+    if (Buffer.byteLength(this.socket) > SOCKET_PATH_BYTES_MAX)
+      throw new Failure(EXIT.usage, 'DEPLOY_DIR is too long for a socket.');
   }
 
   current(): string | undefined {
@@ -29,6 +37,16 @@ export class DeployFolder {
   unfinished(): readonly string[] {
     const file = join(this.#dir, 'unfinished');
     return fs.existsSync(file) ? fs.readFileSync(file, 'utf8').split('\n').filter(Boolean) : [];
+  }
+
+  lineage(): string | undefined {
+    const file = join(this.#dir, 'lineage');
+    return fs.existsSync(file) ? fs.readFileSync(file, 'utf8').trim() : undefined;
+  }
+
+  setLineage(lineage: string): void {
+    if (lineage !== '' && lineage !== this.lineage())
+      this.#replace('lineage', (path) => fs.writeFileSync(path, `${lineage}\n`, { flush: true }));
   }
 
   addUnfinished(release: string): void {
@@ -47,7 +65,11 @@ export class DeployFolder {
   #replace(name: string, create: (path: string) => void): void {
     const temporary = join(this.#dir, `${name}.tmp`);
     fs.rmSync(temporary, { force: true });
-    create(temporary);
+    try {
+      create(temporary);
+    } catch (cause) {
+      throw new Error(`The disk of ${this.#dir} is full or cannot be written (${messageOf(cause)}).`, { cause });
+    }
     fs.renameSync(temporary, join(this.#dir, name));
     this.#sync();
   }

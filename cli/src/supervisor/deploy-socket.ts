@@ -1,21 +1,24 @@
-// `npm run deploy` reaches the supervisor through a Unix socket, which only the same user can open.
-// The supervisor accepts one command at a time, and sends it DATA_DIR. The command runs `plan`, and sends its release's
-// folder as a line. The supervisor then reports its progress and the result, as lines of JSON.
+// `memoir deploy` reaches the supervisor through a Unix socket, which only the same user can open.
+// The supervisor accepts one command at a time. The command sends its request, and the supervisor reports its progress
+// and the result, all as lines of JSON.
+// If either side is the copy in a starter of 0.9, the command runs the plan itself, and sends only its release's path.
 // To cancel, the command ends its side of the connection. It still gets the result.
 import { once } from 'node:events';
 import { rmSync } from 'node:fs';
 import { connect, createServer, type Server, type Socket } from 'node:net';
 import { createInterface } from 'node:readline';
 
-import type { Supervisor } from './supervisor.js';
+import { EXIT, Failure, type ExitCode } from '../failure.js';
+import type { DeployRequest, Supervisor } from './supervisor.js';
 
 export type DeployMessage =
-  | { readonly kind: 'accepted'; readonly dataDir: string }
-  | { readonly kind: 'progress' | 'failed'; readonly text: string }
+  | { readonly kind: 'accepted'; readonly dataDir: string; readonly runsPlan?: true }
+  | { readonly kind: 'progress'; readonly text: string }
+  | { readonly kind: 'failed'; readonly text: string; readonly exitCode?: ExitCode }
   | { readonly kind: 'deployed' };
 
 export async function listenForDeploys(path: string, supervisor: Supervisor, dataDir: string): Promise<Server> {
-  if (await isListening(path)) throw new Error(`Another supervisor is listening on ${path}.`);
+  if (await isListening(path)) throw new Failure(EXIT.failed, `Another supervisor is listening on ${path}.`);
   rmSync(path, { force: true }); // a killed supervisor leaves its socket behind
   let isBusy = false;
   const server = createServer({ allowHalfOpen: true }, (socket) => {
@@ -29,7 +32,7 @@ export async function listenForDeploys(path: string, supervisor: Supervisor, dat
         () => end({ kind: 'deployed' }),
         (error: Error) => {
           console.error(error.message);
-          end({ kind: 'failed', text: error.message });
+          end({ kind: 'failed', text: error.message, ...(error instanceof Failure && { exitCode: error.exitCode }) });
         },
       );
   });
@@ -41,17 +44,18 @@ async function runDeploy(socket: Socket, supervisor: Supervisor, dataDir: string
   const cancelled = new AbortController();
   socket.on('end', () => cancelled.abort()).on('close', () => cancelled.abort());
   const lines = createInterface(socket).on('error', () => {});
-  socket.write(lineOf({ kind: 'accepted', dataDir }));
-  const release = await new Promise<string | void>((resolve) => {
+  socket.write(lineOf({ kind: 'accepted', dataDir, runsPlan: true }));
+  const line = await new Promise<string | void>((resolve) => {
     lines.once('line', resolve);
     cancelled.signal.addEventListener('abort', () => resolve());
   });
-  if (!release || cancelled.signal.aborted) throw new Error('A deploy has ended before it started a release.');
+  if (!line || cancelled.signal.aborted) throw new Error('A deploy has ended before it started a release.');
   const report = (text: string) => {
     console.error(text);
     socket.write(lineOf({ kind: 'progress', text }));
   };
-  await supervisor.deploy(release, report, cancelled.signal);
+  const request = line.startsWith('{') ? (JSON.parse(line) as DeployRequest) : { release: line };
+  await supervisor.deploy(request, report, cancelled.signal);
 }
 
 function lineOf(message: DeployMessage): string {

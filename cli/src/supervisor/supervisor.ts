@@ -5,28 +5,47 @@
 // - The handover begins when the new release is warm, or when the old process has exited, since the new one then takes
 //   the folder anyway. Until then, a deploy can be cancelled.
 // - The release of a failed deploy starts again only if the current one cannot.
+// - On data that were restored or replaced, only a deploy starts a release.
 import { EventEmitter, once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 
+import { messageOf } from 'memoir';
+import { diskProblem } from 'memoir/internal';
+
 import type { DeployFolder } from './deploy-folder.js';
-import { ReleaseProcess, type Report } from './release-process.js';
+import { checkPlan, type PlanRequest } from './release-plan.js';
+import { ReleaseProcess, type Report, type ServerSettings } from './release-process.js';
+import { lineageOf } from './replaced-data.js';
 
 /** How long a start or a takeover may take, with its upgrades and rebuilds. */
 const START_MS_MAX = 10 * 60_000;
 const RETRY_MS = 5000;
+/** If a server has run this long before its log fails, the backoff of restarts begins again. */
+const STABLE_MS = 5 * 60_000;
+
+export interface DeployRequest {
+  /** The absolute path of the release's folder. */
+  readonly release: string;
+  readonly plan?: PlanRequest | undefined;
+}
 
 export class Supervisor {
   readonly #folder: DeployFolder;
-  readonly #dataDir: string;
+  readonly #settings: ServerSettings;
   readonly #children = new Set<ReleaseProcess>();
   readonly #events = new EventEmitter().setMaxListeners(0);
   readonly #stopping = new AbortController();
   #active: ReleaseProcess | undefined;
   #turn: Promise<unknown> = Promise.resolve();
+  /** Why the current release may not start, until a deploy succeeds. */
+  #doubt: string | undefined;
+  /** How many servers in a row have restarted because their log failed. */
+  #restarts = 0;
 
-  constructor(folder: DeployFolder, dataDir: string) {
+  constructor(folder: DeployFolder, settings: ServerSettings, doubt: string | undefined) {
     this.#folder = folder;
-    this.#dataDir = dataDir;
+    this.#settings = settings;
+    this.#doubt = doubt;
   }
 
   /** The process that takes requests. There is none during a handover or a restart. */
@@ -42,6 +61,7 @@ export class Supervisor {
 
   /** Starts a release unless one is serving, and tries again until that succeeds. */
   keepServing(): void {
+    if (this.#doubt !== undefined) return console.error(askForDeploy(this.#doubt));
     const restart = async () => {
       for (const release of [this.#folder.current()!, ...this.#folder.unfinished()])
         if (this.serving === undefined) await this.#start(release, console.error);
@@ -56,14 +76,24 @@ export class Supervisor {
    *
    * @param cancelled ends the deploy, unless the handover has begun
    */
-  async deploy(release: string, report: Report, cancelled: AbortSignal): Promise<void> {
+  async deploy({ release, plan }: DeployRequest, report: Report, cancelled: AbortSignal): Promise<void> {
     if (release === this.serving?.release)
       throw new Error(`${release} is already serving. Put each release into a folder of its own.`);
+    const problem = await this.#diskProblem();
+    if (problem !== undefined)
+      throw new Error(`${problem} Nothing was deployed, and the old release is still serving.`);
+    const signal = AbortSignal.any([cancelled, this.#stopping.signal]);
+    if (plan) await checkPlan(release, plan, { dataDir: this.#settings.dataDir, report, signal });
+    if (cancelled.aborted) throw new Error('The deploy was cancelled before it started a release.');
     const next = this.#spawn(release, report);
     const cancellation = once(cancelled, 'abort').then(() => false);
     const isReady = await Promise.race([next.ready, cancellation]);
     await this.#inTurn(async () => {
-      if (isReady && !cancelled.aborted && (await this.#takeOver(next, report, cancellation))) return;
+      try {
+        if (isReady && !cancelled.aborted && (await this.#takeOver(next, report, cancellation))) return;
+      } catch (error) {
+        report(messageOf(error));
+      }
       await next.kill(); // it has exited, or has written nothing
       throw new Error(`The deploy has failed. ${await this.#fallBack(report)}`);
     });
@@ -81,17 +111,28 @@ export class Supervisor {
     next.open();
     const isFolderFree = this.#active?.exited.then(() => true) ?? true;
     if (!(await Promise.race([next.warm, isFolderFree, cancellation]))) return false;
+    const problem = await this.#diskProblem(); // the disk may have filled during the warm-up
+    if (problem !== undefined) throw new Error(problem);
     report(this.serving ? 'The new release is warm, and takes over.' : 'No release serves, so the new one takes over.');
-    const [isActive] = await Promise.all([this.#activate(next, report), this.#active?.stop()]);
-    return isActive;
+    // The next process waits only for the folder's lock. The old one can take much longer to exit.
+    void this.#active?.stop();
+    return this.#activate(next, report);
+  }
+
+  /** On a full disk, a serving release still answers reads, but no other could open the log. */
+  async #diskProblem(): Promise<string | undefined> {
+    const problem = await diskProblem(this.#settings.dataDir);
+    return this.serving === undefined ? undefined : problem;
   }
 
   /** Returns to the old release after a failed deploy, and describes the result. */
   async #fallBack(report: Report): Promise<string> {
+    if (this.#doubt !== undefined) return askForDeploy(this.#doubt);
     const release = this.#folder.current()!;
-    if (this.serving !== undefined) {
-      this.#folder.settle(release);
-      return `The new release did not warm up, and ${release} is still serving.`;
+    const { serving } = this;
+    if (serving !== undefined) {
+      await this.#record(serving, report);
+      return `The new release did not take over, and ${serving.release} is still serving.`;
     }
     const old = await this.#start(release, report);
     if (old === this.#active) return `The new release did not take over, and ${release} is serving again.`;
@@ -109,7 +150,7 @@ export class Supervisor {
 
   #spawn(release: string, report: Report): ReleaseProcess {
     this.#stopping.signal.throwIfAborted();
-    const child = new ReleaseProcess(release, this.#dataDir, report);
+    const child = new ReleaseProcess(release, this.#settings, this.#restarts, report);
     this.#children.add(child);
     void child.exited.then(() => this.#children.delete(child));
     report(`Starting ${release} as process ${child.pid}.`);
@@ -123,11 +164,33 @@ export class Supervisor {
       return false;
     }
     this.#active = child;
+    this.#doubt = undefined;
     this.#events.emit('change');
     void child.exited.then(() => this.keepServing());
-    this.#folder.settle(child.release);
+    void this.#stopIfLogFails(child);
+    await this.#record(child, report);
     report(`Process ${child.pid} serves ${child.release}.`);
     return true;
+  }
+
+  /** A failure does not stop the release, which serves already. */
+  async #record({ release, lineage }: ReleaseProcess, report: Report): Promise<void> {
+    try {
+      this.#folder.settle(release);
+      this.#folder.setLineage(lineage ?? (await lineageOf(this.#settings.dataDir)));
+    } catch (error) {
+      report(`Cannot record that ${release} serves, so a restart may start the previous release: ${messageOf(error)}`);
+    }
+  }
+
+  /** Drains the process, so that requests wait for its successor instead of failing. */
+  async #stopIfLogFails(child: ReleaseProcess): Promise<void> {
+    const start = performance.now();
+    const needsRestart = await child.needsRestart;
+    if (performance.now() - start > STABLE_MS) this.#restarts = 0;
+    if (!needsRestart) return;
+    this.#restarts++;
+    await child.stop();
   }
 
   #inTurn(work: () => Promise<void>): Promise<void> {
@@ -135,4 +198,8 @@ export class Supervisor {
     this.#turn = done.catch(() => {});
     return done;
   }
+}
+
+function askForDeploy(doubt: string): string {
+  return `NO RELEASE IS SERVING: ${doubt}. Deploy the release that belongs to these data.`;
 }

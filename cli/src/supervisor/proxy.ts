@@ -5,7 +5,7 @@ import { createServer, type IncomingHttpHeaders, type IncomingMessage, type Serv
 import type { ReleaseProcess } from './release-process.js';
 import type { Supervisor } from './supervisor.js';
 
-/** The default of `limits.bodyBytes` in `serve`. Raise both together. */
+/** The default of `limits.bodyBytes` in `serve`. */
 const BODY_BYTES_MAX = 2 ** 20;
 /** How long a request waits for a release, before it gets 503. */
 const WAIT_MS_MAX = 60_000;
