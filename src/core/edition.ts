@@ -39,6 +39,8 @@ const EDITIONS = {
       ...ROWS_2027_1,
       requireFreshProjections: true,
       projectionPast: 'recomputed',
+      hideErased: true,
+      incrementalErasure: true,
       requireSubscriptionEnvironment: true,
     },
     node: { inactiveReads: 'refuse', onDivergence: 'stop' },

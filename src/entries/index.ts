@@ -45,7 +45,7 @@ export type {
   Tables,
 } from '../codecs/definitions/table-types.js';
 export { valueCoder, type ValueCoder } from '../codecs/schema/value-coder.js';
-export type { Batch, Change, ChangeKind, Meta } from '../log/batch.js';
+export type { Batch, Change, ChangeKind, Meta, StreamChange } from '../log/batch.js';
 export type { ConsumerPosition, ConsumerStatus, LogPlan, SnapshotEvery } from '../log/byte-log.js';
 export type { Consumption } from '../features/consumers/consumer.js';
 export type { Marker } from '../log/streams/cursor.js';

@@ -10,10 +10,26 @@ export type Change<S extends Tables> = {
     | Changed<N, KeyOf<S[N]>, 'delete', RowOf<S[N]>, undefined>;
 }[keyof S & string];
 
+/**
+ * A change in a stream of a store with `hideErased` or `incrementalErasure`. If an erasure has made it, it can have
+ * `isErased`, and then `before` has only the fields of the primary key. Every {@link Change} is assignable to this
+ * type, so use it for the parameter of a function that reads `before`.
+ */
+export type StreamChange<S extends Tables> =
+  | (Change<S> & { readonly isErased?: undefined })
+  | (ErasedChange<S> & { readonly isErased: true });
+
+type ErasedChange<S extends Tables> = {
+  readonly [N in keyof S & string]:
+    | Changed<N, KeyOf<S[N]>, 'update', Partial<RowOf<S[N]>>, RowOf<S[N]>>
+    | Changed<N, KeyOf<S[N]>, 'delete', Partial<RowOf<S[N]>>, undefined>;
+}[keyof S & string];
+
 interface Changed<N, K, Kind, Before, After> {
   readonly table: N;
   readonly key: K;
   readonly kind: Kind;
+  /** In a stream, an erasure can reduce this row to its key: see {@link StreamChange}. */
   readonly before: Before;
   readonly after: After;
 }
@@ -67,6 +83,8 @@ export interface AnyChange {
   readonly kind: ChangeKind;
   readonly before: Readonly<Record<string, unknown>> | undefined;
   readonly after: Readonly<Record<string, unknown>> | undefined;
+  /** See `StreamChange`. */
+  readonly isErased?: true | undefined;
 }
 
 export interface AnyEvent {

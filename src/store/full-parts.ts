@@ -20,6 +20,7 @@ import { addReferences } from '../features/references/references-feature.js';
 import { addReleaseOrder } from '../features/release-order/release-order-feature.js';
 import { WriteMetrics } from '../features/statistics/write-metrics.js';
 import { addUpgrades } from '../features/upgrades/upgrades-feature.js';
+import { addStreamGuard } from '../features/subscriptions/hide-erased.js';
 import { Erasures } from '../log/erasure/erasures.js';
 import type { LogOrigin } from '../log/memory/memory-log.js';
 import { RetainedLog } from '../log/history/retained-log.js';
@@ -103,6 +104,7 @@ export function createFullParts<C extends Committer>(init: FullPartsInit<C>): Fu
     addUpgrades(parts);
     addErasure(parts);
     addImporting(full);
+    addStreamGuard(full);
     addMemoryBudget(full);
     checkFirstBatches(full);
     addRecomputedPast(full);

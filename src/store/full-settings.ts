@@ -119,6 +119,8 @@ export const STORE_OPTIONS = [
   'requireSubscriptionEnvironment',
   'requireDropList',
   'requirePersonal',
+  'hideErased',
+  'incrementalErasure',
   'privateFolders',
 ];
 

@@ -278,7 +278,8 @@ export class StoreReader<S extends Tables, E extends Events>
       whenErased: () => erasures.whenIdle(),
       retainsAll: retained.archive?.retainsAll() ?? settings.keep === 'all',
       findFloor: async () => await retained.archive?.findFloor(),
-      erasures: settings.erasures,
+      // A replica of another copy of memoir asks for the erased values only if it sees `handled`.
+      erasures: settings.hideErased ? 'handled' : settings.erasures,
       environment: settings.environment,
       checkEnvironment: () => (settings.isStored ? requireEnvironmentFor('a mirror', settings) : undefined),
       environmentMismatch: () => environmentMismatch(settings.environment, metadata.sequences),

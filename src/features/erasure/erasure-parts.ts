@@ -8,11 +8,12 @@ import type { ExpiryParts } from '../expiry/expiry-feature.js';
 import type { ProjectionParts } from '../../projections/projections-feature.js';
 import type { QuotaParts } from '../quotas/quotas-feature.js';
 import type { ReferenceParts } from '../references/references-feature.js';
+import { erasureRules, type ErasureRules } from '../subscriptions/erasure-rules.js';
 import type { StoreErasure } from './targets/erasure-plan.js';
 import { personalRules, type PersonalRule } from '../../codecs/definitions/personal-fields.js';
 import type { PastStateParts } from '../past-states/past-states-feature.js';
 
-export interface ErasureSettings {
+export interface ErasureSettings extends ErasureRules {
   /** Empty if the program says that nothing in `meta` is personal. */
   readonly personalMeta: readonly PersonalRule[] | undefined;
   readonly requirePersonal: boolean;
@@ -30,6 +31,7 @@ export type ErasureParts = PastStateParts &
 /** @throws `DefinitionInvalid` */
 export function erasureSettings(options: Partial<Record<keyof ErasureSettings, unknown>>): ErasureSettings {
   return {
+    ...erasureRules(options),
     personalMeta: personalRules('personalMeta', options.personalMeta),
     requirePersonal: flagOrDefault('requirePersonal', options.requirePersonal),
   };

@@ -83,13 +83,18 @@ export class CopyState {
     this.#markOutdated([...this.#loads.keys()]);
   }
 
-  /** Finds the tables that must be loaded before a batch. Without `initial`, warns if whole rows are erased. */
-  inspect(batch: AnyBatch): void {
+  /**
+   * Finds the tables that must be loaded before a batch. Without `initial`, warns if whole rows are erased.
+   *
+   * @param captured the changes of an erasure, from `ErasureCapture`
+   */
+  inspect(batch: AnyBatch, captured?: readonly AnyChange[]): void {
     this.#findAddedTables();
+    if (captured !== undefined) return;
     const tables = tablesOutdatedBy(this.#parts, batch);
     if (tables.length === 0) return;
     if (this.#settings.initial) {
-      this.#markOutdated(tables.filter((table) => batch.offset > (this.#loads.get(table)?.[1] ?? Infinity)));
+      this.#markOutdated(tables.filter((table) => this.#lacks(table, batch.offset)));
     } else if (this.#settings.stream.erasures === undefined) {
       for (const table of tables)
         if (this.#versions.has(table) && removesRows(batch, table)) this.#selection.warnOfErasure(table);
@@ -97,13 +102,22 @@ export class CopyState {
   }
 
   /** Advances past a batch, and returns the part of it that the subscriber receives. */
-  pass(batch: AnyBatch): AnyBatch | undefined {
+  pass(batch: AnyBatch, captured?: readonly AnyChange[]): AnyBatch | undefined {
     const isLoaded = batch.offset <= this.#newest;
     const isWhole = !this.#settings.initial || (!isLoaded && this.#settings.stream.where === undefined);
-    const selected = this.#filter(isWhole ? batch : { ...batch, changes: this.#changesOfCopy(batch) });
+    const changes =
+      captured?.filter(({ table }) => this.#lacks(table, batch.offset)) ??
+      (isWhole ? undefined : this.changesOf(batch));
+    const selected = this.#filter(changes === undefined ? batch : { ...batch, changes });
     if (isLoaded) this.offset = batch.offset;
     else this.#moveTo(batch.offset, batch.at);
     return selected;
+  }
+
+  /** What a batch changes in the copy. */
+  changesOf({ offset, changes }: AnyBatch): readonly AnyChange[] {
+    const missing = changes.filter(({ table }) => this.#lacks(table, offset));
+    return missing.flatMap((change) => this.#selection.ofSelectedRows(change) ?? []);
   }
 
   /** Call before emitting a reset. Returns true if the copy may already contain rows of the outdated tables. */
@@ -160,7 +174,7 @@ export class CopyState {
     const { initial, stream } = this.#settings;
     const { tables, eventTypes: events } = this.#selection;
     this.#tableCount = this.#parts.engine.tables.size;
-    // With `initial`, `#changesOfCopy` applies `where` to rows, so this filter omits it.
+    // With `initial`, `changesOf` applies `where` to rows, so this filter omits it.
     this.#filter = this.#parts.streams.filter({ ...(!initial && stream), tables, events, erasures: 'handled' });
     if (!initial) return;
     const definitions = this.definitions();
@@ -176,9 +190,9 @@ export class CopyState {
     this.outdated = parentsFirst(references, inOrder);
   }
 
-  #changesOfCopy({ offset, changes }: AnyBatch): readonly AnyChange[] {
-    const isNew = ({ table }: AnyChange): boolean => offset > (this.#loads.get(table)?.[1] ?? Infinity);
-    return changes.filter(isNew).flatMap((change) => this.#selection.ofSelectedRows(change) ?? []);
+  /** True if the copy has a table, and has loaded it before a batch. */
+  #lacks(table: string, offset: number): boolean {
+    return offset > (this.#loads.get(table)?.[1] ?? Infinity);
   }
 
   #moveTo(offset: number, at: number | undefined): void {

@@ -5,6 +5,7 @@
 // - The position marks a table as loading from before its `reset` is emitted until its `loaded` is acknowledged.
 // - A table is loaded from the newest state, so its changes are removed from the batches up to that state.
 // - Rows and batches are read in the same turn in which they are emitted, so an erasure cannot come in between.
+//   The exception is an erasure's own changes: see `ErasureCapture`.
 
 import type { AnyBatch } from '../../log/batch.js';
 import { changesForCaller } from '../../log/batches/defensive-copies.js';
@@ -20,6 +21,7 @@ import type { Checkpoint } from './checkpoint.js';
 import { CopyState } from './copy-state.js';
 import type { History } from './copy-validity.js';
 import { batchAt, type Emitter, type SubscriptionParts } from './emitter.js';
+import { ErasureCapture } from './erasure-capture.js';
 import { findContinuation } from './failover.js';
 import { childrenFirst } from './related-tables.js';
 import { lostHistoryError, type Loss, type Reports } from './subscription-reports.js';
@@ -119,6 +121,9 @@ export class Delivery {
     const { parts, settings, term, emitter, moveTo } = this.#parts;
     const copy = this.#copy;
     const unregister = parts.subscribers.add('changes', settings.label, () => copy.offset);
+    const isIncremental = settings.initial && parts.settings.incrementalErasure;
+    const capture = isIncremental ? new ErasureCapture(parts, copy) : undefined;
+    const stopCapture = capture && parts.feed.add(capture);
     const isAtSource = reachesSource(parts.streams.progress);
     try {
       if (this.#loss === undefined && !this.#stamp.wasRestored) moveTo(copy.mark);
@@ -130,7 +135,7 @@ export class Delivery {
         else if (copy.outdated.length > 0) yield* this.#load();
         else if (!this.#isSaved) yield* this.#saveStart();
         else if (copy.offset < parts.log.head) {
-          const wait = this.#deliverNext();
+          const wait = this.#deliverNext(capture);
           if (wait !== undefined) yield* wait;
         } else if (!this.#isCaughtUp && isAtSource(copy.offset)) yield* this.#announceCaughtUp();
         else if (parts.feed.closed) return;
@@ -138,21 +143,23 @@ export class Delivery {
       }
     } finally {
       unregister();
+      stopCapture?.();
       this.#closeCursor();
     }
   }
 
   /** Emits or skips the next batch. If that is not possible yet, returns the steps to wait for. */
-  #deliverNext(): Steps<void> | undefined {
+  #deliverNext(capture: ErasureCapture | undefined): Steps<void> | undefined {
     const { emitter, settings } = this.#parts;
     const copy = this.#copy;
     const batch = this.#read();
     if (batch === undefined) return this.#loss === undefined ? settled(emitter.nextChange()) : undefined;
-    copy.inspect(batch);
+    const captured = capture?.take(batch.offset);
+    copy.inspect(batch, captured);
     if (copy.outdated.length > 0) return undefined;
     const event = settings.selection.newerEventIn(batch, copy.ignored);
     if (event !== undefined) return this.#waitForRelease(event, batch.offset);
-    const selected = copy.pass(batch);
+    const selected = copy.pass(batch, captured);
     if (selected !== undefined) {
       this.#skipped = 0;
       emitter.emit(selected, copy.mark);

@@ -16,6 +16,7 @@ import type { ReferenceSettings } from '../references/references-feature.js';
 import { AckWindow, type Content, type Mark } from './ack-window.js';
 import { tagged } from './checkpoint.js';
 import { firstStale } from './copy-validity.js';
+import type { ErasureRules } from './erasure-rules.js';
 import type { Reports } from './subscription-reports.js';
 import type { SubscriptionSettings } from './subscription-settings.js';
 import type { AnyMessage, Extra } from './subscription-types.js';
@@ -24,7 +25,7 @@ import type { PastStateParts } from '../past-states/past-states-feature.js';
 export type SubscriptionParts = PastStateParts &
   ProjectionParts & {
     readonly erasures: Erasures;
-    readonly settings: EnvironmentSettings & ReferenceSettings;
+    readonly settings: EnvironmentSettings & ReferenceSettings & ErasureRules;
   };
 
 export interface EmitterParts {

@@ -11,7 +11,7 @@ import { MemoirError, show } from '../../platform/errors.js';
 import type { ProjectionParts } from '../../projections/projections-feature.js';
 import { tableVersions } from './copy-validity.js';
 
-const LOAD_ADVICE = 'Feed a copy from `changes({ name, initial: true })`, which loads the rows again';
+export const LOAD_ADVICE = 'Feed a copy from `changes({ name, initial: true })`, which loads the rows again';
 
 /** The tables and event types that a reader selects. Warns when the reader misses any of their data. */
 export class Selection {

@@ -1,3 +1,4 @@
+import type { SchemaMapping } from '../../codecs/evolution/schema-mapping.js';
 import { MemoirError } from '../../platform/errors.js';
 import type { AnyBatch } from '../batch.js';
 import { erasesOf } from '../erasure/erasure-batch.js';
@@ -45,6 +46,8 @@ export interface StoredSource {
   readonly floor: number;
   /** True if the log outlives the process, and is set to delete old batches. */
   deletesBatches(): boolean;
+  /** The schema that a batch was written with, or that of the oldest batch if it is gone. Undefined if unknown. */
+  schemaOfState(offset: number): Promise<SchemaMapping | undefined>;
   /** @param onLoaded called when `read` has returned nothing, and can be called again */
   open(from: number, onLoaded: () => void, selection?: BatchSelection): StoredSourceReader;
   /** Resolves when a restore or erasure that is under way has ended. */

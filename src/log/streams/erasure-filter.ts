@@ -1,7 +1,9 @@
 import { MemoirError, show } from '../../platform/errors.js';
 import type { Warn } from '../../platform/warnings.js';
 import { erasedTables, erasesOf, removesRowsOf, type Erases } from '../erasure/erasure-batch.js';
+import { correctionOffset } from '../system-catalog/erasures.js';
 import { isFiltered, selectsChanges, type AnyFilter, type BatchFilter } from './change-filter.js';
+import type { StreamGuard } from './stream-guard.js';
 
 export interface ErasureOptions extends AnyFilter {
   readonly label?: string;
@@ -13,6 +15,9 @@ export interface ErasureReader {
   /** Erasures before this offset cannot affect rows that the reader has received. */
   readonly firstRelevantOffset: number;
   readonly warn: Warn;
+  readonly guard: StreamGuard | undefined;
+  /** The tables of the store. */
+  readonly tables: ReadonlySet<string>;
 }
 
 /** Extends the filter of a stream: only replicas get erased values, and a reader that misses an erasure is reported. */
@@ -22,8 +27,13 @@ export function withErasures(narrow: BatchFilter, options: ErasureOptions, reade
     throw new MemoirError('OptionInvalid', `erasures must be 'handled' or 'replicate', got ${show(erasures)}`);
   if (erasures === 'replicate') return narrow;
   const lacksErasureHandling = erasures === undefined && markers !== true;
+  const { guard } = reader;
   return (whole) => {
-    const batch = narrow(whole);
+    let batch = narrow(whole);
+    if (batch !== undefined && guard?.hasErasedRows(whole) === true) batch = guard.hide(batch, whole);
+    // A background projection does not record which of its tables an erasure has changed.
+    else if (guard !== undefined && lacksErasureHandling && correctionOffset(whole.sequences) === whole.offset)
+      warnOfMissed(whole.offset, [...reader.tables], options, reader);
     const erases = erasesOf(whole);
     if (erases === undefined) return batch;
     // The reader misses the erasure if it is filtered out, or read from history: only a live batch has the deletions.
@@ -33,7 +43,7 @@ export function withErasures(narrow: BatchFilter, options: ErasureOptions, reade
     if (batch === undefined || erases.old === undefined) return batch;
     const shown = batch.meta['erases'] as Erases;
     const given =
-      erasures === undefined && mayFeedReplica(options, erases)
+      guard === undefined && erasures === undefined && mayFeedReplica(options, erases)
         ? withWatchedValues(shown, options, reader)
         : withoutValues(shown);
     return { ...batch, meta: { ...batch.meta, erases: given } };
@@ -86,6 +96,6 @@ function warnOfMissed(offset: number, tables: readonly string[], options: Erasur
   warn('ErasureMissed', { path: nameOf(options), table, offset }, message);
 }
 
-function nameOf({ label }: ErasureOptions): string {
+export function nameOf({ label }: ErasureOptions): string {
   return label === undefined ? 'a stream' : `the stream ${label}`;
 }

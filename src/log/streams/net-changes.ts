@@ -28,17 +28,21 @@ export class NetChanges {
       const { table, key, after } = change;
       const id = rowId(table, tupleOf(key));
       const earlier = this.#byRow.get(id);
-      const { before } = earlier ?? change;
+      // An erasure also hides the row that an earlier change has replaced.
+      const { before, isErased } =
+        change.isErased === true && earlier?.before !== undefined ? change : (earlier ?? change);
       if (earlier !== undefined) this.#byRow.delete(id);
       // A row that was inserted and deleted again has no net change.
       if (before === undefined && after === undefined) continue;
-      this.#byRow.set(id, { table, key, kind: kindOf(before, after), before, after });
+      const net = { table, key, kind: kindOf(before, after), before, after };
+      this.#byRow.set(id, isErased === true ? { ...net, isErased } : net);
     }
   }
 
   /** In the order of each row's last write, without changes that cancel out. */
   *[Symbol.iterator](): Generator<AnyChange> {
-    for (const change of this.#byRow.values()) if (!equalPlain(change.before, change.after)) yield change;
+    for (const change of this.#byRow.values())
+      if (change.isErased === true || !equalPlain(change.before, change.after)) yield change;
   }
 
   list(): readonly AnyChange[] {

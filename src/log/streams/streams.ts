@@ -10,7 +10,8 @@ import type { AnyBatch } from '../batch.js';
 import { compileFilter, selectedParts, type BatchFilter, type KnownNames } from './change-filter.js';
 import type { Marker, StoredSource, StreamPlan, StreamSource } from './cursor.js';
 import { Cursor, streamFloor } from './cursor.js';
-import { continuesAfterErasure, withErasures, type ErasureOptions } from './erasure-filter.js';
+import { continuesAfterErasure, nameOf, withErasures, type ErasureOptions } from './erasure-filter.js';
+import type { StreamGuard } from './stream-guard.js';
 import { StreamIterator, type PositionTracker } from './stream-iterator.js';
 import { observeStream } from './stream-observable.js';
 import type { Feed } from '../memory/feed.js';
@@ -83,6 +84,8 @@ export class Streams {
   erasedLineages: ErasedLineages | undefined;
   /** Set only for a background projection. */
   progress: SourceProgress | undefined;
+  /** Set only with `hideErased`. */
+  guard: StreamGuard | undefined;
   /** Runs a search that has to wait for the stored log. */
   inSlices: ((work: (pacer: Pacer) => Steps<number>) => Promise<number>) | undefined;
   readonly #times: Pick<StreamParts, 'offsetSince' | 'mayBeBehind' | 'clock'>;
@@ -114,14 +117,15 @@ export class Streams {
   }
 
   changes(options: AnyStreamOptions): Observable<AnyBatch | Marker> {
-    const plan = this.#plan(options);
+    const plan = this.#checkedPlan(options);
     const { label = 'changes()' } = options;
     const register = (cursor: Cursor) => this.#subscribers.add('changes', label, () => cursor.next - 1);
     return observeStream(this.source, plan, { register, onError: this.#onError });
   }
 
   follow(options: AnyStreamOptions, tracker?: PositionTracker): StreamIterator {
-    const plan = this.#plan(tracker === undefined ? options : this.#withOffset(options));
+    // A named follower stores the versions of its tables, and compares them itself.
+    const plan = tracker === undefined ? this.#checkedPlan(options) : this.#plan(this.#withOffset(options));
     const narrow: BatchFilter = (batch) => {
       tracker!.inspect(batch);
       return plan.narrow(batch);
@@ -143,12 +147,12 @@ export class Streams {
 
   /** A reader of the batches that the options select. */
   cursor(options: AnyStreamOptions): Cursor {
-    return new Cursor(this.source, this.#plan(options));
+    return new Cursor(this.source, this.#checkedPlan(options));
   }
 
   /** Checks the options of a stream, and returns the offset at which it would begin. */
   firstOffset(options: AnyStreamOptions): number {
-    const cursor = this.cursor(this.#withOffset(options));
+    const cursor = new Cursor(this.source, this.#plan(this.#withOffset(options)));
     cursor.close();
     return cursor.next;
   }
@@ -205,7 +209,22 @@ export class Streams {
     return { log: this.#log, feed: this.#feed, stored, progress, locate: (date) => this.locate(date) };
   }
 
-  #plan(options: AnyStreamOptions): StreamPlan {
+  /** Also warns a reader that resumes across a migration. */
+  #checkedPlan(options: AnyStreamOptions): StreamPlan {
+    const { first = 0, ...plan } = this.#plan(options);
+    if (options.erasures === undefined && this.#isResumed(options, first))
+      this.guard?.checkMigrations(first - 1, options, nameOf(options));
+    return plan;
+  }
+
+  /** False for a reader that starts at the oldest batch, which has seen no earlier rows. */
+  #isResumed({ from }: AnyStreamOptions, first: number): boolean {
+    // Retention may have just reached a saved position.
+    const isSaved = this.guard !== undefined && typeof from === 'object';
+    return first > (isSaved ? 1 : streamFloor(this.source));
+  }
+
+  #plan(options: AnyStreamOptions): StreamPlan & { readonly first: number | undefined } {
     this.checkOpen();
     checkOptions('a stream', options, STREAM_OPTIONS);
     const { markers, progressEvery = 1000 } = options;
@@ -219,6 +238,7 @@ export class Streams {
     }
     return {
       from: copyGraph(from),
+      first,
       narrow: this.#withIdLineage(this.filter(copyGraph(options), first)),
       selection: options.erasures === 'replicate' ? undefined : selectedParts(options),
       progressEvery: markers === true ? progressEvery : undefined,
@@ -248,10 +268,11 @@ export class Streams {
   /** @param first the offset at which the reader begins */
   filter(options: AnyStreamOptions, first = 0): BatchFilter {
     const { head } = this.#log;
-    // Past erasures matter only to a resumed reader. One that starts at the oldest batch never saw the erased rows.
-    const isResumed = first > streamFloor(this.source);
-    const reader = { firstRelevantOffset: isResumed ? first : head + 1, warn: this.#warn };
-    const { erasures = this.#erasures } = options;
+    // Past erasures matter only to a resumed reader.
+    const firstRelevantOffset = this.#isResumed(options, first) ? first : head + 1;
+    const reader = { firstRelevantOffset, warn: this.#warn, guard: this.guard, tables: this.#known.tables };
+    // The guard hides the values, so the store's default would only turn off the warnings.
+    const erasures = options.erasures === undefined && this.guard === undefined ? this.#erasures : options.erasures;
     const narrow = compileFilter(options, this.#known, this.#development);
     return withErasures(narrow, { ...options, ...(erasures !== undefined && { erasures }) }, reader);
   }

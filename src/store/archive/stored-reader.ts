@@ -14,6 +14,7 @@ export interface StoredBatches {
   readonly floor: number;
   /** See `StoredSource`. Absent in a fork. */
   deletesBatches?(): boolean;
+  readonly schemaOfState?: StoredSource['schemaOfState'];
   /** The caller discards the cursor, and the batches read from it, after a restore or an erasure. */
   cursor(selection?: BatchSelection): StoredCursor;
   /**
@@ -64,6 +65,7 @@ export function storedSource(parts: StoredReaderParts): StoredSource {
       return parts.stored.floor;
     },
     deletesBatches: () => parts.stored.deletesBatches?.() ?? false,
+    schemaOfState: async (offset) => await parts.stored.schemaOfState?.(offset),
     open: (from, onLoaded, selection) => new StreamReader({ ...parts, selection }, from, onLoaded),
     whenStable: () => parts.stored.whenStable(),
   };

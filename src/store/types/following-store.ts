@@ -37,6 +37,8 @@ export interface FollowingOptions<S extends Tables, E extends Events = NoEvents>
   | OutcomeRule
   | 'evenEmpty'
   | 'erasures'
+  | 'hideErased'
+  | 'incrementalErasure'
   | 'clock'
   | 'onError'
 > {

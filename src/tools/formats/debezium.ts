@@ -21,6 +21,7 @@ export interface DebeziumChange {
   readonly key: unknown;
   /** Create, update, delete, read (a row of a load), or truncate (a reset). */
   readonly op: 'c' | 'u' | 'd' | 'r' | 't';
+  /** If an erasure hides the row: only the fields of its key, or null with the option `encode`. */
   readonly before: Readonly<Record<string, unknown>> | null;
   readonly after: Readonly<Record<string, unknown>> | null;
   readonly source: {
@@ -83,7 +84,8 @@ export function toDebezium(batch: FormatInput, options: FormatOptions = {}): Deb
     id: messageId(settings.lineage, offset, ['change', load ?? null, op, table, change?.key ?? null]),
     key: toJson(change?.key),
     op,
-    before: encodeRow(table, change?.before, options),
+    // A codec cannot encode a row that has only its key.
+    before: change?.isErased === true && options.encode ? null : encodeRow(table, change?.before, options),
     after: encodeRow(table, change?.after, options),
     source: sourceOf(table, batch, settings),
     ts_ms: at,
