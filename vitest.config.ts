@@ -270,6 +270,7 @@ export default defineConfig({
           testTimeout: 600_000, // only to end a test that hangs
         },
       },
+      { test: { name: 'release', include: ['test/release/*.test.ts'], hookTimeout: 600_000, testTimeout: 600_000 } },
       compiled('structures', {
         include: ['test/{structures,crashes,simulations}/**/*.test.ts'],
         isolate: false,

@@ -2,20 +2,23 @@
 // The command `memoir-raftd`, which builds raftd from the Go source in this folder.
 import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
 import { join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 
 const source = fileURLToPath(new URL('.', import.meta.url));
 const GO_MINOR = Number(/^go 1\.(\d+)/m.exec(readFileSync(join(source, 'go.mod'), 'utf8'))[1]);
-const NEEDS = `raftd needs Go 1.${GO_MINOR} or later, from https://go.dev/dl/`;
+const NEEDS = `raftd needs Go 1.${GO_MINOR} or later, from https://go.dev/dl/
+To use a prebuilt raftd instead, install both tarballs of a release of memoir.`;
 
-const USAGE = `usage: memoir-raftd build [--out FILE] [--target OS/ARCH]
+const USAGE = `usage: memoir-raftd build [--out FILE] [--target OS/ARCH] [--unless-prebuilt]
 
 Builds raftd for memoir/raft, from pinned Go modules. ${NEEDS}
 
   --out FILE        where to put it, for the option binary; by default where hashicorpRaft looks
   --target OS/ARCH  build for another system, such as linux/amd64, darwin/arm64 or windows/amd64; needs --out
+  --unless-prebuilt do nothing if the tarball with the prebuilt raftd is installed
   --modules         has no effect`;
 
 function exit(message, status = 1) {
@@ -26,7 +29,7 @@ function exit(message, status = 1) {
 function parse() {
   const text = { type: 'string' };
   const flag = { type: 'boolean' };
-  const options = { out: text, target: text, modules: flag, help: flag };
+  const options = { out: text, target: text, 'unless-prebuilt': flag, modules: flag, help: flag };
   try {
     const { positionals, values } = parseArgs({ options, allowPositionals: true });
     if (values.help) exit(USAGE, 0);
@@ -52,7 +55,18 @@ function checkGo(env) {
   if (Number(/go1\.(\d+)/.exec(stdout)?.[1]) < GO_MINOR) exit(`found ${stdout.trim()}\n${NEEDS}`);
 }
 
+/** `hashicorpRaft` checks the package's file before it runs it. */
+function hasPrebuilt() {
+  try {
+    createRequire(import.meta.url).resolve('memoir-raftd/package.json');
+    return true;
+  } catch {
+    return false;
+  }
+}
+
 const values = parse();
+if (values['unless-prebuilt'] && hasPrebuilt()) exit('a prebuilt raftd is installed', 0);
 const env = environmentFor(values);
 const out = resolve(values.out ?? join(source, 'bin', process.platform === 'win32' ? 'raftd.exe' : 'raftd'));
 checkGo(env);

@@ -3,12 +3,16 @@ import { basename, resolve } from 'node:path';
 
 /**
  * `npm install PATH` records `file:PATH`, but the Dockerfile's `npm ci` sees only the tarballs next to package.json. So
- * this copies memoir's tarball there, and changes the dependency. The next `npm install` updates the lock file.
+ * this copies memoir's tarballs there, and changes the dependencies. The next `npm install` updates the lock file.
  *
- * @returns what to tell the user; undefined if the Dockerfile already finds memoir
+ * @returns what to tell the user; nothing if the Dockerfile already finds them
  */
-export function adoptTarball(project: string, dependencies: Record<string, string> = {}): string | undefined {
-  const path = /^file:(.+)/.exec(dependencies['memoir'] ?? '')?.[1];
+export function adoptTarballs(project: string, dependencies: Record<string, string> = {}): string[] {
+  return ['memoir', 'memoir-raftd'].flatMap((dependency) => adoptTarball(project, dependencies, dependency) ?? []);
+}
+
+function adoptTarball(project: string, dependencies: Record<string, string>, dependency: string): string | undefined {
+  const path = /^file:(.+)/.exec(dependencies[dependency] ?? '')?.[1];
   if (path === undefined) return undefined;
   const name = basename(path);
   const source = resolve(project, path);
@@ -19,7 +23,7 @@ export function adoptTarball(project: string, dependencies: Record<string, strin
 
   if (lstatSync(copy, { throwIfNoEntry: false }) === undefined) copyFileSync(source, copy);
   else if (!isFile(copy) || !readFileSync(copy).equals(readFileSync(source))) return advice;
-  dependencies['memoir'] = `file:${name}`;
+  dependencies[dependency] = `file:${name}`;
   return `The project now depends on its own copy of ${name}, which the Dockerfile needs. Commit that file too.`;
 }
 

@@ -57,7 +57,8 @@ export function serverStarter(folder: string): Starter {
   };
 }
 
-export function clusterStarter(folder: string): Starter {
+export function clusterStarter(folder: string, hasPrebuiltRaftd: boolean): Starter {
+  const stage = hasPrebuiltRaftd ? 'packages' : 'compiled';
   const shared = serverStarter(folder).files.filter(({ path }) => SHARED_FILES.has(path));
   // The shared files are one level up among the templates, but in the same folder in a project.
   const own = readTemplates(join(TEMPLATES, CLUSTER), folder).map(({ path, text }) => ({
@@ -65,10 +66,10 @@ export function clusterStarter(folder: string): Starter {
     text: dirname(path) === '.' ? text.replaceAll(/(?<=(?:from|import) ')\.\.\//g, './') : text,
   }));
   return {
-    files: [...shared, ...own],
+    files: [...shared, ...own].map(({ path, text }) => ({ path, text: text.replace('__stage__', stage) })),
     packages: STARTER_PACKAGES,
     scripts: {
-      dev: `memoir-raftd build && node --import tsx ${folder}/scripts/dev.ts`,
+      dev: `memoir-raftd build --unless-prebuilt && node --import tsx ${folder}/scripts/dev.ts`,
       ...scriptsOf(folder, ['freeze', 'certificates']),
     },
     nextSteps: ['npm install', 'npm run test', 'npm run dev'],

@@ -81,6 +81,24 @@ describe('memoir init', () => {
     expect(JSON.parse(read('app/package.json'))).toHaveProperty('dependencies.memoir', 'file:memoir.tgz');
   });
 
+  it("builds a cluster's image from the tarball of raftd, if that is installed", async () => {
+    const { dir, read } = projectWith({
+      'raftd.tgz': 'prebuilt',
+      'app/package.json': JSON.stringify({ dependencies: { ...dependencies, 'memoir-raftd': 'file:../raftd.tgz' } }),
+    });
+    await memoir('init', join(dir, 'app'), '--cluster');
+    expect(read('app/raftd.tgz')).toBe('prebuilt');
+    expect(JSON.parse(read('app/package.json'))).toHaveProperty('dependencies.memoir-raftd', 'file:raftd.tgz');
+    expect(read('app/server/Dockerfile')).toMatch(/^FROM packages$/m);
+  });
+
+  it('compiles raftd in the image otherwise, and adds no dependency on its name', async () => {
+    const { dir, read } = projectWith(installed());
+    await memoir('init', dir, '--cluster');
+    expect(read('package.json')).not.toContain('"memoir-raftd"');
+    expect(read('server/Dockerfile')).toMatch(/^FROM compiled$/m);
+  });
+
   it.each<[string, string, Record<string, string>]>([
     ['the tarball is gone', 'file:../memoir.tgz', {}],
     ['another file has its name', 'file:../memoir.tgz', { 'memoir.tgz': 'packed', 'app/memoir.tgz': 'mine' }],

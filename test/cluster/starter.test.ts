@@ -6,13 +6,13 @@ import { join } from 'node:path';
 
 import { beforeAll, expect, it, onTestFinished, vi } from 'vitest';
 
-import { freePorts } from '../support/databases/database-cluster.js';
 import { folderIn, suiteFolder } from '../support/folders/temporary-folders.js';
-import { createContainers, PATIENTLY, post, type Container } from './starter/container.js';
+import { createContainers, PATIENTLY, type Container } from './starter/container.js';
 import { buildImage, rebuildImage, unreadableFiles, type Image } from './starter/image.js';
 import { Load, type Task } from './starter/load.js';
+import { ADD, expectLocalNodes, TASKS } from './starter/local-nodes.js';
 import { composeSpecs, kubernetesResources, podSpecs, secretsOf } from './starter/manifests.js';
-import { createProject, edit, shell } from './starter/project.js';
+import { createProject, edit, prepareDeploy, shell } from './starter/project.js';
 
 const scratch = suiteFolder();
 const project = join(scratch, 'app');
@@ -20,8 +20,6 @@ const file = (path: string) => join(project, 'server', path);
 const run = (command: string) => shell(command, project);
 const certificate = () => new X509Certificate(readFileSync(file('tls/node/tls.crt')));
 
-const ADD = { id: '1', name: 'add', input: { title: 'Hello' } };
-const TASKS = { query: { from: 'tasks' } };
 const WITHOUT_SKIP_BACKFILL = `
   import { projection } from 'memoir';
   export const events = { Added: Task };
@@ -32,8 +30,7 @@ const WITHOUT_SKIP_BACKFILL = `
 beforeAll(async () => {
   vi.stubEnv('NODE_COMPILE_CACHE', process.env['NODE_COMPILE_CACHE'] ?? join(scratch, 'compiled'));
   await createProject(project);
-  const [, firstDeploy] = /## Deploy.*?```sh(.*?)```/s.exec(readFileSync(file('README.md'), 'utf8'))!;
-  await run(`set -e; ${firstDeploy!.replace('certificates', 'certificates 127.0.0.1 db.example')}`);
+  await prepareDeploy(project);
 }, 600_000);
 
 it('has valid types, Dockerfiles and Kubernetes resources', async () => {
@@ -92,19 +89,7 @@ it.each(['single', 'server'])('builds a readable image of %s, which handles SIGT
 });
 
 it('starts three local nodes with one command', async () => {
-  // The script needs a range of ports, which lies below those of the other tests.
-  const port = 10_000 + ((await freePorts(1))[0]! % 300) * 30;
-  const env = { ...process.env, PORT: String(port) };
-  const npm = spawn('npm', ['run', 'dev'], { cwd: project, env, detached: true });
-  const closed = once(npm, 'close');
-  try {
-    await expect.poll(() => post(port, '/commands', 'ada', ADD), PATIENTLY).toMatchObject({ status: 200 });
-    for (const other of [port + 1, port + 2])
-      await expect.poll(() => post(other, '/query', 'ada', TASKS), PATIENTLY).toHaveProperty('body.result.length', 1);
-  } finally {
-    process.kill(-npm.pid!, 'SIGINT');
-    await closed;
-  }
+  await expectLocalNodes(project);
 });
 
 it('goes through a handler fix, a new field and a rollback under load, with no failed command', async () => {

@@ -16,7 +16,7 @@ import memoirManifest from '../../../package.json' with { type: 'json' };
 import { EXIT, Failure } from '../failure.js';
 import type { Terminal } from '../output/terminal.js';
 import { awsPinsFor } from '../starter-aws-pins.js';
-import { adoptTarball } from '../starter-tarball.js';
+import { adoptTarballs } from '../starter-tarball.js';
 import { clusterStarter, serverStarter, type Starter } from '../starter.js';
 
 const DEPENDENCY_SECTIONS = ['dependencies', 'devDependencies', 'optionalDependencies', 'peerDependencies'] as const;
@@ -43,11 +43,12 @@ export async function runInit(
       EXIT.usage,
       `${target} already exists, so nothing was changed: choose another name with --folder`,
     );
-  const starter = cluster ? clusterStarter(folder) : serverStarter(folder);
+  const hasPrebuiltRaftd = manifest.dependencies?.['memoir-raftd'] !== undefined;
+  const starter = cluster ? clusterStarter(folder, hasPrebuiltRaftd) : serverStarter(folder);
   const renamed = addScripts(manifest, starter, folder);
   addPackages(manifest, starter);
   accessSync(manifestPath, constants.W_OK);
-  const tarballNote = adoptTarball(project, manifest.dependencies);
+  const tarballNotes = adoptTarballs(project, manifest.dependencies);
 
   // The instructions must not point to a script of the project, whose `reset` could do anything.
   const withScriptNames = (text: string) => text.replaceAll(/(?<=npm run )\w+/g, (name) => renamed.get(name) ?? name);
@@ -60,7 +61,7 @@ export async function runInit(
   const lines = [
     `Created ${target}, and added its scripts and dependencies to ${manifestPath}.`,
     ...[...renamed].map(([name, other]) => `Kept your script "${name}"; the starter's is "${other}".`),
-    ...(tarballNote === undefined ? [] : [tarballNote]),
+    ...tarballNotes,
     '\nNext, run in the project:',
     ...starter.nextSteps.map((step) => `  ${withScriptNames(step)}`),
     `\n${join(target, 'README.md')} shows how to send a request, and how to deploy.`,

@@ -1,7 +1,7 @@
 # Build from the project's root: docker build --file __folder__/Dockerfile --tag tasks .
 FROM node:24-slim AS packages
 WORKDIR /app
-# A tarball of memoir must be next to package.json, and installed from there.
+# The tarballs of memoir must be next to package.json, and installed from there.
 COPY package.json package-lock.json *.tgz ./
 RUN npm ci --omit=dev
 
@@ -10,8 +10,12 @@ WORKDIR /src
 COPY --from=packages /app/node_modules/memoir/raftd ./
 RUN CGO_ENABLED=0 go build -trimpath -buildvcs=false -o bin/raftd .
 
-FROM packages
+FROM packages AS compiled
 COPY --from=raftd /src/bin node_modules/memoir/raftd/bin
+
+# "packages" uses the prebuilt raftd, whose tarball must be in the dependencies; BuildKit then skips Go's stage.
+# "compiled" builds raftd from its source.
+FROM __stage__
 COPY __folder__ __folder__
 # COPY keeps the modes of files and gives them to root, so those written under umask 077 would be unreadable.
 RUN chmod -R a+rX package.json __folder__

@@ -22,8 +22,8 @@ const BYTES_MAX = 64 << 20;
 const CLOSE_MS_MAX = 10_000;
 
 /**
- * Consensus by hashicorp/raft, which runs in a child process, raftd.
- * Build that with `npx --no-install memoir-raftd build`. If raftd dies, or cannot write its log, the node halts. raftd
+ * Consensus by hashicorp/raft, which runs in a child process, raftd. Install its tarball from memoir's release, or
+ * build it with `npx --no-install memoir-raftd build`. If raftd dies, or cannot write its log, the node halts. raftd
  * ignores SIGTERM, SIGINT and SIGHUP. An entry, and a request to the leader, can be up to 64 MiB.
  *
  * @returns the plan, for the option `consensus` of `openNode`

@@ -37,7 +37,10 @@ export interface RaftOptions {
    * Default: false.
    */
   readonly insecure?: boolean;
-  /** The path of raftd. Default: where `npx --no-install memoir-raftd build` puts it. */
+  /**
+   * The path of raftd. Default: the result of `npx --no-install memoir-raftd build`, or else the prebuilt raftd of this
+   * release of memoir, if its tarball is installed. Only that last default is checked against a hash.
+   */
   readonly binary?: string;
   /** Entries between snapshots. Default: 8,192 to 65,536, by the size of the last snapshot. */
   readonly snapshotEvery?: number;

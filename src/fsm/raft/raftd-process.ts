@@ -1,13 +1,15 @@
 import { execFile, spawn, type ChildProcessWithoutNullStreams } from 'node:child_process';
 import { createRequire } from 'node:module';
-import { dirname, join } from 'node:path';
+import { dirname } from 'node:path';
 import { createInterface } from 'node:readline';
 import { promisify } from 'node:util';
 
 import { MemoirError, messageOf, show } from '../../core/facade.js';
+import { findRaftd } from './find-raftd.js';
 
 /** What raftd prints without arguments. raftd/main.go has the same text. */
 const PROTOCOL = 'memoir-raftd 1';
+const BUILD = 'npx --no-install memoir-raftd build';
 const CHECK_MS_MAX = 30_000;
 
 export interface RaftdProcess {
@@ -28,11 +30,14 @@ export async function spawnRaftd(binary: string | undefined, onLog: (line: strin
 }
 
 async function checkedBinary(given: string | undefined): Promise<string> {
-  const advice = `build it with "npx --no-install memoir-raftd build${given === undefined ? '' : ` --out ${given}`}"`;
+  const advice =
+    given === undefined
+      ? `install both tarballs of one release of memoir, or build raftd with "${BUILD}"`
+      : `build it with "${BUILD} --out ${given}"`;
   let binary: string;
   let protocol: string;
   try {
-    binary = given ?? defaultBinary();
+    binary = given ?? (await findRaftd(packageRoot(), process.platform, process.arch));
     protocol = (await promisify(execFile)(binary, { timeout: CHECK_MS_MAX })).stdout.trim();
   } catch (cause) {
     const message = `cannot run raftd (${messageOf(cause).trim()}): ${advice}`;
@@ -43,8 +48,6 @@ async function checkedBinary(given: string | undefined): Promise<string> {
   throw new MemoirError('OptionInvalid', message, { path: 'binary' });
 }
 
-/** The path to which raftd/build.mjs writes the binary. */
-function defaultBinary(): string {
-  const root = dirname(createRequire(import.meta.url).resolve('memoir/package.json'));
-  return join(root, 'raftd', 'bin', process.platform === 'win32' ? 'raftd.exe' : 'raftd');
+function packageRoot(): string {
+  return dirname(createRequire(import.meta.url).resolve('memoir/package.json'));
 }

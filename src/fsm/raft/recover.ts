@@ -9,7 +9,7 @@ export interface RecoverRaftOptions {
   readonly dir: string;
   /** Where other nodes will reach this one. Default: its last address. */
   readonly advertise?: string | undefined;
-  /** The path of raftd. */
+  /** The path of raftd, with the same default as in `hashicorpRaft`. */
   readonly binary?: string | undefined;
   /** A command to append after all entries, in a new term. */
   readonly entry?: Uint8Array | undefined;

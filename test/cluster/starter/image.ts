@@ -20,7 +20,7 @@ const newRoot = (project: string): string => folderIn(dirname(project));
 export async function buildImage(project: string, folder: string): Promise<Image> {
   const stages = new Map<string | undefined, Image>();
   let image!: Image;
-  for (const line of linesOf(join(project, folder, 'Dockerfile'))) {
+  for (const line of neededLines(join(project, folder, 'Dockerfile'))) {
     const [instruction, ...args] = line.split(' ') as [string, string, ...string[]];
     const text = args.join(' ');
     // Changing users needs root.
@@ -57,6 +57,19 @@ export async function buildImage(project: string, folder: string): Promise<Image
     }
   }
   return image;
+}
+
+/** Like BuildKit, leaves out the stages on which the last one does not depend. */
+function neededLines(dockerfile: string): string[] {
+  const text = linesOf(dockerfile).join('\n');
+  const stages = text.split(/\n(?=FROM )/);
+  let needed = stages.pop()!;
+  for (const stage of stages.toReversed()) {
+    const name = / AS (\w+)/.exec(stage)![1]!;
+    const used: readonly string[] = needed.match(/(?<=^FROM |--from=)\S+/gm)!;
+    if (used.includes(name)) needed = `${stage}\n${needed}`;
+  }
+  return needed.split('\n');
 }
 
 /** The files and folders that the image's user needs but cannot read, given that root owns them all. */

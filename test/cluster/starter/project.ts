@@ -45,6 +45,12 @@ export async function createProject(dir: string): Promise<void> {
   rmSync(tarball);
 }
 
+/** Runs the README's commands that create a release, the certificates and the secrets. */
+export async function prepareDeploy(project: string): Promise<void> {
+  const [, firstDeploy] = /## Deploy.*?```sh(.*?)```/s.exec(readFileSync(join(project, 'server/README.md'), 'utf8'))!;
+  await shell(`set -e; ${firstDeploy!.replace('certificates', 'certificates 127.0.0.1 db.example')}`, project);
+}
+
 /** Replaces a text in a file, and returns a function that restores the file. */
 export function edit(path: string, from: string, to: string): () => void {
   const text = readFileSync(path, 'utf8');

@@ -30,3 +30,7 @@ it('builds the pinned modules for a target', () => {
 it("refuses to overwrite the host's raftd with one cross-compiled by --target", () => {
   expect(build('1.26.0', '--target', 'windows/arm64')).toMatchObject({ status: 2, stdout: '' });
 });
+
+it('builds with --unless-prebuilt if no prebuilt raftd is installed', () => {
+  expect(build('1.26.0', '--unless-prebuilt').stdout).toContain('build -mod=readonly');
+});
