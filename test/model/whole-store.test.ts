@@ -12,6 +12,7 @@ import { printProgram, runProgram, runSeed, type Failure, type Program } from '.
 import { shrink } from './harness/shrink.js';
 import { onlineRebuilds } from './features/online-rebuilds.js';
 import { standby } from './features/standby.js';
+import { subscriptions } from './features/subscriptions.js';
 
 const { MEMOIR_PROGRAMS = 24, MEMOIR_PROGRAM } = process.env;
 
@@ -62,7 +63,7 @@ it.skipIf(MEMOIR_PROGRAM !== undefined)('a store with online rebuilds agrees wit
 // A standby races with writes, too.
 it.skipIf(MEMOIR_PROGRAM !== undefined)('a store that a standby takes over agrees with the model', async () => {
   for (let seed = randomSeed; seed < randomSeed + Number(MEMOIR_PROGRAMS) / 6; seed++) {
-    const failure = await runSeed(features, seed, undefined, [standby.name]);
+    const failure = await runSeed(features, seed, undefined, [standby.name, subscriptions.name]);
     if (failure !== undefined) throw await shrunkReport(failure, seed);
   }
 });

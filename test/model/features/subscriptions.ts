@@ -192,6 +192,7 @@ export const subscriptions = feature({
   start(world, tookEffect, { plans }) {
     const seats = plans.map((plan, i) => new Seat(world, plan, `copy ${i}`));
     const drawSeat = (random: TestRandom): number => random.below(seats.length);
+    let wasHandover = false;
 
     async function check(): Promise<void> {
       for (const seat of seats) if (await seat.check()) tookEffect();
@@ -221,11 +222,14 @@ export const subscriptions = feature({
         }),
       },
       check,
-      onClosing() {
+      onClosing(isHandover) {
+        wasHandover = isHandover;
+        if (isHandover) return seats.forEach(({ copy }) => copy?.subscriber.resumeInHandover());
         // The store would wait a second for one that stalls.
         for (const { copy } of seats) if (copy?.subscriber.allowance !== Infinity) copy?.subscriber.unsubscribe();
       },
       onClosed() {
+        if (wasHandover) for (const { copy } of seats) copy?.subscriber.acceptHandover();
         for (const seat of seats) seat.stop();
         // The next store starts from a snapshot, with a new lineage.
         if (world.is(['memory', 'replica'])) noteRestore();

@@ -36,7 +36,7 @@ export interface Deployment {
   fireTimers(): Promise<unknown>;
   snapshot(): Promise<Uint8Array>;
   restore(snapshot: Uint8Array): Promise<void>;
-  close(): Promise<void>;
+  close(isHandover?: boolean): Promise<void>;
 }
 
 /** @param snapshot the state to begin with, for kinds without a log */
@@ -51,8 +51,8 @@ export function deploymentOf(...opened: readonly unknown[]): Deployment {
     fireTimers: () => stores[0]!.fireTimers(),
     snapshot: () => stores[0]!.snapshot().toBytes(),
     restore: (snapshot) => stores[0]!.restore(snapshot),
-    async close() {
-      for (const store of stores.toReversed()) await store.close();
+    async close(handover) {
+      for (const store of stores.toReversed()) await store.close({ handover });
     },
   };
 }

@@ -41,7 +41,7 @@ export interface Part extends Rules {
   /** The caller has got a value from the store, or has passed it, and needs it no more. */
   onShared?(value: unknown, what: Shared): void;
   onOpened?(): Promise<void> | void;
-  onClosing?(): void;
+  onClosing?(isHandover: boolean): void;
   onClosed?(): Promise<void> | void;
   /** The store has woken up without a caller, and has closed again. */
   onSlept?(): void;

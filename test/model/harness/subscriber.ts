@@ -29,11 +29,17 @@ interface Attempt {
 }
 
 // oxlint-disable-next-line typescript/unbound-method -- it is called on the same object
-const { drain } = Emitter.prototype;
+const { drain, handOver } = Emitter.prototype;
 // A store that closes would wait a second for each subscriber that has left with messages.
 Emitter.prototype.drain = function shortDrain(pauseMs) {
   return drain.call(this, this.isOwning ? pauseMs : 5);
 };
+Emitter.prototype.handOver = function shortHandOver(dropQueue) {
+  return handOver.call(this, dropQueue, 5);
+};
+
+/** A little longer than a handover lets a queue run, in ms. */
+const BACKLOG_MS = 270;
 
 class TargetFailure extends Error {}
 
@@ -72,6 +78,7 @@ export class Subscriber {
   #attempt: Attempt = { unacked: new Set() };
   #subscription: Subscription | undefined;
   #resume: (() => void) | undefined;
+  #stall: ReturnType<typeof setTimeout> | undefined;
 
   constructor(readonly habits: Habits) {
     this.#random = new TestRandom(habits.seed);
@@ -111,6 +118,7 @@ export class Subscriber {
   }
 
   unsubscribe(): void {
+    clearTimeout(this.#stall);
     this.#subscription?.unsubscribe();
     this.store = undefined;
   }
@@ -118,6 +126,16 @@ export class Subscriber {
   allow(count: number): void {
     this.allowance = count;
     this.#resume?.();
+  }
+
+  /** If it stalls, it continues when a handover no longer waits for its backlog. */
+  resumeInHandover(): void {
+    this.#stall = setTimeout(() => this.allow(Infinity), BACKLOG_MS);
+  }
+
+  /** Forgets the error with which a handover has dropped its backlog. */
+  acceptHandover(): void {
+    if (this.#error instanceof MemoirError && this.#error.code === 'StoreClosed') this.#error = undefined;
   }
 
   /** Returns the error with which the store has ended the subscription. @throws what else has ended it */

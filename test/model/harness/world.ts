@@ -172,12 +172,12 @@ export class World implements Site {
 
   /** Closes the stores, and continues with those of a process that was started earlier. */
   async handOver(takeOver: () => Promise<Deployment>): Promise<void> {
-    await this.#closeAndVerify();
+    await this.#closeAndVerify(true);
     await this.#use(await takeOver());
   }
 
-  async #closeAndVerify(): Promise<void> {
-    await this.#close();
+  async #closeAndVerify(isHandover = false): Promise<void> {
+    await this.#close(isHandover);
     await this.transactions.verify();
     this.transactions.adoptUpTo(Math.max(...this.stores.map((store) => store.head)));
     if (!this.is(ON_A_LOG)) this.model.keptFrom = this.model.head + 1;
@@ -233,10 +233,10 @@ export class World implements Site {
     }
   }
 
-  async #close(): Promise<void> {
+  async #close(isHandover = false): Promise<void> {
     if (!this.#isOpen) return;
     this.#isOpen = false;
-    for (const part of this.parts) part.onClosing?.();
-    await this.deployment.close();
+    for (const part of this.parts) part.onClosing?.(isHandover);
+    await this.deployment.close(isHandover);
   }
 }
