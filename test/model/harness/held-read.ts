@@ -1,5 +1,5 @@
-import { TableCache } from '../../../src/features/past-states/partial/table-cache.js';
 import { SlicedRead } from '../../../src/features/past-states/sliced-read.js';
+import { Turns } from '../../../src/features/past-states/turns.js';
 import { signal } from './outcome.js';
 
 /** A read goes on by itself after this time, in ms, since another one may have been waiting for its turn already. */
@@ -9,10 +9,10 @@ const holding = new Set<Hold>();
 
 // A read that is held may have the turn that another one asks for.
 // oxlint-disable-next-line typescript/unbound-method -- it is called with its object
-const { turn } = TableCache.prototype;
-TableCache.prototype.turn = function (this: TableCache) {
+const { take } = Turns.prototype;
+Turns.prototype.take = function (this: Turns) {
   for (const hold of holding) hold.release();
-  return turn.call(this);
+  return take.call(this);
 };
 
 /** Holds a read of the past at one of the points where it can pause. A short one would end before the next step. */
