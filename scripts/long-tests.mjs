@@ -22,7 +22,7 @@ const RUNS = new Map([
   ['scenarios', { sizes: { MEMOIR_CONSENSUS: 'raft' }, args: '--project integration integration/scenarios' }],
   ['pipelines', { sizes: { MEMOIR_EVENTS: 300_000 }, args: '--project integration shop-analytics' }],
   ['starters', { sizes: { MEMOIR_SCALE: 1 }, args: '--project integration starter-soak' }],
-  ['deploys', { sizes: { MEMOIR_DEPLOYS: 10 }, args: '--project cluster lost-machine -t deploys' }],
+  ['deploys', { sizes: { MEMOIR_DEPLOYS: 10 }, args: '--project cluster lost-machine earlier-starter -t deploys' }],
   [
     'rebuilds',
     {

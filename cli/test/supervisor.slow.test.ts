@@ -9,7 +9,7 @@ import { openStore } from 'memoir';
 import { fileLog } from 'memoir/log/file';
 import { beforeAll, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
 
-import { testFolder } from '../../test/support/folders/temporary-folders.js';
+import { suiteFolder, testFolder } from '../../test/support/folders/temporary-folders.js';
 import { buildProgram } from '../../test/support/processes/build-program.js';
 import { serverStarter } from '../src/starter.js';
 
@@ -37,6 +37,7 @@ const PROJECT = {
     else process.stdout.write('unsafe', (error) => process.exit(error ? 0 : 3));`,
 };
 
+const compiled = suiteFolder();
 let command: string;
 let dir: string;
 let supervisor: Program;
@@ -61,6 +62,7 @@ function createRelease(name: string, ...controls: string[]): void {
 function run(release: string, line: string) {
   const env = {
     PATH: dirname(process.execPath) + delimiter + process.env['PATH'],
+    NODE_COMPILE_CACHE: compiled,
     DEPLOY_DIR: dir,
     DATA_DIR: join(dir, 'data'),
     HOST: '127.0.0.1',
