@@ -19,7 +19,13 @@ export interface KafkaRecord {
   readonly value: string | null;
 }
 
-const JAVA = ['-Xmx512m', '-XX:TieredStopAtLevel=1', '-cp', readFileSync(CLASS_PATH_FILE, 'utf8')];
+export const JAVA = [
+  '-Xmx512m',
+  '-XX:+UseSerialGC',
+  '-XX:TieredStopAtLevel=1',
+  '-cp',
+  readFileSync(CLASS_PATH_FILE, 'utf8'),
+];
 
 async function run(command: string, args: readonly string[]): Promise<string> {
   return (await promisify(execFile)(command, args, { maxBuffer: 2 ** 28 })).stdout;
@@ -73,6 +79,7 @@ export async function startBroker(dir: string) {
   const tool = (main: string, args: string) =>
     run('java', [...JAVA, main, '--bootstrap-server', address, ...args.trim().split(/\s+/)]);
   return {
+    address,
     proxy,
     start,
     kill: () => server.kill(),

@@ -84,10 +84,8 @@ export function toConnectRecords(batch: FormatInput, options: ConnectOptions): C
 
 function recordsOf(table: ConnectTable, source: Source, op: DebeziumChange['op'], change: AnyChange): ConnectRecord[] {
   const key = table.key(change.key);
-  // Flink refuses an update or a deletion without `before`, so the key replaces a row that an erasure hides.
-  const oldRow = change.before === undefined ? table.rowOfKey(key) : table.row(change.before);
-  if (change.after === undefined) return deletion(table, source, key, oldRow);
-  const before = op === 'u' ? oldRow : 'null';
+  const before = change.before === undefined ? 'null' : table.row(change.before);
+  if (change.after === undefined) return deletion(table, source, key, before);
   return [{ table: source.table, key, value: table.value({ op, source, before, after: table.row(change.after) }) }];
 }
 

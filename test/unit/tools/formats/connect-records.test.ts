@@ -46,6 +46,15 @@ describe('toConnectRecords', () => {
     expect(toConnectRecords({ marker: 'caughtUp', offset: 1 }, { store })).toEqual([]);
   });
 
+  it('gives only the key of an erased row', async () => {
+    const store = createStore({ tables: { people }, hideErased: true });
+    store.transact((tx) => tx.people.insert({ id: 1n, name: 'Ada' }));
+    const records: ConnectRecord[] = [];
+    store.changes().subscribe((batch) => records.push(...toConnectRecords(batch, { store })));
+    await store.erase({ table: 'people', key: 1n });
+    expect(records.map(payloadOf)).toMatchObject([{ op: 'd', before: { id: 1, name: null } }, undefined]);
+  });
+
   const json = '"type":"string","name":"io.debezium.data.Json"';
   const timestamp = '"type":"string","name":"io.debezium.time.ZonedTimestamp"';
 
