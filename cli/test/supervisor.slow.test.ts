@@ -7,6 +7,7 @@ import { delimiter, dirname, join } from 'node:path';
 import { buildSync } from 'esbuild';
 import { openStore } from 'memoir';
 import { fileLog } from 'memoir/log/file';
+import { sessionTables } from 'memoir/server';
 import { beforeAll, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
 
 import { suiteFolder, testFolder } from '../../test/support/folders/temporary-folders.js';
@@ -244,7 +245,7 @@ it('falls back while the old process has not exited yet', async () => {
 
 it('starts no release on unknown data, not even as a fallback, until a deploy succeeds', async () => {
   await supervisor.stop('SIGTERM');
-  await (await openStore({ tables: {}, log: fileLog({ dir: join(dir, 'data') }) })).close();
+  await (await openStore({ tables: sessionTables(), log: fileLog({ dir: join(dir, 'data') }) })).close();
   createRelease('other', 'fail-takeOver');
   supervisor = run('other', starter.scripts['supervise']!);
   await supervisor.prints('has no record');
