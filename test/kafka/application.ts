@@ -59,7 +59,7 @@ export function serveWrites(store: DurableStore<typeof tables & typeof totals.ta
     if (erase !== undefined) await store.erase({ table: 'prices', key: erase }, options);
     if (eraseNote !== undefined)
       await store.erase({ table: 'prices', key: eraseNote }, { ...options, fields: { note: 'erased' } });
-    return store.read((db) => ({ prices: [...db.prices.scan()], totals: [...db.totals.scan()] }) as Rows);
+    return store.read((db) => ({ prices: [...db.prices.scan()], totals: [...db.totals.scan()] }));
   }
 
   const server = createServer((request, response) => {

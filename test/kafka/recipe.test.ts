@@ -90,7 +90,7 @@ it('lets compaction remove an erased row, loads into a compacted topic, and stop
   const second = await start(1);
 
   const sooner = 'min.compaction.lag.ms=0,max.compaction.lag.ms=100,delete.retention.ms=100';
-  await broker.tool('kafka.admin.ConfigCommand', `--alter --topic prices --add-config ${sooner}`);
+  await broker.tool('org.apache.kafka.tools.ConfigCommand', `--alter --topic prices --add-config ${sooner}`);
   let amount = 100;
   const keysAfterWrite = async () => {
     await write({ put: prices(20, { amount: amount++ }) });

@@ -14,7 +14,7 @@ import { operationOf, sourceOf, type DebeziumChange } from './debezium.js';
 import { formatSettings, type FormatInput, type FormatOptions } from './format-input.js';
 
 /** A record for a Kafka topic. Send its key and its value unchanged, in UTF-8. */
-export interface ConnectRecord {
+export interface KafkaMessage {
   /** The table of the row. Each table needs a topic of its own. */
   readonly table: string;
   /** The fields of the primary key, as JSON with a schema. */
@@ -23,8 +23,8 @@ export interface ConnectRecord {
   readonly value?: string;
 }
 
-/** Options of `toConnectRecords`. */
-export interface ConnectOptions extends Pick<FormatOptions, 'source'> {
+/** Options of `toKafkaConnect`. */
+export interface KafkaConnectOptions extends Pick<FormatOptions, 'source'> {
   /** The store that the changes come from, such as `node.store` in a cluster. Its tables determine the schemas. */
   readonly store: { readonly lineage: string };
   /**
@@ -48,22 +48,22 @@ type Source = DebeziumChange['source'];
  * ```ts
  * import * as t from 'io-ts';
  * import { createStore, table } from 'memoir';
- * import { toConnectRecords } from 'memoir/formats';
+ * import { toKafkaConnect } from 'memoir/formats';
  *
  * const store = createStore({ tables: { tasks: table(t.strict({ id: t.string }), { primaryKey: 'id' }) } });
  * store.transact((tx) => tx.tasks.insert({ id: 't1' }));
  * store.transact((tx) => tx.tasks.delete('t1'));
- * for (const { value } of toConnectRecords(store.batch(2), { store }))
+ * for (const { value } of toKafkaConnect(store.batch(2), { store }))
  *   console.log(value ? JSON.parse(value).payload.op : 'tombstone'); // d, then tombstone
  * ```
  */
-export function toConnectRecords(batch: FormatInput, options: ConnectOptions): ConnectRecord[] {
-  checkOptions('toConnectRecords', options, ['store', 'source', 'staleKeys']);
+export function toKafkaConnect(batch: FormatInput, options: KafkaConnectOptions): KafkaMessage[] {
+  checkOptions('toKafkaConnect', options, ['store', 'source', 'staleKeys']);
   const { store, staleKeys = {}, ...others } = options;
   const tableNamed = tablesOf(store);
   checkStaleKeys(staleKeys, tableNamed);
   if (!('changes' in batch)) return [];
-  const settings = formatSettings('toConnectRecords', batch, { ...others, lineage: store.lineage });
+  const settings = formatSettings('toKafkaConnect', batch, { ...others, lineage: store.lineage });
 
   if (batch.marker === 'reset' || batch.marker === 'loaded')
     return (batch.tables ?? []).flatMap((name) => {
@@ -82,7 +82,7 @@ export function toConnectRecords(batch: FormatInput, options: ConnectOptions): C
     });
 }
 
-function recordsOf(table: ConnectTable, source: Source, op: DebeziumChange['op'], change: AnyChange): ConnectRecord[] {
+function recordsOf(table: ConnectTable, source: Source, op: DebeziumChange['op'], change: AnyChange): KafkaMessage[] {
   const key = table.key(change.key);
   const before = change.before === undefined ? 'null' : table.row(change.before);
   if (change.after === undefined) return deletion(table, source, key, before);
@@ -90,7 +90,7 @@ function recordsOf(table: ConnectTable, source: Source, op: DebeziumChange['op']
 }
 
 /** Compaction needs the tombstone. Flink and `ExtractNewRecordState` ignore it, and need the delete record. */
-function deletion(table: ConnectTable, source: Source, key: string, before: string): ConnectRecord[] {
+function deletion(table: ConnectTable, source: Source, key: string, before: string): KafkaMessage[] {
   const tombstone = { table: source.table, key };
   return [{ ...tombstone, value: table.value({ op: 'd', source, before, after: 'null' }) }, tombstone];
 }
@@ -114,7 +114,7 @@ function checkStaleKeys(staleKeys: unknown, checkTable: (name: string) => unknow
 }
 
 function invalid(path: string, message: string): MemoirError {
-  return new MemoirError('OptionInvalid', `toConnectRecords: ${message}`, { path });
+  return new MemoirError('OptionInvalid', `toKafkaConnect: ${message}`, { path });
 }
 
 /** A sink compares the values of keys, so deleting a key of another schema could delete a current row. */

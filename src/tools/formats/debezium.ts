@@ -56,7 +56,7 @@ export function sourceOf(table: string, batch: BatchOrMessage, settings: FormatS
  * Converts the changes of a batch to Debezium's envelope, ready for `JSON.stringify`. A reset of a subscription
  * becomes a truncation of each of its tables. Other markers, and changes of system tables, give nothing.
  *
- * For Kafka, use `toConnectRecords`: Kafka Connect needs schemas, and a compacted topic refuses a truncation.
+ * For Kafka, use `toKafkaConnect`: Kafka Connect needs schemas, and a compacted topic refuses a truncation.
  *
  * A change has another `id` if its row enters or leaves a subscription's `where`.
  *

@@ -1,30 +1,30 @@
 import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
-import { toConnectRecords, type ConnectRecord } from '../../../../src/entries/formats.js';
+import { toKafkaConnect, type KafkaMessage } from '../../../../src/entries/formats.js';
 import { bytes, createStore, date, schedule, table } from '../../../../src/entries/index.js';
 
 const people = table(t.strict({ id: t.bigint, name: t.string }), { primaryKey: 'id' });
 const open = () => createStore({ tables: { people }, events: { Due: t.strict({ n: t.number }) }, clock: () => 5000 });
 const load = { offset: 7, at: 5000, changes: [], events: [], tables: ['people'], load: 'l1' };
 
-const payloadOf = ({ value }: ConnectRecord) => value && (JSON.parse(value) as { payload: object }).payload;
+const payloadOf = ({ value }: KafkaMessage) => value && (JSON.parse(value) as { payload: object }).payload;
 const errorWith = (fields: object) => expect.objectContaining(fields) as Error;
 
 /** The record of a row that is inserted into a table with these fields. */
-function inserted(fields: t.Props, row: object, primaryKey: string | string[] = 'id', name = 'rows'): ConnectRecord {
+function inserted(fields: t.Props, row: object, primaryKey: string | string[] = 'id', name = 'rows'): KafkaMessage {
   const store = createStore({ tables: { [name]: table(t.strict(fields), { primaryKey: primaryKey as never }) } });
   store.transact((tx) => tx[name]!.insert(row as never));
-  return toConnectRecords(store.batch(1), { store })[0]!;
+  return toKafkaConnect(store.batch(1), { store })[0]!;
 }
 
-describe('toConnectRecords', () => {
+describe('toKafkaConnect', () => {
   it('gives a record for each change, and a tombstone after a delete record', () => {
     const store = open();
     store.transact((tx) => tx.people.insert({ id: 1n, name: 'Ada' }));
     store.transact((tx) => tx.people.update(1n, { name: 'Bea' }));
     store.transact((tx) => tx.people.delete(1n));
-    const records = [1, 2, 3].flatMap((at) => toConnectRecords(store.batch(at), { store, source: 'shop' }));
+    const records = [1, 2, 3].flatMap((at) => toKafkaConnect(store.batch(at), { store, source: 'shop' }));
     const source = { name: 'shop', table: 'people', lineage: store.lineage, offset: 1, snapshot: 'false' };
     expect(records.map(payloadOf)).toMatchObject([
       { op: 'c', before: null, after: { id: 1, name: 'Ada' }, source, ts_ms: 5000 },
@@ -41,16 +41,16 @@ describe('toConnectRecords', () => {
       tx.people.insert({ id: 1n, name: 'Ada' });
       schedule(tx, 'Due', { n: 1 }, { at: 9000 });
     });
-    const records = toConnectRecords({ ...store.batch(1), load: 'l1' }, { store });
+    const records = toKafkaConnect({ ...store.batch(1), load: 'l1' }, { store });
     expect(records.map(payloadOf)).toMatchObject([{ op: 'r', source: { snapshot: 'true' } }]);
-    expect(toConnectRecords({ marker: 'caughtUp', offset: 1 }, { store })).toEqual([]);
+    expect(toKafkaConnect({ marker: 'caughtUp', offset: 1 }, { store })).toEqual([]);
   });
 
   it('gives only the key of an erased row', async () => {
     const store = createStore({ tables: { people }, hideErased: true });
     store.transact((tx) => tx.people.insert({ id: 1n, name: 'Ada' }));
-    const records: ConnectRecord[] = [];
-    store.changes().subscribe((batch) => records.push(...toConnectRecords(batch, { store })));
+    const records: KafkaMessage[] = [];
+    store.changes().subscribe((batch) => records.push(...toKafkaConnect(batch, { store })));
     await store.erase({ table: 'people', key: 1n });
     expect(records.map(payloadOf)).toMatchObject([{ op: 'd', before: { id: 1, name: null } }, undefined]);
   });
@@ -109,8 +109,8 @@ describe('toConnectRecords', () => {
     const { key } = inserted({ id: t.bigint }, { id: 2n ** 53n + 1n });
     const options = { store: open(), staleKeys: { people: new Set([key]) } };
     for (const other of [load, { ...load, marker: 'reset' }, { ...load, marker: 'loaded', tables: [] }])
-      expect(toConnectRecords(other, options)).toEqual([]);
-    const records = toConnectRecords({ ...load, marker: 'loaded' }, options);
+      expect(toKafkaConnect(other, options)).toEqual([]);
+    const records = toKafkaConnect({ ...load, marker: 'loaded' }, options);
     expect(records.map((record) => record.key)).toEqual([key, key]);
     expect(records.map(payloadOf)).toMatchObject([{ op: 'd', after: null }, undefined]);
     expect(records[0]!.value).toContain('"before":{"id":9007199254740993}');
@@ -118,7 +118,7 @@ describe('toConnectRecords', () => {
 
   it.each(['reset', 'loaded'])('refuses keys of another format or type at %s', (marker) => {
     for (const key of ['"1"', inserted({ id: t.number }, { id: 1 }).key]) {
-      const convert = () => toConnectRecords({ ...load, marker }, { store: open(), staleKeys: { people: [key] } });
+      const convert = () => toKafkaConnect({ ...load, marker }, { store: open(), staleKeys: { people: [key] } });
       expect(convert).toThrow(errorWith({ code: 'SchemaIncompatible', table: 'people' }));
     }
   });
@@ -126,7 +126,7 @@ describe('toConnectRecords', () => {
   it.each([{ store: {} }, { staleKeys: new Set() }, { staleKeys: { peeple: [] } }, { encode: {} }])(
     'refuses the options %o',
     (options) => {
-      const convert = () => toConnectRecords(load, { store: open(), ...options } as never);
+      const convert = () => toKafkaConnect(load, { store: open(), ...options } as never);
       expect(convert).toThrow(errorWith({ code: 'OptionInvalid' }));
     },
   );
