@@ -15,5 +15,6 @@ export function withoutOldRow({ engine }: SubscriptionParts, change: AnyChange):
   const { table, before } = change;
   if (before === undefined) return change;
   const { primaryKey } = engine.tables.get(table)!.definition;
-  return { ...change, before: Object.fromEntries(primaryKey.map((field) => [field, before[field]])), isErased: true };
+  const keyFields = Object.fromEntries(primaryKey.map((field) => [field, before[field]]));
+  return { ...change, before: Object.freeze(keyFields), isErased: true };
 }
