@@ -221,8 +221,21 @@ export const SCENARIOS = {
     const release = { ...shop, projections: [contacts] as const };
     const store = await site.deploy(release);
     for (const id of ['ada', 'bob', 'eve']) await site.run('register', { id, email: `${id}@example.org` });
+    const copy = new Map<string, string | undefined>();
+    const copying = store.changes({ initial: true, tables: ['customers'] }).subscribe((message) => {
+      if (message.marker === 'reset') copy.clear();
+      for (const { key, after } of message.changes) copy.set(key, after?.email);
+      message.ack();
+    });
+    await expect.poll(() => copy.size).toBe(3);
+    const streamed: unknown[] = [];
+    copying.add(store.changes({ markers: true }).subscribe((item) => streamed.push(item)));
 
     const receipt = await store.erase({ table: 'customers', key: 'ada' }, { fields: { email: 'erased' } });
+    await expect.poll(() => copy.get('ada')).toBe('erased');
+    copying.unsubscribe();
+    expect(JSON.stringify(streamed)).toContain('erases');
+    expect(JSON.stringify(streamed)).not.toContain('ada@example.org');
     expect(receipt.isComplete).toBe(true);
     const log = JSON.stringify(await firstValueFrom(store.changes({ from: 1 }).pipe(take(store.head), toArray())));
     expect(log).not.toContain('ada@example.org');

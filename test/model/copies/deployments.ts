@@ -41,7 +41,8 @@ const commands = {
   ask: commandOn(tables, events)(Mail, (tx, mail) => write(tx as never, mail)),
 };
 
-const definitions = { tables, events, projections: [contacts], onError() {} } as const;
+const rules = { hideErased: true, incrementalErasure: true };
+const definitions = { ...rules, tables, events, projections: [contacts], onError() {} } as const;
 
 export interface Deployment {
   /** The store from which the copies are fed. */

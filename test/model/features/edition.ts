@@ -52,6 +52,7 @@ export const edition = feature({
         edition: 2027,
         requireStableRows: true,
         requireFreshProjections: true,
+        hideErased: true,
         requireRetain: false,
         requireEnvironment: false,
         // The subscribers of a read-only store start while the log is empty, and so has no environment.

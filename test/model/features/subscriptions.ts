@@ -188,8 +188,8 @@ class Seat {
 
 export const subscriptions = feature({
   name: 'subscriptions',
-  settings: (random) => ({ plans: [drawPlan(random), drawPlan(random)] }),
-  start(world, tookEffect, { plans }) {
+  settings: (random) => ({ plans: [drawPlan(random), drawPlan(random)], incrementalErasure: random.bool(0.7) }),
+  start(world, tookEffect, { plans, incrementalErasure }) {
     const seats = plans.map((plan, i) => new Seat(world, plan, `copy ${i}`));
     const drawSeat = (random: TestRandom): number => random.below(seats.length);
     let wasHandover = false;
@@ -203,6 +203,7 @@ export const subscriptions = feature({
     }
 
     return {
+      options: () => ({ incrementalErasure }),
       steps: {
         'start or stop a subscriber': step({
           weight: 1.5,

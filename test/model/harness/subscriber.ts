@@ -190,7 +190,13 @@ export class Subscriber {
     expectTrue('too many messages are not acknowledged', together.length <= this.habits.maxUnacked, markers);
     attempt.last = message;
     if (message.marker === 'caughtUp') attempt.hasCaughtUp = true;
-    this.#emitted.push({ text: textOf([changes, events, meta]), lastErasure });
+    // An erasure gives the keys of the rows that it deletes.
+    const shown = changes.map(({ isErased, key, before, after }) =>
+      isErased === true
+        ? [Object.values(before!).filter((value) => !textOf(key).includes(textOf(value))), after]
+        : [key, before, after],
+    );
+    this.#emitted.push({ text: textOf([shown, events, meta]), lastErasure });
   }
 
   /** It acknowledges what it has no use for at once, before the earlier messages are applied. */
