@@ -1,9 +1,12 @@
 import { randomUUID } from 'node:crypto';
+import { cpSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 
 import { createStore, openStore, readSnapshot } from 'memoir';
 import { openNode, type ConsensusPlan } from 'memoir/fsm';
+import { etcdLog } from 'memoir/log/etcd';
 import { fileLog } from 'memoir/log/file';
+import { jetstreamLog } from 'memoir/log/jetstream';
 import { postgresLog } from 'memoir/log/postgres';
 import { hashicorpRaft } from 'memoir/raft';
 import { openStores, type StoreLogs } from 'memoir/stores';
@@ -11,7 +14,7 @@ import { localCluster } from 'memoir/testing';
 import { expect } from 'vitest';
 
 import { memoir } from '../../../cli/test/support/memoir.js';
-import { freePorts } from '../../support/databases/database-cluster.js';
+import { DatabaseCluster, freePorts } from '../../support/databases/database-cluster.js';
 import { testFolder } from '../../support/folders/temporary-folders.js';
 import { whenWritten } from '../../support/state-machines/written-folder.js';
 import { runServed, type Deployment, type Release, type ShopStore } from './site.js';
@@ -90,6 +93,37 @@ export function onPostgres(onError: OnError, connectionString: string): Deployme
     const name = randomUUID();
     return { log: postgresLog({ connectionString, name }), args: [connectionString, '--log', name] };
   });
+}
+
+/** A server of its own. The command line does not reach these logs, so a backup is a copy of the server's folder. */
+export async function onServer(onError: OnError, kind: 'etcd' | 'nats'): Promise<Deployment> {
+  const server = await DatabaseCluster.start(kind, { nodes: 1 });
+  const data = join(server.dir, 'node0');
+  const backup = join(server.dir, 'backup');
+  const log =
+    kind === 'etcd'
+      ? etcdLog({ endpoints: server.urls, name: 'shop' })
+      : jetstreamLog({ servers: server.urls, name: 'shop', replicas: 1 });
+  const program = onLog(onError, () => ({ log, args: [] }));
+  let release: Release;
+  async function copyWhileStopped(from: string, to: string): Promise<void> {
+    await program.close();
+    await server.kill(0);
+    rmSync(to, { recursive: true, force: true });
+    cpSync(from, to, { recursive: true });
+    await server.restart(0);
+    await program.deploy(release);
+  }
+  return {
+    ...program,
+    async deploy(next) {
+      await program.deploy(next);
+      release = next;
+    },
+    backUp: () => copyWhileStopped(data, backup),
+    restore: () => copyWhileStopped(backup, data),
+    close: () => program.close().finally(() => server.stop()),
+  };
 }
 
 export function inTenant(onError: OnError, logs: StoreLogs): Deployment {

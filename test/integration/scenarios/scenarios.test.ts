@@ -20,6 +20,7 @@ import {
   onCluster,
   onFolder,
   onPostgres,
+  onServer,
   realRaft,
   type OnError,
 } from './deployments.js';
@@ -27,7 +28,7 @@ import { SCENARIOS, type Task } from './scenarios.js';
 import { shop } from './shop.js';
 import { siteOf, type Deployment, type Site } from './site.js';
 
-const COLUMNS = ['memory', 'folder', 'PostgreSQL', 'tenant', 'cluster'] as const;
+const COLUMNS = ['memory', 'folder', 'PostgreSQL', 'etcd, JetStream', 'tenant', 'cluster'] as const;
 type Column = (typeof COLUMNS)[number];
 
 const TASKS = Object.keys(SCENARIOS) as Task[];
@@ -38,7 +39,9 @@ const connectionString = await createDatabase();
 const hasRealRaft = process.env['MEMOIR_CONSENSUS'] === 'raft';
 if (hasRealRaft) beforeAll(buildRaftd, 300_000);
 
-const DEPLOYMENTS: [string, Column, (onError: OnError) => Deployment | Promise<Deployment>][] = [
+type NamedDeployment = [string, Column, (onError: OnError) => Deployment | Promise<Deployment>];
+
+const DEFAULT_DEPLOYMENTS: NamedDeployment[] = [
   ['in memory', 'memory', inMemory],
   ['on a folder', 'folder', onFolder],
   ['on PostgreSQL', 'PostgreSQL', (onError) => onPostgres(onError, connectionString)],
@@ -50,6 +53,14 @@ const DEPLOYMENTS: [string, Column, (onError: OnError) => Deployment | Promise<D
   ],
   ['on a cluster', 'cluster', async (onError) => onCluster(onError, hasRealRaft ? await realRaft() : localConsensus())],
 ];
+
+/** The gate's stage `databases` runs these, on the servers that it builds. */
+const DATABASES: NamedDeployment[] = [
+  ['on etcd', 'etcd, JetStream', (onError) => onServer(onError, 'etcd')],
+  ['on JetStream', 'etcd, JetStream', (onError) => onServer(onError, 'nats')],
+];
+
+const DEPLOYMENTS = process.env['MEMOIR_SCENARIOS'] === 'databases' ? DATABASES : DEFAULT_DEPLOYMENTS;
 
 /** An error whose message `says` what to do, or a method that the store `lacks`, in its type as well. */
 type Refusal = { readonly says: RegExp } | { readonly lacks: string };
@@ -63,6 +74,9 @@ const REFUSALS: Partial<Record<Column, Partial<Record<Task, Refusal>>>> = {
     'ask a new projection about the past': { says: /projection points.*open the store on its log/ },
     'deploy with an online rebuild': { says: /^rebuild: unknown option/ },
     'read the past after a restore': { says: /the oldest readable batch is 5/ },
+  },
+  'etcd, JetStream': {
+    'erase a person': { says: /Use `fileLog` or `postgresLog`/ },
   },
   cluster: {
     'move data with an upgrade': { says: /keep the old tables until a command has moved their rows/ },
