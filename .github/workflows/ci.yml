@@ -40,6 +40,7 @@ jobs:
           - site
           - benchmarks
           - kafka
+          - databases
           - previous
     steps:
       - uses: actions/checkout@v7
