@@ -113,9 +113,11 @@ class ServerProcess<L extends ServerBackup> {
     this.#server = server;
     if (dir !== undefined) {
       console.log(describeStart(this.#log, app.store.head));
-      this.#control = await openControlSocket(app.store, { dir }).catch(
-        (error: unknown) => void console.error(`The server runs without a control socket: ${messageOf(error)}`),
-      );
+      try {
+        this.#control = await openControlSocket(app.store, { dir });
+      } catch (error) {
+        console.error(`The server runs without a control socket: ${messageOf(error)}`);
+      }
       // It rejects when the server drains.
       waitUntilRestartHelps(app.store, dir, this.#draining.signal).then(
         () => this.#restart(),
