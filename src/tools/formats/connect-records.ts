@@ -11,7 +11,7 @@ import {
 import { internalsOf, SETUP } from '../../store/facade.js';
 import { ConnectTable } from './connect-table.js';
 import { operationOf, sourceOf, type DebeziumChange } from './debezium.js';
-import { formatSettings, type FormatInput, type FormatOptions } from './format-input.js';
+import { checkInput, formatSettings, type FormatInput, type FormatOptions } from './format-input.js';
 
 /** A record for a Kafka topic. Send its key and its value unchanged, in UTF-8. */
 export interface KafkaMessage {
@@ -29,7 +29,8 @@ export interface KafkaConnectOptions extends Pick<FormatOptions, 'source'> {
   readonly store: { readonly lineage: string };
   /**
    * By table: the keys that its topic has, and that the current load has not sent. They are checked at the marker
-   * `reset`, and deleted at `loaded`. Without them, rows that a load lacks stay in the topic, even erased ones.
+   * `reset`, and deleted at `loaded`. Required for a load. With `{}`, rows that a load lacks stay in the topic, even
+   * erased ones.
    */
   readonly staleKeys?: Readonly<Record<string, ReadonlySet<string> | readonly string[]>>;
 }
@@ -58,6 +59,7 @@ type Source = DebeziumChange['source'];
  * ```
  */
 export function toKafkaConnect(batch: FormatInput, options: KafkaConnectOptions): KafkaMessage[] {
+  checkInput('toKafkaConnect', batch);
   checkOptions('toKafkaConnect', options, ['store', 'source', 'staleKeys']);
   const { store, staleKeys = {}, ...others } = options;
   const tableNamed = tablesOf(store);
@@ -68,7 +70,7 @@ export function toKafkaConnect(batch: FormatInput, options: KafkaConnectOptions)
   if (batch.marker === 'reset' || batch.marker === 'loaded')
     return (batch.tables ?? []).flatMap((name) => {
       const table = tableNamed(name);
-      const keys = [...((getOwn(staleKeys, name) ?? []) as Iterable<string>)];
+      const keys = staleKeysOf(name, options);
       if (!keys.every((key) => table.isOwnKey(key))) throw incompatibleTopic(name);
       if (batch.marker === 'reset') return [];
       return keys.flatMap((key) => deletion(table, sourceOf(name, batch, settings), key, table.rowOfKey(key)));
@@ -111,6 +113,18 @@ function tablesOf(store: unknown): (name: string) => ConnectTable {
 function checkStaleKeys(staleKeys: unknown, checkTable: (name: string) => unknown): void {
   if (!isPlainObject(staleKeys)) throw invalid('staleKeys', 'staleKeys must be an object, such as { prices: keys }');
   for (const name of Object.keys(staleKeys)) checkTable(name);
+}
+
+function staleKeysOf(table: string, { staleKeys }: KafkaConnectOptions): string[] {
+  if (staleKeys === undefined) {
+    const message =
+      'a load needs staleKeys, or deleted and erased rows stay in the topic. ' +
+      "Pass the topic's keys, as in the manual's Kafka recipe, or {} if you remove such rows in another way";
+    throw invalid('staleKeys', message);
+  }
+  const keys = [...((getOwn(staleKeys, table) ?? []) as Iterable<unknown>)];
+  if (keys.every((key) => typeof key === 'string')) return keys;
+  throw invalid('staleKeys', `staleKeys.${table} must have the records' keys as strings; decode bytes as UTF-8`);
 }
 
 function invalid(path: string, message: string): MemoirError {

@@ -4,6 +4,7 @@
 import { systemTableOfChange, type AnyChange } from '../../core/facade.js';
 import { encodeRow } from './encode-value.js';
 import {
+  checkInput,
   formatSettings,
   type BatchOrMessage,
   type FormatInput,
@@ -75,6 +76,7 @@ export function sourceOf(table: string, batch: BatchOrMessage, settings: FormatS
  * ```
  */
 export function toDebezium(batch: FormatInput, options: FormatOptions = {}): DebeziumChange[] {
+  checkInput('toDebezium', batch);
   if (!('changes' in batch)) return [];
   const settings = formatSettings('toDebezium', batch, options);
   const { offset, at, load } = batch;

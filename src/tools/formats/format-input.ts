@@ -40,6 +40,14 @@ export type FormatSettings = Required<Omit<FormatOptions, 'encode'>>;
 /** The characters of RFC 3986. */
 const URI_REFERENCE = /^[\w.~:/?#[\]@!$&'()*+,;=%-]+$/;
 
+/** Refuses what would otherwise pass for a marker and give no records, such as an array from `bufferTime`. */
+export function checkInput(subject: string, input: unknown): void {
+  const isObject = typeof input === 'object' && input !== null;
+  if (isObject && ('changes' in input || 'events' in input || 'marker' in input)) return;
+  const message = `${subject} takes one whole batch, marker or message. For an array of them, use \`flatMap\``;
+  throw new MemoirError('OptionInvalid', message, { path: 'batch' });
+}
+
 /** The options with their defaults, and the lineage for the ids of a batch. @throws `OptionInvalid` */
 export function formatSettings(subject: string, batch: BatchOrMessage, options: FormatOptions): FormatSettings {
   checkOptions(subject, options, ['lineage', 'source', 'encode']);

@@ -1,7 +1,7 @@
 import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
-import { toKafkaConnect, type KafkaMessage } from '../../../../src/entries/formats.js';
+import { toCloudEvents, toDebezium, toKafkaConnect, type KafkaMessage } from '../../../../src/entries/formats.js';
 import { bytes, createStore, date, schedule, table } from '../../../../src/entries/index.js';
 
 const people = table(t.strict({ id: t.bigint, name: t.string }), { primaryKey: 'id' });
@@ -121,6 +121,21 @@ describe('toKafkaConnect', () => {
       const convert = () => toKafkaConnect({ ...load, marker }, { store: open(), staleKeys: { people: [key] } });
       expect(convert).toThrow(errorWith({ code: 'SchemaIncompatible', table: 'people' }));
     }
+  });
+
+  it.each(['reset', 'loaded'])('needs the stale keys, as strings, at %s', (marker) => {
+    const convert = (options: object) => toKafkaConnect({ ...load, marker }, { store: open(), ...options });
+    for (const options of [{}, { staleKeys: { people: [new Uint8Array(1)] } }])
+      expect(() => convert(options)).toThrow(errorWith({ code: 'OptionInvalid', path: 'staleKeys' }));
+    expect(convert({ staleKeys: {} })).toEqual([]);
+  });
+
+  it('refuses an array of batches and a single change, as the other formats do', () => {
+    const store = open();
+    const batch = store.transact((tx) => tx.people.insert({ id: 1n, name: 'Ada' }));
+    for (const convert of [toDebezium, toCloudEvents, (input: never) => toKafkaConnect(input, { store })])
+      for (const input of [[batch], batch.changes[0], undefined])
+        expect(() => convert(input as never)).toThrow(errorWith({ code: 'OptionInvalid', path: 'batch' }));
   });
 
   it.each([{ store: {} }, { staleKeys: new Set() }, { staleKeys: { peeple: [] } }, { encode: {} }])(
