@@ -1,6 +1,6 @@
 // Tests the files that `npm run release` has written, in an empty project that cannot find Go.
 import { createHash } from 'node:crypto';
-import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 import { beforeAll, expect, it, onTestFinished, vi } from 'vitest';
@@ -18,7 +18,7 @@ const PROGRAMS = 'node npm npx sh chmod find openssl sha256sum';
 
 const release = join(root, 'release');
 const scratch = suiteFolder();
-const project = folderIn(scratch);
+const project = join(scratch, 'app');
 const installed = (path: string) => join(project, 'node_modules', path);
 const run = (command: string) => shell(command, project);
 
@@ -27,6 +27,7 @@ beforeAll(async () => {
   await shell(`for name in ${PROGRAMS}; do ln -s "$(command -v $name)" .; done`, programs);
   vi.stubEnv('PATH', programs);
   vi.stubEnv('NODE_COMPILE_CACHE', process.env['NODE_COMPILE_CACHE'] ?? join(scratch, 'compiled'));
+  mkdirSync(project);
   await run(`echo '{}' > package.json && npm install "${release}"/*.tgz io-ts fp-ts rxjs zod`);
   await run('npx --no-install memoir init --cluster && npm install --save-dev yaml@2.9.1');
   await prepareDeploy(project);

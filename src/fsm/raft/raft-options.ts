@@ -38,8 +38,8 @@ export interface RaftOptions {
    */
   readonly insecure?: boolean;
   /**
-   * The path of raftd. Default: the result of `npx --no-install memoir-raftd build`, or else the prebuilt raftd of this
-   * release of memoir, if its tarball is installed. Only that last default is checked against a hash.
+   * The path of raftd. Default: a local build, or else the prebuilt one. `npx --no-install memoir-raftd build` makes
+   * the first. The second is from the other tarball of memoir's release, and only it is checked against a hash.
    */
   readonly binary?: string;
   /** Entries between snapshots. Default: 8,192 to 65,536, by the size of the last snapshot. */
