@@ -121,7 +121,7 @@ export class ResidentStore {
   get hasFailed(): boolean {
     if (this.leavesTimers && !leavesTimers(this.#settings)) return true;
     const { streams, committer } = this.#internals.parts;
-    return !streams.isOpen || ('hasFailed' in committer && committer.hasFailed === true);
+    return !streams.isOpen || committer.hasFailed === true;
   }
 
   get memoryBytes(): number {

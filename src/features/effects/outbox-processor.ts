@@ -76,7 +76,8 @@ export class OutboxProcessor implements Listener {
       const { name } = definition;
       const isActive = (): boolean => this.#isActive;
       const recorder = new DeliveryRecorder({ effect: name, writer, isActive, onError });
-      const mayRun = (): boolean => !this.#isClosing && reader.isRunning(name) && reader.formerLog(name) === undefined;
+      const mayRun = (): boolean =>
+        !this.#isClosing && writer.hasFailed !== true && reader.isRunning(name) && reader.formerLog(name) === undefined;
       const onEnd = (): void => this.#advanced();
       const catchUp = new EffectCatchUp({ parts, outbox: reader.outbox, definition, writer: direct, isActive });
       const missedFrom = (): number => catchUp.missedFrom;

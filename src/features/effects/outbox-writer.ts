@@ -15,9 +15,11 @@ export interface OutboxLog {
   commit(effect: string, change: () => OutboxChange): Promise<void>;
   /** True for an error of `commit` that is part of normal operation. */
   readonly isExpected?: (error: unknown) => boolean;
+  /** True if no outcome can be recorded until the store is reopened, so that any delivery would be repeated. */
+  readonly hasFailed?: boolean;
 }
 
-type Needed = Pick<EffectParts, 'transactions' | 'outbox'>;
+type Needed = Pick<EffectParts, 'transactions' | 'outbox' | 'committer'>;
 
 /** Commits changes of the outbox, which transactions of users cannot write. */
 export class OutboxWriter implements OutboxLog {
@@ -27,6 +29,10 @@ export class OutboxWriter implements OutboxLog {
   constructor(parts: Needed, writer: Pick<StoreWriter, 'commit'>) {
     this.#parts = parts;
     this.#writer = writer;
+  }
+
+  get hasFailed(): boolean {
+    return this.#parts.committer.hasFailed === true;
   }
 
   async commit(effect: string, change: () => OutboxChange): Promise<void> {

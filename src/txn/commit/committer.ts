@@ -20,6 +20,8 @@ export class CommitCounts {
 
 /** Adds the batches of transactions to the log. */
 export interface Committer {
+  /** True if the log accepts no batch until the store is reopened. */
+  readonly hasFailed?: boolean;
   /** The offset of the newest batch, whether it is in the log or still pending. */
   readonly head: number;
   /** The time of the batch at `head`; −Infinity if there is none. */

@@ -1,8 +1,9 @@
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 
-import { createStore, type EffectOptions } from '../../../../src/entries/index.js';
+import { createStore, openStore, type EffectOptions } from '../../../../src/entries/index.js';
 import { platform } from '../../../../src/platform/platform.js';
 import { events, gate, mailsTo, settle, tables, type Handler } from '../../../support/effects/mail-effects.js';
+import { MemoryMedium } from '../../../support/logs/memory-byte-log.js';
 
 const errors: unknown[] = [];
 const onError = (error: unknown) => void errors.push(error);
@@ -22,6 +23,29 @@ const openTicket = (
 ) => store.transact((tx) => tx.emit(type, { id }, stream === undefined ? {} : { stream }));
 
 describe('an effect', () => {
+  it('starts no attempt after the log has failed, and continues when the store is reopened', async () => {
+    const medium = new MemoryMedium();
+    const open = (handler: Handler) =>
+      openStore({ tables, events, log: medium.plan(), onError() {}, effects: [mailsTo(handler, { concurrency: 1 })] });
+    const sent: string[] = [];
+    const store = await open(async (id): Promise<void> => {
+      sent.push(id);
+      medium.fault = 'refused';
+      await store.transact((tx) => tx.tickets.put({ id }));
+    });
+    await store.transact((tx) => {
+      for (const id of ['a', 'b']) tx.emit('Opened', { id });
+    });
+    await settle();
+    await store.close();
+    expect(sent).toEqual(['a']);
+
+    const reopened = await open((id) => sent.push(id));
+    await reopened.effects.idle();
+    await reopened.close();
+    expect(sent).toEqual(['a', 'a', 'b']);
+  });
+
   it('handles each event after its transaction, and once', async () => {
     const calls: unknown[] = [];
     const store = createWith((id, { key, attempt, at, meta }) => void calls.push({ id, key, attempt, at, meta }));
