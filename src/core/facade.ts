@@ -58,8 +58,7 @@ export {
   systemTableOfChange,
 } from '../codecs/schema/table-roles.js';
 export { flatFields, type FlatField, type FlatKind } from '../codecs/shapes/flat-fields.js';
-export { dereference, namedShapes } from '../codecs/shapes/named-shapes.js';
-export type { FieldShape, Shape } from '../codecs/shapes/shape.js';
+export type { Shape } from '../codecs/shapes/shape.js';
 export { outputCodec } from '../codecs/standard-schema/output-codec.js';
 export type { StandardSchema } from '../codecs/standard-schema/standard-schema.js';
 export type { Schema, WrittenOf } from '../codecs/standard-schema/standard-types.js';

@@ -35,7 +35,7 @@ export type { CommandStacks, StackTop, UndoStep } from '../features/undo/command
 export type { UndoOptions, UndoRange } from '../features/undo/undo-types.js';
 export { projectionsIn } from '../log/system-catalog/projection-versions.js';
 export { createStore } from './create-store.js';
-export { readAt, timeline, workOnPast } from './past-functions.js';
+export { timeline, workOnPast } from './past-functions.js';
 export { openStore } from './open-store.js';
 export { STORE_OPTIONS } from './full-settings.js';
 export type { Block, Policy } from '../features/consumers/backpressure.js';

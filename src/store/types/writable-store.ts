@@ -165,6 +165,7 @@ export interface SyncStore<S extends Tables, E extends Events = NoEvents>
   readonly dropIndex: SchemaMethods<S, E, 'sync'>['dropIndex'] & Store<S, E>['dropIndex'];
   readonly addTable: SchemaMethods<S, E, 'sync'>['addTable'] & Store<S, E>['addTable'];
   /** With `handover`, leaves the backlog of subscriptions to the next process. */
+  // oxlint-disable-next-line typescript/no-misused-promises -- as below
   close(options: CloseOptions | undefined): Promise<void>;
   /** Ends change streams, live queries and `waitFor`, and unlocks the log. All batches are already in the log. */
   // oxlint-disable-next-line typescript/no-misused-promises -- nothing is lost if the caller does not wait

@@ -122,7 +122,13 @@ export async function onServer(onError: OnError, kind: 'etcd' | 'nats'): Promise
     },
     backUp: () => copyWhileStopped(data, backup),
     restore: () => copyWhileStopped(backup, data),
-    close: () => program.close().finally(() => server.stop()),
+    async close() {
+      try {
+        await program.close();
+      } finally {
+        await server.stop();
+      }
+    },
   };
 }
 

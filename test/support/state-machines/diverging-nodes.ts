@@ -17,8 +17,8 @@ export function programWith(name: string) {
   const commands = {
     ...v1.commands,
     name: command(z.string(), (tx, id) => void tx.jobs.put({ id, name })),
-    announce: command(z.null(), (tx) => tx.emit('Named', { name })),
-    remind: command(z.null(), (tx) => void schedule(tx, 'Named', { name: 'timer' }, { at: tx.at })),
+    announce: command(z.null(), (tx) => void tx.emit('Named', { name })),
+    remind: command(z.null(), (tx) => schedule(tx, 'Named', { name: 'timer' }, { at: tx.at })),
   };
   return { ...v1, events, commands };
 }

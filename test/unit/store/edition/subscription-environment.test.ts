@@ -116,7 +116,9 @@ it('waits on a node until the cluster has recorded an environment', async () => 
   await (await cluster.open('n1', { ...v1, ...safe })).run('count', null);
   const node = await cluster.open('n2', { ...v1, ...safe, ...production });
   const first = firstValueFrom(node.store.changes({ ...positioned, ackWaitMs: 1 }));
-  await expect.poll(() => cluster.errors.join(), WAIT).toContain('waits for the leader to record its `environment`');
+  await expect
+    .poll(() => cluster.errors.map(String).join(), WAIT)
+    .toContain('waits for the leader to record its `environment`');
 
   await node.confirmEnvironment();
   expect(await first).toMatchObject(reset);

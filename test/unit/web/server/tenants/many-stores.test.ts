@@ -60,7 +60,7 @@ it('runs a command only in the store that storeOf chooses', async () => {
 it('runs a command while it drains, also if storeOf is pending and the store is not open', async () => {
   const lookup = deferred();
   const { a, handler, stores } = await setUp({ storeOf: () => lookup.promise.then(() => 'a') });
-  const running = handler.run('add', 'late' as never, { user: { id: 'ada', team: 'a' } });
+  const running = handler.run('add', 'late', { user: { id: 'ada', team: 'a' } });
   handler.drain();
   lookup.resolve();
   await running;
