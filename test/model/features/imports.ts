@@ -10,7 +10,14 @@ import { drawScript } from './rows.js';
 import { isStaleDiff } from './history.js';
 
 /** A store with one of these may refuse `at`, since it is not opened for an import. */
-const WRITING_BY_THEMSELVES = ['effects', 'expiry', 'stuck expired rows', 'timers'];
+const WRITING_BY_THEMSELVES = [
+  'effects',
+  'expiry',
+  'recorded commands',
+  'served commands',
+  'stuck expired rows',
+  'timers',
+];
 
 export const imports = feature({
   name: 'imports',
