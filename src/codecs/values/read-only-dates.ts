@@ -10,7 +10,7 @@ const READ_ONLY = /* @__PURE__ */ Symbol.for('memoir.readOnlyDate');
 const prototypes = /* @__PURE__ */ new WeakMap<object, object>();
 
 /** The class of read-only Dates, unless timers are faked. */
-const ReadOnlyDate = /* @__PURE__ */ createClass();
+const ReadOnlyDate = /* @__PURE__ */ createClass(BuiltInDate);
 
 export function isReadOnly(date: Date): boolean {
   return READ_ONLY in date;
@@ -46,8 +46,8 @@ export function readOnlyCopy(date: Date): Date {
   return fake;
 }
 
-function createClass(): new (date: Date) => Date {
-  class StoredDate extends BuiltInDate {}
+function createClass(Base: typeof BuiltInDate): new (date: Date) => Date {
+  class StoredDate extends Base {}
   Reflect.deleteProperty(StoredDate.prototype, 'constructor');
   refuseSetters(StoredDate.prototype);
   return StoredDate;
