@@ -2,7 +2,7 @@ import type { MemoirError } from '../../../src/entries/index.js';
 import { feature } from '../harness/feature.js';
 import { expectMatch } from '../harness/match.js';
 import { difference } from '../harness/model.js';
-import { attemptAsync } from '../harness/outcome.js';
+import { attempt, attemptAsync, until } from '../harness/outcome.js';
 import { step } from '../harness/part.js';
 import type { Store } from '../harness/store-types.js';
 import type { World } from '../harness/world.js';
@@ -83,6 +83,9 @@ export const history = feature({
     };
 
     async function read({ method, isAsync }: { method: keyof typeof readers; isAsync: boolean }): Promise<void> {
+      const findsFloor = (): boolean =>
+        attempt(() => world.reader.batch(world.reader.floor)).code !== 'OffsetCompacted';
+      if (world.kind === 'read-only') await until('the reader notices that files were deleted', findsFloor);
       for (const store of world.stores) await readers[method](pastOf(store, isAsync, world.oldestRetained(store)));
       if (model.head > 0) tookEffect();
     }
