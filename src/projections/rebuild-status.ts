@@ -81,7 +81,7 @@ export class RebuildStatus implements Listener {
     const count = (this.#failures.get(projection)?.count ?? 0) + 1;
     this.#failures.set(projection, { cause, at: settings.clock(), count, history: log.stamp() });
     this.#update();
-    return rebuildError(projection, cause);
+    return this.#errorOf(projection, cause);
   }
 
   /** Records the failure of a blocking rebuild. Builds run in order, so it belongs to the first unbuilt projection. */
@@ -114,7 +114,7 @@ export class RebuildStatus implements Listener {
       streams.checkOpen();
       if (this.#pendingAt(log.head).length === 0) return;
       const [failed] = this.#failures;
-      if (failed !== undefined) throw rebuildError(failed[0], causeOf(failed[1]));
+      if (failed !== undefined) throw this.#errorOf(failed[0], causeOf(failed[1]));
       if (signal?.aborted === true) throw new MemoirError('WaitAborted', 'waitForRebuilds was aborted by its signal');
       const { promise, resolve } = deferred();
       const stopListening = onAbort(signal, resolve);
@@ -147,6 +147,17 @@ export class RebuildStatus implements Listener {
     return [...new Set([...stale, ...failed])];
   }
 
+  #errorOf(projection: string, cause: unknown): MemoirError {
+    const problem = `rebuilding the projection ${projection} has failed. It is tried again with growing pauses`;
+    const message = `${problem}: ${messageOf(cause)}`;
+    const isRefusal = cause instanceof MemoirError && cause.code === 'ProjectionFailed';
+    const advice =
+      "Change the projection to accept these data. Until then, keep `rebuild: 'online'`, also in a rollback";
+    // The cause of a blocking rebuild's failure has its own advice.
+    const hint = isRefusal && this.isDeferred(projection) ? advice : undefined;
+    return errorWithHint('ProjectionStale', message, { reason: 'RebuildFailed', projection, cause }, hint);
+  }
+
   /** Forgets the projections that are built at an offset, and lets the waiters check again. */
   #update(offset = this.#parts.log.head): void {
     const pending = this.#pendingAt(offset);
@@ -159,12 +170,4 @@ export class RebuildStatus implements Listener {
 /** The cause of a failure. It is redacted after an erasure, since a fold's error can quote erased values. */
 function causeOf({ cause, history }: Failure): unknown {
   return history.wasErased ? new Error('erased') : cause;
-}
-
-function rebuildError(projection: string, cause: unknown): MemoirError {
-  const problem = `rebuilding the projection ${projection} has failed. It is tried again with growing pauses`;
-  const message = `${problem}: ${messageOf(cause)}`;
-  const isRefusal = cause instanceof MemoirError && cause.code === 'ProjectionFailed';
-  const hint = isRefusal ? "Use `rebuild: 'online'`, also in a rollback, until the folds accept this" : undefined;
-  return errorWithHint('ProjectionStale', message, { reason: 'RebuildFailed', projection, cause }, hint);
 }

@@ -36,7 +36,9 @@ export class Run {
 export function readerOf(view: object, table: string): UntypedTableReader {
   const reader = (view as Partial<Record<string, Partial<UntypedTableReader>>> | undefined)?.[table];
   if (reader?.scan !== undefined) return reader as UntypedTableReader;
-  const message = `the query needs a view or a transaction with the table ${table}, got ${show(view)}`;
+  const isView = 'offset' in Object(view);
+  const detail = isView ? ': add it to `tables`, or its projection to `projections`' : `, got ${show(view)}`;
+  const message = `the query needs a view or a transaction with the table ${table}${detail}`;
   throw new MemoirError('OptionInvalid', message, { reason: 'QueryInvalid', table });
 }
 

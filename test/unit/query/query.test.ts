@@ -1,5 +1,5 @@
 import * as t from 'io-ts';
-import { createStore, table } from 'memoir';
+import { createStore, readAt, table } from 'memoir';
 import { groupBy, sum } from 'memoir/folds';
 import { param, queryOn, type Where } from 'memoir/query';
 import { describe, expect, it } from 'vitest';
@@ -154,6 +154,13 @@ describe('a query', () => {
 
   it('says what it needs if it gets no view', () => {
     expect(() => newest(tracker(0) as never)).toThrow('needs a view or a transaction with the table issues');
+  });
+
+  it('says how to add a table that its view lacks', async () => {
+    const store = createStore({ tables: { users: tables.users } });
+    const advice = 'the table issues: add it to `tables`, or its projection to `projections`';
+    expect(() => newest(store.now() as never)).toThrow(advice);
+    await expect(readAt(store, 0, (db) => newest(db as never))).rejects.toThrow(advice);
   });
 });
 

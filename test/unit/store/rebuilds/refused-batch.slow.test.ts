@@ -14,14 +14,17 @@ it.each(Object.entries(newLogs))(
     await old.close();
     const next = await open(2, 'online');
     const { offset } = await next.transact((tx) => tx.emit('Posted', { cents: -500 }));
-    await expect(next.waitForRebuilds()).rejects.toThrow("Use `rebuild: 'online'`, also in a rollback");
+    await expect(next.waitForRebuilds()).rejects.toThrow("keep `rebuild: 'online'`, also in a rollback");
     await next.close();
 
     // A store on a shared log opens, and reports the failure of its build afterwards.
     const failure = await open(1, 'blocking')
       .then(async (opened) => {
         await using store = opened;
-        return await store.waitForRebuilds().catch(({ cause }: Error) => cause);
+        return await store.waitForRebuilds().catch(({ message, cause }: Error) => {
+          expect(message.match(/rebuild: 'online'/g)).toHaveLength(1);
+          return cause;
+        });
       })
       .catch((error: unknown) => error);
     expect(failure).toMatchObject({
