@@ -9,6 +9,7 @@ interface GenerationSummary {
   readonly head: number;
   readonly lastBatchAt: string | undefined;
   readonly environment: string | undefined;
+  readonly divergedAt: number | undefined;
 }
 
 const CLAIM_TEXTS = { held: 'claimed by', clean: 'closed cleanly by', unclean: 'released after a failure by' };
@@ -54,8 +55,9 @@ async function summarize({ s3, store }: Bucket) {
   const { state, claim } = (await s3.readBackup(store)) ?? {};
   if (state === undefined) throw noBackup(store.url);
   const chains = s3.chainsOf(state).map(({ floor, generations }) =>
-    generations.map(({ number, head, last, environment }): GenerationSummary => {
-      return { generation: number, floor, head, lastBatchAt: last && new Date(last.at).toJSON(), environment };
+    generations.map(({ number, head, last, environment, divergedAt }): GenerationSummary => {
+      const lastBatchAt = last && new Date(last.at).toJSON();
+      return { generation: number, floor, head, lastBatchAt, environment, divergedAt };
     }),
   );
   const ageSeconds = Math.round((Date.now() - state.checkedAt) / 1000);
@@ -68,10 +70,11 @@ async function summarize({ s3, store }: Bucket) {
 }
 
 function generationText(summary: GenerationSummary): string {
-  const { generation, lastBatchAt, environment } = summary;
+  const { generation, lastBatchAt, environment, divergedAt } = summary;
   const last = lastBatchAt === undefined ? '' : `, last batch at ${lastBatchAt}`;
   const place = environment === undefined ? '' : `, in ${environment}`;
-  return `generation ${generation}: ${rangeText(summary)}${last}${place}`;
+  const verdict = divergedAt === undefined ? '' : `, of a node that has diverged at entry ${divergedAt}`;
+  return `generation ${generation}: ${rangeText(summary)}${last}${place}${verdict}`;
 }
 
 function print(terminal: Terminal, json: boolean, facts: object, lines: readonly string[]): Promise<void> {

@@ -66,10 +66,13 @@ async function restore(
   steps: FolderSteps,
 ): Promise<boolean> {
   const host = s3.nodeHost();
-  const choice = { generation: options.generation, isMinimal: true };
+  const warn = ({ message }: Error): void => terminal.warn(`memoir: ${message}`);
+  const choice = { generation: options.generation, isMinimal: true, onDiverged: warn };
   if (options.at === undefined && options.store === undefined && !isPostgresUrl(to)) {
-    const onMissedReleases = ({ message }: Error): void => terminal.warn(`memoir: ${message}`);
-    const download = await s3.downloadBackup(host, store, targetFolderAt(to).dir, { ...choice, onMissedReleases });
+    const download = await s3.downloadBackup(host, store, targetFolderAt(to).dir, {
+      ...choice,
+      onMissedReleases: warn,
+    });
     if (download !== undefined) await steps.print(download.report);
     return download !== undefined;
   }

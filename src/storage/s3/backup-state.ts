@@ -26,6 +26,8 @@ export interface Generation {
   /** Grows with each erasure and deletion of history in that log. */
   readonly erasure: number;
   readonly head: number;
+  /** Present if the data are those of a node that has diverged from its cluster: the first entry that differs. */
+  readonly divergedAt?: number;
   /** The batch at the head, unless the log had removed it. */
   readonly last: { readonly at: number; readonly checksum: string } | undefined;
   /** The `environment` option of the process that wrote this generation. */

@@ -8,7 +8,7 @@ import type { FrozenLog } from '../file/backup/copy-contents.js';
 import { toMemoirError } from '../file/files/file-errors.js';
 import { chainsOf, hasBatches, type BackupState } from './backup-state.js';
 import { isMergeDue, mergeRecent } from './batch-ranges.js';
-import { continuityOf, hasChanged, type Continuity } from './continuity.js';
+import { continuityOf, hasChanged, needsWholeCopy, type Continuity } from './continuity.js';
 import { collectGarbage, droppedKeys } from './garbage.js';
 import { unclaimedHead, type HeadAccess, type HeadSettings } from './head-access.js';
 import { readBackup, uploadAfter, type Commit } from './head.js';
@@ -140,7 +140,7 @@ export class BackupWriter {
     this.#warnIfDiverged(source);
     await this.#head.prepare();
     const done =
-      continuity === undefined || continuity.hasErased || continuity.hasGap || this.#isForced
+      continuity === undefined || needsWholeCopy(continuity) || this.#isForced
         ? await this.#folder.withAllFiles((whole) => this.#copyAll(whole, checkedAt))
         : await this.#copyNew(source, continuity, checkedAt);
     if (done.isReplaced || now() - this.#collectedAt >= COLLECTION_INTERVAL_MS) {

@@ -30,6 +30,8 @@ export interface Continuity {
   readonly hasErased: boolean;
   /** The log has removed the batches that would connect it to the backup. */
   readonly hasGap: boolean;
+  /** The backup has the batches of a diverged node, and the log has other batches at those offsets. */
+  readonly replacesDiverged?: boolean;
 }
 
 const UNRELATED = 'the source is another log, or was repaired, emptied, or restored from elsewhere';
@@ -56,7 +58,8 @@ export async function continuityOf(candidate: Candidate, state: BackupState): Pr
   // A restored folder gets another lineage if it is moved to another disk before it is opened.
   if (!isSameLog(origin.lineage, expected.lineage) && !(isRestored && isSameBatch === true)) return refuse(UNRELATED);
   if (log.head < head) return refuse(`it has the batches up to ${head}, but the source ends with ${log.head}`);
-  if (isSameBatch === false || origin.erasure < expected.erasure)
+  const replacesDiverged = isSame && current.divergedAt !== undefined && origin.divergedAt !== current.divergedAt;
+  if ((isSameBatch === false && !replacesDiverged) || origin.erasure < expected.erasure)
     return refuse(`the source does not continue its batch ${head}`);
   if (current.environment !== undefined && environment !== current.environment)
     return refuse(`it is written with --environment ${show(current.environment)}`);
@@ -67,8 +70,13 @@ export async function continuityOf(candidate: Candidate, state: BackupState): Pr
     if (recorded !== undefined && recorded !== environment)
       return refuse(`a restored log continues it only with --environment ${show(recorded)}`);
   }
+  if (replacesDiverged) return { isRestored, hasErased, hasGap: false, replacesDiverged };
   const isConnected = isSameBatch ?? (log.floor <= head + 1 && origin.lineage === expected.lineage);
   return { isRestored, hasErased, hasGap: !isConnected };
+}
+
+export function needsWholeCopy({ hasErased, hasGap, replacesDiverged = false }: Continuity): boolean {
+  return hasErased || hasGap || replacesDiverged;
 }
 
 /** The last erasure of a log that the backup has applied. Infinity for an unrelated log, so that it deletes nothing. */

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { avro } from '../../codecs/avro/avro-codec.js';
 import { json } from '../../codecs/json/json-codec.js';
 import type { ByteCodec } from '../../codecs/schema/byte-codec.js';
+import { MemoirError } from '../../platform/errors.js';
 import { completeBackup } from '../file/backup/backup-record.js';
 import { checkMissedReleases } from '../file/backup/missed-releases.js';
 import { refuseRoot } from '../file/backup/set-releases.js';
@@ -29,6 +30,8 @@ import { StoredGeneration, type GenerationChoice } from './stored-generation.js'
 interface DownloadChoice extends GenerationChoice {
   /** Called if a tenant that is restored as a single store has missed releases. It can throw to cancel the restore. */
   readonly onMissedReleases?: ((warning: Error) => void) | undefined;
+  /** Called if the generation has the data of a node that has diverged from its cluster. */
+  readonly onDiverged?: ((warning: MemoirError) => void) | undefined;
 }
 
 export interface Download {
@@ -56,6 +59,8 @@ export async function downloadBackup(
     try {
       const log = new StoredGeneration(store, commit.state, choice);
       if (choice.onMissedReleases !== undefined) await checkMissedReleases(log, log.releases, choice.onMissedReleases);
+      const { divergedAt } = log.generation;
+      if (divergedAt !== undefined) choice.onDiverged?.(divergedWarning(store, divergedAt));
       return await writeGeneration(host, commit.state, log, { dir, kind, codecs: [avro, json] });
     } catch (error) {
       const key = (isDamage(error) ? error.file?.replace(`${store.url}/`, '') : undefined) ?? '';
@@ -66,6 +71,11 @@ export async function downloadBackup(
       commit = newer;
     }
   }
+}
+
+function divergedWarning({ url }: ObjectStore, index: number): MemoirError {
+  const message = `${url} has the data of a node that has diverged from its cluster at entry ${index}`;
+  return new MemoirError('ImpureFold', message, { reason: 'NodeDiverged', isWarning: true });
 }
 
 interface Target {
@@ -91,7 +101,7 @@ export async function writeGeneration(
     const settings = { host, codecs, isSuccessor: kind === 'handover' };
     const report = await fillFolder(settings, { log, positions, releases: log.releases }, staged);
     const record = { backup: id, generation: number, head: report.head, lineage: report.lineage };
-    if (kind === 'backup') await completeBackup(host.disk, staged, log);
+    if (kind === 'backup') await completeBackup(host.disk, staged, log.generation);
     if (kind === 'restore') await markRestored(host.disk, staged, record);
     await beforePublishing?.(staged);
     return { report: { ...report, dir }, record };

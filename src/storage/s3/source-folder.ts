@@ -48,7 +48,7 @@ export class SourceFolder {
     const record = await readCompletedBackup(disk, dir);
     const isOfNode = (await disk.list(dir)).includes(NODE_MARK);
     this.#releases = await readSetReleases(disk, dir, this.#releases);
-    const verdict = isOfNode && (await readVerdict(disk, dir));
+    const verdict = (isOfNode || record !== undefined) && (await readVerdict(disk, dir));
     return { log, positions, deletions, record, isOfNode, releases: this.#releases, ...verdict };
   }
 

@@ -7,6 +7,7 @@ import { downloadBackup, hasData, restoreThroughFolder } from '../../storage/s3/
 import { S3Store } from '../../storage/s3/s3-store.js';
 import { SerialQueue } from '../../platform/async/serial-queue.js';
 import { checkFlag, MemoirError } from '../../platform/errors.js';
+import { platform } from '../../platform/platform.js';
 import { fileLogs } from '../../tenants/folders/file-logs.js';
 import { adoptReleases } from '../../tenants/restored-releases.js';
 import { BUCKET_OPTIONS, checkS3Options, type BucketOptions } from '../../storage/s3/s3-options.js';
@@ -77,7 +78,7 @@ async function download(bucket: S3Store, options: DownloadOptions): Promise<Rest
   const { dir, store, generation, at, laterReleases, onWarning } = options;
   const privateFolders = checkFlag('privateFolders', options.privateFolders);
   const onMissedReleases = store === undefined && laterReleases !== 'forget' ? refuseMissedReleases : undefined;
-  const choice = { generation, isMinimal: true, onMissedReleases };
+  const choice = { generation, isMinimal: true, onMissedReleases, onDiverged: onWarning ?? platform.onError };
   if (at === undefined && store === undefined)
     return (await downloadBackup(hostFor(privateFolders), bucket, dir, choice))?.report;
   const moment = { at, laterReleases, onWarning };
