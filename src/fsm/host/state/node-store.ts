@@ -20,7 +20,7 @@ type Named = { readonly name?: unknown } | undefined;
  * The store of a node: it reads the store of the current machine, and its streams continue when another machine
  * replaces that one. Call it while the current machine is open.
  *
- * @param isPaused whether named subscriptions must deliver nothing
+ * @param isPaused whether subscriptions with `name` or `after` must deliver nothing
  * @param newest the newest release. It checks each subscription early, so that its activation does not end one.
  */
 export function nodeStore(
@@ -47,8 +47,9 @@ export function nodeStore(
   return Object.assign(store, {
     changes(options: Named) {
       newest?.checkSubscription({ ...options });
-      if (options?.name === undefined) return changes(options);
-      return changes({ ...options, [IS_PAUSED]: isPaused, ...(shared.has(options.name) && { [REGISTRY]: shared }) });
+      const isDurable = options?.name !== undefined || 'after' in { ...options };
+      if (!isDurable) return changes(options);
+      return changes({ ...options, [IS_PAUSED]: isPaused, ...(shared.has(options?.name) && { [REGISTRY]: shared }) });
     },
     follow(options: Named) {
       if (!shared.has(options?.name)) return follow(options);

@@ -144,6 +144,14 @@ export function inLineage<Row extends Partial<PositionRow>>(row: Row, erased: st
   };
 }
 
+/** The position from which a subscription gets the batch of an applied entry again, or else the oldest batch. */
+export function rewoundTo(fsm: ReplicatedFsm, row: PositionRow, index: number): Partial<PositionRow> {
+  const offset = Math.min(row.offset, fsm.findOffset(index - 1) ?? fsm.store.floor - 1);
+  if (row.checkpoint === null) return { offset, checkpoint: null };
+  const checkpoint = { ...readCheckpoint(row.checkpoint), offset, newest: offset, at: undefined };
+  return { offset, checkpoint: writeCheckpoint(checkpoint) };
+}
+
 /** Converts a row to a position. It stays valid after a recovery of the cluster, but not after a restore. */
 export function positionOf({ store, setup }: ReplicatedFsm, row: PositionRow): StoredPosition {
   const { subscription: name, offset, hasAfter } = row;

@@ -5,6 +5,7 @@
 // - Acknowledgements move a position in memory, which outlives subscribers, machines and erasures. It is saved only
 //   while the row has the token, also by a node that no longer leads.
 // - If a save finds another token, this node may have overwritten the next owner's output, so copied rows are reloaded.
+// - A diverged node claims nothing. If it was the owner, the next one repeats its batches, and reloads copied rows.
 
 import { Cancellation, MemoirError, show } from '../../../core/facade.js';
 import {
@@ -14,7 +15,15 @@ import {
   type ConsumerTerm,
   type HoldLimit,
 } from '../../../store/facade.js';
-import { inLineage, movedTo, positionOf, rowOf, type PositionChange, type PositionRow } from './position-rows.js';
+import {
+  inLineage,
+  movedTo,
+  positionOf,
+  rewoundTo,
+  rowOf,
+  type PositionChange,
+  type PositionRow,
+} from './position-rows.js';
 import type { SubscribingNode } from './subscribing-node.js';
 
 /** What a subscription needs from the loop that replicates the positions. */
@@ -67,6 +76,8 @@ export class ReplicatedSubscription {
   #owned: Ownership | undefined;
   /** The token of a claim that may be in the log. */
   #claimed: string | undefined;
+  /** The owner before this node, and the applied index when this node took over. Its verdict can come later. */
+  #predecessor: { readonly id: string | null; readonly index: number } | undefined;
   #hasSubscriber = false;
   /** When to warn that the leader has no subscriber; Infinity once that is done. */
   #warnAt: number | undefined;
@@ -116,20 +127,42 @@ export class ReplicatedSubscription {
 
   /** @param leadingMs for how long this node has been the leader */
   pending(leadingMs: number): PendingChange[] {
-    const { consensus, leader, runtime } = this.#host;
+    const { consensus, leader, state } = this.#host;
     const name = this.#name;
-    const { owner, token } = this.refresh();
+    const row = this.refresh();
+    const { owner } = row;
     this.#warnIfUnclaimed(owner);
     const all = Array.from(this.#unsaved, (ownership) => this.#saving(ownership));
     const lateAcks = this.#lateAcks;
     if (lateAcks > 0)
       all.push({ change: { name, set: {}, late: 'always' }, onApplied: () => (this.#lateAcks -= lateAcks) });
     const isFree = owner === null || owner === consensus.id || leadingMs >= HANDOVER_MS;
-    if (this.#owned === undefined && this.#hasSubscriber && leader?.isReady === true && isFree) {
-      this.#claimed ??= runtime.randomId();
-      all.push({ change: { name, token, set: { owner: consensus.id, token: this.#claimed } } });
-    }
-    return all;
+    const mayClaim = this.#hasSubscriber && leader?.isReady === true && isFree && !state.agreement.hasDiverged;
+    const claim = mayClaim ? this.#claiming(row) : undefined;
+    return claim === undefined ? all : [...all, claim];
+  }
+
+  /** A claim, if this node does not own the name, or must start again where its predecessor has diverged. */
+  #claiming(row: PositionRow): PendingChange | undefined {
+    const { consensus, machines, runtime } = this.#host;
+    const { fsm } = machines.current;
+    if (row.owner !== consensus.id) this.#predecessor = { id: row.owner, index: fsm.appliedIndex };
+    const wrongFrom = this.#predecessorDivergedAt();
+    if (this.#owned !== undefined && wrongFrom === undefined) return undefined;
+    this.#claimed ??= runtime.randomId();
+    const change = { name: this.#name, token: row.token, set: { owner: consensus.id, token: this.#claimed } };
+    if (wrongFrom === undefined) return { change };
+    return {
+      change: { ...change, set: { ...change.set, ...rewoundTo(fsm, row, wrongFrom) }, late: 'always' },
+      onApplied: () => (this.#predecessor = undefined),
+    };
+  }
+
+  /** The first entry that the previous owner may have delivered wrongly, if any. */
+  #predecessorDivergedAt(): number | undefined {
+    const before = this.#predecessor;
+    const { diverged } = this.#host.state.agreement.findings;
+    return diverged.find(({ id, index }) => id === before?.id && index <= before.index)?.index;
   }
 
   #warnIfUnclaimed(owner: string | null): void {
