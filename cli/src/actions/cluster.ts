@@ -64,8 +64,8 @@ function checkArguments(action: Action, target: string | undefined, options: Opt
   const { advertise, binary, timeout, force, keepHistory, from } = options;
   if (action !== 'resume' && from !== undefined) throw new Failure(EXIT.usage, '--from is only for resume');
   if (action !== 'restore' && keepHistory === true) throw new Failure(EXIT.usage, '--keep-history is only for restore');
-  if (action !== 'remove' && action !== 'delete-history' && force === true)
-    throw new Failure(EXIT.usage, '--force is only for remove and delete-history');
+  if (!['remove', 'restore', 'delete-history'].includes(action) && force === true)
+    throw new Failure(EXIT.usage, '--force is only for remove, restore and delete-history');
   if (target !== undefined && ['status', 'activate', 'recover'].includes(action))
     throw new Failure(EXIT.usage, `${action} takes no argument`);
   if (action !== 'recover' && (advertise ?? binary) !== undefined)
@@ -94,7 +94,7 @@ function requestOf(
   }
   if (action === 'remove') return { action, id: target, dryRun, ...(force && { force }) };
   // The node has its own working directory.
-  return { action, backup: resolve(target), dryRun, ...(keepHistory && { keepHistory }) };
+  return { action, backup: resolve(target), dryRun, ...(keepHistory && { keepHistory }), ...(force && { force }) };
 }
 
 function startOf(from: string | undefined): 'earliest' | 'restore' | 'latest' | Date {

@@ -22,7 +22,8 @@ export function clusterCommand(terminal: Terminal): Command {
     .option('--yes', 'confirm remove, restore, delete-history or recover, which otherwise only show the consequences')
     .option(
       '--force',
-      'with remove: even if no reachable majority remains; with delete-history: even if subscribers lag',
+      'with remove: even if no reachable majority remains; with delete-history: even if subscribers lag; ' +
+        'with restore: even if the backup lacks commands during a dispute',
     )
     .option(
       '--from <moment>',

@@ -174,6 +174,8 @@ export interface NodeRestoreOptions extends RequestOptions {
    * in it. The call then waits until the reachable members have copied the history. Default: false.
    */
   readonly keepHistory?: boolean;
+  /** Restores during a dispute even if the backup lacks commands that the cluster has accepted. Default: false. */
+  readonly force?: boolean;
 }
 
 /** What a command has returned, and where its entry is. */

@@ -73,6 +73,7 @@ export async function actOnCluster(
         await node.restore(await backupAt(request.backup), {
           ...options,
           ...(request.keepHistory && { keepHistory: true }),
+          ...(request.force && { force: true }),
         });
       break;
     case 'resume':

@@ -25,7 +25,13 @@ export type ClusterAction =
   /** Deletes the batches up to `offset`. Without `force`, it first waits for the named subscribers. */
   | { readonly action: 'delete-history'; readonly offset: number; readonly dryRun?: boolean; readonly force?: boolean }
   /** `backup` is the absolute path of a backup folder or a snapshot file. A dry run does not read it. */
-  | { readonly action: 'restore'; readonly backup: string; readonly dryRun?: boolean; readonly keepHistory?: boolean };
+  | {
+      readonly action: 'restore';
+      readonly backup: string;
+      readonly dryRun?: boolean;
+      readonly keepHistory?: boolean;
+      readonly force?: boolean;
+    };
 
 /** The status of a node, and that of its Raft. */
 export interface ClusterStatus extends NodeStatus {

@@ -6,8 +6,10 @@ import {
   summarizeSnapshot,
   type SnapshotSummary,
 } from '../../../store/facade.js';
+import { metaOf } from '../../entry-applier.js';
 import { snapshotOfFolder } from '../../folder/machine-folder.js';
-import { readAll } from '../../replicated-fsm.js';
+import { readAll, type ReplicatedFsm } from '../../replicated-fsm.js';
+import { divergenceRefusal } from '../divergence/findings.js';
 import { confirmRestore } from '../history/confirm-restore.js';
 import { recordRestore, UNKNOWN_LINEAGE } from '../history/restore-batch.js';
 import { restoredLineage } from '../history/restored-lineage.js';
@@ -17,6 +19,11 @@ import type { NodeRelease } from '../releases/releases.js';
 import { bytesOf } from '../state/node-machines.js';
 
 type Backup = Uint8Array | AsyncIterable<Uint8Array> | LogPlan;
+
+interface RestoreFlags {
+  readonly keepHistory: boolean;
+  readonly force: boolean;
+}
 
 /** The newest state of a backup, and the definitions to load it with. */
 interface BackupState extends SnapshotSummary {
@@ -28,15 +35,17 @@ interface BackupState extends SnapshotSummary {
  * Implements `node.restore`. The snapshot has its new lineage before the consensus library gets it, so every node that
  * installs it, now or later, refuses the positions of the history that is lost.
  */
-export async function restoreBackup(host: Host, backup: Backup, keepHistory: boolean, deadline: Abort): Promise<void> {
+export async function restoreBackup(host: Host, backup: Backup, flags: RestoreFlags, deadline: Abort): Promise<void> {
+  const { keepHistory, force } = flags;
   const { machines, state } = host;
   if (keepHistory && (!isFolder(backup) || machines.current.folder === undefined))
     throw cannotKeep('needs a node with a `log`, and a backup that is a folder');
   await state.until(() => state.leader !== undefined, deadline);
   host.leading('restore');
-  const { bytes, lineage, offset, index, release, history } = await prepare(host, backup, keepHistory);
+  const { bytes, lineage, offset, index, release, history, backupHead } = await prepare(host, backup, keepHistory);
   await history?.verify();
   if (isFolder(backup)) await warnIfDiverged(host, backup);
+  if (!force && state.agreement.dispute !== undefined) checkHasAllCommands(host, backupHead);
   const replaced = machines.current.fsm.setup.hosted.release;
   // Do not overwrite the history of a running restore. The leader refuses the second restore below.
   if (!state.isRestoring) state.backup = history && { lineage, offset, history };
@@ -74,7 +83,7 @@ async function prepare(host: Host, backup: Backup, keepHistory: boolean) {
     recordRestore(machine, Math.max(fsm.appliedIndex, machines.current.fsm.appliedIndex) + 1, consumers);
   const last = keepHistory ? fsm.setup.hosted.encodeNewestBatch() : undefined;
   const history = last && new BackupHistory({ plan, folder: nodeFolderOf(plan), lineage: found.lineage, last });
-  return { ...(await bytesOf(fsm)), index: fsm.appliedIndex, release, history };
+  return { ...(await bytesOf(fsm)), index: fsm.appliedIndex, release, history, backupHead: found.offset };
 }
 
 /** The consumers of a store. Those whose position is part of its history get the new lineage. */
@@ -101,6 +110,29 @@ async function warnIfDiverged({ state }: Host, backup: LogPlan): Promise<void> {
   if (divergedAt === undefined) return;
   const message = `the backup is of a node that had diverged from its cluster at entry ${divergedAt}`;
   state.report(new MemoirError('ImpureFold', message, { reason: 'NodeDiverged', isWarning: true }));
+}
+
+/**
+ * A restore that ends a dispute must lose no command, but the chosen node, or its folder, may have been behind.
+ *
+ * @throws `LogRefused` with `onDivergence: 'stop'`. Other programs get a warning, since memoir 0.9 accepts the call
+ */
+function checkHasAllCommands({ machines, settings, state }: Host, backupHead: number): void {
+  const offset = lastCommandAfter(machines.current.fsm, backupHead);
+  if (offset === undefined) return;
+  const problem = `the backup ends with batch ${backupHead}, and lacks the commands up to batch ${offset}`;
+  if (settings.onDivergence === 'stop') {
+    const advice = 'Stop all writes and update the backup, or pass `force` to discard them';
+    throw divergenceRefusal('nothing was restored', `${problem}. ${advice}`);
+  }
+  state.report(new MemoirError('ImpureFold', problem, { reason: 'NodeDiverged', isWarning: true }));
+}
+
+/** The offset of the program's last command after a batch. Rejected ones count, since other nodes may accept them. */
+function lastCommandAfter({ store }: ReplicatedFsm, after: number): number | undefined {
+  for (let offset = store.head; offset > after && offset >= store.floor; offset--)
+    if (metaOf(store.batch(offset))?.command?.startsWith('memoir.') === false) return offset;
+  return undefined;
 }
 
 function cannotKeep(problem: string): MemoirError {

@@ -252,10 +252,11 @@ export class Node {
   }
 
   async restore(backup: Uint8Array | AsyncIterable<Uint8Array> | LogPlan, options: NodeRestoreOptions = {}) {
-    checkOptions('the call', options, ['timeoutMs', 'signal', 'keepHistory']);
+    checkOptions('the call', options, ['timeoutMs', 'signal', 'keepHistory', 'force']);
     const keepHistory = checkFlag('keepHistory', options.keepHistory);
+    const force = checkFlag('force', options.force);
     using deadline = this.#deadlines.start({ timeoutMs: LONG_TIMEOUT_MS, ...options });
-    await restoreBackup(this.#host, backup, keepHistory, deadline);
+    await restoreBackup(this.#host, backup, { keepHistory, force }, deadline);
   }
 
   confirmEnvironment(options: RequestOptions = {}): Promise<void> {

@@ -4,6 +4,7 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 
 import { effects, projection, readAt } from '../../../../../src/entries/index.js';
 import { fileLog } from '../../../../../src/entries/log-file.js';
+import { metrics } from '../../../../../src/entries/metrics.js';
 import { serve } from '../../../../../src/entries/server.js';
 import {
   divergingCluster,
@@ -63,6 +64,7 @@ describe('a follower that differs from the majority', () => {
     await expect(n3.run('name', 'refused')).rejects.toMatchObject(REFUSED);
     await expect(namesOf(n3)).rejects.toMatchObject(REFUSED);
     expect(await served()).toBe(503);
+    expect(metrics(n3).text()).toContain('member="n3",agreement="diverged"} 1');
     await n1.run('announce', null);
     await n1.run('name', 'c');
     await isWatchRefused;
@@ -204,7 +206,7 @@ describe('a cluster without a majority', () => {
   });
 
   it('keeps a disputed state when a snapshot arrives, until a restore', async () => {
-    const { nodes, start } = await divergingCluster(['one', 'two', 'three']);
+    const { nodes, start, errors } = await divergingCluster(['one', 'two', 'three']);
     await nodes[0].run('name', 'b');
     await untilListed(nodes, 'disputed', 'disputed', 'disputed');
     await nodes[2].close();
@@ -214,6 +216,20 @@ describe('a cluster without a majority', () => {
     await until(() => expect(n3.status()).toMatchObject({ waitingFor: expect.any(String), dispute: { awaited: [] } }));
     await nodes[0].restore(await n3.store.snapshot().toBytes());
     expect(await namesOf(n3)).toEqual(['first', 'three']);
+    expect(errors).toContainEqual(expect.objectContaining({ reason: 'NodeDiverged', isWarning: true }));
+  });
+
+  it('restores a backup that lacks a command only with force', async () => {
+    const { nodes } = await divergingCluster(['one', 'two'], STOP);
+    const [n1, n2] = nodes;
+    await n2.run('name', 'b');
+    await untilListed(nodes, 'disputed', 'disputed');
+    const backup = await n2.store.snapshot().toBytes();
+    await n1.run('name', 'c');
+    await expect(n1.restore(backup)).rejects.toMatchObject(REFUSED);
+    expect(await namesOf(n1)).toEqual(['first', 'one', 'one']);
+    await n1.restore(backup, { force: true });
+    expect(await namesOf(n1)).toEqual(['first', 'two']);
   });
 
   it('activates a release, but builds none of its projections', async () => {
