@@ -1,12 +1,13 @@
 // Implements `requireStableRows`. An update runs the schema on the whole row, so a transform also gets the stored
 // values. That is harmless only if it returns them as they are.
 
-import { ValueError } from '../../codecs/bytes/value-error.js';
+import { atPath, ValueError } from '../../codecs/bytes/value-error.js';
 import type { Row } from '../../codecs/definitions/index-definition.js';
 import { checkOutput } from '../../codecs/standard-schema/run-schema.js';
 import { equalPlain } from '../../codecs/values/equality.js';
-import { isDate } from '../../codecs/values/is-date.js';
+import { BuiltInDate, isDate } from '../../codecs/values/is-date.js';
 import { copyPlain, getOwn, isPlainObject } from '../../codecs/values/plain-data.js';
+import { isReadOnly } from '../../codecs/values/read-only-dates.js';
 import { TraversalLimits } from '../../codecs/values/traversal-limits.js';
 import type { TableState } from '../../engine/tables/table-state.js';
 import { MemoirError } from '../../platform/errors.js';
@@ -28,15 +29,27 @@ export function needsStabilityCheck({ rules }: WriteContext, { definition }: Tab
 }
 
 /**
- * Replaces the fields that an update repeats with the stored ones, which the schema gets as copies. A transform that
- * modifies its argument would otherwise modify the input too, and its change would look like part of the update.
+ * Copies the input of an update. A transform that modifies its argument would otherwise modify stored values, or the
+ * input, where its change would look like part of the update. The input is not validated yet, so instances of other
+ * classes stay as they are, for the schema to convert or refuse.
  */
-export function withStoredFields(input: unknown, before: Row | undefined): unknown {
-  if (before === undefined || !isPlainObject(input)) return input;
-  let row = input;
-  for (const name in before)
-    if (input[name] !== before[name] && equalPlain(input[name], before[name])) row = { ...row, [name]: before[name] };
-  return row;
+export function copyForSchema(value: unknown, limits: TraversalLimits): unknown {
+  if (typeof value !== 'object' || value === null) return value;
+  const prototype: unknown = Object.getPrototypeOf(value);
+  if (isDate(value)) return prototype === BuiltInDate.prototype || isReadOnly(value) ? new Date(value) : value;
+  if (prototype === Uint8Array.prototype) return (value as Uint8Array).slice();
+  if (!hasParts(value)) return value;
+  limits.enter();
+  const copy = (Array.isArray(value) ? value.slice() : { ...value }) as Record<string, unknown>;
+  for (const name of Object.keys(copy)) {
+    try {
+      if (typeof copy[name] === 'object') copy[name] = copyForSchema(copy[name], limits);
+    } catch (error) {
+      throw atPath(error, name, 'RowInvalid');
+    }
+  }
+  limits.leave();
+  return copy;
 }
 
 /** @throws `RowInvalid` if the schema changes its own output, or has changed a value that the write leaves alone */

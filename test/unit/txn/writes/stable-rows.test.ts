@@ -166,3 +166,49 @@ it('keeps an older value from a transform that modifies its argument', () => {
     refusal('MigrationNeeded', 'due'),
   );
 });
+
+describe.each([
+  { edition, mode: 'development' },
+  { edition, mode: 'production' },
+  { requireStableRows: true, mode: 'production' },
+] as const)('a transform that modifies the items of an updated list, with %j', (options) => {
+  const atHour = (hour: number) => ({ day: new Date(hour * 3_600_000) });
+
+  function storeWith(hour: number) {
+    let isNewer = false;
+    const day = z.date().overwrite((date) => (isNewer ? new Date(date.setUTCHours(0)) : date));
+    const trips = table(z.object({ id: z.int(), stops: z.array(z.object({ day })) }), { primaryKey: 'id' });
+    const store = createStore({ ...options, tables: { trips } });
+    store.transact((tx) => tx.trips.insert({ id: 1, stops: [atHour(hour)] }));
+    isNewer = true;
+    const stored = () => store.now().trips.getOrThrow(1).stops;
+    const update = (stops: { day: Date }[]) => store.transact((tx) => tx.trips.update(1, { stops }));
+    return { stored, update };
+  }
+
+  it('changes neither an older item nor a copy of it', () => {
+    const { stored, update } = storeWith(12);
+    expect(() => update([atHour(36), atHour(12)])).toThrow(refusal('MigrationNeeded', 'stops.1.day'));
+    expect(() => update([...stored(), atHour(36)])).toThrow(refusal('MigrationNeeded', 'stops.0.day'));
+    expect(stored()).toEqual([atHour(12)]);
+  });
+
+  it('transforms a new item next to stored ones', () => {
+    const { stored, update } = storeWith(0);
+    update([...stored(), atHour(36)]);
+    expect(stored()).toEqual([atHour(0), atHour(24)]);
+  });
+});
+
+it('passes instances of classes in an update to the schema, and refuses a cycle', () => {
+  class LocalDate extends Date {}
+  const text = z.preprocess((value) => (value instanceof Set || value instanceof LocalDate ? 'a' : value), z.string());
+  const notes = table(z.object({ id: z.int(), texts: z.array(text) }), { primaryKey: 'id' });
+  const store = createStore({ edition, mode: 'production', tables: { notes } });
+  store.transact((tx) => tx.notes.insert({ id: 1, texts: [] }));
+  const texts: unknown[] = [new Set(), new LocalDate(0)];
+  const update = () => store.transact((tx) => tx.notes.update(1, { texts })).result;
+  expect(update().texts).toEqual(['a', 'a']);
+  texts.push(texts);
+  expect(update).toThrow(expect.objectContaining({ code: 'RowInvalid' }));
+});
