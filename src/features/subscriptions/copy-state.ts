@@ -104,19 +104,16 @@ export class CopyState {
   /** Advances past a batch, and returns the part of it that the subscriber receives. */
   pass(batch: AnyBatch, captured?: readonly AnyChange[]): AnyBatch | undefined {
     const isLoaded = batch.offset <= this.#newest;
-    const isWhole = !this.#settings.initial || (!isLoaded && this.#settings.stream.where === undefined);
-    const changes =
-      captured?.filter(({ table }) => this.#lacks(table, batch.offset)) ??
-      (isWhole ? undefined : this.changesOf(batch));
-    const selected = this.#filter(changes === undefined ? batch : { ...batch, changes });
+    const selected = captured === undefined ? this.#select(batch, isLoaded) : this.#selectCaptured(batch, captured);
     if (isLoaded) this.offset = batch.offset;
     else this.#moveTo(batch.offset, batch.at);
     return selected;
   }
 
   /** What a batch changes in the copy. */
-  changesOf({ offset, changes }: AnyBatch): readonly AnyChange[] {
-    const missing = changes.filter(({ table }) => this.#lacks(table, offset));
+  changesOf(batch: AnyBatch): readonly AnyChange[] {
+    if (!this.#settings.initial) return this.#filter(batch)?.changes ?? [];
+    const missing = batch.changes.filter(({ table }) => this.#lacks(table, batch.offset));
     return missing.flatMap((change) => this.#selection.ofSelectedRows(change) ?? []);
   }
 
@@ -166,16 +163,34 @@ export class CopyState {
     return new Map(this.#selection.tables.map((table) => [table, digestOf(versions.get(table)!.definition + rest)]));
   }
 
+  #select(batch: AnyBatch, isLoaded: boolean): AnyBatch | undefined {
+    const isWhole = !this.#settings.initial || (!isLoaded && this.#settings.stream.where === undefined);
+    return this.#filter(isWhole ? batch : { ...batch, changes: this.changesOf(batch) });
+  }
+
+  #selectCaptured(batch: AnyBatch, changes: readonly AnyChange[]): AnyBatch | undefined {
+    if (this.#settings.initial)
+      return this.#filter({ ...batch, changes: changes.filter(({ table }) => this.#lacks(table, batch.offset)) });
+    // `where` has selected these changes already, and must not see them without their old rows.
+    const filter = changes.length === 0 ? this.#filter : this.#createFilter({});
+    return filter({ ...batch, changes });
+  }
+
+  #createFilter(options: SubscriptionSettings['stream']): BatchFilter {
+    const { tables, eventTypes: events } = this.#selection;
+    return this.#parts.streams.filter({ ...options, tables, events, erasures: 'handled' });
+  }
+
   #findAddedTables(): void {
     if (this.#parts.engine.tables.size !== this.#tableCount) this.#compareTables();
   }
 
   #compareTables(): void {
     const { initial, stream } = this.#settings;
-    const { tables, eventTypes: events } = this.#selection;
+    const { tables } = this.#selection;
     this.#tableCount = this.#parts.engine.tables.size;
     // With `initial`, `changesOf` applies `where` to rows, so this filter omits it.
-    this.#filter = this.#parts.streams.filter({ ...(!initial && stream), tables, events, erasures: 'handled' });
+    this.#filter = this.#createFilter(initial ? {} : stream);
     if (!initial) return;
     const definitions = this.definitions();
     const all = [...tables, ...this.#loads.keys()];

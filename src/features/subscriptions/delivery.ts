@@ -121,8 +121,7 @@ export class Delivery {
     const { parts, settings, term, emitter, moveTo } = this.#parts;
     const copy = this.#copy;
     const unregister = parts.subscribers.add('changes', settings.label, () => copy.offset);
-    const isIncremental = settings.initial && parts.settings.incrementalErasure;
-    const capture = isIncremental ? new ErasureCapture(parts, copy) : undefined;
+    const capture = parts.settings.incrementalErasure ? new ErasureCapture(parts, copy) : undefined;
     const stopCapture = capture && parts.feed.add(capture);
     const isAtSource = reachesSource(parts.streams.progress);
     try {

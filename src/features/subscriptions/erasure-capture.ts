@@ -3,7 +3,8 @@
 //
 // - They apply to the original state before the erasure. A copy that reads a rewritten batch never has that state.
 // - They contain nothing erased but the keys of deleted rows, and exist only in the memory of one delivery.
-// - A later erasure or a restore discards them. Without them, the stored batch causes a load.
+// - A later erasure or a restore discards them. Without them, the stored batch causes a load, or a
+//   warning if the subscription lacks `initial`.
 
 import { equalPlain } from '../../codecs/values/equality.js';
 import type { AnyBatch, AnyChange } from '../../log/batch.js';
@@ -60,10 +61,10 @@ export class ErasureCapture implements Listener {
     const parts = this.#parts;
     if (rebuiltBy(batch) !== undefined || !this.#reachesStateBefore(batch.offset)) return undefined;
     // The batch also lists unchanged rows whose history is removed.
-    const changes = this.#copy.changesOf(batch).filter(({ before, after }) => !equalPlain(before, after));
+    const changes = batch.changes.filter(({ before, after }) => !equalPlain(before, after));
     return {
       offset: batch.offset,
-      changes: changes.map((change) => withoutOldRow(parts, change)),
+      changes: this.#copy.changesOf({ ...batch, changes }).map((change) => withoutOldRow(parts, change)),
       erasures: parts.log.historyChanges.erasures + 1,
     };
   }

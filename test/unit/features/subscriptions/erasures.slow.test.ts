@@ -92,6 +92,25 @@ describe.each(LOGS)('incrementalErasure on %s', (_, createLog) => {
     await copy.gets(`${(await store.erase(ADA)).offset}: `);
   });
 
+  it.each([true, false])('sends the deletion without `initial`, with hideErased: %s', async (hideErased) => {
+    const { store, put, warnings } = await open(createLog(), { hideErased });
+    const where = ({ key, before }: AnyChange) => key === 'u3' || before?.['email'] === EMAIL;
+    const from = (await put('u3')).offset;
+    const all = subscribe(store, { name: 'all', from });
+    const some = subscribe(store, { name: 'some', from, where });
+    for (const reader of [all, some]) await reader.gets(`${from}: insert u3`);
+    await all.gets(`${(await store.erase({ ...ADA, key: 'u2' })).offset}: delete u2`);
+    const { offset } = await store.erase(ADA);
+    for (const reader of [all, some]) {
+      await reader.gets(`${offset}: delete u1`);
+      expect(JSON.stringify(reader.messages)).not.toContain(EMAIL);
+    }
+    expect(warnings).toEqual([]);
+
+    subscribe(store, { name: 'late', from });
+    await expect.poll(() => warnings.join()).toContain('ErasureMissed');
+  });
+
   it('keeps the copy correct during other writes', async () => {
     const { store, put } = await open(createLog());
     const { copy } = await loaded(store);
