@@ -269,8 +269,10 @@ export class StoreReader<S extends Tables, E extends Events>
   }
 
   [SETUP](): StoreSetup {
-    const { settings, engine, erasures, streams, retained, metadata } = this.#parts;
+    const { settings, engine, erasures, streams, retained } = this.#parts;
     streams.checkOpen();
+    // A background projection records no environment of its own.
+    const { metadata } = settings.requireSubscriptionEnvironment ? withSources(this.#parts).at(-1)! : this.#parts;
     const schema = currentSchema({ ...settings, definitions: definitionsOf(engine) });
     return {
       schema,

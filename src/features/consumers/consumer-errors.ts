@@ -37,7 +37,7 @@ export function explainPosition(error: unknown, { name: holder, offset }: Consum
     const message = `${reason}. ${advice}; a larger \`holdLimit\` keeps more batches for it`;
     return new MemoirError(code, message, { requested, floor, head, holder });
   }
-  if (code !== 'LineageChanged') return error;
+  if (code !== 'LineageChanged' || error.reason === 'EnvironmentDiffers') return error;
   const message = `the consumer ${name} has read a history that was replaced, as by a restore. ${advice}`;
   return new MemoirError(code, message, { requested, lineage: log.lineage, holder });
 }

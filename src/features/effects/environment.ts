@@ -49,6 +49,7 @@ const RULES = {
   effects: 'requireEnvironment',
   'a mirror': 'requireEnvironment',
   'a subscription with `name` or `after`': 'requireSubscriptionEnvironment',
+  '`follow` with a `name`': 'requireSubscriptionEnvironment',
 } as const;
 
 /** Call before such work starts on a stored log. @throws `DefinitionInvalid` */

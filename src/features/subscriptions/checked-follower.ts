@@ -2,17 +2,19 @@ import type { AnyBatch } from '../../log/batch.js';
 import type { Marker } from '../../log/streams/cursor.js';
 import { show } from '../../platform/errors.js';
 import type { ConsumerRegistry, ConsumerRequest } from '../consumers/consumer-registry.js';
-import type { ProjectionParts } from '../../projections/projections-feature.js';
 import { emptyCheckpoint, inLineage, readCheckpoint, writeCheckpoint } from './checkpoint.js';
+import type { SubscriptionParts } from './emitter.js';
+import { checkFollowerEnvironment } from './required-environment.js';
 import { Selection } from './selection.js';
 
 /** Creates a named follower that warns in the cases where a subscription would reload, wait or redeliver. */
 export function checkedFollower(
-  parts: ProjectionParts,
+  parts: SubscriptionParts,
   registry: ConsumerRegistry,
   request: ConsumerRequest,
 ): AsyncIterableIterator<AnyBatch | Marker> {
   const { name: holder, stream } = request;
+  checkFollowerEnvironment(parts, holder);
   // `begin` sets these variables, because `follow` must validate the options first.
   let selection: Selection;
   let ignored: readonly string[];
@@ -25,6 +27,8 @@ export function checkedFollower(
       return writeCheckpoint({ ...empty, versions: selection.compareVersions(before.versions), ignored });
     },
     inspect(batch) {
+      // A node that is catching up learns the environment later, and another process can change it.
+      checkFollowerEnvironment(parts, holder);
       const event = selection.newerEventIn(batch, ignored);
       if (event !== undefined)
         selection.warnOfSkipped(event, batch.offset, '`changes({ name })` waits for the newer release instead');

@@ -45,7 +45,7 @@ export const edition = feature({
   kinds: WRITABLE,
   start(world, tookEffect) {
     const { transactions, features } = world;
-    const subscribes = features.has('subscriptions');
+    const subscribes = features.has('subscriptions') || features.has('named consumers');
     let empties = 0;
     return {
       options: () => ({

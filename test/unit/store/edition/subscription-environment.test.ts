@@ -9,6 +9,7 @@ import { createStore, openStore } from '../../../../src/entries/index.js';
 import { fileLog } from '../../../../src/entries/log-file.js';
 import { sharedLog } from '../../../../src/entries/log-shared.js';
 import { fileLogs, openStores } from '../../../../src/entries/stores.js';
+import { internalsOf, SETUP } from '../../../../src/store/internals.js';
 import { testFolder } from '../../../support/folders/temporary-folders.js';
 import { BlockMedium } from '../../../support/logs/memory-block-store.js';
 import { testCluster, v1 } from '../../../support/state-machines/nodes.js';
@@ -110,6 +111,48 @@ it.each(['store', 'projection'])(
     expect(seen).toContainEqual(expect.objectContaining(reset));
   },
 );
+
+describe('a named follow', () => {
+  const follower = { name: 'broker', hold: true, from: 1 } as const;
+  const first = { value: { offset: 1 } };
+
+  it('requires an environment', async () => {
+    await using store = await open(newDir());
+    expect(() => store.follow(follower)).toThrow('environment: is required for `follow` with a `name`');
+  });
+
+  it('is refused in a copy until it is confirmed', async () => {
+    await using copy = await open(await writtenFolder(production), { environment: 'staging' });
+    expect(() => copy.follow(follower)).toThrow('belongs to the environment "production"');
+    await copy.confirmEnvironment();
+    expect(await copy.follow(follower).next()).toMatchObject(first);
+  });
+
+  it('fails when the log gets another environment, and skips no batch', async () => {
+    const medium = new BlockMedium();
+    const log = sharedLog(() => Promise.resolve(medium.open()), { name: 'jobs', writers: 'many' });
+    await using staging = await openStore({ ...safe, environment: 'staging', retain: 'all', log });
+    const batches = staging.follow(follower);
+    await using store = await openStore({ ...safe, ...production, retain: 'all', log });
+    await store.transact((tx) => tx.jobs.insert({ id: 'a', name: 'web' }));
+    await expect(batches.next()).rejects.toMatchObject({ reason: 'EnvironmentDiffers' });
+    expect(await store.follow(follower).next()).toMatchObject(first);
+  });
+
+  it('runs in a copy with the edition 2027', async () => {
+    await using copy = await open(await writtenFolder(production), { edition: 2027, environment: 'staging' });
+    expect(await copy.follow(follower).next()).toMatchObject(first);
+  });
+});
+
+it('tells the mirror of a background projection that its source is a copy', async () => {
+  await using copy = await open(await writtenFolder(production), { environment: 'staging' });
+  using projected = await copy.project(names);
+  const { environmentMismatch } = internalsOf(projected)[SETUP]!();
+  expect(environmentMismatch!()).toContain('belongs to the environment "production"');
+  await copy.confirmEnvironment();
+  expect(environmentMismatch!()).toBeUndefined();
+});
 
 it('waits on a node until the cluster has recorded an environment', async () => {
   const cluster = testCluster();
