@@ -57,14 +57,15 @@ describe('the public API', () => {
   });
 });
 
-describe('docs/reference/stability.md', () => {
+describe('the pages on stability and deprecated names', () => {
   const page = read('docs/reference/stability.md');
+  const sections = [page, read('docs/versions/deprecated.md')].flatMap((text) => text.split(/^#+ /m));
   const namesIn = (cell: string): readonly string[] => Array.from(cell.matchAll(/`([^`]+)`/g), ([, name]) => name!);
   const exportsOf = (entry: string) => entries.find(({ path }) => path === fileOf(entry))?.exports ?? [];
 
   /** The three cells of each row of the table in a section. */
   function rowsUnder(heading: string): readonly (readonly [string, string, string])[] {
-    const section = page.split(/^## /m).find((text) => text.startsWith(`${heading}\n`))!;
+    const section = sections.find((text) => text.startsWith(`${heading}\n`))!;
     const rows = section.matchAll(/^\| (`.+?) +\| (.+?) +\|(.+)\|$/gm);
     return Array.from(rows, ([, first, second, third]) => [first!, second!, third!.trim()]);
   }

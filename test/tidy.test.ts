@@ -90,7 +90,7 @@ describe('the repository', () => {
   });
 
   it('names releases by their numbers, except where their commits are listed', () => {
-    const lists = ['docs/internals/format.md', 'docs/reference/older-upgrades.md'];
+    const lists = ['docs/internals/format.md', 'docs/versions/older-upgrades.md'];
     const pages = all.filter(({ path }) => /^(docs\/.*|\w+)\.md$/.test(path) && !lists.includes(path));
     const problems = pages.filter(({ text }) => /(`|commit )(?=[a-f]*\d)(?=\d*[a-f])[\da-f]{7,12}\b/.test(text));
     expectNone(

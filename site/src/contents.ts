@@ -5,16 +5,18 @@ import { linksIn, parse, textOf } from './markdown.js';
 import { filesIn, read, repository } from './paths.js';
 
 export const CONTENTS = 'docs/README.md';
+/** The contents of the section on earlier versions, which stands apart from the manual. */
+export const VERSIONS = 'docs/versions/README.md';
 
 export interface Part {
   readonly title: string;
   readonly pages: { readonly title: string; readonly path: string; readonly link: string; readonly summary: string }[];
 }
 
-/** The parts of the manual: each `##` heading of the contents, with the table rows below it that begin with a link. */
-export function contents(): Part[] {
+/** The parts of a page of contents: each `##` heading, with the table rows below it that begin with a link. */
+export function contents(index = CONTENTS): Part[] {
   const parts: Part[] = [];
-  const tokens = parse(read(repository, CONTENTS));
+  const tokens = parse(read(repository, index));
   for (const [at, { type, tag }] of tokens.entries()) {
     if (type === 'heading_open' && tag === 'h2') parts.push({ title: textOf(tokens[at + 1]!), pages: [] });
     if (type !== 'tr_open') continue;
@@ -22,17 +24,19 @@ export function contents(): Part[] {
     const [link] = linksIn([cell]);
     if (link === undefined) continue;
     const summary = textOf(tokens[at + 5] ?? cell);
-    parts.at(-1)?.pages.push({ title: textOf(cell), path: targetOf(link, CONTENTS), link, summary });
+    parts.at(-1)?.pages.push({ title: textOf(cell), path: targetOf(link, index), link, summary });
   }
   return parts.filter(({ pages }) => pages.length > 0);
 }
 
 export const documents = (): string[] => filesIn(join(repository, 'docs'), '.md').map((path) => `docs/${path}`);
 
-export const isDecision = (path: string): boolean => path.startsWith('docs/adr/');
+export const isDecision = (path: string): boolean => /^docs\/adr\/\d/.test(path);
 
 export function unlistedPages(): string[] {
-  const listed = new Set([CONTENTS, ...contents().flatMap(({ pages }) => pages.map(({ path }) => path))]);
+  const indexes = [CONTENTS, VERSIONS];
+  const parts = indexes.flatMap((index) => contents(index));
+  const listed = new Set([...indexes, ...parts.flatMap(({ pages }) => pages.map(({ path }) => path))]);
   return documents()
     .filter((path) => !listed.has(path) && !isDecision(path))
     .map((path) => `${path} has no row in ${CONTENTS}`);

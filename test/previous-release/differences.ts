@@ -8,7 +8,7 @@ export interface PreviousRelease {
   readonly commit: string;
   /** The projects of its vitest.config.ts that have tests of the public API. */
   readonly projects: readonly string[];
-  /** What fails on purpose with the current package. If users must act, docs/reference/upgrading.md says how. */
+  /** What fails on purpose with the current package. If users must act, docs/versions/upgrading.md says how. */
   readonly differences: readonly Difference[];
 }
 

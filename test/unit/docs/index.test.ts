@@ -1,19 +1,27 @@
+import { posix } from 'node:path';
+
 import { describe, expect, it } from 'vitest';
 
 import { filesIn } from '../../support/repository/repository.js';
 
-const INDEX = 'docs/README.md';
-const documents = filesIn('.', (path) => /^(?:docs\/(?!adr\/).+|README)\.md$/.test(path));
-const pages = documents.filter(({ path }) => path.startsWith('docs/') && path !== INDEX);
+const INDEXES = ['docs/README.md', 'docs/versions/README.md'];
+const documents = filesIn('.', (path) => /^(?:docs\/(?!adr\/\d).+|README)\.md$/.test(path));
+const pages = documents.filter(({ path }) => path.startsWith('docs/') && !INDEXES.includes(path));
 const textOf = (path: string): string => documents.find((one) => one.path === path)!.text;
 
 /** With the code, and without the rules of tables. */
 const wordsIn = (text: string): number => text.replaceAll(/^\|[ :|-]+$/gm, '').match(/[^\s|]+/g)!.length;
 
 describe('the manual', () => {
-  it('lists each page once in its index', () => {
-    const listed = [...textOf(INDEX).matchAll(/^\| \[[^\]]+\]\((\w[^)]+)\)/gm)].map(([, name]) => `docs/${name}`);
-    expect(listed.toSorted(), `Give each page one line in ${INDEX}`).toEqual(pages.map(({ path }) => path).toSorted());
+  it('lists each page once in an index', () => {
+    const listed = INDEXES.flatMap((index) =>
+      Array.from(textOf(index).matchAll(/^\| \[[^\]]+\]\((\w[^)]+)\)/gm), ([, name]) =>
+        posix.join(posix.dirname(index), name!),
+      ),
+    );
+    expect(listed.toSorted(), `Give each page one line in ${INDEXES[0]}`).toEqual(
+      pages.map(({ path }) => path).toSorted(),
+    );
   });
 
   it('installs memoir only from its tarball, because the names on npm are not ours', () => {
