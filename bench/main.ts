@@ -5,7 +5,7 @@ const folders = readdirSync(import.meta.dirname).filter((name) => existsSync(`${
 const programs = new Map([
   ...folders.map((name) => [name, `./${name}/main.js`] as const),
   ['pages', './summary/rewrite-pages.js'],
-  ['start-up', '../scripts/time-start-up.mjs'],
+  ['start-up', '../scripts/check/time-start-up.mjs'],
 ]);
 
 const hasName = process.argv[2]?.startsWith('-') === false;

@@ -5,7 +5,7 @@ import { fileURLToPath } from 'node:url';
 import { tsImport } from 'tsx/esm/api';
 
 // The page of the inspector is built for browsers.
-if (process.argv[2] === 'studio') await import('../scripts/build-page.mjs');
+if (process.argv[2] === 'studio') await import('../scripts/build/build-page.mjs');
 
 const tsconfig = fileURLToPath(new URL('../tsconfig.json', import.meta.url));
 await tsImport('./src/memoir.ts', { parentURL: import.meta.url, tsconfig });

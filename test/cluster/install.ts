@@ -26,7 +26,7 @@ export function setup(project: TestProject): () => void {
   writeFileSync(join(folder, 'package.json'), '{"private":true,"type":"module"}');
   const tarball = resolve(process.env['MEMOIR_TARBALL'] ?? pack());
   const install = ['install', '--silent', '--prefer-offline', '--no-audit', '--no-fund', tarball, ...peers];
-  execFileSync(process.execPath, [join(root, 'scripts/install-packages.mjs'), ...install], { cwd: folder });
+  execFileSync(process.execPath, [join(root, 'scripts/check/install-packages.mjs'), ...install], { cwd: folder });
   npm(['exec', '--offline', '--', 'memoir-raftd', 'build']);
   const entryPoints = ['program.ts', 'shop-program.ts', 'client.ts'].map((name) => join(import.meta.dirname, name));
   // Without the paths of tsconfig.json, which lead to the sources.

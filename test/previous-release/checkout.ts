@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process';
-import { cpSync, readFileSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, readFileSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 import { root } from '../support/repository/repository.js';
@@ -48,7 +48,9 @@ function replaceBuild(folder: string): void {
   const { exports, imports } = manifestOf(installed);
   const scripts = { ...manifest.scripts, build: 'exit 0' };
   writeFileSync(join(folder, 'package.json'), JSON.stringify({ ...manifest, exports, imports, scripts }));
-  writeFileSync(join(folder, 'scripts/build-page.mjs'), '');
+  // Releases up to 0.9 have no folders in `scripts`.
+  const buildScripts = existsSync(join(folder, 'scripts/build')) ? 'scripts/build' : 'scripts';
+  writeFileSync(join(folder, buildScripts, 'build-page.mjs'), '');
   cpSync(join(installed, 'dist'), join(folder, 'dist'), { recursive: true });
   rmSync(join(folder, 'raftd'), { recursive: true });
   // Both must find the same binary. The checkout gets the real folder, since `npm pack` leaves out symbolic links.

@@ -1,4 +1,5 @@
-// One life of a data folder, on the installed package: see scripts/windows.mjs. Each test goes on from the one before.
+// One life of a data folder, on the installed package: see scripts/check/windows.mjs.
+// Each test goes on from the one before.
 import assert from 'node:assert/strict';
 import { execFile, fork } from 'node:child_process';
 import { once } from 'node:events';

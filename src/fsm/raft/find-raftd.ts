@@ -4,7 +4,7 @@ import { readFile } from 'node:fs/promises';
 import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
 
-/** The SHA-256 of each prebuilt raftd, by system. scripts/release.mjs adds this file to memoir's package. */
+/** The SHA-256 of each prebuilt raftd, by system. scripts/release/release.mjs adds this file to memoir's package. */
 const HASHES = 'dist/raftd-hashes.json';
 
 /**

@@ -1,2 +1,2 @@
-/** The text of each file of the page, by its name. `scripts/build-page.mjs` writes this module. */
+/** The text of each file of the page, by its name. `scripts/build/build-page.mjs` writes this module. */
 export declare const contents: Readonly<Record<string, string>>;

@@ -11,7 +11,7 @@ export type Variables = Readonly<Record<string, string>>;
 
 const VALIDATORS = ['dockerfile-utils@0.16.3', 'kubernetes-types@1.30.0', 'yaml@2.9.1'];
 const NPM = { npm_config_prefer_offline: 'true', npm_config_audit: 'false', npm_config_fund: 'false' };
-const INSTALLER = join(root, 'scripts/install-packages.mjs');
+const INSTALLER = join(root, 'scripts/check/install-packages.mjs');
 
 /** Runs a shell command, and returns its output. A failure has the output in its message. */
 export async function shell(command: string, cwd: string, variables: Variables = {}): Promise<string> {

@@ -8,13 +8,13 @@ import { fileLog } from '../../../src/entries/log-file.js';
 import { controlIn, decodeEnvelope, encodeEnvelope, toJson } from '../../../src/fsm/host/envelope.js';
 import { localCluster } from '../../../src/tools/testing/local-cluster.js';
 import golden from '../../golden/cluster-entries.json' with { type: 'json' };
-import { shared } from '../../golden/cluster.js';
-import { erasing } from '../../golden/erased-node.js';
-import { second } from '../../golden/node.js';
+import { shared } from '../../golden/generators/nodes/cluster.js';
+import { erasing } from '../../golden/generators/nodes/erased-node.js';
+import { second } from '../../golden/generators/nodes/node.js';
 import prepared from '../../golden/prepared-entries.json' with { type: 'json' };
-import { rebuilt } from '../../golden/prepared.js';
+import { rebuilt } from '../../golden/generators/nodes/prepared.js';
 import recorded from '../../golden/recording-entries.json' with { type: 'json' };
-import { recording } from '../../golden/recording.js';
+import { recording } from '../../golden/generators/nodes/recording.js';
 import { testCluster } from '../../support/state-machines/nodes.js';
 
 const GOLDEN = join(import.meta.dirname, '../../golden');

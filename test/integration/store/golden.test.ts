@@ -6,10 +6,10 @@ import { describe, expect, it } from 'vitest';
 import { avro } from '../../../src/entries/avro.js';
 import { createStore, json, openStore, readSnapshot } from '../../../src/entries/index.js';
 import { fileLog } from '../../../src/entries/log-file.js';
-import { eraseSome } from '../../golden/erased-history.js';
-import { eventsInMemory, eventTables, goldenEvents } from '../../golden/event-history.js';
-import { goldenTables, inMemory } from '../../golden/history.js';
-import { streamOptions } from '../../golden/stream-history.js';
+import { eraseSome } from '../../golden/generators/formats/erased-history.js';
+import { eventsInMemory, eventTables, goldenEvents } from '../../golden/generators/formats/event-history.js';
+import { goldenTables, inMemory } from '../../golden/generators/formats/history.js';
+import { streamOptions } from '../../golden/generators/formats/stream-history.js';
 import { suiteFolder } from '../../support/folders/temporary-folders.js';
 import { root } from '../../support/repository/repository.js';
 

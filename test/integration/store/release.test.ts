@@ -5,7 +5,14 @@ import { json } from 'memoir';
 import { avro } from 'memoir/avro';
 import { describe, expect, it } from 'vitest';
 
-import { applyEntries, createMachine, describeStore, folders, openFolder, write } from '../../golden/release.js';
+import {
+  applyEntries,
+  createMachine,
+  describeStore,
+  folders,
+  openFolder,
+  write,
+} from '../../golden/generators/releases/release.js';
 import { suiteFolder } from '../../support/folders/temporary-folders.js';
 import { root } from '../../support/repository/repository.js';
 

@@ -5,7 +5,7 @@ import { createStore, openStore, readSnapshot } from 'memoir';
 import { fileLog } from 'memoir/log/file';
 import { describe, expect, it, vi } from 'vitest';
 
-import { program, projections, takings } from '../../golden/projections.js';
+import { program, projections, takings } from '../../golden/generators/releases/projections.js';
 import { testFolder } from '../../support/folders/temporary-folders.js';
 import { root } from '../../support/repository/repository.js';
 

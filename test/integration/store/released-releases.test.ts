@@ -7,7 +7,7 @@ import { describe, expect, it } from 'vitest';
 import { avro } from '../../../src/entries/avro.js';
 import { effects, event, json, table } from '../../../src/entries/index.js';
 import { fileLog } from '../../../src/entries/log-file.js';
-import { first, second } from '../../golden/three-releases.js';
+import { first, second } from '../../golden/generators/formats/three-releases.js';
 import { dataIn, openRelease, releaseFolder, rowsOf } from '../../support/stores/releases.js';
 import { root } from '../../support/repository/repository.js';
 import type { Row, Store } from '../../model/harness/store-types.js';

@@ -6,7 +6,7 @@ import { describe, expect, it } from 'vitest';
 import { avro } from '../../../src/entries/avro.js';
 import { json, listTimers, openStore } from '../../../src/entries/index.js';
 import { fileLog } from '../../../src/entries/log-file.js';
-import { timerOptions, writeTimers } from '../../golden/timer-history.js';
+import { timerOptions, writeTimers } from '../../golden/generators/formats/timer-history.js';
 import { root } from '../../support/repository/repository.js';
 import { releaseFolder } from '../../support/stores/releases.js';
 

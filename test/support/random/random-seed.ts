@@ -1,6 +1,6 @@
 const { env } = process;
 
-/** Each makes some tests run for longer: see scripts/long-tests.mjs. */
+/** Each makes some tests run for longer: see scripts/check/long-tests.mjs. */
 const isLongRun = ['RUNS', 'ROUNDS', 'LIVES', 'SEEDS', 'PROGRAMS'].some((name) => `MEMOIR_${name}` in env);
 
 /**

@@ -15,7 +15,7 @@ import {
   type OpenOptions,
 } from '../../../src/entries/index.js';
 import { fileLog, type FileLogOptions } from '../../../src/entries/log-file.js';
-import { goldenTables } from '../../golden/history.js';
+import { goldenTables } from '../../golden/generators/formats/history.js';
 import { testFolder } from '../../support/folders/temporary-folders.js';
 import { root } from '../../support/repository/repository.js';
 

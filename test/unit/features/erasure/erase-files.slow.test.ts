@@ -9,7 +9,7 @@ import { fileLog, type FileLogOptions } from 'memoir/log/file';
 import { sharedLog } from 'memoir/log/shared';
 import { beforeEach, describe, expect, it } from 'vitest';
 
-import { goldenTables, inMemory } from '../../../golden/history.js';
+import { goldenTables, inMemory } from '../../../golden/generators/formats/history.js';
 import { eventually } from '../../../support/async/eventually.js';
 import { filesIn } from '../../../support/folders/folder-contents.js';
 import { testFolder } from '../../../support/folders/temporary-folders.js';

@@ -6,7 +6,7 @@ import { beforeEach, describe, expect, it } from 'vitest';
 
 import { openStore, table } from '../../../../src/entries/index.js';
 import { fileLog } from '../../../../src/entries/log-file.js';
-import { goldenTables } from '../../../golden/history.js';
+import { goldenTables } from '../../../golden/generators/formats/history.js';
 import { testFolder } from '../../../support/folders/temporary-folders.js';
 import { root } from '../../../support/repository/repository.js';
 

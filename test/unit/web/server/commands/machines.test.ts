@@ -9,7 +9,7 @@ import { commandOn } from '../../../../../src/entries/commands.js';
 import { createFsm } from '../../../../../src/entries/fsm.js';
 import { serve } from '../../../../../src/entries/server.js';
 import { platform } from '../../../../../src/platform/platform.js';
-import { createBank, proposeEntries } from '../../../../golden/entries.js';
+import { createBank, proposeEntries } from '../../../../golden/generators/nodes/entries.js';
 import {
   add,
   authenticate,
