@@ -4,12 +4,16 @@ on:
   push:
     branches: [main]
   pull_request:
+  schedule:
+    - cron: '23 3 * * *'
+  workflow_dispatch:
 
 permissions:
   contents: read
 
 concurrency:
-  group: ${{ github.workflow }}-${{ github.ref }}
+  # With the event, so that a push does not cancel a scheduled run.
+  group: ${{ github.workflow }}-${{ github.event_name }}-${{ github.ref }}
   cancel-in-progress: true
 
 jobs:
@@ -18,30 +22,16 @@ jobs:
     timeout-minutes: 60
     # The stages install Debian's packages. Without an init process, a killed child of a test would stay a zombie.
     container:
-      image: node:20-bookworm
+      image: node:24-bookworm
       options: --init --shm-size=2g
     strategy:
       fail-fast: false
       matrix:
-        # The stages of `.ci/run all`.
-        stage:
-          - check
-          - package
-          - quick
-          - slow
-          - browser
-          - integration
-          - cluster
-          - programs
-          - oldest
-          - hosts
-          - tools
-          - windows
-          - site
-          - benchmarks
-          - kafka
-          - databases
-          - previous
+        # DEFAULT_STAGES of .ci/run for a change, and otherwise its OTHER_STAGES.
+        stage: >-
+          ${{ fromJSON((github.event_name == 'pull_request' || github.event_name == 'push')
+          && '["check", "package", "quick", "slow", "browser", "integration", "cluster", "programs"]'
+          || '["oldest", "hosts", "tools", "windows", "site", "benchmarks", "kafka", "databases", "previous"]') }}
     steps:
       - uses: actions/checkout@v7
         with:
@@ -53,6 +43,7 @@ jobs:
       - run: .ci/run ${{ matrix.stage }}
 
   quick:
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
     runs-on: ${{ matrix.os }}
     timeout-minutes: 30
     strategy:
