@@ -5,7 +5,7 @@ import { describe, expect, it } from 'vitest';
 import { filesIn } from '../../support/repository/repository.js';
 
 const INDEXES = ['docs/README.md', 'docs/versions/README.md'];
-const documents = filesIn('.', (path) => /^(?:docs\/(?!adr\/\d).+|README)\.md$/.test(path));
+const documents = filesIn('.', (path) => /^(?:docs\/(?!adr\/\d).+|README|CHANGELOG)\.md$/.test(path));
 const pages = documents.filter(({ path }) => path.startsWith('docs/') && !INDEXES.includes(path));
 const textOf = (path: string): string => documents.find((one) => one.path === path)!.text;
 
@@ -27,6 +27,15 @@ describe('the manual', () => {
   it('installs memoir only from its tarball, because the names on npm are not ours', () => {
     const byName = /\b(?:npm (?:install|i|add)|pnpm add)\b[^\n`]* memoir(?![\w/-])|npx memoir-raftd/;
     expect(documents.filter(({ text }) => byName.test(text)).map(({ path }) => path)).toEqual([]);
+  });
+
+  it('has at most eight lines for each version in the changelog', () => {
+    const versions = textOf('CHANGELOG.md').split(/^## /m).slice(1);
+    expect(versions).not.toEqual([]);
+    for (const version of versions) {
+      const [title, ...lines] = version.trim().split(/\n+/);
+      expect(lines.length, title).toBeLessThanOrEqual(8);
+    }
   });
 
   it('has a short README', () => {
