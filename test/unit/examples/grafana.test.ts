@@ -107,8 +107,8 @@ describe('the Grafana dashboard', () => {
   });
 });
 
-it('docs/operate/monitor.md lists every metric', async () => {
-  const page = readFileSync(join(root, 'docs/operate/monitor.md'), 'utf8');
+it('docs/reference/metrics.md lists every metric', async () => {
+  const page = readFileSync(join(root, 'docs/reference/metrics.md'), 'utf8');
   const listed = [...page.matchAll(/^\| `memoir_[^|]+/gm)].flatMap(([names]) => names.match(/\w+/g)!);
   const all = [...(await exported()).keys(), ...(await exportedByStores()), ...(await exportedByRebuild())];
   const names = all.map((name) => name.replace(/_(bucket|sum|count)$/, ''));
