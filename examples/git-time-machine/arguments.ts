@@ -8,8 +8,8 @@ from there.
 PATH is a git repository: a work tree, a folder in one, or a bare repository. The default is the repository of this
 example. If there is no git history, a small recorded one is used.
 
-  (no option)          print an overview, and on a terminal, follow new commits
-  --watch              print an overview, and follow new commits until Ctrl-C, also without a terminal
+  (no option)          show a tour: a change stream, a new projection's past, and three nodes that agree
+  --watch              show the tour, and then follow new commits until Ctrl-C
   --tree POINT         print the tree, with the same bytes as \`git -C PATH ls-tree -r\`
   --diff POINT POINT   print the changed files, with the same bytes as
                        \`git diff-tree -r --no-renames --ignore-submodules=none --name-status\`; also POINT..POINT

@@ -12,7 +12,7 @@ export function importCommit(store: History, commit: Commit): void {
       countCommit(tx, author, commit.author);
       const place = tx.commits.size + 1;
       const row = tx.commits.insert({ id, place, parents, author, authoredAt, committedAt, subject });
-      for (const change of changes) applyChange(store, tx, row, change);
+      for (const change of changes) applyChange(tx, row, change);
     },
     { id, meta: { actor: author, correlation: id } },
   );
@@ -57,7 +57,7 @@ function countCommit(tx: Tx, id: string, { name, email }: Author): void {
   else tx.authors.update(id, { commits: known.commits + 1 });
 }
 
-function applyChange(store: History, tx: Tx, { id, author }: CommitRow, change: Change): void {
+function applyChange(tx: Tx, { id, author }: CommitRow, change: Change): void {
   const { path, mode, blob, lines } = change;
   if (change.kind === 'delete') {
     tx.files.delete(path);
@@ -72,15 +72,9 @@ function applyChange(store: History, tx: Tx, { id, author }: CommitRow, change: 
     extension: before?.extension ?? extensionOf(path),
     added: lines?.added ?? null,
     deleted: lines?.deleted ?? null,
-    changes: 1 + (before?.changes ?? earlierChanges(store, tx, path)),
     commit: id,
     author,
   });
-}
-
-/** The number of earlier changes of a path that was deleted, from the history of the store. */
-function earlierChanges(store: History, tx: Tx, path: string): number {
-  return store.history('files', path).filter((change) => change.id !== undefined && tx.commits.has(change.id)).length;
 }
 
 /** The extension of a path without its dot: `ts` for `a.ts`, and an empty string for `.gitignore`. */

@@ -45,7 +45,7 @@ async function run(request: Request): Promise<number> {
   const bar = new ProgressBar();
   const machine = new TimeMachine(source, {
     // Lines are counted only if they are shown, since this takes git as long as everything else.
-    lines: request.kind === 'tour' || request.kind === 'history' ? undefined : false,
+    lines: request.kind === 'history' ? undefined : false,
     onProgress: (done, total) => bar.update(done, total),
   });
   try {
@@ -76,7 +76,7 @@ async function answer(
       await machine.catchUp();
       bar.end();
       await tour(machine);
-      if (request.watch || (process.stdin.isTTY && process.stdout.isTTY)) await followUntilStopped(machine);
+      if (request.watch) await followUntilStopped(machine);
       return true;
   }
 }

@@ -1,4 +1,4 @@
-import type { AuthorRow, CommitRow, Db, FileRow, History } from './tables.js';
+import type { CommitRow, Db, FileRow, History } from './tables.js';
 
 /** A query of one state: a function of a view, which works on present and past states and as a live query. */
 export type Question<A> = (db: Db) => A;
@@ -36,43 +36,6 @@ export const commitAt =
   (place: number): Question<CommitRow | undefined> =>
   ({ commits }) =>
     commits.find('byPlace', place);
-
-/** The files with an extension. */
-export const filesByExtension =
-  (extension: string): Question<readonly FileRow[]> =>
-  ({ files }) => [...files.scan('byExtension', { prefix: [extension] })];
-
-export interface ExtensionCount {
-  readonly extension: string;
-  readonly files: number;
-}
-
-/** The number of files per extension, highest first. Reads only the first index entry of each extension, and counts. */
-export const extensions: Question<readonly ExtensionCount[]> = ({ files }) => {
-  const counts: ExtensionCount[] = [];
-  let next = files.first('byExtension');
-  while (next !== undefined) {
-    const { extension } = next;
-    counts.push({ extension, files: files.count('byExtension', { prefix: [extension] }) });
-    next = files.first('byExtension', { gt: [extension] });
-  }
-  return counts.sort((a, b) => b.files - a.files);
-};
-
-/** The files whose last change is by an author. */
-export const filesByAuthor =
-  (author: string): Question<readonly FileRow[]> =>
-  ({ files }) => [...files.scan('byAuthor', { prefix: [author] })];
-
-/** The authors with the most commits. */
-export const topAuthors =
-  (limit: number): Question<readonly AuthorRow[]> =>
-  ({ authors }) => [...authors.scan('byCommits', { reverse: true, limit })];
-
-/** The existing files with the most changes. */
-export const mostChanged =
-  (limit: number): Question<readonly FileRow[]> =>
-  ({ files }) => [...files.scan('byChanges', { reverse: true, limit })];
 
 export interface FileEvent {
   readonly commit: CommitRow;

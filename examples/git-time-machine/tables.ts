@@ -28,8 +28,6 @@ const FileRow = t.readonly(
     /** Lines added and deleted by the last change; null if they were not counted, as in binary files. */
     added: t.union([t.Int, t.null]),
     deleted: t.union([t.Int, t.null]),
-    /** The number of commits that changed the path. */
-    changes: t.Int,
     /** The last commit that changed the file, and its author. */
     commit: t.string,
     author: t.string,
@@ -38,15 +36,11 @@ const FileRow = t.readonly(
 
 export const tables = {
   commits: table(CommitRow, { primaryKey: 'id', indexes: { byPlace: { on: ['place'], unique: true } } }),
-  authors: table(AuthorRow, { primaryKey: 'id', indexes: { byCommits: ['commits'] } }),
-  files: table(FileRow, {
-    primaryKey: 'path',
-    indexes: { byExtension: ['extension'], byAuthor: ['author'], byChanges: ['changes'] },
-  }),
+  authors: table(AuthorRow, { primaryKey: 'id' }),
+  files: table(FileRow, { primaryKey: 'path' }),
 };
 
 export type CommitRow = RowOf<typeof tables.commits>;
-export type AuthorRow = RowOf<typeof tables.authors>;
 export type FileRow = RowOf<typeof tables.files>;
 export type History = Store<typeof tables>;
 export type Db = View<typeof tables>;
@@ -56,7 +50,7 @@ export type Tx = Transaction<typeof tables>;
 export function createHistory(): History {
   // No limits, because subjects in git can have any length.
   return createStore({
-    edition: 2027,
+    edition: 2027.1,
     tables,
     keep: 'all',
     mode: 'production',

@@ -37,14 +37,20 @@ export function count(number: number, thing: string): string {
   return `${number.toLocaleString('en')} ${thing}${number === 1 ? '' : 's'}`;
 }
 
-/** A commit on one line. */
-export function commitLine({ id, author, committedAt, subject }: CommitRow): string {
-  const day = new Date(committedAt * 1000).toISOString().slice(0, 10);
-  const name = author.replace(/ <[^<]*$/, '');
-  return `${id.slice(0, ID_DIGITS)} ${day} ${clipped(name)}: ${clipped(subject)}`;
+/** The day of a commit in UTC, such as `2026-03-01`. */
+export function dayOf({ committedAt }: CommitRow): string {
+  return new Date(committedAt * 1000).toISOString().slice(0, 10);
 }
 
-function clipped(text: string): string {
+/** A commit on one line. */
+export function commitLine(commit: CommitRow): string {
+  const { id, author, subject } = commit;
+  const name = author.replace(/ <[^<]*$/, '');
+  return `${id.slice(0, ID_DIGITS)} ${dayOf(commit)} ${clipped(name)}: ${clipped(subject)}`;
+}
+
+/** Text from a repository, shortened to fit on a line. */
+export function clipped(text: string): string {
   const characters = [...plain(text)];
   return characters.length > CHARACTERS_MAX ? `${characters.slice(0, CHARACTERS_MAX).join('')}…` : characters.join('');
 }

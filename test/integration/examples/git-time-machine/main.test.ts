@@ -165,12 +165,11 @@ describe('a query', () => {
       }
   });
 
-  it('for the history of a file returns the same commits as git, and as many as the file has changes', async () => {
+  it('for the history of a file returns the same commits as git', async () => {
     const path = folder('odd');
     const machine = await machineAt(path);
     for (const file of machine.store.now().files.scan()) {
       const found = historyOf(machine.store, file.path).map(({ commit }) => commit.id);
-      expect(found, file.path).toHaveLength(file.changes);
       // Node cannot pass a path that is not UTF-8 to git.
       if (/[\uf780-\uf7ff]/.test(file.path)) continue;
       const log = git(
@@ -228,10 +227,11 @@ describe('npm start', () => {
     expect(code).toBe(0);
   });
 
-  it('prints an overview of the history', async () => {
+  it('shows the three uses in about 40 lines, and ends', async () => {
     const { out, errors, code } = await start(folder('odd'));
-    expect(out.toString()).toContain('15 commits by');
-    expect(out.toString()).toContain("store.history('files', path)");
+    expect(out.toString()).toContain('15 commits, 48 files');
+    expect(out.toString()).toMatch(/^1\. Subscribe.*#15 .*^2\. Replay.*█.*^3\. Run.*node c has the jobs/ms);
+    expect(out.toString().split('\n').length).toBeLessThanOrEqual(42);
     expect(errors).toMatch(/^Read 15 commits in [\d.]+ s\.\n$/);
     expect(code).toBe(0);
   });
@@ -280,7 +280,7 @@ describe('npm start without git', () => {
 
   it('uses the recorded history, and reports that', async () => {
     const { out, errors, code } = await run('npm', ['start', '-s'], tarball());
-    expect(out.toString()).toContain('15 commits by');
+    expect(out.toString()).toContain('15 commits, 48 files');
     expect(errors).toContain('the recorded one that ships with the example');
     expect(code).toBe(0);
   });

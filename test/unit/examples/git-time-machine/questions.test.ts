@@ -5,21 +5,14 @@ import {
   commitAt,
   commitBy,
   differences,
-  extensions,
-  filesByAuthor,
-  filesByExtension,
   historyOf,
-  mostChanged,
   summary,
-  topAuthors,
   tree,
 } from '../../../../examples/git-time-machine/questions.js';
 import { loadRecordedHistory, recordedSource } from '../../../../examples/git-time-machine/recorded-history.js';
 import type { FileRow } from '../../../../examples/git-time-machine/tables.js';
 import { TimeMachine } from '../../../../examples/git-time-machine/time-machine.js';
 
-const ADA = 'Ada Lovelace <ada@example.com>';
-const GRACE = 'Grace Hopper <grace@example.com>';
 const commits = loadRecordedHistory();
 const machine = new TimeMachine(recordedSource(commits));
 const { store } = machine;
@@ -49,27 +42,6 @@ describe('a query of one state', () => {
     expect(store.read(commitBy(commits[late]!.committedAt))?.place).toBe(late + 1);
     expect(store.read(commitBy(commits[late]!.committedAt - 1))).toBeUndefined();
     expect(commitBy(commits[3]!.committedAt)(store.asOf(5))?.place).toBe(4);
-  });
-
-  it('counts and lists files by extension', () => {
-    const counts = store.read(extensions);
-    expect(counts.slice(0, 2).map(({ extension }) => extension)).toContain('');
-    expect(counts.reduce((sum, { files }) => sum + files, 0)).toBe(48);
-    for (const { extension, files } of counts) expect(store.read(filesByExtension(extension))).toHaveLength(files);
-    expect(paths(store.read(filesByExtension('ts')))).toEqual(['lib/index.ts', 'lib/main.ts']);
-    expect(paths(filesByExtension('ts')(store.asOf(3)))).toEqual(['src/main.ts']);
-  });
-
-  it('lists the authors with the most commits, and the files that an author changed last', () => {
-    expect(store.read(topAuthors(1))).toMatchObject([{ id: ADA, name: 'Ada Lovelace', commits: 12 }]);
-    expect(store.read(filesByAuthor(GRACE)).every(({ commit }) => commit === commits[3]!.id)).toBe(true);
-    expect(filesByAuthor(GRACE)(store.asOf(3))).toEqual([]);
-  });
-
-  it('lists the paths with the most changes, including those before a path was deleted and added again', () => {
-    const [first] = store.read(mostChanged(1));
-    expect(first).toMatchObject({ path: 'README.md', changes: 5 });
-    expect(mostChanged(1)(store.asOf(3))).toMatchObject([{ path: 'README.md', changes: 3 }]);
   });
 });
 
