@@ -39,7 +39,7 @@ export const revenue = pipeline({
 const balances = table(t.strict({ user: t.string, cents: t.number }), { primaryKey: 'user' });
 
 const options = {
-  edition: 2027,
+  edition: 2027.1,
   tables: { balances },
   events,
   projections: [revenue],

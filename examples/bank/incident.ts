@@ -16,7 +16,7 @@ const right = commandsWith({ feePercent: 1 });
 const wrong = commandsWith({ feePercent: 10 });
 
 const createBank = () =>
-  createStore({ edition: 2027, tables: { ...tables, ...sessionTables() }, events, projections: [accounts] });
+  createStore({ edition: 2027.1, tables: { ...tables, ...sessionTables() }, events, projections: [accounts] });
 type Bank = ReturnType<typeof createBank>;
 
 /** Runs the demo; `say` receives each line of output. */

@@ -33,7 +33,7 @@ export function helpdeskOptions(send: SendMail) {
   });
   // In the session tables, the server records which commands have run.
   return {
-    edition: 2027,
+    edition: 2027.1,
     environment,
     tables: { ...tables, ...sessionTables() },
     events,

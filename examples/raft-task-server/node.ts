@@ -15,7 +15,7 @@ const [id, dir, port] = process.argv.slice(2) as [keyof typeof bootstrap, string
 
 const timeOut = async (task: string): Promise<void> => void (await node.run('timeOut', task));
 const node = await openNode({
-  edition: 2027,
+  edition: 2027.1,
   environment: process.env['APP_ENV'] ?? 'development',
   tables,
   events,

@@ -51,7 +51,7 @@ const remove = (id: string) => rm(join(dir, id), { force: true }); // harmless i
 const cleanUp = effects({ name: 'cleanUp', events, on: { Detached: ({ data }) => remove(data.id) } });
 const log = fileLog({ dir: join(home, 'data') });
 const store = await openStore({
-  edition: 2027,
+  edition: 2027.1,
   environment: process.env['APP_ENV'] ?? 'development',
   tables: { ...tables, ...sessionTables() },
   events,
