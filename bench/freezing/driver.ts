@@ -1,6 +1,7 @@
 // Times small transactions and reads in production mode, and prints operations per second as JSON.
 import { createStore } from 'memoir';
 
+import { EDITION } from '../harness/edition.js';
 import type { Order } from '../harness/launch.js';
 import { collectYoung, settle, sink, Stopwatch } from '../harness/measure.js';
 import { warmUp, type Times } from '../harness/warm-up.js';
@@ -50,7 +51,7 @@ let store: TaskStore | undefined;
 /** Returns the milliseconds per operation of each workload. */
 async function pass(): Promise<Times> {
   const previous = store;
-  store = createStore({ tables, mode: 'production', freezeRows });
+  store = createStore({ edition: EDITION, tables, mode: 'production', freezeRows });
   previous?.close();
   await settle();
   const times: Record<string, number> = {};

@@ -10,7 +10,7 @@ const TITLES = {
   scan: 'rows of a scan',
 };
 
-/** The cost of `freezeRows`, for a store in memory in production mode. */
+/** The cost of `freezeRows`, for a store in memory in production mode. The edition's other rules stay on. */
 export const freezing: Group = {
   measure(round, smoke) {
     const both = (order: { part: string; rows: number }) =>
@@ -25,6 +25,6 @@ export const freezing: Group = {
       ...[false, true].map((freezeRows) => digits(figures.median(name, { freezeRows }))),
       shownRatio(figures.values(name, { freezeRows: true }), figures.values(name, { freezeRows: false })),
     ]);
-    return table(['per second', 'production', 'with `freezeRows`', 'ratio'], rows);
+    return table(['per second', 'with `freezeRows: false`', 'production', 'ratio'], rows);
   },
 };

@@ -3,6 +3,7 @@ import { fileLog } from 'memoir/log/file';
 import { localCluster } from 'memoir/testing';
 
 import { freshFolder } from '../durable/folder.js';
+import { EDITION } from '../harness/edition.js';
 import { definitions, type Machine } from './machine.js';
 
 export interface WithFolder {
@@ -23,7 +24,13 @@ export async function nodeWithFolder(): Promise<WithFolder> {
   const cluster = localCluster();
   let listener: ConsensusListener;
   const consensus = { start: (given: ConsensusListener) => cluster.member('n1').start((listener = given)) };
-  const node = await openNode({ ...definitions, log: fileLog({ dir }), consensus, staleAfterMs: 3_600_000 });
+  const node = await openNode({
+    ...definitions,
+    edition: EDITION,
+    log: fileLog({ dir }),
+    consensus,
+    staleAfterMs: 3_600_000,
+  });
   await node.waitForRelease();
   cluster.elect(undefined);
   const { fsm, flush } = (node as unknown as Internals)[Symbol.for('memoir.node')]!.machines.current;

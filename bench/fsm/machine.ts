@@ -24,6 +24,7 @@ export const definitions = {
   },
 } as const;
 
+/** `createFsm` refuses an edition. */
 export function machine(mode: Mode) {
   return createFsm({ ...definitions, mode });
 }

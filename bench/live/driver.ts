@@ -1,5 +1,6 @@
 import { createStore } from 'memoir';
 
+import { EDITION } from '../harness/edition.js';
 import { collect, Stopwatch, type Measured } from '../harness/measure.js';
 import type { Order } from '../harness/launch.js';
 import { median } from '../peers/statistics.js';
@@ -21,7 +22,12 @@ const WRITES = 100;
 /** Times a write to a store with live queries, and checks that they are notified of it. */
 function write(order: LiveOrder): Measured {
   const { rows, others, affected, repeats } = order;
-  const store = createStore({ tables: { tasks: tasksTable() }, mode: 'production', keep: { batches: 100_000 } });
+  const store = createStore({
+    edition: EDITION,
+    tables: { tasks: tasksTable() },
+    mode: 'production',
+    keep: { batches: 100_000 },
+  });
   insertAll(store, rows);
   let results = 0;
   // Rows have priorities below 1,000. The row that is written gets others that no query reads.

@@ -4,6 +4,7 @@ import { openStore } from 'memoir';
 import { fileLog } from 'memoir/log/file';
 
 import { freshFolder } from '../durable/folder.js';
+import { EDITION } from '../harness/edition.js';
 import type { Order } from '../harness/launch.js';
 import { collect } from '../harness/measure.js';
 import { events, EVENTS_PER_BATCH, LATER_WRITES, payment, totals } from './workload.js';
@@ -12,7 +13,15 @@ const order = JSON.parse(process.argv[2]!) as Order;
 const log = fileLog({ dir: freshFolder() });
 const rebuild = order.part === 'online' ? 'online' : 'blocking';
 const open = (version: number) =>
-  openStore({ events, projections: [totals(version)], log, rebuild, retain: 'all', mode: 'production' });
+  openStore({
+    edition: EDITION,
+    events,
+    projections: [totals(version)],
+    log,
+    rebuild,
+    retain: 'all',
+    mode: 'production',
+  });
 
 let paid = 0;
 

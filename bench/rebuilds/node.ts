@@ -11,6 +11,7 @@ import { openNode } from 'memoir/fsm';
 import { fileLog } from 'memoir/log/file';
 import { hashicorpRaft } from 'memoir/raft';
 
+import { EDITION } from '../harness/edition.js';
 import { events, EVENTS_PER_BATCH, LATER_WRITES, payment, totals } from './workload.js';
 
 export interface NodeOrder {
@@ -35,7 +36,15 @@ const pay = commandOn({}, events)(t.number, (tx, count) => {
   for (let i = 0; i < count; i++) tx.emit('Paid', payment(tx.nextId('payments'), rows));
 });
 const releaseOf = (release: number) =>
-  ({ release, tables: {}, events, commands: { pay }, projections: [totals(release)], rebuild: 'online' }) as const;
+  ({
+    edition: EDITION,
+    release,
+    tables: {},
+    events,
+    commands: { pay },
+    projections: [totals(release)],
+    rebuild: 'online',
+  }) as const;
 const open = (release: number) =>
   openNode({
     ...releaseOf(release),

@@ -2,6 +2,7 @@ import { openStore, projection, table, type Fold } from 'memoir';
 import { fileLog } from 'memoir/log/file';
 import * as z from 'zod';
 
+import { EDITION } from '../harness/edition.js';
 import type { Mode } from '../harness/mode.js';
 import {
   events,
@@ -45,7 +46,14 @@ const revenue = projection({
 });
 
 function open(dir: string, mode: Mode) {
-  return openStore({ edition: 2027, tables: { orders }, events, projections: [counters], log: fileLog({ dir }), mode });
+  return openStore({
+    edition: EDITION,
+    tables: { orders },
+    events,
+    projections: [counters],
+    log: fileLog({ dir }),
+    mode,
+  });
 }
 
 export async function writeMemoir(dir: string, transactions: number): Promise<void> {

@@ -1,7 +1,7 @@
 // The tables and commands of the soak.
 import * as t from 'io-ts';
 
-import { forgetStream, table } from 'memoir';
+import { event, forgetStream, table } from 'memoir';
 import { commandOn } from 'memoir/commands';
 import { sessionTables } from 'memoir/server';
 
@@ -17,7 +17,7 @@ const tables = {
   users: table(t.strict({ id: t.number, name: t.string }), { primaryKey: 'id' }),
   ...sessionTables(),
 };
-const events = { Started: t.strict({}), Finished: t.strict({}) };
+const events = { Started: event(t.strict({}), { personal: [] }), Finished: event(t.strict({}), { personal: [] }) };
 const command = commandOn(tables, events);
 
 export const definitions = { tables, events, streamsAsState: ['job-'] };

@@ -47,7 +47,7 @@ export class Workload {
     this.#docs = Math.round((0.9 * stateBytes) / DOC_HEAP_BYTES);
     this.#bulks = Math.ceil((0.1 * stateBytes) / 200 / BULK_ROWS);
     const authenticate = () => ({ user: { id: 'ada' } });
-    this.#handler = serve(host.store, { authenticate, access: { docs: { read: true } } });
+    this.#handler = serve(host.store, { authenticate, access: { docs: { read: true, past: true } } });
   }
 
   async load(): Promise<void> {

@@ -4,6 +4,7 @@ import { writeSync } from 'node:fs';
 import { openStore } from 'memoir';
 import { fileLog } from 'memoir/log/file';
 
+import { EDITION } from '../harness/edition.js';
 import { PRIORITIES, STATUSES, type Row } from '../peers/rows.js';
 import { rowOf } from '../tasks/rows.js';
 import { readIndexes, tasksTable } from '../tasks/store.js';
@@ -34,6 +35,7 @@ function rowAfter(write: number): Row {
 }
 
 const store = await openStore({
+  edition: EDITION,
   tables: { tasks: tasksTable() },
   mode: 'production',
   log: fileLog({ dir }),

@@ -3,6 +3,7 @@ import { fileLog } from 'memoir/log/file';
 import { concatMap, lastValueFrom, takeWhile, tap } from 'rxjs';
 
 import { freshFolder } from '../durable/folder.js';
+import { EDITION } from '../harness/edition.js';
 import type { Order } from '../harness/launch.js';
 import { settle, sink, type Measured } from '../harness/measure.js';
 import { rowOf } from '../tasks/rows.js';
@@ -54,12 +55,12 @@ async function write(store: Tasks, batches: number): Promise<void> {
 }
 
 async function rates(source: string, batches: number): Promise<Measured> {
-  const options = { tables, mode: 'production' } as const;
+  const options = { edition: EDITION, tables, mode: 'production' } as const;
   const log = fileLog({ dir: freshFolder(), fsync: 'never' });
   const store =
     source === 'memory'
       ? createStore({ ...options, keep: 'all' })
-      : await openStore({ ...options, log, keep: { batches: 1000 }, retain: 'all' });
+      : await openStore({ ...options, log, environment: 'bench', keep: { batches: 1000 }, retain: 'all' });
   if (source !== 'live') await write(store, batches);
   const figures: Record<string, number> = {};
   for (const [name, read] of Object.entries(READERS)) {

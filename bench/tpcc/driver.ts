@@ -25,10 +25,10 @@ interface TpccOrder extends Order, Rules {
 
 const order = JSON.parse(process.argv[2]!) as TpccOrder;
 const { part, peer, phases, smoke, checksTables = false, rows: transactions } = order;
-const { freezeRows = false, readOnlyDates = false } = order;
+const rules = order.freezeRows === undefined ? {} : { freezeRows: order.freezeRows };
 const scale = smoke ? SMOKE : FULL;
 const dir = part === 'folder' ? freshFolder() : undefined;
-const db = peer === 'sqlite' ? openSqlite(dir) : await openMemoir(peer, dir, { freezeRows, readOnlyDates });
+const db = peer === 'sqlite' ? openSqlite(dir) : await openMemoir(peer, dir, rules);
 const nextRequest = requests(scale);
 let answers = 0;
 
