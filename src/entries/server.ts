@@ -17,6 +17,7 @@ export type { UndoResult } from '../web/protocol/undo.js';
 export type { AccessOptions, AccessRule, AccessRules, EventRules } from '../web/server/access/access-options.js';
 export type { PreviousServeOptions, ServeNodeOptions } from '../web/server/cluster/node-options.js';
 export type {
+  DrainableHandler,
   ReadAsOptions,
   RunOptions,
   ServedHandler,

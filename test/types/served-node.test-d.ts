@@ -4,7 +4,7 @@ import { expectTypeOf, it } from 'vitest';
 import { commandOn } from '../../src/entries/commands.js';
 import type { ClusterNode, Consensus } from '../../src/entries/fsm.js';
 import { table, type NoEvents } from '../../src/entries/index.js';
-import { serve, type ServedHandler } from '../../src/entries/server.js';
+import { serve, type DrainableHandler } from '../../src/entries/server.js';
 
 import { bankCommands, type servedTables } from '../support/servers/served-bank.js';
 
@@ -21,7 +21,7 @@ it('types the options of each release by its tables', () => {
     access: { accounts: { read: ({ team }) => ({ owner: team }) } },
     previous: { commands: v1.commands, access: { purses: { read: ({ team }) => ({ holder: team }) } } },
   });
-  expectTypeOf(handler).toEqualTypeOf<ServedHandler<{ id: string; team: string }, typeof bankCommands>>();
+  expectTypeOf(handler).toEqualTypeOf<DrainableHandler<{ id: string; team: string }, typeof bankCommands>>();
   // @ts-expect-error the previous release lacks the table
   serve(upgraded, { authenticate, previous: { access: { accounts: { read: true } } } });
   // @ts-expect-error the newest release lacks the table

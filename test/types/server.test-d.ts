@@ -53,6 +53,13 @@ it('infers the name, the input, the user and the result of run', () => {
   expectTypeOf(teams.run('add', { id: 'a', amount: 1 }, { user, store: 'a' })).toEqualTypeOf<Promise<number>>();
 });
 
+it('returns a handler with drain, which a wrapper of the type ServedHandler does not need', () => {
+  const handler = serve(durable, { authenticate });
+  const members: Pick<ServedHandler, 'close' | 'disconnect' | 'readAs' | 'run'> = handler;
+  expectTypeOf(Object.assign((request: Request) => handler(request), members)).toExtend<ServedHandler>();
+  expectTypeOf(handler).toExtend<{ drain(): void }>();
+});
+
 it('asks neither run nor readAs of a StoreHandler, and takes any commands for a ServedHandler', () => {
   const handler = serve(durable, { commands: bankCommands, authenticate });
   const wrapper = Object.assign((request: Request) => handler(request), { close() {}, disconnect() {} });

@@ -66,25 +66,8 @@ export interface ReadAsOptions extends Partial<StoreRequest> {
   readonly at?: number | Position | Date | undefined;
 }
 
-/** The result of `serve`: a `StoreHandler` that can also read as a user, and run its commands `C` for one. */
+/** A `StoreHandler` that can also read as a user, and run its commands `C` for one. */
 export interface ServedHandler<U extends User = User, C = unknown> extends StoreHandler<U> {
-  /**
-   * Ends all streams and answers requests with 503, as `close` does, but `run` and `readAs` keep working. Call it first
-   * in a shutdown, so that running routes, effects and subscribers can finish their commands. It waits for nothing.
-   *
-   * @example
-   * ```ts
-   * import type { DurableStore, Tables } from 'memoir';
-   * import type { ServedHandler } from 'memoir/server';
-   *
-   * export async function shutDown(handler: ServedHandler, store: DurableStore<Tables>, routes: Promise<unknown>[]) {
-   *   handler.drain();
-   *   await Promise.allSettled(routes);
-   *   await store.close().finally(() => handler.close());
-   * }
-   * ```
-   */
-  drain(): void;
   /**
    * Runs a query in this process, and returns what a client of the user would get: no hidden rows or fields. The limits
    * of the server do not apply.
@@ -133,4 +116,25 @@ export interface ServedHandler<U extends User = User, C = unknown> extends Store
     input: InputOf<D>,
     options: RunOptions<U>,
   ): Promise<AnswerOf<{ one: D }>>;
+}
+
+/** The result of `serve`: a `ServedHandler` that can also stop taking requests before it closes. */
+export interface DrainableHandler<U extends User = User, C = unknown> extends ServedHandler<U, C> {
+  /**
+   * Ends all streams and answers requests with 503, as `close` does, but `run` and `readAs` keep working. Call it first
+   * in a shutdown, so that running routes, effects and subscribers can finish their commands. It waits for nothing.
+   *
+   * @example
+   * ```ts
+   * import type { DurableStore, Tables } from 'memoir';
+   * import type { DrainableHandler } from 'memoir/server';
+   *
+   * export async function stop(handler: DrainableHandler, store: DurableStore<Tables>, routes: Promise<unknown>[]) {
+   *   handler.drain();
+   *   await Promise.allSettled(routes);
+   *   await store.close().finally(() => handler.close());
+   * }
+   * ```
+   */
+  drain(): void;
 }

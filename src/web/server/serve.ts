@@ -16,7 +16,7 @@ import { nodeRouting } from './cluster/node-routing.js';
 import { directRun } from './commands/direct-run.js';
 import { ForwardFailures } from './forwarding/forward-failures.js';
 import { OriginalHeads } from './forwarding/original-heads.js';
-import type { ServedHandler } from './handler-types.js';
+import type { DrainableHandler } from './handler-types.js';
 import { host } from './host.js';
 import { respondToFetch } from './http/fetch-transport.js';
 import { Origins } from './http/origins.js';
@@ -66,7 +66,7 @@ export function serve<
 >(
   stores: Stores<ReadableStore<S, E>>,
   options: ServeStoresOptions<NoInfer<S>, NoInfer<E>, U, X, C>,
-): ServedHandler<U, C>;
+): DrainableHandler<U, C>;
 /**
  * Makes a node of a cluster available over HTTP. Every node takes commands, and the handler serves whichever release is
  * active. A node that is starting or has halted answers 503.
@@ -96,7 +96,7 @@ export function serve<
 >(
   node: { readonly store: ReadableStore<S, E>; readonly consensus: object; readonly previous: P | undefined },
   options: ServeNodeOptions<NoInfer<S>, NoInfer<E>, U, X, NoInfer<P>, C>,
-): ServedHandler<U, C>;
+): DrainableHandler<U, C>;
 // This overload is redundant. But with four overloads, TypeScript 5 reports only the last one's error, which is clear.
 /** Makes a state machine available over HTTP. It takes commands if you pass `propose`. */
 export function serve<
@@ -108,7 +108,7 @@ export function serve<
 >(
   machine: { readonly store: ReadableStore<S, E> },
   options: ServeOptions<NoInfer<S>, NoInfer<E>, U, X, C>,
-): ServedHandler<U, C>;
+): DrainableHandler<U, C>;
 /**
  * Makes a store available over HTTP. The returned handler works in any runtime or framework that uses the standard
  * `Request` and `Response`; for node:http and Express, pass it to `nodeHandler` of `memoir/server/node`.
@@ -144,8 +144,8 @@ export function serve<
 >(
   served: ReadableStore<S, E> | { readonly store: ReadableStore<S, E> },
   options: ServeOptions<NoInfer<S>, NoInfer<E>, U, X, C>,
-): ServedHandler<U, C>;
-export function serve(served: object, options: unknown): ServedHandler {
+): DrainableHandler<U, C>;
+export function serve(served: object, options: unknown): DrainableHandler {
   const node = (served as { readonly [NODE]?: NodeInternals } | undefined)?.[NODE];
   if (node !== undefined) return serveNode(node, options);
   const hosting = (served as Partial<HasHosting> | undefined)?.[HOSTING];
@@ -156,7 +156,7 @@ export function serve(served: object, options: unknown): ServedHandler {
 }
 
 /** Implements `serve`, for any routes. */
-export function serveRoutes(served: object, options: unknown, routesOf: typeof createRoutes): ServedHandler {
+export function serveRoutes(served: object, options: unknown, routesOf: typeof createRoutes): DrainableHandler {
   const given = resolveOptions(served, options, OPTION_NAMES);
   return createHandler(served, given, (parts) => {
     const authenticator = new Authenticator(given, parts);
@@ -167,7 +167,7 @@ export function serveRoutes(served: object, options: unknown, routesOf: typeof c
   });
 }
 
-function serveNode(node: NodeInternals, options: unknown): ServedHandler {
+function serveNode(node: NodeInternals, options: unknown): DrainableHandler {
   const given = resolveOptions(node.newest.encoder, options, NODE_OPTION_NAMES);
   return createHandler(node.newest.encoder, given, (parts) => nodeRouting(node, parts, given));
 }
@@ -176,7 +176,7 @@ function createHandler(
   served: object,
   given: AnyServeOptions,
   routingOf: (parts: ReadParts) => Routing,
-): ServedHandler {
+): DrainableHandler {
   const { onError: report = host.logError } = given;
   const onError = withoutRepeatedRuleErrors((error) => void reportError(report, error));
   const { warn } = warnOnce(onError);
@@ -213,7 +213,7 @@ function createHandler(
   };
   return Object.assign(handler, direct, {
     readAs: routing.readAs,
-    run: directRun(parts, routing, given) as ServedHandler['run'],
+    run: directRun(parts, routing, given) as DrainableHandler['run'],
     drain: () => draining.abort(),
     close() {
       draining.abort();
