@@ -42,5 +42,5 @@ const terminal: Terminal = {
 };
 
 process.exitCode = await run(process.argv.slice(2), terminal);
-// A deploy waits for the plan's exit, and the definitions may have opened a connection or started a timer.
-if (process.argv[2] === 'plan') process.stdout.write('', () => process.stderr.write('', () => process.exit()));
+// The command has finished its work, but the program's definitions may have opened a connection or started a timer.
+process.stdout.write('', () => process.stderr.write('', () => process.exit()));

@@ -2,6 +2,7 @@ import { once } from 'node:events';
 import { existsSync, realpathSync } from 'node:fs';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 
 import { EXIT, Failure } from '../failure.js';
 import type { Terminal } from '../output/terminal.js';
@@ -11,6 +12,9 @@ import { listenForDeploys } from '../supervisor/deploy-socket.js';
 import { createProxy } from '../supervisor/proxy.js';
 import { doubtAboutCurrent } from '../supervisor/replaced-data.js';
 import { Supervisor } from '../supervisor/supervisor.js';
+
+/** How long stalled clients may delay the exit. */
+const LAST_ANSWERS_MS_MAX = 5000;
 
 export async function runSupervise(_: Terminal, project: string, options: { readonly folder: string }): Promise<void> {
   const { DATA_DIR, HOST = '0.0.0.0', PORT = 3000 } = process.env;
@@ -36,10 +40,9 @@ export async function runSupervise(_: Terminal, project: string, options: { read
     supervisor.keepServing();
     await stopRequested;
   } finally {
-    deploys.close();
-    proxy.close();
+    const closed = [deploys, proxy].map((server) => new Promise((resolve) => server.close(resolve)));
     await supervisor.stop();
     proxy.closeIdleConnections();
-    setTimeout(() => process.exit(), 5000).unref(); // for stalled clients
+    await Promise.race([Promise.all(closed), sleep(LAST_ANSWERS_MS_MAX)]);
   }
 }
