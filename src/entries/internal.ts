@@ -71,5 +71,5 @@ export { newestEdition, withEdition } from '../core/edition.js';
 export { adoptReleases } from '../tenants/restored-releases.js';
 export { isSameLog } from '../log/lineage.js';
 export { ignoreClosedOutput } from '../tools/lifecycle/process-output.js';
-export { RESTARTS_VARIABLE, type ServerMessage } from '../tools/lifecycle/supervisor-channel.js';
+export { DRAIN_MS_MAX, RESTARTS_VARIABLE, type ServerMessage } from '../tools/lifecycle/supervisor-channel.js';
 export { diskProblem } from '../tools/lifecycle/trial-write.js';

@@ -4,10 +4,8 @@ import { Agent, request, type IncomingMessage, type RequestOptions } from 'node:
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 
-import { RESTARTS_VARIABLE, type ServerMessage } from 'memoir/internal';
+import { DRAIN_MS_MAX, RESTARTS_VARIABLE, type ServerMessage } from 'memoir/internal';
 
-/** How long the program's own routes may delay a deploy. memoir's routes answer immediately when it drains. */
-const DRAIN_MS_MAX = 5000;
 const STOP_MS_MAX = 30_000;
 
 export type Report = (line: string) => void;

@@ -4,12 +4,10 @@ import type { AddressInfo } from 'node:net';
 
 import { settlesWithin } from '../../core/facade.js';
 import { nodeHandler, type NodeHandler } from '../../web/server/node/node-handler.js';
+import { onExpressPromise } from './express-promises.js';
 import { healthChecks } from './health.js';
 import type { ServerApp, ServerBackup } from './server-types.js';
-import { isSupervised } from './supervisor-channel.js';
-
-/** How long running requests may delay a stop, counted from `drain`. */
-export const DRAIN_MS_MAX = 5000;
+import { DRAIN_MS_MAX, isSupervised } from './supervisor-channel.js';
 
 /** The HTTP server of `runServer`. It tracks the running requests, so that a stop can wait for them. */
 export class DrainingServer {
@@ -19,6 +17,7 @@ export class DrainingServer {
   readonly #onError: (error: unknown) => void;
   readonly #server: Server;
   readonly #routes = new Set<Promise<unknown>>();
+  readonly #requests = new WeakSet<IncomingMessage>();
   readonly #responses = new Set<ServerResponse>();
   /** By the monotonic clock. Undefined until `drain`. */
   #deadline: number | undefined;
@@ -29,6 +28,7 @@ export class DrainingServer {
     this.#checks = healthChecks(app, backup);
     this.#onError = onError;
     this.#server = createServer((request, response) => this.#accept(request, response));
+    onExpressPromise((request, settled) => this.#requests.has(request) && this.#track(settled));
     // Closing an idle connection could reset the supervisor's next request.
     if (isSupervised()) this.#server.keepAliveTimeout = 0;
   }
@@ -46,10 +46,12 @@ export class DrainingServer {
     if (!isSupervised()) this.#server.close();
   }
 
-  /** Waits for the routes that may need the store. In a handover, an open stream alone does not count. */
+  /** Waits for the routes that may need the store. One with callbacks has no promise, so its answer counts, too. */
   async finishRoutes(): Promise<void> {
-    const awaited = [...this.#responses].filter(({ headersSent }) => !headersSent || !isSupervised());
+    const awaited = [...this.#responses].filter((response) => !isSupervised() || !isReadOnlyStream(response));
     await this.#waitFor([...this.#routes, ...awaited.map((response) => once(response, 'close'))]);
+    // Middleware may have started further handlers meanwhile.
+    while (this.#routes.size > 0 && performance.now() < this.#deadline!) await this.#waitFor([...this.#routes]);
   }
 
   /** Waits until the rest of each answer has left the process. */
@@ -65,23 +67,41 @@ export class DrainingServer {
     if (this.#deadline !== undefined) return void response.writeHead(503, { 'retry-after': '1' }).end();
     this.#responses.add(response);
     response.on('close', () => this.#responses.delete(response));
-    const route: Promise<unknown> = this.#route(request, response)
-      .catch((error: unknown) => this.#fail(response, error))
-      .then(() => this.#routes.delete(route));
+    this.#requests.add(request);
+    this.#track(this.#route(request, response).catch((error: unknown) => this.#fail(response, error)));
+  }
+
+  #track(work: Promise<void>): void {
+    const route: Promise<unknown> = work.finally(() => this.#routes.delete(route));
     this.#routes.add(route);
   }
 
   async #route(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const check = this.#checks.get(request.url!);
-    const next = (error?: unknown): void => (error ? this.#fail(response, error) : this.#api(request, response));
+    const next = (error?: unknown): void =>
+      error ? this.#fail(response, error, statusOf(error)) : this.#api(request, response);
     if (check !== undefined) response.writeHead((await check()) ? 200 : 503).end();
     else if (this.#app.routes === undefined) next();
     else await this.#app.routes(request, response, next);
   }
 
-  #fail(response: ServerResponse, error: unknown): void {
-    if (!response.headersSent) response.writeHead(500, { 'content-length': 0 }).end();
+  #fail(response: ServerResponse, error: unknown, status = 500): void {
+    if (!response.headersSent) response.writeHead(status, { 'content-length': 0 }).end();
     else if (!response.writableEnded) response.destroy();
     this.#onError(error);
   }
+}
+
+/** Such an answer may never end, and its client can repeat the request, so a handover does not wait for it. */
+function isReadOnlyStream({ headersSent, req }: ServerResponse): boolean {
+  return headersSent && req.method === 'GET';
+}
+
+/**
+ * Middleware refuses a request by passing `next` an error with `status` or `statusCode`, as Express's finalhandler
+ * expects. Only 4xx is kept, since the supervisor may repeat a request after 503.
+ */
+function statusOf(error: { readonly status?: unknown; readonly statusCode?: unknown }): number {
+  const status = error.status ?? error.statusCode;
+  return typeof status === 'number' && status >= 400 && status < 500 ? status : 500;
 }

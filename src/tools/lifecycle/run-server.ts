@@ -7,11 +7,18 @@ import { once, setMaxListeners } from 'node:events';
 
 import { checkOptions, MemoirError, messageOf, settlesWithin } from '../../core/facade.js';
 import { openControlSocket, type ControlSocket } from '../control/control-socket.js';
-import { DRAIN_MS_MAX, DrainingServer } from './draining-server.js';
+import { DrainingServer } from './draining-server.js';
 import { waitUntilRestartHelps } from './failed-log.js';
 import { flushOutput, ignoreClosedOutput } from './process-output.js';
 import type { RunServerOptions, ServerApp, ServerBackup } from './server-types.js';
-import { isSupervised, standbyOptions, stopWithSupervisor, tellSupervisor, waitForTurn } from './supervisor-channel.js';
+import {
+  DRAIN_MS_MAX,
+  isSupervised,
+  standbyOptions,
+  stopWithSupervisor,
+  tellSupervisor,
+  waitForTurn,
+} from './supervisor-channel.js';
 
 const LOOPBACK = '127.0.0.1';
 const ON_CLOSE_MS_MAX = 5000;

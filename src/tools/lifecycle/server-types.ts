@@ -37,7 +37,8 @@ export interface ServerContext<L = never> {
 
 /**
  * Your own routes, such as an Express application. Call `next` for other paths. A stopping server waits up to five
- * seconds for the answer and for the returned promise. An error is answered with 500.
+ * seconds for the answer and for the returned promise. An error is answered with 500, unless it is passed to `next`
+ * and has a `status` of 4xx.
  */
 export type ServerRoutes = (
   request: IncomingMessage,

@@ -17,6 +17,9 @@ export type ServerMessage =
 /** The variable that tells a server how many of its predecessors in a row have restarted because their log failed. */
 export const RESTARTS_VARIABLE = 'MEMOIR_RESTARTS';
 
+/** How long running requests may delay a stop, counted from `drain`. Both sides apply this limit. */
+export const DRAIN_MS_MAX = 5000;
+
 const ORPHAN_MS_MAX = 10_000;
 
 export function isSupervised(): boolean {

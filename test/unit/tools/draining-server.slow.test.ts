@@ -1,0 +1,91 @@
+import express from 'express';
+import { expect, it, onTestFinished, vi } from 'vitest';
+
+import { createStore } from '../../../src/entries/index.js';
+import { serve } from '../../../src/entries/server.js';
+import { deferred } from '../../../src/platform/async/promises.js';
+import { DrainingServer } from '../../../src/tools/lifecycle/draining-server.js';
+import type { ServerRoutes } from '../../../src/tools/lifecycle/server-types.js';
+import { authenticate, servedTables as tables } from '../../support/servers/served-bank.js';
+
+/** Serves as under a supervisor. */
+async function start(routes: ServerRoutes) {
+  const store = createStore({ tables });
+  const app = { store: store as never, handler: serve(store, { authenticate }), routes };
+  const server = new DrainingServer(app, undefined, () => {});
+  const port = await server.listen('127.0.0.1', 0);
+  process.argv.push('--supervised');
+  onTestFinished(() => {
+    process.argv.pop();
+    server.drain();
+  });
+  const send = (method: string) => fetch(`http://127.0.0.1:${port}`, { method });
+  return {
+    send,
+    drain() {
+      server.drain();
+      const onFinish = vi.fn<() => void>();
+      void server.finishRoutes().then(onFinish);
+      return async function hasFinished() {
+        expect((await send('GET')).status).toBe(503); // lets the server's pending events run
+        return onFinish.mock.calls.length > 0;
+      };
+    },
+  };
+}
+
+it('waits for an Express route that starts during the drain, and answers before it works', async () => {
+  const entered = deferred();
+  const admitted = deferred();
+  const work = deferred();
+  const app = express();
+  app.use(async (_request, _response, next) => {
+    entered.resolve();
+    await admitted.promise;
+    next();
+  });
+  app.post('/', async (_request, response) => {
+    response.end();
+    await work.promise;
+  });
+  const { send, drain } = await start(app);
+  const answer = send('POST');
+  await entered.promise;
+  const hasFinished = drain();
+  admitted.resolve();
+  await answer;
+  expect(await hasFinished()).toBe(false);
+  work.reject(new Error('failed'));
+  expect(await hasFinished()).toBe(true);
+});
+
+it.each([
+  ['POST', false],
+  ['GET', true],
+])('hands over during an unfinished answer to %s: %s', async (method, handsOver) => {
+  const work = deferred();
+  const app = express().use((_request, response) => {
+    response.write('working');
+    void work.promise.then(() => response.end());
+  });
+  const { send, drain } = await start(app);
+  const answer = await send(method);
+  const hasFinished = drain();
+  expect(await hasFinished()).toBe(handsOver);
+  work.resolve();
+  await answer.text();
+  expect(await hasFinished()).toBe(true);
+});
+
+it.each([
+  [{ status: 401 }, 401],
+  [{ statusCode: 413 }, 413],
+  [{ status: 503 }, 500],
+  [{}, 500],
+])('answers the error %o of a middleware with %i', async (fields, status) => {
+  const error = Object.assign(new Error('refused'), fields);
+  const { send, drain } = await start(express().use((_request, _response, next) => next(error)));
+  expect((await send('POST')).status).toBe(status);
+  const hasFinished = drain();
+  expect(await hasFinished()).toBe(true);
+});
