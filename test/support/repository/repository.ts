@@ -18,8 +18,11 @@ const EXCLUDED = new Set([
 ]);
 const TEXT = /\.(ts|mts|mjs|js|json|md|txt|yml|html|css|sh)$|(^|\/)(LICENSE|run|\.gitignore)$/;
 
-/** The text files in a folder of the repository, and in its subfolders, sorted by path. Empty if it does not exist. */
-export function filesIn(folder: string, accepts: (path: string) => boolean = () => true): Source[] {
+/**
+ * The text files in a folder of the repository, and in its subfolders, sorted by path. Empty if it does not exist.
+ * `textPaths` says which paths are those of text files.
+ */
+export function filesIn(folder: string, accepts: (path: string) => boolean = () => true, textPaths = TEXT): Source[] {
   const found: Source[] = [];
   const visit = (at: string) => {
     for (const entry of readdirSync(at, { withFileTypes: true })) {
@@ -27,7 +30,7 @@ export function filesIn(folder: string, accepts: (path: string) => boolean = () 
       const path = relative(root, full).replaceAll('\\', '/');
       if (EXCLUDED.has(entry.name)) continue;
       if (entry.isDirectory()) visit(full);
-      else if (TEXT.test(path) && accepts(path)) found.push({ path, text: readFileSync(full, 'utf8') });
+      else if (textPaths.test(path) && accepts(path)) found.push({ path, text: readFileSync(full, 'utf8') });
     }
   };
   const start = join(root, folder);

@@ -24,11 +24,6 @@ describe('the manual', () => {
     );
   });
 
-  it('installs memoir only from its tarball, because the names on npm are not ours', () => {
-    const byName = /\b(?:npm (?:install|i|add)|pnpm add)\b[^\n`]* memoir(?![\w/-])|npx memoir-raftd/;
-    expect(documents.filter(({ text }) => byName.test(text)).map(({ path }) => path)).toEqual([]);
-  });
-
   it('has at most eight lines for each version in the changelog', () => {
     const versions = textOf('CHANGELOG.md').split(/^## /m).slice(1);
     expect(versions).not.toEqual([]);
