@@ -54,7 +54,26 @@ const STARTER_TEXT: Difference = {
     'which exports `edition` first. The stage `cluster` runs the same test.',
 };
 
-const SINCE_0_8: readonly Difference[] = [PRIVATE_RECOVERY, STARTER_TEXT];
+const EDITION_MESSAGE: readonly Difference[] = ['memoir/core', 'memoir'].flatMap((entry) =>
+  ['2026', '2028', '"2027"', 'null'].map((edition) => ({
+    name: `test/unit/core/edition.test.ts > the edition of a store of ${entry} > is refused if it is ${edition}`,
+    reason: 'It compares the message of the error, which also names the edition 2027.1.',
+  })),
+);
+
+const SINCE_0_9: readonly Difference[] = [
+  PRIVATE_RECOVERY,
+  NEW_METRICS,
+  ...EDITION_MESSAGE,
+  {
+    name: 'test/cluster/deploys.test.ts',
+    reason:
+      "Its setup edits the text of that release's main.ts, but `memoir init` writes the current starter. " +
+      '`npm run test:long -- deploys` deploys the starter of 0.9 with the current package.',
+  },
+];
+
+const SINCE_0_8: readonly Difference[] = [PRIVATE_RECOVERY, NEW_METRICS, STARTER_TEXT];
 
 const SINCE_0_7: readonly Difference[] = [
   ...SINCE_0_8,
@@ -103,6 +122,7 @@ const SINCE_0_5: readonly Difference[] = [
 
 /** By version. The first is the default. */
 export const RELEASES: ReadonlyMap<string, PreviousRelease> = new Map([
+  ['0.9', { commit: '9458382b', projects: [...PROJECTS, 'webdriver'], differences: SINCE_0_9 }],
   ['0.8', { commit: 'b1932b68', projects: [...PROJECTS, 'webdriver'], differences: SINCE_0_8 }],
   ['0.7', { commit: 'aea08c07', projects: [...PROJECTS, 'webdriver'], differences: SINCE_0_7 }],
   ['0.6', { commit: '6a2800aa', projects: [...PROJECTS, 'webdriver'], differences: SINCE_0_6 }],
