@@ -271,6 +271,15 @@ export default defineConfig({
           testTimeout: 600_000, // only to end a test that hangs
         },
       },
+      {
+        test: {
+          name: 'mixed',
+          include: ['test/previous-release/mixed/*.test.ts'],
+          globalSetup: ['test/previous-release/mixed/install.ts', 'test/support/setup/start-postgres.ts'],
+          hookTimeout: 120_000,
+          testTimeout: 600_000,
+        },
+      },
       { test: { name: 'release', include: ['test/release/*.test.ts'], hookTimeout: 600_000, testTimeout: 600_000 } },
       compiled('structures', {
         include: ['test/{structures,crashes,simulations}/**/*.test.ts'],

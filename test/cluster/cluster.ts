@@ -28,7 +28,10 @@ export async function timed(what: string, step: () => Promise<unknown>): Promise
   console.log(`${what}: ${Math.round(performance.now() - start)} ms`);
 }
 
-interface Founding extends Pick<Order, 'onDivergence'> {
+/** What all nodes get. */
+type Settings = Pick<Order, 'onDivergence' | 'editions'>;
+
+interface Founding extends Settings {
   readonly hasProxies?: boolean;
   readonly version?: Version;
 }
@@ -46,7 +49,7 @@ export class Cluster {
   readonly #started: NodeProcess[] = [];
   readonly #ports: readonly number[];
   readonly #tls = certificate(this.folder, 'cluster');
-  #onDivergence: Order['onDivergence'];
+  #settings: Settings = {};
 
   private constructor(ports: readonly number[]) {
     this.#ports = ports;
@@ -57,9 +60,9 @@ export class Cluster {
   }
 
   /** Starts three nodes of the first release. */
-  static async found({ hasProxies, version, onDivergence }: Founding = {}): Promise<Cluster> {
+  static async found({ hasProxies, version, ...settings }: Founding = {}): Promise<Cluster> {
     const cluster = new Cluster(await freePorts(2 * IDS.length));
-    cluster.#onDivergence = onDivergence;
+    cluster.#settings = settings;
     if (hasProxies === true) await cluster.#startProxies();
     await Promise.all(FOUNDERS.map((id) => cluster.start(id, [1], version)));
     await cluster.untilActive(1);
@@ -104,7 +107,7 @@ export class Cluster {
       dir: join(this.folder, id),
       port: this.#httpPort(id),
       inbox: this.inbox,
-      onDivergence: this.#onDivergence,
+      ...this.#settings,
     };
     const node = new NodeProcess(order, (report) => this.reports.push(report), version);
     this.#started.push(node);
@@ -135,6 +138,14 @@ export class Cluster {
       const leaders = [...new Set((await this.all('status')).map(({ leader }) => leader))];
       expect(leaders).toEqual([expect.toBeOneOf([...this.nodes.keys()])]);
       return leaders[0]!;
+    });
+  }
+
+  /** Makes a node the leader. */
+  elect(id: string): Promise<void> {
+    return until(async () => {
+      await this.node(id).call('transferLeadership', id);
+      expect(await this.leader()).toBe(id);
     });
   }
 

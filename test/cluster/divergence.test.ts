@@ -21,13 +21,6 @@ function untilDiverged(cluster: Cluster, ...ids: readonly string[]): Promise<voi
   });
 }
 
-function elect(cluster: Cluster, id: string): Promise<void> {
-  return until(async () => {
-    await cluster.node(id).call('transferLeadership', id);
-    expect(await cluster.leader()).toBe(id);
-  });
-}
-
 async function replace(cluster: Cluster, id: string): Promise<void> {
   await cluster.stop(id, 'SIGTERM');
   rmSync(join(cluster.folder, id), { recursive: true });
@@ -45,7 +38,7 @@ it('keeps every write under load, while first a follower diverges, and then the 
     ['b', 'b'],
   ] as const)
     await writers.during(async () => {
-      await elect(cluster, leader);
+      await cluster.elect(leader);
       await cluster.node(odd).call('miscount');
       await cluster.node('a').call('increment', `while ${odd} is wrong`);
       await untilDiverged(cluster, odd);
@@ -67,7 +60,7 @@ it('keeps every write under load, while first a follower diverges, and then the 
 it('gives the snapshot of a diverged leader neither to a lagging member nor to a new one', async () => {
   const cluster = await Cluster.found();
   await untilDiverged(cluster);
-  await elect(cluster, 'a');
+  await cluster.elect('a');
   const [a, b] = [cluster.node('a'), cluster.node('b')];
   await a.call('blockHandover', true);
   await a.call('miscount');
@@ -99,7 +92,7 @@ it.runIf(IS_LONG)('erases despite a member on 0.9 that differs, only if a majori
     await cluster.start(id, [1]);
     await cluster.untilActive(1);
     await cluster.node(id).call('increment', 'secret');
-    await elect(cluster, 'a');
+    await cluster.elect('a');
   };
   await upgrade('a');
   await cluster.node('a').call('erase', 'secret');

@@ -17,27 +17,47 @@ declare module 'vitest' {
   }
 }
 
-/** Installs the package as a user does, and builds raftd. MEMOIR_TARBALL names a tarball, which saves packing one. */
+const PEERS = ['fp-ts', 'io-ts', 'pg', 'rxjs', 'zod'] as const;
+
 export function setup(project: TestProject): () => void {
   const folder = mkdtempSync(join(tmpdir(), 'memoir-installed-'));
-  const npm = (args: readonly string[], cwd = folder) => execFileSync('npm', args, { cwd, encoding: 'utf8' }).trim();
-  const pack = () => join(folder, npm(['pack', '--silent', '--pack-destination', folder], root));
-  const peers = (['fp-ts', 'io-ts', 'rxjs', 'zod'] as const).map((name) => `${name}@${manifest.devDependencies[name]}`);
-  writeFileSync(join(folder, 'package.json'), '{"private":true,"type":"module"}');
-  const tarball = resolve(process.env['MEMOIR_TARBALL'] ?? pack());
-  const install = ['install', '--silent', '--prefer-offline', '--no-audit', '--no-fund', tarball, ...peers];
-  execFileSync(process.execPath, [join(root, 'scripts/check/install-packages.mjs'), ...install], { cwd: folder });
-  npm(['exec', '--offline', '--', 'memoir-raftd', 'build']);
-  const entryPoints = ['program.ts', 'shop-program.ts', 'client.ts'].map((name) => join(import.meta.dirname, name));
-  // Without the paths of tsconfig.json, which lead to the sources.
-  const options = { bundle: true, format: 'esm', packages: 'external', target: 'node20', tsconfigRaw: {} } as const;
-  buildSync({ ...options, entryPoints, outdir: folder });
+  const tarball = currentTarball(folder);
+  const programs = ['program.ts', 'shop-program.ts', 'client.ts'].map((name) => join(import.meta.dirname, name));
+  installPackage(tarball, folder, programs);
   buildReleased('7e9f0c6d', join(folder, '0.5'), ['--modules']);
   buildReleased('6a2800aa', join(folder, '0.6'), []);
   if (process.env['MEMOIR_SECONDS'] !== undefined) buildReleased('9458382b', join(folder, '0.9'));
   project.provide('tarball', tarball);
   project.provide('installed', folder);
   return () => rmSync(folder, { recursive: true });
+}
+
+/** MEMOIR_TARBALL names a tarball, which saves packing one into the folder. */
+export const currentTarball = (folder: string): string => resolve(process.env['MEMOIR_TARBALL'] ?? pack(root, folder));
+
+/** Builds a checkout, and returns the path of its tarball in the folder. */
+export function pack(checkout: string, folder: string): string {
+  const args = ['pack', '--silent', '--pack-destination', folder];
+  return join(folder, execFileSync('npm', args, { cwd: checkout, encoding: 'utf8' }).trim());
+}
+
+/** Runs `npm install` or `npm ci`. */
+export function installWithNpm(folder: string, ...args: readonly string[]): void {
+  const options = ['--silent', '--prefer-offline', '--no-audit', '--no-fund'];
+  execFileSync(process.execPath, [join(root, 'scripts/check/install-packages.mjs'), ...args, ...options], {
+    cwd: folder,
+  });
+}
+
+/** Installs a tarball as a user does, builds its raftd, and compiles programs that import it. */
+export function installPackage(tarball: string, folder: string, programs: readonly string[]): void {
+  const peers = PEERS.map((name) => `${name}@${manifest.devDependencies[name]}`);
+  writeFileSync(join(folder, 'package.json'), '{"private":true,"type":"module"}');
+  installWithNpm(folder, 'install', tarball, ...peers);
+  execFileSync('npm', ['exec', '--offline', '--', 'memoir-raftd', 'build'], { cwd: folder });
+  // Without the paths of tsconfig.json, which lead to the sources.
+  const options = { bundle: true, format: 'esm', packages: 'external', target: 'node20', tsconfigRaw: {} } as const;
+  buildSync({ ...options, entryPoints: [...programs], entryNames: '[name]', outdir: folder });
 }
 
 /** Builds program.ts with the sources of an earlier commit. @param flags for its raftd, built only with them */

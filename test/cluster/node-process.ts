@@ -7,7 +7,13 @@ import { RemoteNode, type Report } from './remote-node.js';
 
 export type { Ending, Report } from './remote-node.js';
 
-export type Version = Readonly<Record<'memoir' | 'raftd', 'current' | '0.5' | '0.6' | '0.9'>>;
+type Build = 'current' | '0.5' | '0.6' | '0.9';
+
+export interface Version {
+  readonly memoir: Build;
+  /** By default, the program finds the raftd of its installed package. */
+  readonly raftd?: Build;
+}
 
 /** Runs program.ts. */
 export class NodeProcess extends RemoteNode<Calls> {

@@ -7,9 +7,6 @@ import type { Ending } from './node-process.js';
 import type { Order } from './program.js';
 import { Writers } from './writers.js';
 
-const REFUSED = ['LogRefused', 'StoreClosed', 'Unwanted'];
-const UNKNOWN = ['OutcomeUnknown', 'Ended'];
-
 /** Stops a node, and starts it again once another one has taken a command. */
 async function restart(cluster: Cluster, id: string, ending: Ending, releases: Order['releases']): Promise<void> {
   const role = (await cluster.leader()) === id ? 'the leader' : 'a follower';
@@ -49,21 +46,6 @@ async function replace(cluster: Cluster): Promise<void> {
   await cluster.untilActive(2);
 }
 
-/** Checks the rows against the answers that the writers have got, and resolves with the jobs. */
-async function checkRows(cluster: Cluster, writers: Writers) {
-  const all = await cluster.all('rows');
-  const { jobs, notes } = all[0]!;
-  for (const rows of all) expect(rows).toEqual({ jobs, notes });
-  const stored = new Set([...jobs, ...notes].map(({ id }) => id));
-  expect([...jobs, ...notes].filter(({ runs }) => runs !== 1)).toEqual([]);
-  expect(writers.idsWith('acknowledged').filter((id) => !stored.has(id))).toEqual([]);
-  expect(writers.idsWith(...REFUSED).filter((id) => stored.has(id))).toEqual([]);
-  // A client repeats a command until it has an answer.
-  for (const [id, outcome] of writers.outcomes)
-    expect(outcome).toBeOneOf(id.startsWith('client') ? ['acknowledged'] : ['acknowledged', ...REFUSED, ...UNKNOWN]);
-  return jobs;
-}
-
 it('loses nothing while leaders die, a node is replaced, and two releases are rolled out', async () => {
   const cluster = await Cluster.found();
   const first = await cluster.node('b').call('add', 'first', 60_000);
@@ -83,7 +65,7 @@ it('loses nothing while leaders die, a node is replaced, and two releases are ro
   await killLeader('a crash', 3);
   await writers.stop();
 
-  const jobs = await checkRows(cluster, writers);
+  const jobs = await writers.checkRows();
   // Each release gives its jobs another weight.
   expect(new Set(jobs.map(({ weight }) => weight))).toEqual(new Set([1, 2, 3]));
 

@@ -21,6 +21,8 @@ export interface Order {
   readonly raft: Omit<RaftOptions, 'dir'>;
   readonly activation?: 'manual';
   readonly onDivergence?: 'stop' | undefined;
+  /** The edition of each release, by its number. */
+  readonly editions?: Readonly<Record<number, number>> | undefined;
   readonly dir: string;
   readonly port: number;
   /** The file to which the effect appends the ids of jobs. */
@@ -34,6 +36,7 @@ const {
   port,
   inbox,
   onDivergence,
+  editions,
   activation = 'automatic',
 } = JSON.parse(process.argv[2]!) as Order;
 const on = { Due: ({ data }: { readonly data: { readonly id: string } }) => appendFileSync(inbox, `${data.id}\n`) };
@@ -41,18 +44,24 @@ const on = { Due: ({ data }: { readonly data: { readonly id: string } }) => appe
 const [newest, previous] = releases.map((number) => ({
   ...([v1, v2, v3][number! - 1] as unknown as typeof v2),
   effects: [effects({ name: 'inbox', events, on })],
+  ...(editions && { edition: editions[number!]! }),
 }));
 
 const onError = reporter(raft.id);
 const log = fileLog({ dir: join(dir, 'store') });
 const consensus = hashicorpRaft({ ...raft, dir: join(dir, 'raft') });
-const optional = { ...(previous && { previous }), ...(onDivergence && { onDivergence }) };
+const optional = {
+  ...(previous && { previous }),
+  ...(onDivergence && { onDivergence }),
+  ...(editions && ({ environment: 'test', retain: 'all' } as const)),
+};
 const node = await openNode({ ...newest!, ...optional, activation, consensus, log, onError });
 const handler = serve(node, {
   commands: noteCommands,
   access: { notes: { read: true } },
   authenticate: () => ({ user: { id: 'ada' } }),
   onError,
+  ...(editions && { requireAllow: false }), // the commands have no `allow`
 });
 createServer(nodeHandler(handler)).listen(port, '127.0.0.1');
 
@@ -76,7 +85,10 @@ const calls = {
   increment: async (id: string, timeoutMs = 60_000) => (await node.run('note', id, { timeoutMs })).value,
   count: (id: string, timeoutMs: number) => node.read((db) => db.notes.get(id)?.runs ?? 0, { timeoutMs }),
   localCount: (id: string) => node.store.read((db) => db.notes.get(id)?.runs ?? 0),
-  rows: () => node.read((db) => ({ jobs: [...db.jobs.scan()], notes: [...db.notes.scan()] }), { timeoutMs: 60_000 }),
+  rows: () =>
+    (node.previous ?? node).read((db) => ({ jobs: [...db.jobs.scan()], notes: [...db.notes.scan()] }), {
+      timeoutMs: 60_000,
+    }),
   hash: () => ({ index: node.appliedIndex, hash: node.stateHash() }),
   jobsAt: (index: number) => [...node.store.asOf(node.offsetOf(index)).jobs.scan()],
   deleteHistory: (before: number) => node.deleteHistory(before),

@@ -8,6 +8,9 @@ import { ENTRIES_KEPT, until, type Cluster } from './cluster.js';
 const COMMANDS_PER_STEP = ENTRIES_KEPT / 5;
 const PAUSE_MS = 50;
 
+const REFUSED = ['LogRefused', 'StoreClosed', 'Unwanted'];
+const UNKNOWN = ['OutcomeUnknown', 'Ended'];
+
 /** Write to all nodes, and keep what became of each command. */
 export class Writers {
   /** By the id of the row: `acknowledged`, or the code of the error. */
@@ -50,6 +53,21 @@ export class Writers {
   async stop(): Promise<void> {
     this.#isStopped = true;
     await this.#running;
+  }
+
+  /** Checks the rows against the answers that the writers have got, and resolves with the jobs. */
+  async checkRows() {
+    const all = await this.#cluster.all('rows');
+    const { jobs, notes } = all[0]!;
+    for (const rows of all) expect(rows).toEqual({ jobs, notes });
+    const stored = new Set([...jobs, ...notes].map(({ id }) => id));
+    expect([...jobs, ...notes].filter(({ runs }) => runs !== 1)).toEqual([]);
+    expect(this.idsWith('acknowledged').filter((id) => !stored.has(id))).toEqual([]);
+    expect(this.idsWith(...REFUSED).filter((id) => stored.has(id))).toEqual([]);
+    // A client repeats a command until it has an answer.
+    for (const [id, outcome] of this.outcomes)
+      expect(outcome).toBeOneOf(id.startsWith('client') ? ['acknowledged'] : ['acknowledged', ...REFUSED, ...UNKNOWN]);
+    return jobs;
   }
 
   #untilMore(): Promise<void> {
