@@ -33,6 +33,8 @@ type Settings = Pick<Order, 'onDivergence' | 'editions'>;
 
 interface Founding extends Settings {
   readonly hasProxies?: boolean;
+  /** By id, for the nodes that do not use the default. */
+  readonly electionMs?: Readonly<Record<string, number>>;
   readonly version?: Version;
 }
 
@@ -50,6 +52,7 @@ export class Cluster {
   readonly #ports: readonly number[];
   readonly #tls = certificate(this.folder, 'cluster');
   #settings: Settings = {};
+  #electionMs: Founding['electionMs'];
 
   private constructor(ports: readonly number[]) {
     this.#ports = ports;
@@ -60,9 +63,10 @@ export class Cluster {
   }
 
   /** Starts three nodes of the first release. */
-  static async found({ hasProxies, version, ...settings }: Founding = {}): Promise<Cluster> {
+  static async found({ hasProxies, version, electionMs, ...settings }: Founding = {}): Promise<Cluster> {
     const cluster = new Cluster(await freePorts(2 * IDS.length));
     cluster.#settings = settings;
+    cluster.#electionMs = electionMs;
     if (hasProxies === true) await cluster.#startProxies();
     await Promise.all(FOUNDERS.map((id) => cluster.start(id, [1], version)));
     await cluster.untilActive(1);
@@ -93,6 +97,7 @@ export class Cluster {
     const entrance =
       id in founders ? { bootstrap: founders } : { join: [...this.nodes.keys()].map((one) => this.#address(one)) };
     const limits = { snapshotEvery: 100, entriesKept: ENTRIES_KEPT };
+    const electionMs = this.#electionMs?.[id];
     const raft = {
       id,
       address: `127.0.0.1:${this.#raftPort(id)}`,
@@ -100,6 +105,7 @@ export class Cluster {
       tls: this.#tls,
       ...entrance,
       ...limits,
+      ...(electionMs !== undefined && { electionMs }),
     };
     const order = {
       releases,

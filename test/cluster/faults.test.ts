@@ -7,6 +7,7 @@ import { expect, it } from 'vitest';
 import { filesWith } from '../support/folders/folder-contents.js';
 import { Cluster, FOUNDERS, timed, until } from './cluster.js';
 import { History } from './history.js';
+import type { NodeProcess } from './node-process.js';
 
 /** For how long random faults follow the fixed ones. `npm run test:long -- raft` sets it. */
 const SECONDS = Number(process.env['MEMOIR_SECONDS'] ?? 0);
@@ -31,6 +32,21 @@ async function recover(cluster: Cluster, id: string): Promise<void> {
   cluster.network.heal();
   if (cluster.nodes.has(id)) cluster.node(id).signalWithRaftd('SIGCONT');
   else await cluster.start(id, [1]);
+}
+
+/** Repeats a call that an election has interrupted, as an operator would. Any pause of the machine can cause one. */
+async function despiteElections(cluster: Cluster, call: () => Promise<unknown>, again = call): Promise<void> {
+  const latestTerm = async () => Math.max(...(await cluster.all('raftStatus')).map(({ term }) => term));
+  for (let attempt = call; ; attempt = again) {
+    const term = await latestTerm();
+    try {
+      await attempt();
+      return;
+    } catch (error) {
+      expect(error).toMatchObject({ code: expect.toBeOneOf(['LogRefused', 'OutcomeUnknown']) });
+      await until(async () => expect(await latestTerm(), String(error)).toBeGreaterThan(term));
+    }
+  }
 }
 
 const pick = <A>(items: readonly A[]) => items[Math.floor(Math.random() * items.length)]!;
@@ -75,12 +91,16 @@ it(
       expect(filesWith('before the backup', backup)).not.toEqual([]);
     });
     const history = new History(cluster);
-    const changes: Record<string, (leader: string) => Promise<unknown>> = {
-      'a transfer': (leader) => cluster.node(leader).call('transferLeadership'),
-      'a restore': (leader) => history.recordRestore(() => cluster.node(leader).call('restore', backup)),
-      async 'a replaced leader'(leader) {
+    const onLeader = (call: (leader: NodeProcess) => Promise<unknown>) =>
+      despiteElections(cluster, async () => call(cluster.node(await cluster.leader())));
+    const changes: Record<string, () => Promise<unknown>> = {
+      'a transfer': () => onLeader((leader) => leader.call('transferLeadership')),
+      'a restore': () => onLeader((leader) => history.recordRestore(() => leader.call('restore', backup))),
+      async 'a replaced leader'() {
+        const leader = await cluster.leader();
+        const removeThrough = (id: string) => () => cluster.node(id).call('remove', leader);
         // It keeps getting reads while it is no member, and while it has no vote.
-        await cluster.node(leader).call('remove', leader);
+        await despiteElections(cluster, removeThrough(leader), removeThrough(othersThan(leader)[0]!));
         await history.untilAnswered(othersThan(leader));
         await history.call('node.read', leader);
         await cluster.stop(leader, 'a crash');
@@ -92,7 +112,7 @@ it(
     async function undergo(change: string) {
       history.key = `${history.operations.length}: ${change}`;
       await history.untilAnswered(FOUNDERS);
-      await changes[change]!(await cluster.leader());
+      await changes[change]!();
       await history.untilAnswered(FOUNDERS);
     }
 
@@ -106,10 +126,13 @@ it(
 );
 
 it('holds no election for a follower that returns', async () => {
-  const cluster = await Cluster.found({ hasProxies: true });
+  const leader = 'a';
+  const follower = 'c';
+  // Only the follower times out soon, so that a pause of the machine causes no election.
+  const cluster = await Cluster.found({ hasProxies: true, electionMs: { a: 30_000, b: 30_000 } });
+  await cluster.elect(leader);
   for (const fault of ['a partition', 'a crash'] as const) {
-    const leader = await cluster.leader();
-    const follower = othersThan(leader)[0]!;
+    expect(await cluster.leader()).toBe(leader);
     const { term } = await cluster.node(leader).call('raftStatus');
     await FAULTS[fault](cluster, follower);
     await cluster.node(leader).call('increment', fault);
@@ -119,6 +142,7 @@ it('holds no election for a follower that returns', async () => {
     await timed(`from the end of ${fault} to a read on the follower`, async () => {
       expect(await cluster.node(follower).call('count', fault, 60_000)).toBe(1);
     });
-    expect(await cluster.all('raftStatus')).toMatchObject(FOUNDERS.map(() => ({ term, leader })));
+    expect(await cluster.leader()).toBe(leader);
+    expect(await cluster.all('raftStatus')).toMatchObject(FOUNDERS.map(() => ({ term })));
   }
 });

@@ -50,10 +50,15 @@ export class History {
   /** Runs a restore of a backup that has none of the counters. */
   async recordRestore(restore: () => Promise<unknown>): Promise<void> {
     const called = performance.now();
-    await restore();
-    const returned = performance.now();
-    for (const key of new Set(this.operations.map(({ input }) => input.key)))
-      this.operations.push({ called, returned, input: { kind: 'restore', node: 'the leader', key }, output: 0 });
+    let returned: number | undefined;
+    try {
+      await restore();
+      returned = performance.now();
+    } finally {
+      // One that has failed may still have taken effect.
+      for (const key of new Set(this.operations.map(({ input }) => input.key)))
+        this.operations.push({ called, returned, input: { kind: 'restore', node: 'the leader', key }, output: 0 });
+    }
   }
 
   /** Waits until each of the nodes has answered a new increment and a new read. */

@@ -1,5 +1,4 @@
 // Real processes serve many stores, and fail. `MEMOIR_SEED` gives another order of failures, and other requests.
-import { randomUUID } from 'node:crypto';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 
@@ -113,10 +112,10 @@ class Cluster {
   }
 }
 
-async function timeOf(work: readonly Promise<unknown>[]): Promise<number> {
-  const start = performance.now();
-  await Promise.all(work);
-  return performance.now() - start;
+/** The time until the last lease expires, by the clock of the database. A pause of the machine only shortens it. */
+async function longestLeaseMs(): Promise<number> {
+  const text = 'select 1000 * extract(epoch from max(expires) - clock_timestamp()) as ms from memoir_processes';
+  return Number((await pool.query<{ ms: string }>(text)).rows[0]!.ms);
 }
 
 /** What happens to a process that owns the stores of these teams. */
@@ -127,15 +126,8 @@ const kill: Failure = async (cluster, victim, teams) => {
   const running = write();
   await sleep(cluster.random.below(10));
   victim.signal('SIGKILL');
-  // A busy machine gets more than a second: the time that it takes meanwhile to open other stores and write to them.
-  const others = [...cluster.serving].flatMap((process) =>
-    teams.map(async () => {
-      const name = randomUUID();
-      for (const id of ['1', '2']) await sendOnce(urlOf(process), name, 'add', id);
-    }),
-  );
-  const [ms, usualMs] = await Promise.all([timeOf([...running, ...write()]), timeOf(others)]);
-  expect(ms, 'the time until its stores are served').toBeLessThan(TAKEOVER_MS + Math.max(1000, usualMs));
+  const [leaseMs] = await Promise.all([longestLeaseMs(), ...running, ...write()]);
+  expect(leaseMs, 'the time until others may take its stores').toBeLessThanOrEqual(TAKEOVER_MS);
   await cluster.addProcess();
 };
 

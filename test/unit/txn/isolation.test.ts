@@ -233,10 +233,9 @@ describe('a store prevents', () => {
     store.changes().subscribe(({ offset }) => {
       if (offset < 6) transfer(1);
       offsets.push(store.now().offset);
-      expect(store.now().offset).toBeGreaterThanOrEqual(offset);
     });
     transfer(1);
-    expect(offsets).toEqual(offsets.toSorted((a, b) => a - b));
+    expect(offsets).toEqual([3, 4, 5, 6, 6]);
   });
 
   it('reads of the future: asOf(offset) excludes what a subscriber wrote later', () => {

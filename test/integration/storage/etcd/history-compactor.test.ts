@@ -1,9 +1,10 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 
-import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
+import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 
 import { openStore } from '../../../../src/entries/index.js';
 import { etcdLog } from '../../../../src/entries/log-etcd.js';
+import { platform } from '../../../../src/platform/platform.js';
 import { EtcdBlockStore, type EtcdOptions } from '../../../../src/storage/etcd/etcd-block-store.js';
 import { askEtcd } from '../../../support/databases/ask-etcd.js';
 import { bytesOf, fill } from '../../../support/logs/block-store-contract.js';
@@ -99,12 +100,15 @@ describe('with revisionsKeptMs, memoir', () => {
   });
 
   it('leaves revisions that are too recent at close for the next process to compact', async () => {
+    const start = Date.now();
+    const clock = vi.spyOn(platform, 'clock').mockReturnValue(start);
+    onTestFinished(() => clock.mockRestore());
     const first = open({ revisionsKeptMs: 60_000 }).store;
     const old = await leaveGarbage(first);
     await first.close();
     expect(await hasRevision(old)).toBe(true);
-    await sleep(2_100);
-    const second = open({ revisionsKeptMs: 2_000 }).store;
+    clock.mockReturnValue(start + 60_000);
+    const second = open({ revisionsKeptMs: 60_000 }).store;
     const young = await leaveGarbage(second);
     await second.close();
     expect([await hasRevision(old), await hasRevision(young)]).toEqual([false, true]);
