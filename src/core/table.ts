@@ -16,10 +16,12 @@ import type { TypeOf } from '../codecs/values/codec.js';
  * Defines a table: the codec of its rows, its primary key and its indexes. The whole definition is validated here.
  *
  * A Standard Schema runs on each write, also in an undo, and on the whole row in an update. It does not run on stored
- * rows or on the results of `migrate`. Its transforms may remove fields that its input declares, but may not rename the
- * keys of a map. To transform a whole row, or in ArkType a field of the primary key, state the type of the result. A
- * recursive schema must refer to itself, not create a new schema for each level. In Valibot, a default function must
- * return a value of the wrapped type, not null or undefined.
+ * rows. It does not transform the results of `migrate`: a store keeps them, and warns of those that fail it.
+ *
+ * Its transforms may remove fields that its input declares, but may not rename the keys of a map. To transform a whole
+ * row, or in ArkType a field of the primary key, state the type of the result. A recursive schema must refer to itself,
+ * not create a new schema for each level. In Valibot, a default function must return a value of the wrapped type, not
+ * null or undefined.
  *
  * @param codec an io-ts codec of an object: `t.strict`, `t.type`, `t.partial`, intersections of those, `t.readonly`;
  *   a tagged union of objects. Or a Standard Schema of the same, from Zod, Valibot or ArkType for example
