@@ -65,6 +65,11 @@ const handler = serve(node, {
 });
 createServer(nodeHandler(handler)).listen(port, '127.0.0.1');
 
+function readRows() {
+  const release = node.previous ?? node;
+  return release.read((db) => ({ jobs: [...db.jobs.scan()], notes: [...db.notes.scan()] }), { timeoutMs: 60_000 });
+}
+
 const calls = {
   status: () => node.status(),
   openControlSocket: async () => void (await openControlSocket(node, { dir: join(dir, 'store') })),
@@ -86,8 +91,9 @@ const calls = {
   count: (id: string, timeoutMs: number) => node.read((db) => db.notes.get(id)?.runs ?? 0, { timeoutMs }),
   localCount: (id: string) => node.store.read((db) => db.notes.get(id)?.runs ?? 0),
   rows: () =>
-    (node.previous ?? node).read((db) => ({ jobs: [...db.jobs.scan()], notes: [...db.notes.scan()] }), {
-      timeoutMs: 60_000,
+    readRows().catch((error: unknown) => {
+      if ((error as { readonly reason?: string }).reason !== 'ReleaseInactive') throw error;
+      return readRows(); // the activation has overtaken the first read
     }),
   hash: () => ({ index: node.appliedIndex, hash: node.stateHash() }),
   jobsAt: (index: number) => [...node.store.asOf(node.offsetOf(index)).jobs.scan()],
