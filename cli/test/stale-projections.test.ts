@@ -92,7 +92,9 @@ it('refuses a projection diff that starts before its source table was migrated',
     await store.transact((tx) => tx.orders.insert({ id, customer: 'ada', price: 5 }));
   }
   const diff = (...args: string[]) => memoir('diff', dir, ...args, '--json', '--definitions', modulePath);
-  expect(await diff('1', '--table', 'totals')).toEqual(refusal('a later release has changed the input'));
+  expect(await diff('1', '--table', 'totals')).toEqual(
+    refusal('a later release has changed the input or the definition'),
+  );
   expect(valuesIn(await diff('1')).map((change) => change['table'])).toEqual(['orders']);
   expect(valuesIn(await diff('2', '--table', 'totals'))).toMatchObject([{ after: { price: 505 } }]);
 });

@@ -207,7 +207,9 @@ export class ProjectionGaps {
     const first = Math.max((gap?.to ?? -1) + 1, this.#validFrom.get(projection!) ?? 0);
     if (offset >= first) return;
     const cause =
-      gap === undefined ? 'a later release has changed the input or the options of' : 'its batch was written without';
+      gap === undefined
+        ? 'a later release has changed the input or the definition of'
+        : 'its batch was written without';
     const where = gap?.mayBeLonger ? 'a later offset, when the projection was built' : `offset ${first} or later`;
     const hint =
       first === Infinity ? 'open the log for writing with this projection, which rebuilds it' : `read it at ${where}`;
