@@ -9,7 +9,7 @@ export async function tour({ store, source }: TimeMachine): Promise<void> {
   const { commits, files } = store.now();
   const lines = [
     `memoir has loaded ${source.name}: ${count(commits.size, 'commit')}, ${count(files.size, 'file')}.`,
-    'Each git commit is one transaction in the log, and each file is a row of a table.',
+    'Each first-parent commit is one transaction in the log, and each file is a row of a table.',
     ...part('1. Subscribe to changes', await showChanges(store)),
     ...part('2. Replay the past into a new projection', await showPast(store)),
     ...part('3. Run as a replicated state machine', await showCluster()),
