@@ -39,12 +39,3 @@ func mix(x uint32) uint32 {
 	x = (x ^ x>>13) * 0xc2b2ae35
 	return x ^ x>>16
 }
-
-// FNV-1a, as in check.ts.
-func fnv(bytes []byte) uint32 {
-	hash := uint32(0x811c9dc5)
-	for _, b := range bytes {
-		hash = (hash ^ uint32(b)) * 0x01000193
-	}
-	return hash
-}

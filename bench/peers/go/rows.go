@@ -1,11 +1,5 @@
 package main
 
-import (
-	"bufio"
-	"encoding/json"
-	"os"
-)
-
 type Row struct {
 	ID        string   `json:"id" codec:"id"`
 	Namespace string   `json:"namespace" codec:"namespace"`
@@ -14,34 +8,6 @@ type Row struct {
 	Priority  int      `json:"priority" codec:"priority"`
 	CreatedAt int64    `json:"createdAt" codec:"createdAt"`
 	Tags      []string `json:"tags" codec:"tags"`
-}
-
-// Equal strings share their memory, as in the other peers.
-func readRows(path string, count int) []*Row {
-	file, err := os.Open(path)
-	must(err)
-	defer file.Close()
-	lines := bufio.NewScanner(file)
-	lines.Buffer(make([]byte, 1<<20), 1<<20)
-	known := map[string]string{}
-	shared := func(text string) string {
-		if found, ok := known[text]; ok {
-			return found
-		}
-		known[text] = text
-		return text
-	}
-	rows := make([]*Row, 0, count)
-	for len(rows) < count && lines.Scan() {
-		row := &Row{}
-		must(json.Unmarshal(lines.Bytes(), row))
-		row.Namespace, row.Status = shared(row.Namespace), shared(row.Status)
-		for i := range row.Tags {
-			row.Tags[i] = shared(row.Tags[i])
-		}
-		rows = append(rows, row)
-	}
-	return rows
 }
 
 func must(err error) {
