@@ -160,7 +160,8 @@ describe('the page', () => {
     await page.getByRole('button', { name: 'Log' }).click();
     await page.getByLabel('Actor').fill('bob');
     await page.keyboard.press('Enter');
-    await page.waitForFunction("document.querySelectorAll('.batches li').length === 1");
+    // Not `waitForFunction`: Playwright polls a string with `eval`, which the page's security policy refuses.
+    await page.locator('.batches li:only-child', { hasText: 'bob' }).waitFor();
     await page.getByRole('button', { name: 'Activity' }).click();
     await see(page, 'Tables and indexes');
     await page.getByRole('button', { name: 'tasks' }).click();
