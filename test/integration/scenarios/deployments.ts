@@ -204,6 +204,7 @@ export function onCluster(onError: OnError, consensusOf: ConsensusOf, root = tes
 
   return {
     stores: () => [...new Set([leader(), ...all()])].map(withMethodsOfNode),
+    served: all,
     run: (name, input) => runServed(first() as never, active!, name, input).then(catchUp),
     async deploy(next) {
       const release = { ...next, release: (active?.release ?? 0) + 1, subscriptions: ['broker'], ...OF_CLUSTERS };

@@ -1,6 +1,7 @@
 // The manual's main tasks. No scenario knows its deployment. Each key is a row of the table in docs/storage/logs.md.
 import { deciderStateAt, readAt, table, upgrade, type FactOf } from 'memoir';
 import { commandOn } from 'memoir/commands';
+import { queryOn } from 'memoir/query';
 import { replay } from 'memoir/replay';
 import { firstValueFrom, merge, mergeMap, take, tap, toArray } from 'rxjs';
 import { expect, vi } from 'vitest';
@@ -156,6 +157,11 @@ export const SCENARIOS = {
 
     await site.deploy({ ...shop, projections: [points({ version: 2, rate: 2 }), statements] });
     await expectPast([2, 42, 642]);
+    // Access rules judge the recomputed rows. The old fold had 1 and 21 in these states.
+    const access = { points: { read: { amount: { gt: 30 } }, past: true } };
+    const query = queryOn(points().tables)('points');
+    for (const rows of await site.readServed(query, offsets[0]!, access)) expect(rows).toEqual([]);
+    for (const rows of await site.readServed(query, offsets[1]!, access)) expect(rows).toEqual([ada(42)]);
 
     await site.backUp();
     await site.run('pay', ada(50_000));

@@ -15,6 +15,8 @@ export interface Deployment {
   stores(): readonly ShopStore[];
   /** Runs a command as a server does, and resolves when every process has its batch. */
   run(name: keyof Commands, input: never): Promise<unknown>;
+  /** What the server of each process passes to `serve`. Default: its store. */
+  served?(): readonly object[];
   /** Starts the first release, or replaces the running one. */
   deploy(release: Release): Promise<void>;
   /** Makes a backup while the program runs. */
@@ -40,6 +42,14 @@ export function siteOf(deployment: Deployment) {
       await deployment.run(name, input as never);
       return store().head;
     },
+    /** Asks the server of each process about a past state, as a user with these access rules. */
+    readServed: (query: object, at: number, access: object) =>
+      Promise.all(
+        (deployment.served?.() ?? deployment.stores()).map((served) => {
+          const handler = serve(served as ShopStore, { access, authenticate: () => undefined } as never);
+          return handler.readAs({ id: 'clerk' }, query as never, { at }).finally(() => handler.close());
+        }),
+      ),
     async deploy<S extends Tables, const P extends readonly Projection[] = readonly []>(release: {
       readonly tables: S;
       readonly commands: object;
