@@ -16,6 +16,7 @@ import type { TableComparison } from './building/table-comparison.js';
 import { compareTables, withReplaced, replaceTables } from './building/table-replacement.js';
 import { DependencyRecord, type DependencyChange } from './building/dependency-record.js';
 import { refuseOutdated } from './building/projection-versions.js';
+import { countRows, withUnchangedRows } from './building/whole-rebuild.js';
 import type { OpenTransaction } from '../txn/transaction.js';
 import type { StoreWriter } from '../core/store-writer.js';
 import type { ProjectionParts } from './projections-feature.js';
@@ -225,7 +226,23 @@ export class ProjectionRebuilder {
   }
 
   /** Replaces the tables of a projection with the rebuilt ones, in one batch. If it throws, nothing has changed. */
-  #swap(state: StandaloneProjection, accept?: Accept, { comparisons, upstream }: Prepared = {}): AnyBatch {
+  #swap(state: StandaloneProjection, accept?: Accept, prepared: Prepared = {}): AnyBatch {
+    const { name } = state.definition;
+    try {
+      if (this.#parts.projectionPast.wasInterrupted(name)) return this.#append(state, accept, prepared, 'whole');
+    } catch (error) {
+      // The changed rows alone may fit.
+      if (!isTooLarge(error)) throw error;
+    }
+    return this.#append(state, accept, prepared, 'changes');
+  }
+
+  #append(
+    state: StandaloneProjection,
+    accept: Accept | undefined,
+    { comparisons, upstream }: Prepared,
+    rows: 'whole' | 'changes',
+  ): AnyBatch {
     const { projector, transactions, committer, log } = this.#parts;
     const { definition } = state;
     const { name, version } = definition;
@@ -239,10 +256,11 @@ export class ProjectionRebuilder {
       upstream?.markForeign(tx);
       if (this.#invalidatesPast(name, changes)) tx.setSequence(...validSinceEntry(name, tx.offset));
       if (accept !== undefined) checkAccepted(name, accept(this.#changesOf(definition, changes)));
-      return changes;
+      return rows === 'whole' ? withUnchangedRows(definition, tx.engine, changes) : changes;
     };
     try {
-      const batch = transactions.append(swap, { projection: name, version });
+      const counts = rows === 'whole' && { rows: countRows(definition, state.engine) };
+      const batch = transactions.append(swap, { projection: name, version, ...counts });
       endRebuild(this.#parts, name, batch);
       return batch;
     } catch (error) {
@@ -262,7 +280,7 @@ export class ProjectionRebuilder {
   }
 
   #changesOf({ tables }: ProjectionDefinition, changes: readonly AnyChange[]): readonly AnyChange[] {
-    const own = changes.filter(({ table }) => tables.has(table));
+    const own = changes.filter(({ table, before, after }) => tables.has(table) && before !== after);
     return changesForCaller(own, this.#parts.settings.development);
   }
 }
@@ -278,9 +296,13 @@ export function endRebuild(
   projectionGuard.update(batch.offset);
 }
 
+function isTooLarge(error: unknown): error is MemoirError {
+  return error instanceof MemoirError && error.code === 'BatchTooLarge';
+}
+
 /** Replaces the advice of `BatchTooLarge`: unlike a transaction, the batch of a rebuild cannot be split. */
 function explainTooLarge(error: unknown, projection: string): unknown {
-  if (!(error instanceof MemoirError) || error.code !== 'BatchTooLarge') return error;
+  if (!isTooLarge(error)) return error;
   const { limit, actual } = error;
   return new MemoirError(
     'BatchTooLarge',

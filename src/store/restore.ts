@@ -21,6 +21,7 @@ import { warnOfDroppedData } from '../features/state-machines/dropped-data.js';
 import { missingUpgrades, refuseMissingUpgrades } from '../features/upgrades/pending-upgrades.js';
 import { rebuildOutdated } from '../projections/building/offline-build.js';
 import type { FullParts } from './full-parts.js';
+import type { ReloadedState } from './recovery/reload-state.js';
 import type { RestoreOptions } from './types/options.js';
 import { DependencyRecord } from '../projections/building/dependency-record.js';
 import { refuseOutdated } from '../projections/building/projection-versions.js';
@@ -261,25 +262,20 @@ function checkLineage(lineage: unknown): string {
  *
  * @param isReplaced true if batches that were read may have been replaced by others, even if the lineage is the same
  */
-export function replaceState(parts: FullParts, state: ReplacementState, lineage: string, isReplaced = false): void {
+export function replaceState(
+  parts: FullParts,
+  state: ReplacementState | ReloadedState,
+  lineage: string,
+  isReplaced = false,
+): void {
+  const { settings, log, retention, projectionPast } = parts;
   replaceContent(parts, state, () => {
-    resetLog(parts, state, lineage, isReplaced);
-    parts.projectionPast.addRestore(state.sequences);
+    settings.skippedEvents.forget(() => true);
+    log.reset(lineage, { head: state.head, lastAt: state.at }, isReplaced);
+    retention.reset();
+    if ('projectionPast' in state) projectionPast.addReload(state.projectionPast, state.head);
+    else projectionPast.addRestore(state.sequences);
   });
-}
-
-/** Like `replaceState`, for a later state of the same log. The store keeps what it knows of the earlier states. */
-export function skipToState(parts: FullParts, state: ReplacementState, isReplaced = false): void {
-  replaceContent(parts, state, () => {
-    resetLog(parts, state, parts.log.lineage, isReplaced);
-    parts.projectionPast.addSkip(state.sequences, state.head);
-  });
-}
-
-function resetLog(parts: FullParts, { head, at }: ReplacementState, lineage: string, isReplaced: boolean): void {
-  parts.settings.skippedEvents.forget(() => true);
-  parts.log.reset(lineage, { head, lastAt: at }, isReplaced);
-  parts.retention.reset();
 }
 
 /**

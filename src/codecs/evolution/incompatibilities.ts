@@ -72,14 +72,19 @@ export function canReadTable(mapping: SchemaMapping, name: string): boolean {
   });
 }
 
-/** True if the writer of `later` could read a projection's table as `earlier` stores it. Both must have the table. */
-export function couldReadTable(earlier: SchemaMapping, later: SchemaMapping, name: string): boolean {
+/**
+ * True if the writer of `later` could read a projection's table as `earlier` stores it. Both must have the table.
+ *
+ * @param earlier undefined for the current definition
+ */
+export function couldReadTable(earlier: SchemaMapping | undefined, later: SchemaMapping, name: string): boolean {
   const sideOf = (mapping: SchemaMapping) => {
     const schema = mapping.written.tables.find((table) => mapping.tableOf(table.name)?.name === name)!;
     return { schema, resolved: mapping.asWritten(schema) };
   };
-  const from = sideOf(earlier);
   const to = sideOf(later);
+  const now = later.tableOf(to.schema.name)!;
+  const from = earlier === undefined ? { schema: now, resolved: later.asDefined(now) } : sideOf(earlier);
   if (from.schema.version !== to.schema.version) return from.schema.version < to.schema.version;
   return fits(from, to, equalPlain(from.resolved.ids, to.resolved.ids) ? undefined : fieldIncompatibilities);
 }

@@ -11,46 +11,52 @@ import type { ReadableLog } from '../../log/byte-log.js';
 import { loadBatch, withReplacedRows } from '../../engine/tables/apply-batch.js';
 import { findDuplicate, stopTrackingDuplicates, trackDuplicates } from '../../engine/tables/duplicates-after-load.js';
 import { Engine } from '../../engine/tables/engine.js';
-import { logReadOptions, readBatches } from '../encoding/stored-batches.js';
+import { withLeftOverRows } from '../../projections/building/whole-rebuild.js';
+import { logReadOptions, readBatches, type LogReadOptions } from '../encoding/stored-batches.js';
 import { loadNewestSnapshot } from './newest-snapshot.js';
 import type { LoadedState } from './snapshot-loader.js';
 import type { Releases } from '../../codecs/schema-history/releases.js';
-import { loadHistory } from '../encoding/log-history.js';
 
 export interface ReplacementState extends Pick<LoadedState, 'engine' | 'at'>, MetadataStart {
   /** The state's schema history, if that is replaced, too. */
   readonly releases?: Releases | undefined;
 }
 
-/** Reads the state and the schema history of a log that has been replaced since the store read it. */
-export async function readReplacement(parts: EncodingParts, source: ReadableLog): Promise<ReplacementState> {
-  const releases = parts.settings.releases?.fork();
-  await loadHistory(releases, source);
-  return { ...(await readState({ ...parts, settings: { ...parts.settings, releases } }, source)), releases };
+/** Learns from what `readState` builds a state. */
+export interface StateObserver extends Required<Pick<LogReadOptions, 'onSchema'>> {
+  /** Called before the first batch is read. It may correct the snapshot's sequences. */
+  readonly onStart: (snapshot: LoadedState | undefined) => Promise<void>;
+  /** Called after a batch is applied to the engine. */
+  readonly onBatch: (batch: AnyBatch, engine: Engine) => void;
 }
 
 /** Loads the newest snapshot and the batches after it into a new engine. */
 export async function readState(
   { settings, engine: present }: Pick<EncodingParts, 'settings' | 'engine'>,
   source: ReadableLog,
+  observer?: StateObserver,
 ): Promise<ReplacementState> {
   const { version } = present;
   const definitions = definitionsOf(present);
   const { filterRows, idWindow, stateHash } = settings;
   const metadata = new StoredMetadata(idWindow);
-  const recovery = logReadOptions(settings, source, currentSchema({ ...settings, definitions }), metadata);
+  const options = logReadOptions(settings, source, currentSchema({ ...settings, definitions }), metadata);
+  const recovery = observer === undefined ? options : { ...options, onSchema: observer.onSchema };
   const empty = (): Engine => new Engine(definitions, filterRows, version);
   const loaded = await loadNewestSnapshot(recovery, empty);
   const { engine, head: start } = loaded ?? { engine: empty(), head: 0 };
+  await observer?.onStart(loaded);
   trackDuplicates(engine);
   if (loaded !== undefined) metadata.reset(loaded);
   const rows = stateHash ? (loaded?.rows ?? new StateHash()) : undefined;
   let head = start;
   let at = loaded?.at ?? -Infinity;
-  for await (const batch of readBatches(recovery, head + 1)) {
+  for await (const stored of readBatches(recovery, head + 1)) {
+    const batch = withLeftOverRows(engine, stored);
     if (rows !== undefined) hashChanges(rows, withReplacedRows(engine, batch));
     loadBatch(engine, batch);
     metadata.apply(batch);
+    observer?.onBatch(batch, engine);
     head = batch.offset;
     at = batch.at;
   }

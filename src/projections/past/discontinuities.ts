@@ -133,7 +133,10 @@ export class Discontinuities {
 
   #addRebuild({ projection, table, pending, stored }: TrackedTable, { offset, changes }: AnyBatch): void {
     if (pending !== undefined) {
-      if (pending.fields !== undefined || pending.offset < offset) this.#found.push({ ...pending, offset });
+      // A writer that changes rows has kept those of an earlier release, which a snapshot in between lacks.
+      const allowsForward = pending.allowsForward && insertedRows(changes, table) !== undefined;
+      const isNew = pending.fields !== undefined || pending.offset < offset || allowsForward !== pending.allowsForward;
+      if (isNew) this.#found.push({ ...pending, offset, allowsForward });
       return;
     }
     // The earlier shape is unknown. Suspect a rebuild that may have started from an empty table, or discarded values.

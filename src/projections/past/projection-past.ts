@@ -6,7 +6,7 @@ import type { AnyBatch } from '../../log/batch.js';
 import type { Discontinuity, OffsetRange } from '../../log/history/archive.js';
 import type { RetainedLog } from '../../log/history/retained-log.js';
 import type { Listener } from '../../log/memory/feed.js';
-import { isCurrentIn } from '../../log/system-catalog/projection-versions.js';
+import { projectionStatus } from '../../log/system-catalog/projection-versions.js';
 import type { Steps } from '../../platform/async/steps.js';
 import { MemoirError } from '../../platform/errors.js';
 import type { Pacer } from '../../platform/scheduling/pacer.js';
@@ -34,13 +34,14 @@ type States = readonly [from: number, to: number];
  * Recovery, followers and rebuilds report what they see, and every reader asks here.
  */
 export class ProjectionPast {
-  readonly #gaps: ProjectionGaps;
   readonly #stale = new StaleRanges();
   readonly #projections: readonly ProjectionDefinition[];
+  #gaps: ProjectionGaps;
   #seen: SeenBatches;
   /** The schema and the offset of the newest batch of another process. */
   #foreignSchema: SchemaMapping | undefined;
   #foreignHead = 0;
+  #reloadedAt = 0;
   #parts!: ProjectionPastParts;
   #incomplete!: IncompleteStates;
   #boundaries: Boundaries | undefined;
@@ -107,8 +108,15 @@ export class ProjectionPast {
     this.#gaps.addOlderState(written, current, offset, built);
   }
 
+  /** Records the projections that a snapshot lacks. The batches after it may all have a schema with their tables. */
+  addSnapshot(sequences: ReadonlyMap<string, number>, offset: number): void {
+    for (const { name } of this.#projections)
+      if (projectionStatus(sequences, name) !== 'current') this.#gaps.open(name, offset);
+  }
+
   /** Records the state at which recovery has ended. */
   addRecoveredState(schemas: Schemas, sequences: ReadonlyMap<string, number>, offset: number): void {
+    if (this.#projections.length > 0) this.#seen.addWriter(SchemaMapping.of(schemas.written, schemas.current));
     this.#gaps.addMigrations(schemas, offset);
     this.#gaps.addRebuilds(sequences);
     this.#gaps.addConversions(sequences);
@@ -125,14 +133,17 @@ export class ProjectionPast {
     this.#foreignHead = 0;
     this.#stale.clear();
     this.#gaps.reset();
-    // The states before a rebuild can still be reached if the same log was read again.
     this.#gaps.addRebuilds(sequences);
   }
 
-  /** Records that a later state of the same log has replaced the store's, without the batches in between. */
-  addSkip(sequences: ReadonlyMap<string, number>, head: number): void {
-    this.#gaps.addRebuilds(sequences);
-    for (const one of this.#projections) if (isCurrentIn(sequences, one)) this.addRebuild(one.name, { offset: head });
+  /** Records that the store has read its log again. @param found what that has shown; do not use it afterwards */
+  addReload(found: ProjectionPast, head: number): void {
+    this.#gaps = found.#gaps;
+    this.#seen = found.#seen;
+    this.#foreignSchema = found.#foreignSchema;
+    this.#foreignHead = head;
+    this.#reloadedAt = head;
+    this.#stale.clear();
   }
 
   /** Records that the batches after `head` were discarded. */
@@ -188,6 +199,11 @@ export class ProjectionPast {
   /** The first batch that a projection has missed since it was last up to date; NaN if there is none. */
   firstMissed(projection: string): number {
     return this.#seen.leftOverSince.get(projection) ?? this.#gaps.openSince(projection);
+  }
+
+  /** True if other processes of this release may have other rows of a projection, so that its rebuild must be whole. */
+  wasInterrupted(projection: string): boolean {
+    return this.#seen.interrupted.has(projection);
   }
 
   isMigrating(projection: string): boolean {
@@ -268,6 +284,11 @@ export class ProjectionPast {
 
   // Questions about a replay
 
+  /** The offset of the last reload, or 0. The discontinuities up to there may be unknown. */
+  get reloadedAt(): number {
+    return this.#reloadedAt;
+  }
+
   /** The schema that a batch was written with; undefined if that is not known. */
   *schemaAt(offset: number, pacer: Pacer): Steps<SchemaMapping | undefined> {
     const { archive } = this.#parts.retained;
@@ -299,7 +320,7 @@ export class ProjectionPast {
 
   /** The discontinuities on the way from one state to another, in any order. @param tables default: all */
   *discontinuitiesBetween(states: States, pacer: Pacer, tables?: readonly string[]): Steps<readonly Discontinuity[]> {
-    const { archive } = this.#parts.retained;
+    const { archive, memory } = this.#parts.retained;
     const range = { from: Math.min(...states) + 1, to: Math.max(...states) };
     if (range.from > range.to) return [];
     const { boundaries } = this;
@@ -312,9 +333,10 @@ export class ProjectionPast {
       ({ offset, table }) => range.from <= offset && offset <= range.to && tables?.includes(table) !== false,
     );
     // A field that was removed without a rebuild is missing only from the old rows in the changes.
-    return states[0] > states[1]
-      ? all
-      : all.filter(({ fields, allowsForward }) => !allowsForward || fields === undefined);
+    if (states[0] < states[1]) return all.filter(({ fields, allowsForward }) => !allowsForward || fields === undefined);
+    // The batches that a store has applied itself have its own rows as their old ones.
+    const inOldRows = states[0] >= memory.floor ? this.obstaclesInMemory(states[1]) : [];
+    return [...all, ...inOldRows.filter(({ table }) => tables?.includes(table) !== false)];
   }
 
   /** The discontinuities that make a replay from one state to another give wrong rows. @param tables default: all */

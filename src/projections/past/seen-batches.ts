@@ -4,9 +4,10 @@ import type { AnyBatch } from '../../log/batch.js';
 import type { Discontinuity } from '../../log/history/archive.js';
 import { projectionStatus } from '../../log/system-catalog/projection-versions.js';
 import { binarySearch } from '../../platform/collections/binary-search.js';
+import { wholeTablesOf } from '../building/whole-rebuild.js';
 import type { ProjectionDefinition } from '../definition/projection.js';
 import { Discontinuities, insertedRows } from './discontinuities.js';
-import { TableShape } from './table-shape.js';
+import { hasInterrupted, TableShape } from './table-shape.js';
 
 /** A discontinuity that the store's own tables have crossed, and the first state that it no longer affects. */
 interface Crossing {
@@ -22,10 +23,14 @@ export class SeenBatches {
   readonly discontinuities: Discontinuities;
   /** By projection: the rebuild since which the head has rows that the writer has ignored. */
   readonly leftOverSince = new Map<string, number>();
+  /** The projections whose rows may differ between the processes of this release, until it rebuilds them. */
+  readonly interrupted = new Set<string>();
+  readonly #projections: readonly ProjectionDefinition[];
   readonly #schemas: { readonly from: number; readonly schema: SchemaMapping }[] = [];
   readonly #crossings: Crossing[] = [];
 
   constructor(projections: readonly ProjectionDefinition[]) {
+    this.#projections = projections;
     this.discontinuities = new Discontinuities(projections);
   }
 
@@ -33,23 +38,31 @@ export class SeenBatches {
   addSchema(schema: SchemaMapping, from: number, writer: 'own' | 'foreign' = 'foreign'): void {
     if (this.#schemas.at(-1)?.schema === schema) return;
     this.#schemas.push({ from, schema });
+    this.addWriter(schema);
     this.discontinuities.addSchema(schema, from, writer === 'own' ? this.obstaclesInMemory(from - 1) : undefined);
     // A writer with the current definition has recovered the same rows as this store.
     this.#endCrossings((table) => TableShape.of(schema, table)?.isCurrent === true, from);
   }
 
+  /** Records that a release with this schema has written after the rebuilds that were seen so far. */
+  addWriter(schema: SchemaMapping): void {
+    for (const { name, tables } of this.#projections)
+      if ([...tables.keys()].some((table) => hasInterrupted(schema, table))) this.interrupted.add(name);
+  }
+
   /** @param engine the store's tables, if the batch is from another process and was just applied to them */
   addBatch(batch: AnyBatch, engine?: Engine): void {
     const { offset, sequences, changes } = batch;
-    if (sequences !== undefined)
-      for (const name of this.leftOverSince.keys())
-        if (projectionStatus(sequences, name) === 'current') this.leftOverSince.delete(name);
+    if (sequences !== undefined) this.#addRebuilds(sequences, offset);
     if (!this.discontinuities.needsBatches) return;
     const restarted = this.discontinuities.restartedBy(batch);
     this.discontinuities.addBatch(batch);
     if (engine === undefined) return;
     this.#addCrossings(offset);
+    const whole = wholeTablesOf(batch);
+    this.#endCrossings((table) => whole.includes(table), offset);
     for (const { projection, table } of restarted) {
+      if (whole.includes(table)) continue;
       const hasOnlyNewRows = insertedRows(changes, table) === engine.tables.get(table)!.rowCountAt(Infinity);
       if (hasOnlyNewRows) this.#endCrossings((name) => name === table, offset);
       else this.leftOverSince.set(projection, offset);
@@ -68,6 +81,16 @@ export class SeenBatches {
       .filter(({ obstacle, until }) => obstacle.offset <= offset && offset < until)
       .map(({ obstacle }) => obstacle)
       .filter(({ table }) => this.#shapeAt(table, offset)?.isReadable === true);
+  }
+
+  #addRebuilds(sequences: Readonly<Record<string, number>>, offset: number): void {
+    for (const { name, tables } of this.#projections) {
+      if (projectionStatus(sequences, name) !== 'current') continue;
+      this.leftOverSince.delete(name);
+      const schema = this.schemaAt(offset);
+      const isOwnTable = (table: string) => schema !== undefined && TableShape.of(schema, table)?.isCurrent === true;
+      if ([...tables.keys()].every(isOwnTable)) this.interrupted.delete(name);
+    }
   }
 
   #addCrossings(offset: number): void {

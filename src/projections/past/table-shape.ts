@@ -5,7 +5,7 @@ import type { SchemaMapping } from '../../codecs/evolution/schema-mapping.js';
 import { toIds } from '../../codecs/evolution/to-ids.js';
 import { definitionDigest } from '../../codecs/schema-history/digests.js';
 import { allFieldNodes, type FieldNode } from '../../codecs/schema-history/field-node.js';
-import { ResolvedDefinition } from '../../codecs/schema-history/resolved-definition.js';
+import { ResolvedDefinition, rootIdentityOf } from '../../codecs/schema-history/resolved-definition.js';
 import type { TableSchema } from '../../codecs/schema/store-schema.js';
 import { getOrInsert } from '../../platform/collections/maps.js';
 
@@ -105,6 +105,22 @@ export class TableShape {
     const siblings = this.#storedField(current.parent)?.fields.values() ?? [];
     return [...siblings].find((node) => ids.includes(this.#writer.idAt(node)));
   }
+}
+
+/**
+ * True if a release has run after the current definition of a table, and its snapshots may lack rows or values that a
+ * replay of its batches keeps.
+ */
+export function hasInterrupted(mapping: SchemaMapping, table: string): boolean {
+  const { record } = mapping.written;
+  const now = mapping.current.tables.find(({ name }) => name === table)!;
+  const known = (record && rootIdentityOf(table, 'tables', record))?.definitions ?? [];
+  if (!known.some(([digest]) => digest === definitionDigest(now))) return false;
+  const shape = TableShape.of(mapping, table);
+  // See `mayBeGeneralized`.
+  if (shape === undefined) return known.length > 1 || mapping.asDefined(now).optionalWithDefault.length > 0;
+  if (shape.isCurrent) return false;
+  return !shape.isReadable || shape.missingFields.length > 0 || !couldReadTable(undefined, mapping, table);
 }
 
 function idOf(table: TableSchema, { ids }: ResolvedDefinition): string {

@@ -3,7 +3,6 @@ import { readBeforeSnapshot, type StoredBatch } from '../../features/encoding/st
 import { checkChangedTables } from '../../features/schema-changes/empty-tables.js';
 import type { LoadedTables } from '../../features/snapshots/loaded-tables.js';
 import type { LogEntry, ReadableLog } from '../../log/byte-log.js';
-import { projectionStatus } from '../../log/system-catalog/projection-versions.js';
 import { assert } from '../../platform/assert.js';
 import type { ArchivedLog } from '../archive/log-archive.js';
 import { addOlderGaps } from '../archive/older-gaps.js';
@@ -53,7 +52,8 @@ export async function loadState(settings: FullSettings, log: ArchivedLog, option
   const firstRead = Math.min(firstKept, state.head + 1);
   if (readsOnDemand(settings, log))
     await addOlderGaps({ projectionPast: state.projectionPast, engine: state.engine, settings }, log, firstRead);
-  if (state.head > 0 && state.head < firstRead && state.head < log.head) addGapsOfSnapshot(settings, state);
+  if (state.head > 0 && state.head < firstRead && state.head < log.head)
+    state.projectionPast.addSnapshot(state.metadata.sequences, state.head);
   const count = schedule?.startAfter(state.head, state.snapshot?.bytes ?? 0);
   const read = (entry: LogEntry): StoredBatch => {
     options.beforeEntry?.();
@@ -63,12 +63,6 @@ export async function loadState(settings: FullSettings, log: ArchivedLog, option
   const batches = storedBatches(log, firstRead, read, prefetched);
   if (firstRead < firstKept) await loadBatches(state, batches, firstKept - 1, log.head);
   return { state, firstKept, window: batches };
-}
-
-/** Records the projections that the snapshot lacks. The batches after it may all have a schema with their tables. */
-function addGapsOfSnapshot({ projections }: FullSettings, { projectionPast, metadata, head }: RecoveredState): void {
-  for (const { name } of projections)
-    if (projectionStatus(metadata.sequences, name) !== 'current') projectionPast.addMissed(name, head);
 }
 
 /** @param known entries that were read before, newest first; they are removed one by one */

@@ -16,6 +16,7 @@ import type { AnyBatch } from '../../log/batch.js';
 import type { LogEntry, ReadableLog } from '../../log/byte-log.js';
 import { ProjectionPast } from '../../projections/past/projection-past.js';
 import { settleVersions } from '../../projections/building/projection-versions.js';
+import { withLeftOverRows } from '../../projections/building/whole-rebuild.js';
 import type { FullSettings } from '../full-settings.js';
 import { StoredSchemas } from './stored-schemas.js';
 
@@ -90,8 +91,9 @@ export class RecoveredState {
    * @param write `loadBatch` is faster, but keeps no row versions, and needs `engine.endTransaction()` afterwards
    */
   apply(batch: AnyBatch, logHead: number, write: typeof loadBatch = applyBatch): void {
-    const hashed = this.metadata.hash && withReplacedRows(this.engine, batch);
-    write(this.engine, batch);
+    const applied = withLeftOverRows(this.engine, batch);
+    const hashed = this.metadata.hash && withReplacedRows(this.engine, applied);
+    write(this.engine, applied);
     this.metadata.recover(batch, logHead, hashed);
     this.noteBatch(batch, this.engine);
     this.head = batch.offset;

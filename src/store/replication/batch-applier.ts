@@ -5,6 +5,7 @@ import type { AnyBatch } from '../../log/batch.js';
 import type { Engine } from '../../engine/tables/engine.js';
 import { applyBatch, withReplacedRows } from '../../engine/tables/apply-batch.js';
 import { approximateBytes } from '../../features/encoding/stored-batches.js';
+import { withLeftOverRows } from '../../projections/building/whole-rebuild.js';
 import type { Committer } from '../../txn/commit/committer.js';
 import type { TransactionRunner } from '../../txn/transaction-runner.js';
 
@@ -39,7 +40,7 @@ export class BatchApplier {
   apply(received: AnyBatch): void {
     const { engine, committer, allMetadata, transactions } = this.#parts;
     checkNextOffset(received.offset, committer.head);
-    const batch = withReplacedRows(engine, received);
+    const batch = withReplacedRows(engine, withLeftOverRows(engine, received));
     assert(batch.at >= committer.lastAt, 'commit times do not go back');
     transactions.forbidDuring(() => {
       try {

@@ -10,8 +10,9 @@ import type { FullParts } from '../full-parts.js';
 import { BatchApplier } from './batch-applier.js';
 import { decodeBatches, logReadOptions } from '../../features/encoding/stored-batches.js';
 import type { RecoveredStore } from '../recovery/recover-store.js';
-import { replaceHistory, replaceState, skipToState } from '../restore.js';
-import { readHistory, readReplacement } from '../../features/snapshots/read-state.js';
+import { reloadState } from '../recovery/reload-state.js';
+import { replaceHistory, replaceState } from '../restore.js';
+import { readHistory } from '../../features/snapshots/read-state.js';
 import { catchUpBeforeReads } from '../../features/past-states/past-states-feature.js';
 import { OffsetWaiters } from '../../log/streams/offset-waiters.js';
 
@@ -190,12 +191,11 @@ export class LogFollower {
       for (let i = 0; i < POLLS; i++) await source.look();
       const isErased = source.lineage === this.parts.log.lineage && (source.erasure ?? 0) > erasure;
       const same = isErased ? await readHistory(this.parts, source) : undefined;
-      const state = same?.state ?? (await readReplacement(this.parts, source));
+      const state = same?.state ?? (await reloadState(this.parts, source));
       this.#source = source;
       if (this.#isOver()) return await source.close();
       this.archive.use(source);
       if (same !== undefined) replaceHistory(this.parts, state, same.history);
-      else if (isErased && state.head >= this.parts.log.head) skipToState(this.parts, state, isReplaced);
       else replaceState(this.parts, state, source.lineage, isReplaced);
     });
   }

@@ -21,9 +21,10 @@ import { FOREIGN_ERASURE } from '../../features/erasure/targets/erasure-plan.js'
 import { entryDecoder, logReadOptions } from '../../features/encoding/stored-batches.js';
 import { LateWrites } from '../../features/upgrades/late-writes.js';
 import { commitToMemory, type FullParts } from '../full-parts.js';
-import { replaceHistory, replaceState, skipToState } from '../restore.js';
+import { reloadState } from '../recovery/reload-state.js';
+import { replaceHistory, replaceState } from '../restore.js';
 import { BatchApplier } from '../replication/batch-applier.js';
-import { readHistory, readReplacement } from '../../features/snapshots/read-state.js';
+import { readHistory } from '../../features/snapshots/read-state.js';
 import type { SnapshotSchedule } from '../writers/snapshot-schedule.js';
 import type { WriterElection } from './writer-election.js';
 import { schemaInNotes } from '../../log/format/schema-notes.js';
@@ -301,15 +302,16 @@ export class BlockReceiver {
     // Use a separate reader: if `log` got ahead of the state, an append after unread blocks would damage the log.
     const latest = await log.latest();
     if (await this.#reloadErased(latest)) return;
-    const state = await readReplacement(parts, latest);
+    const state = await reloadState(parts, latest);
     const before = log.newest!;
     const newest = latest.newest!;
     const isErased = latest.erasure !== log.erasure;
     log.moveTo(newest);
     queue.takeBack(() => new LogMoved(newest.index));
     const end = isErased ? parts.erasures.begin(FOREIGN_ERASURE) : undefined;
-    if (isErased && continues(newest, before) && state.head >= before.head) skipToState(parts, state);
-    else replaceState(parts, state, log.lineage, !continues(newest, before));
+    // A decoder reports only changes of the schema, and has not seen the skipped batches.
+    this.#decoder = undefined;
+    replaceState(parts, state, log.lineage, !continues(newest, before));
     end?.(true);
     this.reloads++;
     this.#resume();
