@@ -9,6 +9,7 @@ export const CASES = [
   'a rollback',
   'a rollback that removes a projection',
   'a rollback that removes an optional field',
+  'a reader that has run through a release and its rollback',
   'adopting the recomputed past',
   'an erasure of a row',
   'an erasure of a field',

@@ -43,6 +43,9 @@ export class Life {
   /** The writer, and at times a read-only store. */
   readonly #processes: { readonly store: Store; readonly past: Past }[] = [];
 
+  /** A read-only store of the previous release that has kept running, and serves again after a rollback. */
+  #survivor: { readonly store: Store; readonly past: Past; readonly release: Release } | undefined;
+
   constructor(random: TestRandom, dir: string, reach: Reach) {
     const medium = new BlockMedium();
     const writers = random.pick([undefined, undefined, 'one', 'many'] as const);
@@ -161,6 +164,8 @@ export class Life {
   }
 
   async close(): Promise<void> {
+    await this.#survivor?.store.close();
+    this.#survivor = undefined;
     for (const { store } of this.#processes.splice(0).reverse()) await store.close();
   }
 
@@ -171,7 +176,11 @@ export class Life {
   }
 
   async #deploy(release: Release): Promise<void> {
+    const returning = this.#survivor?.release === release ? this.#survivor : undefined;
+    if (returning !== undefined) this.#survivor = undefined;
+    const [reader] = this.#processes.splice(1);
     await this.close();
+    this.#survivor = reader && { ...reader, release: this.#release };
     this.#releases.push(release);
     this.trace.push(`deploy ${JSON.stringify(release)}`);
     await this.#open(release.past, { rebuild: this.#rebuild });
@@ -180,6 +189,9 @@ export class Life {
     this.#record();
     if (this.#store.head === 0 || this.#random.bool(0.8)) await this.write();
     if (this.#random.bool(0.5)) await this.#open(drawPast(this.#random), { readOnly: true });
+    if (returning === undefined) return;
+    for (const { store } of this.#processes.splice(1, 1, returning)) await store.close();
+    this.#reach('a reader that has run through a release and its rollback');
   }
 
   /** Also deploys every projection that the log has had, since a release cannot erase without them. */

@@ -7,7 +7,7 @@ import { CASES, type Case, type Reach } from './cases.js';
 import { Life } from './life.js';
 
 /** Enough lives to reach every case. */
-const LIVES = 24;
+const LIVES = 25;
 const STEPS_PER_LIFE = 6;
 const STEPS = ['release', 'release', 'release', 'rollBack', 'rollBack', 'erase', 'erase', 'write'] as const;
 const LAST_STEPS = ['erase', 'eraseBySearch', 'deleteHistory', 'deleteHistory'] as const;
