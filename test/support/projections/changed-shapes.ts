@@ -3,7 +3,15 @@
 import * as t from 'io-ts';
 import { expect } from 'vitest';
 
-import { MemoirError, openStore, projection, readAt, table, timeline } from '../../../src/entries/index.js';
+import {
+  MemoirError,
+  openStore,
+  projection,
+  readAt,
+  table,
+  timeline,
+  type StandbyOptions,
+} from '../../../src/entries/index.js';
 import type { LogPlan } from '../../../src/log/byte-log.js';
 import type { TestRandom } from '../random/test-random.js';
 
@@ -60,6 +68,7 @@ export const OTHERS = Object.keys(RELEASES).slice(1, -1) as Release[];
 interface Options {
   readonly onError?: (error: unknown) => void;
   readonly readOnly?: true;
+  readonly standby?: StandbyOptions;
   readonly projectionPast?: 'recomputed';
   readonly keep?: { readonly batches: number };
 }

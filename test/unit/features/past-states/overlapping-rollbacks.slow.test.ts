@@ -142,6 +142,27 @@ describe('a running process that takes a shared log back', () => {
   });
 });
 
+it('a standby that rolls back gives all rows to the next process, which loads the snapshot of the other release', async () => {
+  const log = inFolder();
+  await using first = await open(log, 'first');
+  await fill(first);
+  await first.close();
+  await using other = await open(log, 'removedField');
+  let opening!: Promise<Store>;
+  await new Promise<void>((resolve) => {
+    opening = open(log, 'first', { standby: { onChange: ({ isWarm }) => isWarm && resolve() } });
+  });
+  await other.transact((tx) => tx.items.delete(1));
+  await other.saveSnapshot();
+  await other.close();
+  await using standby = await opening;
+  await using next = await open(log, 'first', { readOnly: true });
+  expect([idsIn(standby), idsIn(next)]).toEqual([
+    [0, 2, 3],
+    [0, 2, 3],
+  ]);
+});
+
 it('a past state has the rows that a rollback has kept, although the nearest snapshot lacks them', async () => {
   const log = inDatabase();
   await using writer = await open(log, 'first');
