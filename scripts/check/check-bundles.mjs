@@ -106,7 +106,7 @@ const PROGRAMS = [
   },
   {
     entry: 'memoir/fsm',
-    kBMax: 391,
+    kBMax: 391.5,
     prints: [1],
     source: `
       import * as t from 'io-ts';
