@@ -14,5 +14,5 @@ it('starts sixteen at once, and more when one ends or is slow', async () => {
   expect(started).toHaveLength(17);
   await vi.advanceTimersByTimeAsync(1001);
   expect(started).toHaveLength(33);
-  await vi.runAllTimersAsync();
+  await vi.advanceTimersByTimeAsync(3000);
 });

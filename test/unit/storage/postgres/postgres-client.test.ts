@@ -27,7 +27,7 @@ async function write(block: Uint8Array, ...answers: Answer[]) {
     () => 'written',
     (error: Error) => error.message,
   );
-  await vi.runAllTimersAsync();
+  await vi.advanceTimersByTimeAsync(300_000);
   await client.close();
   return { outcome: await outcome, attempts };
 }
