@@ -27,6 +27,10 @@ export function newestRangeOffset(sequences: Sequences): number | undefined {
   return sequences.get(NEWEST);
 }
 
+export function newestRangeEntry(offset: number): BatchSequences {
+  return { [NEWEST]: offset };
+}
+
 export function incompleteRanges(sequences: Iterable<SequenceEntry>): readonly IncompleteRange[] {
   return [...sequences].flatMap(([name, to]) => {
     const [, from, projection] = RANGE.exec(name) ?? [];

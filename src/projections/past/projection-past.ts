@@ -267,6 +267,12 @@ export class ProjectionPast {
     return this.#incomplete.has(projection, offset);
   }
 
+  /** Like `isIncomplete`, for a table. It is false for one that belongs to no projection. */
+  lacksRows(table: string, offset: number): boolean {
+    const projection = this.#ownerOf(table);
+    return projection !== undefined && this.isIncomplete(projection, offset);
+  }
+
   /** The projections that are incomplete at an offset, defined or not, each with its next complete state. */
   incompleteAt(offset: number): ReadonlyMap<string, number> {
     return incompleteAt(this.#parts.metadata.sequences, offset);

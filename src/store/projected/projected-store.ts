@@ -40,6 +40,7 @@ import { withParked, type Parked } from '../../projections/building/parked-batch
 import { retry, foldError } from '../../projections/building/fold-retry.js';
 import type { StandaloneProjection } from '../../projections/building/standalone-projection.js';
 import { commitFolded, withoutWrites } from './commit-folded.js';
+import { inheritedLoss } from './inherited-loss.js';
 import { isWholeBatch } from './parked-entries.js';
 import { sharingGuard } from '../../platform/runtime/purity-guard.js';
 import { awaitsSource, correctionAfterRebuild, rebuiltSource } from './source-rebuilds.js';
@@ -266,8 +267,12 @@ export class ProjectionFollower<S extends Tables>
       return commitFolded(this.#start, batch, (take) => this.#state.skip(batch, take), undefined);
     if (correction === undefined && rebuiltSource(this.#start.source, this.#definition, batch) !== undefined)
       return this.#foldRebuild(batch);
+    const loss = this.#erasures.hasRefoldedSources
+      ? undefined
+      : inheritedLoss(this.#start, this.#definition, batch.offset);
+    const sequences = loss === undefined ? correction?.sequences : () => ({ ...correction?.sequences?.(), ...loss });
     const fold = (): void =>
-      commitFolded(this.#start, batch, (take) => this.#state.fold(batch, take, correction), correction?.sequences);
+      commitFolded(this.#start, batch, (take) => this.#state.fold(batch, take, correction), sequences);
     if (this.#state.definition.pipeline !== undefined) return fold();
     const first = foldError(fold);
     return first && this.#retryOrPark(batch, fold, first, correction);

@@ -1,0 +1,35 @@
+import * as t from 'io-ts';
+import { expect, it } from 'vitest';
+
+import { count, groupBy, sum } from '../../../../src/entries/folds.js';
+import { createStore, readAt, table, type MemoirError } from '../../../../src/entries/index.js';
+
+const people = table(t.strict({ id: t.string, city: t.string }), { primaryKey: 'id' });
+const cities = groupBy({ name: 'cities', of: { people }, by: 'city', measures: { n: count() } });
+const totals = groupBy({
+  name: 'totals',
+  of: { cities: cities.tables.cities },
+  by: 'city',
+  measures: { people: sum('n') },
+});
+
+it('a background projection that lags behind an erasure refuses the states that its source has lost', async () => {
+  const warnings: unknown[] = [];
+  const onError = (warning: unknown) => warnings.push((warning as MemoirError).reason);
+  await using store = createStore({ tables: { people }, projections: [cities], keep: 'all', onError });
+  const follower = await store.project(totals, { batches: 1, hold: true, keep: 'all' });
+  const put = (id: string, city: string) => store.transact((tx) => tx.people.put({ id, city })).offset;
+  // The projection folds one of these in each turn of the event loop.
+  for (let i = 0; i < 200; i++) put(`p${i}`, 'Leeds');
+  const before = put('bob', 'York');
+  const lost = [put('ada', 'York'), put('eve', 'York')];
+  const { offset } = await store.erase({ table: 'people', key: 'ada' }, { texts: [] });
+  expect(follower.head).toBeLessThan(before);
+  await follower.waitFor(offset);
+
+  const inYork = (at: number) => readAt(follower, at, (db) => db.totals.get('York')?.people);
+  expect([await inYork(before), await inYork(offset)]).toEqual([1, 2]);
+  for (const at of lost) await expect(inYork(at)).rejects.toMatchObject({ code: 'ProjectionStale' });
+  expect(follower.history('totals', 'York').map(({ after }) => after?.people)).toEqual([1, 2]);
+  await expect.poll(() => warnings).toEqual(['HistoryIncomplete']);
+});
