@@ -16,7 +16,7 @@ const totals = groupBy({
 it('a background projection that lags behind an erasure refuses the states that its source has lost', async () => {
   const warnings: unknown[] = [];
   const onError = (warning: unknown) => warnings.push((warning as MemoirError).reason);
-  await using store = createStore({ tables: { people }, projections: [cities], keep: 'all', onError });
+  using store = createStore({ tables: { people }, projections: [cities], keep: 'all', onError });
   const follower = await store.project(totals, { batches: 1, hold: true, keep: 'all' });
   const put = (id: string, city: string) => store.transact((tx) => tx.people.put({ id, city })).offset;
   // The projection folds one of these in each turn of the event loop.

@@ -142,7 +142,7 @@ describe('a running process that takes a shared log back', () => {
   });
 });
 
-it('a standby that rolls back gives all rows to the next process, which loads the snapshot of the other release', async () => {
+it('a standby that rolls back gives all rows to a process that loads the snapshot of the other release', async () => {
   const log = inFolder();
   await using first = await open(log, 'first');
   await fill(first);
