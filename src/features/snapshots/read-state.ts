@@ -22,7 +22,7 @@ export interface ReplacementState extends Pick<LoadedState, 'engine' | 'at'>, Me
   readonly releases?: Releases | undefined;
 }
 
-/** Learns from what `readState` builds a state. */
+/** Receives the snapshot, the schemas and the batches that `readState` reads. */
 export interface StateObserver extends Required<Pick<LogReadOptions, 'onSchema'>> {
   /** Called before the first batch is read. It may correct the snapshot's sequences. */
   readonly onStart: (snapshot: LoadedState | undefined) => Promise<void>;

@@ -32,7 +32,7 @@ export function withUnchangedRows(
   return [...changes, ...unchanged];
 }
 
-/** The tables of which a batch lists all rows. It lacks some if this release cannot read them, or after an erasure. */
+/** The tables whose rows a batch lists completely. Rows are missing if they are unreadable here, or were erased. */
 export function wholeTablesOf(batch: AnyBatch): readonly string[] {
   const counts = rebuiltBy(batch) === undefined ? undefined : batch.meta['rows'];
   if (!isPlainObject(counts)) return [];

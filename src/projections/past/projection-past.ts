@@ -136,7 +136,7 @@ export class ProjectionPast {
     this.#gaps.addRebuilds(sequences);
   }
 
-  /** Records that the store has read its log again. @param found what that has shown; do not use it afterwards */
+  /** Records that the store has read its log again. @param found the facts of that read; it takes them over */
   addReload(found: ProjectionPast, head: number): void {
     this.#gaps = found.#gaps;
     this.#seen = found.#seen;
@@ -340,7 +340,7 @@ export class ProjectionPast {
     );
     // A field that was removed without a rebuild is missing only from the old rows in the changes.
     if (states[0] < states[1]) return all.filter(({ fields, allowsForward }) => !allowsForward || fields === undefined);
-    // The batches that a store has applied itself have its own rows as their old ones.
+    // In the batches in memory, `before` is this store's row, which can differ from the writer's.
     const inOldRows = states[0] >= memory.floor ? this.obstaclesInMemory(states[1]) : [];
     return [...all, ...inOldRows.filter(({ table }) => tables?.includes(table) !== false)];
   }
