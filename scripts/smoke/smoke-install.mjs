@@ -16,7 +16,7 @@ function commandsIn(block) {
 /** @param smoke `program` returns the README's first program, as JavaScript */
 export function checkInstalling(smoke) {
   const { root, elsewhere, program, check, run, expectOutput } = smoke;
-  const [build, install] = commandsIn(blockIn('../README.md', '# memoir', 'sh'));
+  const [build, install] = commandsIn(blockIn('../README.md', 'To install it', 'sh'));
   const node = process.env['MEMOIR_NEWEST_NODE'];
   const managers = join(elsewhere, 'managers');
   const first = node ? [join(managers, 'node_modules/.bin'), dirname(resolve(node))] : [];
@@ -50,7 +50,7 @@ export function checkInstalling(smoke) {
       writeFileSync(join(project, 'package.json'), '{"private":true,"type":"module"}');
       writeFileSync(join(project, 'readme.js'), program());
       shell(command.replace('/path/to/memoir', '../clone'), project);
-      if (!shell('node readme.js', project).includes('open: ')) throw new Error('it printed something else');
+      if (!shell('node readme.js', project).includes('closed')) throw new Error('it printed something else');
       const { version } = JSON.parse(readFileSync(join(clone, 'package.json'), 'utf8'));
       expectOutput(shell('npx --offline memoir --version', project), version);
     });

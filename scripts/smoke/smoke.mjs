@@ -271,7 +271,7 @@ function checkBundle() {
     run(process.execPath, [join(root, 'node_modules/typescript/bin/tsc'), '-p', 'released-types.json']);
   });
   check("the README's program runs", () => {
-    if (!run(process.execPath, ['readme.js']).includes('open: ')) throw new Error('it printed something else');
+    if (!run(process.execPath, ['readme.js']).includes('closed')) throw new Error('it printed something else');
   });
 }
 
