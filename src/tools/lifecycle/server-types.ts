@@ -11,7 +11,7 @@ export interface ServerBackup {
 
 /** Options of `runServer`. */
 export interface RunServerOptions<L extends ServerBackup = never> {
-  /** The folder of the log, for the control socket and for trial writes. Leave it out for a log in a database. */
+  /** The folder of the log, for the control socket and for trial writes. Omit it for a database. Default: none. */
   readonly dir?: string | undefined;
   /** The address to listen on. Under the supervisor, it has no effect. Default: `127.0.0.1`. */
   readonly host?: string | undefined;

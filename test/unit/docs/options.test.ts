@@ -51,6 +51,7 @@ const TABLES: Readonly<Record<string, readonly Declared[]>> = {
     ['web/server/cluster/node-options.ts', 'ServeNodeOptions'],
   ],
   'Limits of a server': [['web/server/limits.ts', 'ServerLimits']],
+  runServer: [['tools/lifecycle/server-types.ts', 'RunServerOptions']],
   connect: [['web/client/client-types.ts', 'ConnectOptions']],
   openNode: [
     ['fsm/host/node-types.ts', 'NodeOptions'],
