@@ -24,7 +24,7 @@ export const EXIT_CODES = `Exit codes:
   4  the data are damaged
   5  another process has the log open for writing
   6  rows were refused, or have changed since the batch that undo should restore
-  7  going back from a release, or running it beside the one before, is not safe
+  7  going back from a release, or running it beside the one before, is not safe, or a projection differs
   8  a replay has found differences
   9  a replay has found no command to run
   10  this node works, but another member of its cluster does not

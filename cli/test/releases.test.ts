@@ -1,9 +1,10 @@
 import * as t from 'io-ts';
 import { openStore, table } from 'memoir';
 import { fileLog } from 'memoir/log/file';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 
 import { testFolder } from '../../test/support/folders/temporary-folders.js';
+import { NO_OVERLAP_VARIABLE } from '../src/supervisor/release-plan.js';
 import { memoir, valuesIn } from './support/memoir.js';
 import { drop, modulePath, tables } from './support/renamed-store.js';
 
@@ -39,6 +40,14 @@ describe('memoir plan', () => {
       'overlapping  unsafe',
       '',
     ]);
+  });
+
+  it('requires a safe rollback also under the supervisor, and not for --require-equal-projections', async () => {
+    vi.stubEnv(NO_OVERLAP_VARIABLE, '1');
+    onTestFinished(() => void vi.unstubAllEnvs());
+    const plan = ['plan', await olderFolder(), '--definitions', modulePath];
+    expect(await memoir(...plan, '--require-safe')).toMatchObject({ code: 7 });
+    expect(await memoir(...plan, '--require-equal-projections')).toMatchObject({ code: 0 });
   });
 
   it('exits with 7 if --require-safe fails, and with 3 if the release cannot read the data', async () => {

@@ -2,6 +2,7 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, mkdirSync, realpathSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:net';
 import { delimiter, dirname, join } from 'node:path';
 
 import { buildSync } from 'esbuild';
@@ -13,6 +14,7 @@ import { beforeAll, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
 import { suiteFolder, testFolder } from '../../test/support/folders/temporary-folders.js';
 import { buildProgram } from '../../test/support/processes/build-program.js';
 import { serverStarter } from '../src/starter.js';
+import { NO_OVERLAP_VARIABLE } from '../src/supervisor/release-plan.js';
 
 const PATIENCE = { timeout: 120_000, interval: 25 };
 const starter = serverStarter('server');
@@ -31,11 +33,13 @@ const PROJECT = {
   'node_modules/tsx/package.json': '{ "exports": "./index.js" }',
   'node_modules/tsx/index.js': '',
   'node_modules/memoir/package.json': '{ "type": "module", "bin": { "memoir": "plan.js" } }',
-  // This plan always fails. Like memoir's command line, it exits with 0 if its output is closed.
+  // This plan fails without the file `safe`. Like memoir's command line, it exits with 0 if its output is closed.
   'node_modules/memoir/plan.js': `
     console.error('plan:', ...process.execArgv, process.env.MAIL_KEY, ...process.argv.slice(6));
-    if (process.getBuiltinModule('fs').existsSync('pause-plan')) setInterval(() => {}, 1000);
-    else process.stdout.write('unsafe', (error) => process.exit(error ? 0 : 3));`,
+    if (process.env.${NO_OVERLAP_VARIABLE}) console.error('no overlap');
+    const { existsSync } = process.getBuiltinModule('fs');
+    if (existsSync('pause-plan')) setInterval(() => {}, 1000);
+    else if (!existsSync('safe')) process.stdout.write('unsafe', (error) => process.exit(error ? 0 : 3));`,
 };
 
 const compiled = suiteFolder();
@@ -163,10 +167,36 @@ it('gives the server and the plan its memory flags and variables, and can cancel
   await supervisor.prints('server: --max-old-space-size=900 --import tsx key');
   const planning = run('new', `${starter.scripts['deploy']} --require-safe`);
   await planning.prints('plan: --max-old-space-size=900 --import tsx key --check-projections --require-safe');
+  await planning.prints('--require-equal-projections\nno overlap');
   planning.child.kill('SIGINT');
   await expectEnd(planning, 1, 'The plan was cancelled');
   await expectEnd(run('new', `${DEPLOY} --require-safe`), 2, 'needs the plan');
   expect(await serving()).toMatchObject({ name: 'old' });
+});
+
+it('runs the plan in the command if a supervisor of 0.10 would ignore --require-equal-projections', async () => {
+  await supervisor.stop('SIGTERM');
+  const requests: string[] = [];
+  const earlier = createServer((socket) => {
+    socket.write(`${JSON.stringify({ kind: 'accepted', dataDir: join(dir, 'data'), runsPlan: true })}\n`);
+    socket.on('data', (line) => {
+      requests.push(String(line).trim());
+      socket.end('{"kind":"deployed"}\n');
+    });
+  });
+  await once(earlier.listen(join(dir, 'deploy.sock')), 'listening');
+  onTestFinished(() => void earlier.close());
+  createRelease('new');
+
+  await expectEnd(run('new', starter.scripts['deploy']!), 3, '--check-projections --require-equal-projections');
+  expect(requests).toEqual([]);
+  write('new/safe');
+  await expectEnd(run('new', starter.scripts['deploy']!), 0, 'The supervisor is too old');
+  expect(requests).toEqual([join(dir, 'new')]);
+
+  // Without the flag, the plan keeps the supervisor's variables.
+  await expectEnd(run('new', 'exec memoir deploy --require-safe'), 0);
+  expect(JSON.parse(requests[1]!)).toMatchObject({ plan: { requireSafe: true } });
 });
 
 it('cancels a deploy whose command loses its parent, in the warm-up or while Node starts', async () => {

@@ -14,6 +14,7 @@ import { HEADERS, PATIENCE, type Clients } from './deploys/clients.js';
 import { expectFailed, Machine, type Program } from './deploys/machine.js';
 import {
   answeringRoute,
+  doubledPoints,
   failureAfterWrite,
   LARGE_BYTES,
   migration,
@@ -92,6 +93,14 @@ it('keeps idle connections, waiting requests and stalled clients through a deplo
   expect((await buffer(download.answer)).length).toBe(LARGE_BYTES);
   expect(await once(upload.end('{"from":"tasks"}}'), 'response')).toMatchObject([{ statusCode: 200 }]);
   agent.destroy();
+});
+
+it('refuses a changed fold without a new version, and finds it safe with one', async () => {
+  await expect.poll(() => clients.completed.length, PATIENCE).toBeGreaterThan(0);
+  const forgotten = machine.deploy('forgotten', [projections('points'), optionalField, doubledPoints(1)]);
+  await expectFailed(forgotten, 7, 'the folds of points do not give the stored rows');
+  const raised = machine.deploy('raised', [projections('points'), optionalField, doubledPoints(2)], '--require-safe');
+  await machine.expectDeployed('raised', raised);
 });
 
 it('rolls back', async () => {

@@ -8,26 +8,28 @@ import { EXIT, Failure } from '../failure.js';
 import type { Terminal } from '../output/terminal.js';
 import { outliveOutput } from '../supervisor/closed-output.js';
 import { DeployFolder } from '../supervisor/deploy-folder.js';
-import type { DeployMessage } from '../supervisor/deploy-socket.js';
+import type { Acceptance, DeployMessage } from '../supervisor/deploy-socket.js';
 import { checkPlan } from '../supervisor/release-plan.js';
 import type { DeployRequest } from '../supervisor/supervisor.js';
 
 interface Options {
   readonly folder: string;
   readonly requireSafe?: boolean;
+  readonly requireEqualProjections?: boolean;
   readonly skipPlan?: boolean;
 }
 
 /** Resolves if the release takes over, even after a signal. */
 export async function runDeploy(_: Terminal, project: string, options: Options): Promise<void> {
-  const { folder, requireSafe = false, skipPlan = false } = options;
+  const { folder, requireSafe = false, requireEqualProjections = false, skipPlan = false } = options;
   if (requireSafe && skipPlan)
     throw new Failure(EXIT.usage, '--require-safe needs the plan, so leave out --skip-plan.');
   if (!existsSync(join(project, folder)))
     throw new Failure(EXIT.usage, `${join(project, folder)} does not exist: run this in a release, or pass --folder`);
   outliveOutput();
   const release = realpathSync(project);
-  const plan = skipPlan ? undefined : { definitions: join(release, folder, 'schema.ts'), requireSafe };
+  const definitions = join(release, folder, 'schema.ts');
+  const plan = skipPlan ? undefined : { definitions, requireSafe, requireEqualProjections };
   const socket = connect(new DeployFolder().socket);
   try {
     await once(socket, 'connect').catch((error: Error) => {
@@ -39,19 +41,33 @@ export async function runDeploy(_: Terminal, project: string, options: Options):
   }
 }
 
-async function deploy(socket: Socket, { release, plan }: DeployRequest, signal: AbortSignal): Promise<void> {
+async function deploy(socket: Socket, request: DeployRequest, signal: AbortSignal): Promise<void> {
   for await (const message of messagesFrom(socket)) {
     if (message.kind === 'deployed') return;
     if (message.kind === 'failed') throw new Failure(message.exitCode ?? EXIT.failed, message.text);
     if (message.kind === 'progress') console.log(message.text);
     else {
-      const { dataDir, runsPlan } = message;
-      if (plan && !runsPlan) await checkPlan(release, plan, { dataDir, report: console.log, signal });
-      if (!signal.aborted) socket.write(`${runsPlan ? JSON.stringify({ release, plan }) : release}\n`);
+      const line = await prepareRequest(request, message, signal);
+      if (!signal.aborted) socket.write(`${line}\n`);
     }
   }
   const advice = 'After its restart, the link "current" shows which release serves.';
   throw new Failure(EXIT.failed, `The supervisor has stopped. ${advice}`);
+}
+
+/** Returns the line to send. If the supervisor is too old for the requested plan, runs that plan first. */
+async function prepareRequest(
+  { release, plan }: DeployRequest,
+  { dataDir, runsPlan, comparesProjections }: Acceptance,
+  signal: AbortSignal,
+): Promise<string> {
+  const canPlan = plan?.requireEqualProjections ? comparesProjections : runsPlan;
+  if (canPlan) return JSON.stringify({ release, plan });
+  if (plan) {
+    console.log('The supervisor is too old for this plan, so this command runs the plan with its own variables.');
+    await checkPlan(release, plan, { dataDir, report: console.log, signal });
+  }
+  return release;
 }
 
 /** Ends when the connection ends or fails. */

@@ -11,15 +11,17 @@ import { printable, type Terminal } from '../output/terminal.js';
 import { findingText } from '../stores/findings.js';
 import { planSet, type SetPlan } from '../stores/set-plan.js';
 import type { StoreSet } from '../stores/store-set.js';
+import { NO_OVERLAP_VARIABLE } from '../supervisor/release-plan.js';
 
 interface Options extends DataOptions, PlanOptions {
   readonly definitions: string;
   readonly requireSafe?: boolean;
+  readonly requireEqualProjections?: boolean;
   readonly json?: boolean;
 }
 
 export async function runPlan(terminal: Terminal, data: string, options: Options): Promise<void> {
-  const { definitions, requireSafe = false, json = false } = options;
+  const { definitions, requireSafe = false, requireEqualProjections = false, json = false } = options;
   const stored = await locate(data, options).catch((error: unknown) => {
     if (error instanceof ManyStores) return locateStores(data, options);
     throw error;
@@ -34,10 +36,19 @@ export async function runPlan(terminal: Terminal, data: string, options: Options
   await terminal.write(json ? `${JSON.stringify(plan)}\n` : text);
   warnOfSkipped(terminal, plan.skipped);
   if (plan.problems.length > 0) throw new Failure(exitCode, `this release cannot read all data of ${stored.label}`);
-  if (requireSafe && (plan.goingBack !== 'safe' || plan.overlapping !== 'safe'))
-    throw new Failure(EXIT.unsafe, `going back is ${plan.goingBack}, and overlapping is ${plan.overlapping}`);
-  const different = plan.projections?.filter(({ result }) => result === 'different').map(({ name }) => name) ?? [];
-  if (requireSafe && different.length > 0)
+  if (requireSafe) checkVerdicts(plan);
+  if (requireSafe || requireEqualProjections) checkProjections(plan);
+}
+
+function checkVerdicts({ goingBack, overlapping }: Planned['plan']): void {
+  const canOverlap = process.env[NO_OVERLAP_VARIABLE] === undefined;
+  if (goingBack !== 'safe' || (canOverlap && overlapping !== 'safe'))
+    throw new Failure(EXIT.unsafe, `going back is ${goingBack}, and overlapping is ${overlapping}`);
+}
+
+function checkProjections({ projections = [] }: Planned['plan']): void {
+  const different = projections.filter(({ result }) => result === 'different').map(({ name }) => name);
+  if (different.length > 0)
     throw new Failure(EXIT.unsafe, `the folds of ${different.join(', ')} do not give the stored rows`);
 }
 

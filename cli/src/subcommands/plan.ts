@@ -1,4 +1,4 @@
-import { Command } from 'commander';
+import { Command, Option } from 'commander';
 
 import { lazyAction } from '../lazy-action.js';
 import { examples, jsonOption } from '../options/command-options.js';
@@ -11,6 +11,11 @@ export function planCommand(terminal: Terminal): Command {
     .requiredOption('--definitions <module>', 'the definitions of the new release')
     .option('--check-projections', 'fold the projections again, to find a changed fold without a new version')
     .option('--require-safe', 'exit with 7 unless going back and overlapping are safe, and no projection differs')
+    .addOption(
+      new Option('--require-equal-projections', 'check the projections, and exit with 7 if one differs').implies({
+        checkProjections: true,
+      }),
+    )
     .addOption(jsonOption())
     .addHelpText(
       'after',

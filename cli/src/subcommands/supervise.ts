@@ -21,8 +21,9 @@ export function deployCommand(terminal: Terminal): Command {
     .description('Let the supervisor of DEPLOY_DIR check a release, and hand over to it.')
     .argument('[project]', 'the folder of the release', '.')
     .option('--folder <name>', 'the subfolder that has schema.ts', 'server')
-    .option('--require-safe', 'exit with 7 unless going back and overlapping are safe, and no projection differs')
-    .option('--skip-plan', 'run no plan')
+    .option('--require-safe', 'exit with 7 unless going back is safe, and no projection differs')
+    .option('--require-equal-projections', 'exit with 7 if a projection differs, as after a forgotten version')
+    .option('--skip-plan', 'run no plan, even with --require-equal-projections')
     .addHelpText(
       'after',
       examples({

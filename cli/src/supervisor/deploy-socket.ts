@@ -2,6 +2,7 @@
 // The supervisor accepts one command at a time. The command sends its request, and the supervisor reports its progress
 // and the result, all as lines of JSON.
 // If either side is the copy in a starter of 0.9, the command runs the plan itself, and sends only its release's path.
+// The command also runs the plan itself if its request needs a check that the supervisor has not announced.
 // To cancel, the command ends its side of the connection. It still gets the result.
 import { once } from 'node:events';
 import { rmSync } from 'node:fs';
@@ -11,8 +12,17 @@ import { createInterface } from 'node:readline';
 import { EXIT, Failure, type ExitCode } from '../failure.js';
 import type { DeployRequest, Supervisor } from './supervisor.js';
 
+export interface Acceptance {
+  readonly kind: 'accepted';
+  readonly dataDir: string;
+  /** A supervisor of 0.9 lacks this. */
+  readonly runsPlan?: true;
+  /** The supervisor obeys `requireEqualProjections`. One of 0.10 lacks this. */
+  readonly comparesProjections?: true;
+}
+
 export type DeployMessage =
-  | { readonly kind: 'accepted'; readonly dataDir: string; readonly runsPlan?: true }
+  | Acceptance
   | { readonly kind: 'progress'; readonly text: string }
   | { readonly kind: 'failed'; readonly text: string; readonly exitCode?: ExitCode }
   | { readonly kind: 'deployed' };
@@ -44,7 +54,7 @@ async function runDeploy(socket: Socket, supervisor: Supervisor, dataDir: string
   const cancelled = new AbortController();
   socket.on('end', () => cancelled.abort()).on('close', () => cancelled.abort());
   const lines = createInterface(socket).on('error', () => {});
-  socket.write(lineOf({ kind: 'accepted', dataDir, runsPlan: true }));
+  socket.write(lineOf({ kind: 'accepted', dataDir, runsPlan: true, comparesProjections: true }));
   const line = await new Promise<string | void>((resolve) => {
     lines.once('line', resolve);
     cancelled.signal.addEventListener('abort', () => resolve());

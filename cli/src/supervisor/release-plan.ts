@@ -8,26 +8,36 @@ import { createInterface } from 'node:readline';
 import { EXIT, Failure, type ExitCode } from '../failure.js';
 import { nodeFlags, type Report } from './release-process.js';
 
+/**
+ * Tells `memoir plan` that the two releases will never write at the same time. It is not a flag, because the release's
+ * memoir may be 0.10, which would refuse one.
+ */
+export const NO_OVERLAP_VARIABLE = 'MEMOIR_PLAN_NO_OVERLAP';
+
 export interface PlanRequest {
   /** The absolute path of the release's schema.ts. */
   readonly definitions: string;
   readonly requireSafe: boolean;
+  /** A command of 0.10 does not send this, and a supervisor of 0.10 ignores it. */
+  readonly requireEqualProjections?: boolean;
 }
 
 /** Runs `memoir plan` with the release's own version of memoir. Rejects unless the plan passes. */
 export async function checkPlan(
   release: string,
-  { definitions, requireSafe }: PlanRequest,
+  { definitions, requireSafe, requireEqualProjections }: PlanRequest,
   { dataDir, report, signal }: { readonly dataDir: string; readonly report: Report; readonly signal: AbortSignal },
 ): Promise<void> {
   const manifest = createRequire(definitions).resolve('memoir/package.json');
   const { bin } = JSON.parse(readFileSync(manifest, 'utf8')) as { bin: { memoir: string } };
   const command = [join(dirname(manifest), bin.memoir), 'plan', dataDir, '--definitions', definitions];
-  const flags = ['--check-projections', ...(requireSafe ? ['--require-safe'] : [])];
+  const flags = ['--check-projections'];
+  if (requireSafe) flags.push('--require-safe');
+  if (requireEqualProjections) flags.push('--require-equal-projections');
   report(`Checking the schema against ${dataDir}`);
   const plan = spawn(process.execPath, [...nodeFlags(), ...command, ...flags], {
     cwd: release,
-    env: { ...process.env, DATA_DIR: dataDir },
+    env: { ...process.env, DATA_DIR: dataDir, [NO_OVERLAP_VARIABLE]: '1' },
     stdio: ['ignore', 'pipe', 'pipe'],
     signal,
     killSignal: 'SIGKILL',

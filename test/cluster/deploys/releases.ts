@@ -102,6 +102,7 @@ export const earlierStarter = all(
   ...['supervise', 'deploy'].map((name) =>
     replace('../package.json', `memoir ${name} --folder server`, `node --import tsx server/scripts/${name}.ts`),
   ),
+  replace('../package.json', ' --require-equal-projections', ''),
   replace('main.ts', 'else api(', 'else return api('),
   testRoutes,
 );
@@ -209,6 +210,13 @@ export function projections(...names: readonly (keyof typeof FOLDS)[]): Change {
     route('/points', `(() => { ${read} answer(false); })()`),
   );
 }
+
+/** Changes the fold of `points`, and sets its version. */
+export const doubledPoints = (version: number) =>
+  all(
+    replace('schema.ts', '?? 0) + 1 }', '?? 0) + 2 }'),
+    replace('schema.ts', "name: 'points',", `name: 'points', version: ${version},`),
+  );
 
 export const onlineRebuild = define("export const rebuild = 'online';");
 
