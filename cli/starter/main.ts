@@ -1,4 +1,4 @@
-// `runServer` handles signals, health checks, deploys and the exit: see node_modules/memoir/docs/operate/run-server.md.
+// `runServer` handles signals, health checks, deploys and the exit: see node_modules/memoir/docs/operate/go-live.md.
 // Add routes in routes.ts, effects in schema.ts, and subscriptions in subscriptions.ts.
 import { runServer } from 'memoir/server/node';
 

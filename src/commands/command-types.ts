@@ -73,7 +73,16 @@ export interface SchemaCommand<S extends Tables, C extends StandardSchema, A, E 
 export interface CommandOptions<I, C = Codec> {
   /** The current version of the input; 1 by default. */
   readonly version?: number;
-  /** For each version before the current one, how to convert its inputs to the next version. */
+  /**
+   * For each version before the current one, how to convert its inputs to the next version.
+   *
+   * Upcasts form a chain, and the handler sees only the newest version. Aliases do not apply to inputs. Results and the
+   * data of rejections are not converted.
+   *
+   * A client keeps a command that is too new for the server, and retries until the server is updated. If a reloaded
+   * page has no upcast for a stored command, it discards the command, and its `onError` gets a `Rejection` with the
+   * name and input.
+   */
   readonly upcasts?: Readonly<Record<number, Upcast<I, C>>>;
   /**
    * `false` states that the handler reads the clock or draws random values on purpose. Otherwise, a served store in

@@ -74,6 +74,10 @@ export function openStore<
  * Opens a store with a durable log. Its state is recovered from the log, and a transaction resolves once the log has
  * its batch.
  *
+ * In a server, start listening only when this resolves, so that an open port means "ready". After a failed write, a
+ * store in a folder is read-only until you open it again. So fail a liveness probe if an empty transaction rejects with
+ * `LogRefused`. A store on a shared log recovers by itself.
+ *
  * @param options the tables, the log, and other settings; see {@link OpenOptions}
  * @returns the store, in the state after the last batch of the log
  * @throws (rejects) `DefinitionInvalid`, which names the option; `LogLocked`, `LogNotEmpty`, `Damaged`,

@@ -22,6 +22,10 @@ export interface WithProjections<P extends readonly Projection[]> {
    * Projections that are folded from the log for this read, as if the store had always had them. Nothing is written.
    * One with the name of a projection of the store replaces it. Pass the same objects again to continue from their
    * cached states. Default: none.
+   *
+   * The replacement also applies to the projections that read it. If it drops a table or changes its fields, pass new
+   * versions of that table's readers, too. Otherwise, reading them throws `ProjectionStale`. A pipeline works too, if
+   * it keeps its state in tables.
    */
   readonly projections?: P;
 }

@@ -39,6 +39,12 @@ export function openStores<
  * its log was unavailable or needs a newer release, and otherwise each minute. A store whose log fails closes even
  * under its callers, and the next `use` opens it again.
  *
+ * The stores share one list of releases. A closed store catches up when it next opens, so you need not visit the stores
+ * after a deploy. `memoir plan ./teams` tries the release on all of them. Keep a data upgrade until all stores have run
+ * it: a release without it refuses the remaining stores with `UpgradeMissed`. `stores.forEach(() => {})` opens each
+ * store, and so runs it everywhere. Check the `failures` that it returns. A request runs in the release of the process
+ * that owns its store. So publish pages that need new tables or commands only when the old processes have stopped.
+ *
  * @param options the tables, the `logs`, and other settings; see {@link StoresOptions}
  * @throws (rejects) `DefinitionInvalid`; `LogLocked` if another process has the folder open; `LogRefused`;
  *   `SchemaIncompatible` if the types of a new release cannot read the existing stores

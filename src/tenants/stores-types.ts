@@ -139,6 +139,13 @@ export interface Stores<Store> extends AsyncDisposable {
   /**
    * Lets running effects finish, then refuses new callers and waits for the present ones. Closes all stores, and lets
    * other processes take them.
+   *
+   * If you serve the stores, shut down in this order, because the handler can forward requests to their new owners. No
+   * command fails as long as another process with an `address` runs:
+   *
+   * 1. Take the process out of your load balancer.
+   * 2. Await `stores.close()`, which hands the stores over.
+   * 3. Call `server.close()`, and then `handler.close()`.
    */
   close(): Promise<void>;
 }

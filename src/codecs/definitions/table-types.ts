@@ -164,6 +164,10 @@ export interface FieldNotes<T = unknown> {
    * defined, older rows get a copy of its value, which is fixed when the row is next written or saved in a snapshot.
    * Another field can take over the former name, even in the same release, if both have an alias. Swapping two names
    * needs `migrate` if the schema then looks the same.
+   *
+   * An alias cannot be reverted. If it named the wrong field, give the field a new name with the right alias. Programs
+   * that read over plain HTTP get the new names immediately. If they cannot be updated, add a route that calls `readAs`
+   * and keeps the old names.
    */
   readonly aliases?: readonly string[];
   /**

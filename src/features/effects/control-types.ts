@@ -50,6 +50,9 @@ export interface StoreEffects {
    * original store. In a copy or a repaired folder, effects that have had no event yet wait, too. So does an effect
    * that you add later, unless the store has other effects and you have resumed them all.
    *
+   * `restore` counts from the first restore that paused the effect, or from `confirmEnvironment`, so the effect has
+   * never attempted those deliveries. The deliveries that `from` leaves out are dropped, except parked ones.
+   *
    * @param effect the name of the effect
    * @param options `from`: which pending events to deliver: `earliest` for all, `restore` for those that were emitted
    *   after the restore, `latest` for none, or a Date for those from that time on. A repeated delivery has the same key

@@ -33,6 +33,10 @@ const RETRY_OPTIONS = ['times', 'firstMs', 'maxMs', 'when'];
  * Events of the same stream are handled one at a time, in order; other events are handled concurrently. A crash can
  * repeat a delivery, so pass the `key` to the receiver as an idempotency key.
  *
+ * A new effect gets only events emitted since its release was deployed. An older release leaves those deliveries
+ * pending. If you rename or remove an effect, its deliveries stay due until you `skip` them or define that name again.
+ * If you remove one handler, its due deliveries are parked.
+ *
  * @param options the name, the events and their handlers, and other settings; see {@link EffectOptions}
  * @returns the definition, for `createStore({ effects: […] })` and `openStore`
  * @throws `DefinitionInvalid` with the path of the invalid option

@@ -41,6 +41,9 @@ export function describeSchema<const S extends Tables>(source: SchemaSource<S>):
  * Checks whether logs and snapshots that were written under an older schema can be opened under a newer one. It finds
  * the problems that `openStore` would find, before you deploy.
  *
+ * A single store on a folder accepts any change to a table without a current or retained row. It scans the log once to
+ * check. Shared logs, tenants and nodes refuse such a change, since another process may write a row.
+ *
  * @param older the text that {@link describeSchema} returned, or the schema itself
  * @param newer the present schema
  * @returns all incompatibilities, or an empty array; it does not run `migrate`, so it cannot find errors there

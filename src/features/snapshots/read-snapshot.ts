@@ -5,6 +5,10 @@ import { platform } from '../../platform/platform.js';
  * Reads a snapshot and verifies it completely: the checksum, every row, and the state hash. It works in time slices, so
  * that it does not block the event loop.
  *
+ * A folder encodes rows in Avro, and every other store in JSON, unless you pass a `codec`. Avro is smaller and faster,
+ * but compiles code at run time, which a Content Security Policy can forbid. It holds integers of up to 64 bits, so
+ * store larger ones as strings.
+ *
  * @param bytes the bytes from `toBytes()` or `chunks()` of a snapshot. They are copied gradually, so do not modify
  *   them until the promise resolves
  * @param options the codec that it was written with, if not JSON; see {@link ReadSnapshotOptions}

@@ -22,6 +22,9 @@ export interface SnapshotOptions {
  * It includes the newest batch. After a bulk load in one transaction, commit a small change first, or the snapshot has
  * the loaded rows twice.
  *
+ * A snapshot has the rows, the sequences, the last position of each event stream, and the ids of recent transactions.
+ * It has only the newest batch of the history, so it does not replace a backup.
+ *
  * @example
  * ```ts
  * import * as t from 'io-ts';

@@ -21,6 +21,9 @@ import type { ScheduleOptions } from './timer-types.js';
  * once the timer has fired or changed, and undoing the batch that fired it does not bring it back. An erasure changes a
  * key that contains erased text, and the timer still fires. Make keys and stream names from ids.
  *
+ * Timers need their event type, and their name in `repeats`. Deploy these to all writers before you schedule such a
+ * timer. An older release parks it until the newer one is back.
+ *
  * @param type a name in the store's `events`
  * @param data data of that type; they are checked and copied at once
  * @throws `EventUnknown`, `EventInvalid`, `OptionInvalid`, `MetaInvalid`, `RowTooLarge`, `TransactionEnded`

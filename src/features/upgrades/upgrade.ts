@@ -86,6 +86,13 @@ const PORTION_ROWS = 1000;
  *
  * `old` does not show what earlier upgrades in the list have written, but `tx` does.
  *
+ * - The current definitions must be able to read the old rows, so give new fields a `default` or make them optional.
+ * - If an upgrade throws, `openStore` rejects, and the previous release can continue.
+ * - The past does not change: in earlier states, the new tables are empty.
+ * - An upgrade always writes the current tables, even when it runs late on an old backup. If a later step changes a
+ *   unit, change the upgrade, too.
+ * - `run` must have no side effects outside the store.
+ *
  * @param options the name, the old and the present tables, and the function; see {@link UpgradeOptions}
  * @returns the definition
  * @throws `DefinitionInvalid` with the path of the invalid option

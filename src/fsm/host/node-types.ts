@@ -62,12 +62,18 @@ export interface Release<
   /**
    * The names of projections with `from: 'log'` that this release adds, or gives another `version`. They keep the rows
    * that they have, and apply to the batches after the activation. Default: none.
+   *
+   * Reopen the read-only stores on a node's folder afterwards.
    */
   readonly skipBackfill?: readonly string[];
   /**
    * Lets the leader build the new and changed projections with `from: 'log'` after the activation. Until then, they and
    * their readers throw `ProjectionStale`. The leader needs a `log` with the whole history. Default: none, so a cluster
    * with data refuses such a projection, unless `skipBackfill` names it.
+   *
+   * A served command that reads such a projection gets 503 meanwhile, which clients retry. `node.status().rebuilds`
+   * shows the `problem` of a build, such as its size. If a new leader lacks the history, transfer the leadership. If no
+   * node has it, deploy with `skipBackfill` and without `rebuild`; the rows then lack the batches in between.
    */
   readonly rebuild?: 'online';
 }

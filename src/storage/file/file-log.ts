@@ -143,12 +143,24 @@ export interface FileLogPlan extends LogPlan {
   /**
    * Copies what is new to a backup of this log, or creates one. After an erasure, it replaces all files of the backup.
    * If it fails or is interrupted, the backup stays usable.
+   *
+   * An update adds the new batches, and keeps those that the source no longer retains. To limit a backup's size, start
+   * a new folder periodically. An update is refused if the source was restored, or repaired without a backup, has lost
+   * batches, or has deleted some that the backup still lacks. In that case, back up to a new folder. Make sure the
+   * source retains all batches written between updates. After an erasure, the backup needs room for both copies.
+   *
    * @throws `LineageChanged` or `OffsetCompacted` if this log does not continue the backup, or for `keepHistory`;
    *   `LogNotEmpty` if the folder is not a backup; `LogLocked` during another update; `Damaged`, `LogRefused`
    */
   updateBackup(to: string, options?: UpdateBackupOptions): Promise<BackupUpdate>;
   /**
    * Copies a backup, or its history up to a moment, to the folder of this log, which must be empty.
+   *
+   * After `forget`, redeploy the later releases that you want, in order. `keep` is refused if a data upgrade ran after
+   * the moment. Once retention has deleted the first batches and all snapshots up to a moment, a release that has a
+   * `migrate` step or a `drop`, or changes the tables of a projection, can make that moment impossible to restore. The
+   * error `OffsetCompacted` then names the offsets that you can restore.
+   *
    * @throws `LogNotEmpty`, `Damaged`, `OffsetInvalid`, `OffsetCompacted`, `OffsetInFuture`, `OptionInvalid`
    */
   restore(from: string, options?: RestoreBackupOptions): Promise<RestoredLog>;

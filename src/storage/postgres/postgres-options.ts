@@ -46,6 +46,14 @@ export interface PostgresOptions {
   /**
    * The size limit of the batch in which a projection's rebuild writes its changed rows, in bytes: from 8 to 256 MiB.
    * It also applies to an erasure, which can write those rows again. Default: 64 MiB.
+   *
+   * Each MiB holds about 10,000 new rows of 100 bytes, or 5,000 changed ones. Keep the option afterwards, since an
+   * erasure is incomplete if its rebuild does not fit. Every process must read the batch within half of `timeoutMs`. If
+   * another process becomes the writer during the rebuild, raise `takeoverMs`.
+   *
+   * If you roll back a change of a large table's fields, that rebuild lists every row twice. If they exceed the log's
+   * limit, it lists only the changed ones. Then call `saveSnapshot` in the writer, and restart the other processes, or
+   * their rows can differ.
    */
   readonly rebuildBytesMax?: number | undefined;
 }

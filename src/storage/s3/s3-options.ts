@@ -2,11 +2,23 @@ import type { BucketClient } from './s3-store.js';
 import { checkOptions, MemoirError, show } from '../../platform/errors.js';
 import { TIMER_MS_MAX } from '../../platform/platform.js';
 
-/** Where a backup is. */
+/**
+ * Where a backup is.
+ *
+ * If the bucket encrypts with a KMS key of your own, also allow `kms:GenerateDataKey` and `kms:Decrypt` on that key,
+ * and check that its policy admits the role. A restore needs only `kms:Decrypt`.
+ *
+ * A bucket with versioning keeps what memoir deletes, and a version of the backup's head for each round. memoir warns
+ * of such a bucket at each start, with the reason `BucketVersioned`.
+ */
 export interface BucketOptions {
   /** `s3://bucket/prefix`. Each store needs a prefix of its own. */
   readonly url: string;
-  /** Your `S3Client`, which memoir does not destroy. Default: one with the settings of the environment. */
+  /**
+   * Your `S3Client`, which memoir does not destroy. Default: one with the settings of the environment.
+   *
+   * A client that you pass has to renew its own credentials.
+   */
   readonly client?: BucketClient | undefined;
   /** Called with the size of each piece that was sent or received. Default: none. */
   readonly onTransfer?: ((bytes: number) => void) | undefined;
@@ -17,6 +29,10 @@ export interface BackupRetentionOptions {
   /**
    * Deletes all that precedes a verified snapshot of this age. With `claimedLog`, that bounds the store's history after
    * a deploy, apart from the batches that named consumers still need. Default: forever.
+   *
+   * A restored store then lacks those batches and their events. A deploy downloads the backup's whole history, so the
+   * store's `retain` is not enough: if that history exceeds four times `retain.bytes`, you get the warning
+   * `BackupExceedsRetain`.
    */
   readonly retainMs?: number | undefined;
   /** Stops the backup if rewriting it after an erasure would lose batches that the folder lacks. Default: false. */

@@ -78,6 +78,10 @@ const PROBLEMS_MAX = 20;
  *
  * For the folder of a cluster's node, it rehearses the activation of the next release instead.
  *
+ * A `safe` plan does not cover checks and transforms in schemas, or index functions. If you loosen a maximum length,
+ * the older release refuses to update a row with a longer value. A codec or transform that gives old values a new
+ * meaning is not noticed either: write a step.
+ *
  * @param options what the release passes to `openStore`; for a cluster, also its `skipBackfill`
  * @throws (rejects) `DefinitionInvalid`; `Damaged`, `FormatUnknown`
  *

@@ -25,6 +25,14 @@ import type { Replica, ReplicaOptions } from '../types/replica.js';
  * network. How the batches are transported is up to you. The replica checks each batch against its definitions, and can
  * be read like any other store (views, live queries, streams, history), with the offsets of the log that it follows.
  *
+ * Batches are plain data, so any ordered transport can carry them to another machine. Read them from
+ * `store.changes({ erasures: 'replicate' })`, and pass each to `replica.apply(batch)`, which refuses out-of-order
+ * batches. JSON will do if your rows have no Dates or bytes. Give the replica the same definitions as the original,
+ * including its effects.
+ *
+ * If the original has deleted the batches that it needs, `follow` rejects with `OffsetCompacted`. Call
+ * `replica.restore` with a new snapshot, and follow again.
+ *
  * @param options the tables, events and projections of the followed store, and other settings; `snapshot`, from
  *   `readSnapshot`, is the initial state
  * @returns the replica, empty or in the state of its snapshot

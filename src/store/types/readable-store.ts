@@ -121,6 +121,26 @@ export interface ReadableStore<S extends Tables, E extends Events = NoEvents, Ti
   /**
    * Sizes, memory use, and the lag of each subscriber. It is cheap enough to poll: the cost depends only on the number
    * of tables, indexes, pins and subscribers.
+   *
+   * In `memory`, `stateBytes` and `windowBytes` are estimates. They count a shared value once per row version; text
+   * outside Latin-1 takes twice its estimate, and long strings can leave part of each heap page empty. The state
+   * includes `streamHeadBytes`: about 64 bytes plus the name for each event stream, which `limits` does not count. Only
+   * `forgetStream` frees them. `otherBytes` has the rest, such as transaction ids and caches of the past. A nearly full
+   * heap empties those caches.
+   *
+   * The heap is nearly full if three quarters of `limitBytes` are in use after a full garbage collection. That
+   * threshold is lower for small heaps. Byte arrays are outside the heap, and count once they no longer fit in the
+   * remaining container or machine memory.
+   *
+   * While the heap is nearly full, subscriptions get fewer unacknowledged messages, and two kinds of work are throttled
+   * once they take a sixteenth of the limit:
+   *
+   * - Transactions queued for the log fail with `PendingFull`, unless you have set `pendingBytesMax`.
+   * - While a snapshot or an erasure holds that much history, each commit waits up to a second for it.
+   *
+   * `history`, `diff`, `streamAsync`, `erase`, `replay`, the undo of a range and the load of a past state fail with
+   * `HistoryFull` and the reason `PastTooLarge` if they would fill over four fifths of the heap, alone or together.
+   * Read shorter ranges.
    */
   stats(): StoreStats<S>;
   /**
@@ -154,6 +174,13 @@ export interface ReadableStore<S extends Tables, E extends Events = NoEvents, Ti
    * An erasure in its input removes the details of parked batches' errors. Once the projection has stopped, waits and
    * streams fail, and live queries end. Its rows stay readable until the next erasure, and it stays in the metrics
    * until you close it.
+   *
+   * To avoid the build at each start, save the result's `snapshot()`, and pass it as `snapshot`. This method also works
+   * on read-only stores, so the projection can run in another process. A projection that starts from rows or a snapshot
+   * has history only from then on.
+   *
+   * A background projection stops when it has parked too many batches, or is built from the log and its unread batches
+   * are deleted; `hold: true` keeps them.
    *
    * @param projection created by `projection` or `pipeline`; it may read and follow any of the store's tables
    * @returns (a promise of) the projection as a read-only store. It may still be empty or behind the store, unless it

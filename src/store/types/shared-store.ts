@@ -15,6 +15,14 @@ export interface WriterInfo {
 /**
  * A store whose log several processes share. Reads use this process's copy of the state, which can lag behind. To wait
  * for the batches of other processes, use `sync` or `waitFor`.
+ *
+ * In a rolling deploy, an old process that encounters unreadable data passes `SchemaIncompatible` to `onError`, and
+ * closes its store. Its server answers 503, and clients retry their commands. While the writer changes, commands can
+ * get 503 for a moment, and `onError` may report that they cannot be forwarded. memoir's client retries automatically.
+ * Other callers must retry with the same `id`.
+ *
+ * If the old processes still run, a new process with a data upgrade takes over as the writer after `takeoverMs` to run
+ * it. With `writers: 'many'`, each write by an old process restarts a running upgrade.
  */
 export interface SharedStore<S extends Tables, E extends Events = NoEvents> extends DurableStore<S, E> {
   /**

@@ -51,6 +51,10 @@ export interface AnyStore<S extends Tables, E extends Events = NoEvents>
    * Records the store's `environment` in a log that has another one: in a copy for staging, or after a rename. Effects
    * then wait for `effects.resume`, as in any copy. Does nothing unless the names differ.
    *
+   * To rename an environment, call `confirmEnvironment`, resume each effect with `from: 'earliest'`, and delete the
+   * rows of your mirrors in `memoir_mirrors`. A script or a read-only store needs the `environment` option only if it
+   * runs effects, a mirror or a subscription.
+   *
    * @throws (rejects) as `transact` does if the store accepts no writes
    */
   confirmEnvironment(): Promise<void>;
@@ -231,6 +235,8 @@ interface SchemaMethods<S extends Tables, E extends Events, K extends keyof Stor
    * meantime. When it is complete, views of the present head and later can use it; older views throw `IndexNotYet`.
    *
    * A unique index is enforced only once it is complete. `stats().builds` shows the progress.
+   *
+   * Like `dropIndex` and `addTable`, it changes only this process, so put the change into your definitions, too.
    *
    * @returns this store, typed with the index
    * @throws (rejects) `UniqueViolation` with the primary keys of the rows that share a key; `MissingValue` or

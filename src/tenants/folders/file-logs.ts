@@ -26,6 +26,8 @@ export interface FileLogsOptions extends Omit<FileLogOptions, 'takeOver' | 'onRe
   /**
    * As in `fileLog`. It applies each time a store opens, so use `true` only for one `forEach` over all stores. Default:
    * detected.
+   *
+   * After a move, keep `false` until `forEach` has visited all stores.
    */
   readonly isCopy?: boolean;
 }

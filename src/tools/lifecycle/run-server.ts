@@ -40,6 +40,24 @@ const ORIGINS = {
  * The exit code is 1 if starting or closing fails. If the log in `dir` fails, the server answers reads until the disk
  * accepts writes again. Then it also exits with 1, so run it under something that restarts it.
  *
+ * It stops in these steps, also in a deploy:
+ *
+ * 1. The server takes no new requests, ends memoir's streams, and aborts the `signal` that `open` has received.
+ * 2. Running routes get five seconds to answer, and to settle the promise that they have returned. The supervisor's
+ *    handover does not wait for the rest of an answer to a GET request, unless that promise is pending.
+ * 3. The store closes, and waits for running subscribers and effects. Under the supervisor or with a backup, a
+ *    subscriber's backlog is left to the next process. `handler.run` works until this step ends.
+ * 4. `onClose` runs for up to five seconds, if `open` has returned one. The next release does not wait for it.
+ * 5. The process exits, even if it has timers or connections. The code is 1 if starting or closing has failed.
+ *
+ * A route that awaits an endless stream delays each stop by five seconds. End the stream when `signal` is aborted.
+ *
+ * After a failed write, as on a full disk, the server refuses commands, starts no effects, and keeps answering reads.
+ * It tries to write and sync 4 MiB in `dir`, at intervals that grow from 1 to 30 seconds. Under the supervisor,
+ * requests wait during the restart that follows.
+ *
+ * It runs one store from `openStore`. For a cluster or many stores, use `nodeHandler`.
+ *
  * @throws (rejects) `OptionInvalid`
  * @example
  * ```ts

@@ -19,7 +19,11 @@ export interface RunServerOptions<L extends ServerBackup = never> {
   readonly port?: number | undefined;
   /** Returns a `claimedLog` that has the given options among its own, or undefined for no backup. Default: none. */
   readonly backup?: (options: { readonly signal: AbortSignal; readonly onEnd: () => void }) => Promise<L | undefined>;
-  /** Opens the store and its handler. If it fails after `openStore`, it should close the store. */
+  /**
+   * Opens the store and its handler. If it fails after `openStore`, it should close the store.
+   *
+   * Start subscriptions here.
+   */
   readonly open: (context: ServerContext<L>) => Promise<ServerApp>;
   /** Receives the errors of routes, of starting and of stopping. Default: `console.error`. */
   readonly onError?: (error: unknown) => void;

@@ -18,7 +18,12 @@ export interface FolderOptions {
 export interface UploadOptions extends BucketOptions, FolderOptions, BackupRetentionOptions {
   /** The `environment` of the store. Once a backup has one, it refuses writers with another or none. Default: none. */
   readonly environment?: string | undefined;
-  /** Starts a new generation with a full copy, even from an unrelated log. Pass it only once. Default: false. */
+  /**
+   * Starts a new generation with a full copy, even from an unrelated log. Pass it only once. Default: false.
+   *
+   * The old batches stay in the earlier generation: `memoir info` lists it, and `restoreBackup` reads it with
+   * `generation`. A cluster's backup needs this option once after a recovery.
+   */
   readonly newGeneration?: boolean | undefined;
   /** Gets warnings, and the failures of rounds in the background. Default: `console.error`. */
   readonly onError?: ((error: MemoirError) => void) | undefined;

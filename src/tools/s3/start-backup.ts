@@ -34,6 +34,21 @@ const OPTIONS = [...BUCKET_OPTIONS, ...RETENTION_OPTIONS, 'dir', 'store', 'envir
  * outlasts outages, and keeps the process alive until it ends. It takes no claim: for a store on a disk that a deploy
  * discards, use `claimedLog`.
  *
+ * Each second, a round uploads the new batches. Some rounds also combine small objects into larger ones, or upload a
+ * snapshot or a whole copy, and newer batches wait meanwhile. Expect about six million PUT requests a month for a busy
+ * store, and one a minute for an idle one. An upload that has failed may still have reached the bucket. The next round
+ * finds that out, and uploads what is missing.
+ *
+ * The backup reports and retries failed requests, rereads renewed credentials from their file, and waits for a folder
+ * that has no data yet. It ends if the folder is damaged, or does not continue the backup.
+ *
+ * An erasure or `deleteHistory` replaces all generations by a verified copy, and names the lost batches. `keepHistory`
+ * refuses to lose any.
+ *
+ * - If neither the store nor the backup has an environment, a copy that writes first can take over.
+ * - Earlier generations keep erased values if you erase in an unrelated log, and only then let it take over the backup.
+ * - One missing object prevents a restore until the backup notices, within an hour, and copies everything.
+ *
  * @throws `OptionInvalid`
  * @example
  * ```ts

@@ -10,6 +10,11 @@ export interface StaleReads {
  * Reads projections as they were before the transaction, even if it has changed their input. Such a read otherwise
  * throws with `requireFreshProjections`. Other tables include the transaction's writes, as always.
  *
+ * A refused read throws `OptionInvalid`, with the reason `ReadAfterWrite`. A scan that was created before the first
+ * write stays usable. The rule covers reads through `tx`. `store.now()` shows the committed state of every table, also
+ * inside a body, so pass `tx` to the functions that a body calls. A client runs no folds and does not check this rule.
+ * It shows such a command's writes until the server refuses it.
+ *
  * @param tx the transaction, also of `transactAsync` or of a command
  * @param read reads through `tx`, and must be synchronous
  * @returns the result of `read`

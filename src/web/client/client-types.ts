@@ -114,7 +114,20 @@ export interface ClientStatus {
   readonly waiting: readonly WaitingCommand[];
   /** Why the server has refused the last request. The client keeps trying. */
   readonly problem: Problem | undefined;
-  /** What the user must do to resolve `problem`, if anything: log in, or reload the page. Waiting commands are kept. */
+  /**
+   * What the user must do to resolve `problem`, if anything: log in, or reload the page. Waiting commands are kept.
+   *
+   * The server translates renamed tables and fields for memoir's client, and leaves out those that the client does not
+   * define. So most releases need no reload. A client needs one if
+   *
+   * - the server lacks a field that the client requires, or has a different primary key;
+   * - a table that it queries was dropped, or has a new `migrate` step;
+   * - it would get a value that its own type lacks, such as a new enum value;
+   * - the server does not know its command, or has no upcast for it.
+   *
+   * Ask the user before you reload: during a deploy, even a fresh page can reach an old server. The `relations` of a
+   * server are not translated, so a query fails if it follows a renamed one.
+   */
   readonly needs: 'login' | 'reload' | undefined;
 }
 

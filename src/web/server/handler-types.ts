@@ -124,6 +124,12 @@ export interface DrainableHandler<U extends User = User, C = unknown> extends Se
    * Ends all streams and answers requests with 503, as `close` does, but `run` and `readAs` keep working. Call it first
    * in a shutdown, so that running routes, effects and subscribers can finish their commands. It waits for nothing.
    *
+   * To shut down a server without `runServer`:
+   *
+   * 1. Call `drain`. Clients then retry their requests.
+   * 2. Wait for `server.close()`. Destroy the connections of stalled clients after a few seconds.
+   * 3. Await `store.close()`, and then call `handler.close()`. Until then, routes and effects can run commands.
+   *
    * @example
    * ```ts
    * import type { DurableStore, Tables } from 'memoir';

@@ -91,6 +91,11 @@ export interface ServeOptions<
    * the function throws, `onError` gets the error, and the commands run without a trace. A command that is sent again
    * keeps its first trace. With `forward`, the writer's option applies. In a state machine, the trace is part of the
    * entry, which nodes before memoir 0.4 cannot read. Default: false.
+   *
+   * With OpenTelemetry, the function returns an object that it has passed to
+   * `propagation.inject(context.active(), carrier)`. Without a server, pass that object as the `meta` of `transact`. A
+   * timer has only the `meta` that `schedule` gives it. A command gets its `trace` in its third argument, so pass that
+   * on as `{ meta: trace }`.
    */
   readonly trace?: boolean | ((request: RequestHead) => Partial<TraceContext> | undefined);
   /**

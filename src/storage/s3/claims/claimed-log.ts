@@ -60,6 +60,18 @@ const OPTIONS = [...BUCKET_OPTIONS, ...RETENTION_OPTIONS, ...SCHEDULE_OPTIONS, '
  * A transaction resolves before it is uploaded, so a takeover after a crash or during an outage loses the newest ones.
  * The successor's `onError` then gets the warning `WritesMayBeLost`. A store with `readOnly` just reads the folder.
  *
+ * If the bucket is unavailable, a restart that has its data opens as soon as its first request has failed, which can
+ * take 30 seconds. If it had closed cleanly, its clients reload their rows. If `openStore` or `close` rejects with
+ * `OutcomeUnknown`, it may have taken or released the claim. The next program then gets either a handover, or a restore
+ * after `takeoverMs`.
+ *
+ * - `store.restore()` is refused. Restore the backup to a moment instead.
+ * - The first deploy with a claim must not overlap. A program without one does not make its successor wait.
+ * - `memoir backup` is refused while the claim is renewed.
+ * - An idle program renews its claim every ten seconds, which makes about 260,000 writes a month.
+ * - Nodes and tenants take no claim. They need a disk that they keep, or for tenants PostgreSQL.
+ * - `metrics({ shop: store, backup: log })` measures the backup.
+ *
  * @throws `OptionInvalid`
  * @example
  * ```ts

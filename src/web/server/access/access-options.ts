@@ -19,6 +19,19 @@ export interface AccessRule<S extends Tables, N extends keyof S, U extends User 
   /**
    * Whether a user may read old versions and deleted rows: with `at`, in histories and in `changes`. If it is set, a
    * deleted row must meet `read` both just before its deletion and now. Default: the option `defaultPast`.
+   *
+   * Rules judge the rows of a projection's recomputed past. Before its boundary:
+   *
+   * - A read folds the projections that it or its rules use. That counts towards `memoryPerUser`, and stops when the
+   *   request ends. Long folds run one at a time, while other requests continue. To deny users that work, set
+   *   `past: false`.
+   * - What cannot be recomputed gives 410 with the code `ProjectionStale`. A history without `from` begins after it.
+   * - `changes` sends recorded changes, so it answers 410 if a rule tests the projection's rows, directly or through a
+   *   relation. `read: true` and `read: false` test none. An open stream ends with that error when the projection is
+   *   rebuilt, also by an erasure.
+   * - An access rule that tests the projection's rows makes each served read cost up to about two builds, even with
+   *   cached states. The server folds on to the boundary to learn what became of those rows. `read: true` avoids that,
+   *   and so does `readAt` in your own route, which must then check permissions itself.
    */
   readonly past?: PerUser<U, boolean>;
 }
