@@ -23,6 +23,8 @@ export interface EntryInfo {
   /**
    * When the command was proposed, in ms since 1970, by the proposer's clock. Use this time instead of reading a clock,
    * which would give a different time on each node.
+   *
+   * For a command of a client, the client's run uses the time of the call, and the server the time of its transaction.
    */
   readonly at: number;
   /** The trace of the request, if the server has the option `trace`. Pass it on as the `meta` of a timer. */
@@ -37,6 +39,9 @@ export interface HandlerInfo<U extends User = User> extends CallInfo<U> {
   /**
    * Returns the UUID for a name, such as `'card'`. It is derived only from the user, `id` and the name, so the client
    * and the server get the same one even if the handler takes different branches. Give each new row its own name.
+   *
+   * `newId()` counts its calls instead, so if the server skips a call, later rows get different ids on the client and
+   * the server.
    */
   readonly idFor: (name: string) => string;
 }
@@ -106,6 +111,9 @@ export interface CommandRecordingOptions<I, U extends User = User> {
   /**
    * Declares which fields hold personal data, and whose, as for an event; `erase` then replaces exactly these fields.
    * A function in `key` gets the input and the user. Default: `erase` searches the input for the erased strings.
+   *
+   * A command's declaration is stored in each record, so it does not apply to earlier records. Those are only searched.
+   * If a declared field is erased, the command's stored result becomes `'erased'`.
    */
   readonly personal?: NoInfer<PersonalFields<I, U> | readonly PersonalFields<I, U>[]>;
   /**

@@ -6,6 +6,11 @@ import type { Refusal } from '../features/sessions/outcomes.js';
  * has the code, message and data; a client of `serve` receives the code and data, but not the message. Both get the
  * `userMessage`.
  *
+ * If a handler throws a `MemoirError`, such as `RowNotFound`, a client gets its `code`. For any other error, it gets
+ * `CommandFailed`, and `onError` gets the error. A `UniqueViolation` also has `data`, such as
+ * `{ table: 'users', fields: ['email'] }`, so that a form can mark the field. For this, the table needs an access rule
+ * that hides none of these fields. `read: false` is enough.
+ *
  * @example
  * ```ts
  * import { Rejection } from 'memoir/commands';

@@ -45,6 +45,9 @@ export interface CoreOptions<S extends Tables> extends Partial<Limits> {
   /**
    * Refuses queries that need an index: a `filter` that rejects more than `filterRows` consecutive rows throws
    * `FilterRefused`. Default: no limit.
+   *
+   * The message suggests an index. A range without a filter is never refused. A query of `memoir/query` also throws
+   * `FilterRefused` if a missing index makes a query skip, sort or join more than `filterRows` rows.
    */
   readonly strict?: Strict;
   /**
@@ -80,6 +83,9 @@ export interface CoreOptions<S extends Tables> extends Partial<Limits> {
    * With true, the setters of the Dates in stored rows, keys, events and `meta` throw a `TypeError`, in every mode.
    * Bytes stay mutable, and so do private copies, such as the row in the callback of `update`. A fork can differ from
    * its parent only if it has its own `tables`. Default: false; with the edition 2027.1, true.
+   *
+   * On Node 20, `assert.deepStrictEqual` finds a stored Date unequal to an ordinary one. Compare
+   * `structuredClone(row)`.
    */
   readonly readOnlyDates?: boolean;
   /**

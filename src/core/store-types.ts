@@ -175,6 +175,9 @@ export interface CoreReadableStore<S extends Tables, E extends Events = NoEvents
    *
    * A function runs separately for each subscription. A subscriber may modify a result, but not the rows in it.
    *
+   * RxJS's `auditTime` limits emissions, but memoir still updates the result after each batch. On a synchronous store,
+   * wrap several transactions in `store.together(() => { … })` to update it once.
+   *
    * @example
    * ```ts
    * import * as t from 'io-ts';
@@ -250,6 +253,10 @@ export interface WriteMethods<S extends Tables, E extends Events> {
   /**
    * Removes the batches before an offset from history. Batches that an open view or a follower with `hold` still needs
    * are removed later, with the first commit after that reader is closed.
+   *
+   * A stored log keeps the batches after its second newest snapshot, in case the newest is damaged. To move both
+   * snapshots past the offset, commit a transaction and call `saveSnapshot()`, twice. A folder deletes only whole
+   * files.
    */
   compact(before: number | Position): void;
 }

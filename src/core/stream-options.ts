@@ -20,6 +20,10 @@ export interface StreamOptions<S extends Tables, N extends keyof S & string, M e
   /**
    * `'handled'`: the reader keeps no copy of rows, or compares it with the store after an erasure. `'replicate'`: it
    * feeds a replica, which needs the erased values in `meta.erases.old`. Default: the store's `erasures`.
+   *
+   * If a stream without `initial` feeds a copy, give it `markers: true`, so that no filter hides the erasure. Save
+   * `store.lastErasure` with the copy, and compare the copy with the tables whenever that offset changes. Erasing
+   * fields can also remove whole rows of a projection: `meta.erases.removedFrom` lists those tables.
    */
   readonly erasures?: 'handled' | 'replicate';
   /** Shown in `stats()` and, if the stream holds history, in `holders()`. */

@@ -23,6 +23,35 @@ import type { TypeOf } from '../codecs/values/codec.js';
  * not create a new schema for each level. In Valibot, a default function must return a value of the wrapped type, not
  * null or undefined.
  *
+ * memoir records field types, to encode rows compactly and to check schema changes. If it cannot tell the type of a
+ * field, it stores untyped plain data, which takes more space. This happens with custom types, transforms, objects that
+ * allow other keys, and unions of objects without a tag.
+ *
+ * A row that fails validation throws `RowInvalid`. The error's `path` names the first problem, and `cause` has the
+ * library's list of all issues. If the schema would silently drop a key, such as a misspelled one, memoir throws
+ * `UnknownField`.
+ *
+ * With `requireStableRows`, an update can still give an absent field its default, and `put` transforms the whole row.
+ * That option's checks validate each row twice, unless its Zod schema has only types and limits. They do not cover
+ * folds, erasures or migration steps. A transform must not modify its argument, or change the keys of a record. To keep
+ * the result of a transform typed, state its type: `.transform(slugOf).pipe(z.string())`. Schemas must be synchronous.
+ * Run asynchronous checks before the transaction. In a state machine, a default must not read the clock or generate a
+ * random id: put such a default in the schema of the command.
+ *
+ * On Node, a store from `memoir` compiles the Zod schema of each table, which can halve the time of a write. It
+ * compiles scalars with Zod's own checks and formats, enums, literals, objects, arrays, records with string keys,
+ * unions of scalars without formats, discriminated unions, and optional, nullable and default values. Rows and errors
+ * are the same as Zod's, but a refused write can compute a default twice. Anything else makes Zod validate every row of
+ * that table, for example `refine`, `transform`, `trim`, a tuple or recursion. If such a table has many writes, move
+ * that step to the schema of a command.
+ *
+ * io-ts has no defaults. On a custom io-ts codec, memoir calls only `is`, never `decode` or `encode`. So you write and
+ * read a `DateFromISOString` as a Date. A custom io-ts codec stores everything that its `is` accepts. For example,
+ * `nonEmptyArray(t.strict(…))` keeps unknown fields, which `t.array` refuses.
+ *
+ * You can move a table to another library without a migration, as long as its fields keep their types. A typed field
+ * can become plain data, but the reverse needs a migration.
+ *
  * @param codec an io-ts codec of an object: `t.strict`, `t.type`, `t.partial`, intersections of those, `t.readonly`;
  *   a tagged union of objects. Or a Standard Schema of the same, from Zod, Valibot or ArkType for example
  * @param options `primaryKey`: one field, or a tuple of fields; `indexes`: by name, see {@link IndexSpec};

@@ -10,6 +10,19 @@ import type { Fsm } from './types.js';
  * Creates a deterministic state machine for a replicated log, such as that of Raft. All nodes that have applied the
  * same entries have the same state, answers, history and hash.
  *
+ * `snapshot()` captures the state immediately. Its `persist()` yields the bytes while later entries are applied; call
+ * `release()` afterwards. Store the bytes before you truncate your log. `restore(bytes)` replaces the state and
+ * discards the history; a damaged snapshot changes nothing.
+ *
+ * If two machines disagree on `stateHash(index)`, `bisect(a, b)` finds the entry where they diverged. To erase a row,
+ * change it with a command, take a snapshot, and truncate your log.
+ *
+ * A machine halts at an entry that it cannot apply, because skipping it would cause divergence: see `apply`.
+ *
+ * To move to `openNode`, pass the same definitions and `lineage`, and remove your leader's loop. If commands read event
+ * streams, first make them part of the state. Nodes accept commands once all members run `openNode`; until then you can
+ * roll back.
+ *
  * @param options tables, commands, and store options; see {@link FsmOptions}
  * @returns an empty state machine at index 0
  * @throws `DefinitionInvalid` if a table, a command or another definition is invalid

@@ -166,6 +166,9 @@ export interface Fsm<S extends Tables, C extends Commands<S, E>, E extends Event
    * A blocking query, as in Consul: resolves as soon as the result differs from that at `since`, with the index to pass
    * as the next `since`. If `since` has not been applied yet, it waits for that first. If the state at `since` is gone,
    * for example after a restore to an earlier index, it resolves immediately.
+   *
+   * Begin with `since: 0`. As in Consul, it can also resolve early with the same result.
+   *
    * @throws (rejects) `WaitAborted`, `StoreClosed`, `OffsetInvalid`, and what the query throws; while it waits for an
    *   index, also the error that halted the machine
    */

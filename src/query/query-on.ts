@@ -95,6 +95,17 @@ const refuseParam: OnParam = (name, path) => {
  * directions: the reference `author` of `posts` leads back as `postsByAuthor`, and also as `posts` if it is the only
  * reference from `posts` to that table.
  *
+ * For a many-to-many relation, define a join table with a reference to each side, and follow both:
+ * `with: { members: { with: { project: true } } }`. To filter by a dynamic key of a related row, such as in a
+ * `z.record`, use `$has`. In `relations`, add `one: true` to get a single row instead of a list.
+ *
+ * The index `['status', 'hours']` gives the count, minimum and maximum of the hours in one status, without reading all
+ * their rows. An index with `lower` serves `ignoreCase`, and one with `each` serves `some`. The planner does not use
+ * indexes with `where`, `by`, `keys` or `entries`: scan those yourself.
+ *
+ * A query is also plain data, for `JSON.stringify`. The receiver calls `query.parse(data)`, which validates the data
+ * against its tables and limits the size of the query.
+ *
  * @param tables the tables by their names in the store; they may include the tables of projections
  * @param options `relations`: additional relations that join tables on fields you name; see {@link StatedRelations}
  * @throws `DefinitionInvalid` or `OptionInvalid` if a table or a relation is invalid
@@ -183,6 +194,8 @@ function limitsOf(given: QueryLimits): Required<QueryLimits> {
 /**
  * Creates a named placeholder for a value in a condition, a cursor, `offset` or `limit`. A query with placeholders is
  * a `QueryTemplate`: call it with their values to get a query.
+ *
+ * Each call validates the query again, so keep the returned query if you run it often.
  *
  * @example
  * ```ts

@@ -39,6 +39,12 @@ export type TablesWith<S extends Tables, P extends readonly Projection[]> = P ex
  * Runs a query on the state after a batch, or at a time. It loads only the rows, tables and indexes that the query
  * reads, in time slices.
  *
+ * On a shared log, the process first catches up if the Date is at or after its newest batch. If the database is
+ * unreachable, the read waits or fails. Synchronous reads use the batches that have arrived.
+ *
+ * A primary key lookup is cheap at any age, because the log is indexed. A scan or a count of an old state first loads
+ * that table as it was. The store caches such tables, so a second read near the same moment is faster.
+ *
  * @example
  * ```ts
  * import { createStore, readAt, table } from 'memoir';
@@ -83,6 +89,9 @@ export async function readAt<
  * With `every`, days, weeks, months and years keep their local time when the clocks change. Hours and shorter units are
  * elapsed time. Each point shows the state at its time, so the point of 3 March includes the changes of 2 March. Points
  * do not wait for a slow subscriber.
+ *
+ * Without `every`, the query runs after each batch that changes something that it has read. For a sum over a large
+ * table, use `every`, or read a projection that keeps the sum.
  *
  * @example
  * ```ts

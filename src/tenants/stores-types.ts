@@ -9,7 +9,23 @@ import type { CloseOptions } from '../store/close-options.js';
 /** The options of `openStore` that describe one log, and so do not apply to many. */
 type OfOneLog = 'log' | 'snapshot' | 'lineage' | 'readOnly' | 'waitForLock' | 'standby';
 
-/** Options of `openStores`. The options of `openStore`, such as `tables` and `limits`, apply to each store. */
+/**
+ * Options of `openStores`. The options of `openStore`, such as `tables` and `limits`, apply to each store.
+ *
+ * Size your processes by the tenants that are active at the same time, and measure with your own data:
+ *
+ * - An open store takes a fixed amount of memory, plus its rows. Give a process at least twice its `memoryBytesMax`,
+ *   which leaves out garbage.
+ * - Opening a store loads all its rows, on the event loop that all stores share. If the same stores open again and
+ *   again, raise `idleMs` and `memoryBytesMax`, or add processes.
+ * - Each open folder renews its lock every second, so even idle folders take CPU time. With the defaults,
+ *   `memoryBytesMax` closes stores before `openMax` does. If you raise it, lower `openMax` until an idle process uses
+ *   little CPU.
+ *
+ * The stores of a process share one event loop, so a long transaction holds up all of them. A store that cannot be
+ * opened, however, fails only its own callers, and is retried. After a crash, each store that was open is opened once,
+ * to see what is due.
+ */
 export interface StoresOptions<S extends Tables, E extends Events, IsShared extends boolean = boolean> extends Omit<
   LogOptions<S, E>,
   OfOneLog | 'onError'
@@ -30,6 +46,10 @@ export interface StoresOptions<S extends Tables, E extends Events, IsShared exte
    * With false, this process is a script: it opens no store for its timers, effects or expiring rows, cancels no
    * wake-up, and does not count as a release. Default: true. If a script lacks an effect of the release that has
    * started last, it leaves timers and deliveries to the program.
+   *
+   * A script that writes passes the program's definitions and `wake: false`. With folders, stop the program first.
+   * While a process with `wake: false` owns a store, the effects that this process lacks do not run. Give all effects
+   * to every process that serves requests.
    */
   readonly wake?: boolean;
   /** With true, the process only reads; see {@link ReadOnlyStoresOptions}. Default: false. */
@@ -38,7 +58,13 @@ export interface StoresOptions<S extends Tables, E extends Events, IsShared exte
   readonly onError?: (error: unknown, store: string | undefined) => void;
 }
 
-/** Options of a read-only `openStores`. Options that only concern writing, such as `limits`, are ignored. */
+/**
+ * Options of a read-only `openStores`. Options that only concern writing, such as `limits`, are ignored.
+ *
+ * Such a process works alongside the running program, even with folders, and changes nothing. It refuses a store that
+ * still needs a data upgrade or a new projection, so after such a release, let the program visit all stores with
+ * `forEach` first.
+ */
 export interface ReadOnlyStoresOptions<S extends Tables, E extends Events> extends Omit<
   StoresOptions<S, E>,
   'readOnly'

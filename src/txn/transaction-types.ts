@@ -67,6 +67,10 @@ export interface WritableEventStream<E extends Events = NoEvents> extends EventS
   /**
    * Removes the events before a position from the stream. Their batches stay in the log.
    *
+   * A truncation is one batch that contains the removed events. If it fails with `BatchTooLarge`, truncate in several
+   * transactions. `undo` does not revert it, and a merge does not copy it from a fork. The same holds for
+   * `forgetStream`.
+   *
    * @param before the first position that stays; at most the last position + 1
    * @throws `OptionInvalid` if the stream is not part of the state, `RangeInvalid`, `TransactionEnded`
    */
@@ -87,6 +91,13 @@ export interface TransactOptions<S extends Tables = Tables> {
   /**
    * Preconditions for optimistic concurrency control: the expected head, the expected position of an event stream, or a
    * query whose data must be unchanged. If any of them does not hold, the transaction fails with `Conflict`.
+   *
+   * - `{ query, since: 42 }` holds if no batch after offset 42 changed a row or range that the query reads.
+   * - `{ stream: 'ticket-1', is: 3 }` holds if the event stream ends at stream position 3.
+   * - An offset or a position holds if nothing at all was written after it.
+   * - An array of these holds if all of them hold.
+   *
+   * The query form throws `OffsetCompacted` if the store no longer keeps the batches after `since`.
    */
   readonly expect?: Expectation<S> | readonly Expectation<S>[];
   /**
@@ -98,6 +109,8 @@ export interface TransactOptions<S extends Tables = Tables> {
    * The request behind the transaction, as plain data, such as a command's name and parameters. If the same `id` is
    * used again with a different input, the transaction fails with `Conflict`, as long as the log has the first batch.
    * Only a short digest of the input is stored, in `meta`.
+   *
+   * The check misses one reuse in 65,536, because the digest has 16 bits. A longer one could identify the input.
    */
   readonly input?: unknown;
   /**
@@ -153,7 +166,15 @@ export interface DryRun<S extends Tables, A, E extends Events = NoEvents> {
   readonly violations: readonly MemoirError[];
 }
 
-/** The body of a transaction. One that returns a promise does not compile: it must be synchronous. */
+/**
+ * The body of a transaction. One that returns a promise does not compile: it must be synchronous.
+ *
+ * Schemas and constraints are checked at each statement. A refused statement throws a `MemoirError` and changes
+ * nothing, so the body can catch the error and continue.
+ *
+ * A body that returns fp-ts's `left` commits its writes, with the warning `LeftCommitted`. The same holds for a
+ * command. To roll back instead, use an adapter from `memoir/fp`, such as `transactTask`.
+ */
 export type Body<S extends Tables, A, E extends Events = NoEvents> = (
   tx: Transaction<S, E>,
 ) => A extends PromiseLike<unknown> ? never : A;

@@ -4,7 +4,13 @@ import { copyPlain, getOwn, isPlainObject } from '../values/plain-data.js';
 import type { Input } from './table-types.js';
 import type { TableDefinition } from './table.js';
 
-/** Declares which fields of an event or of `meta` are personal, and whose they are. `erase` replaces exactly these. */
+/**
+ * Declares which fields of an event or of `meta` are personal, and whose they are. `erase` replaces exactly these.
+ *
+ * If an erasure removes the whole row, a string in `key` becomes `'erased'` too, so a projection by that field gathers
+ * all erased people in one row. The declarations of events and of `meta` also apply to batches that were written before
+ * you added them. Timers and deliveries are erased like their events.
+ */
 export interface PersonalFields<D, Context = string | undefined> {
   /** The table that has the person's row. */
   readonly table: string;

@@ -34,7 +34,11 @@ type TimeField<R> = {
 
 /** The options that all forms of index share. */
 export interface IndexOptions<R> {
-  /** Refuses writes that would give two rows the same key, with `UniqueViolation`. Default: false. */
+  /**
+   * Refuses writes that would give two rows the same key, with `UniqueViolation`. Default: false.
+   *
+   * A unique index is checked at each statement, so swapping two keys needs a temporary value.
+   */
   readonly unique?: boolean;
   /**
    * `true` leaves a row out of the index if an indexed field is missing; `'null'` also leaves it out if the field is
@@ -58,6 +62,8 @@ export interface IndexOptions<R> {
  * An empty array or map has no entries, which is never an error. `lower` maps each code point on its own, by a table
  * that is the same on every platform. It does not fold case: `ß` stays `ß`.
  * `by` and `where` get the stored Dates and bytes, also in development mode, and must not modify them.
+ *
+ * Two Unicode forms of `é` remain different keys, too.
  */
 export type IndexSpec<R> =
   | readonly KeyField<R>[]

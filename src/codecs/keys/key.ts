@@ -38,6 +38,10 @@ export function compareParts(a: KeyPart, b: KeyPart): number {
 /**
  * Compares keys part by part. A key that is a prefix of another comes first.
  *
+ * - Parts of different types sort as null, booleans, numbers, bigints, Dates, strings. So `1` and `1n` are two keys.
+ * - Strings sort by code point, as in UTF-8: `'Z'` comes before `'a'`, and `'z'` before `'é'`.
+ * - `NaN` and invalid Dates are refused with `KeyInvalid`. Objects and bytes cannot be parts.
+ *
  * @param a a key, as a tuple of its parts
  * @param b another key
  * @returns −1, 0 or 1

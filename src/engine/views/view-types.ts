@@ -17,7 +17,11 @@ import type { Written } from '../../codecs/standard-schema/standard-types.js';
 type AsTuple<K> = K extends readonly unknown[] ? K : never;
 type KeyIn<R, I, N extends keyof I> = AsTuple<IndexKey<R, I[N]>>;
 
-/** A range of an index to read, with an optional filter. */
+/**
+ * A range of an index to read, with an optional filter.
+ *
+ * A scan returns each row once, even if the row has several keys in the range.
+ */
 export interface ScanRange<K extends readonly unknown[], R> extends Range<K> {
   /**
    * Keeps only the rows for which this returns true; `limit` counts the rows that pass. The scan tests rows one by one,
@@ -107,10 +111,17 @@ export interface TableReader<R, K, I> {
   /**
    * Returns one page of a scan. To read the next page from the same state, open a view with `store.asOf(page.next)` and
    * pass `page.next` as `after`.
+   *
+   * A page token holds the offset of the view and the last key of the page. Pass it to `readAt`, and all pages show the
+   * same state, whatever is written in between. This works as long as the store keeps that state.
    */
   page(range: PageRange<AsTuple<PrimaryTuple<K>>, R>): Page<R>;
   page<N extends keyof I & string>(index: N, range: PageRange<KeyIn<R, I, N>, R>): Page<R>;
-  /** Returns the plan of a scan without reading rows; see {@link Explanation}. */
+  /**
+   * Returns the plan of a scan without reading rows; see {@link Explanation}.
+   *
+   * Compare `entries`, the size of the range, with the number of rows that you get.
+   */
   explain(range?: ScanRange<AsTuple<PrimaryTuple<K>>, R>): Explanation;
   explain<N extends keyof I & string>(index: N, range?: ScanRange<KeyIn<R, I, N>, R>): Explanation;
   /**

@@ -16,7 +16,12 @@ export interface EffectContext {
   readonly at: number;
   /** The metadata of the batch that has the event. */
   readonly meta: Meta;
-  /** The name of the store, if it was opened by `openStores`. */
+  /**
+   * The name of the store, if it was opened by `openStores`.
+   *
+   * To feed one target from all tenants, emit each row's events in a stream of its own, which keeps them in order, and
+   * add an event type for deletions. For the existing rows, emit their events in a `forEach` job.
+   */
   readonly store?: string;
 }
 

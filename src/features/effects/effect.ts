@@ -37,6 +37,20 @@ const RETRY_OPTIONS = ['times', 'firstMs', 'maxMs', 'when'];
  * pending. If you rename or remove an effect, its deliveries stay due until you `skip` them or define that name again.
  * If you remove one handler, its due deliveries are parked.
  *
+ * memoir only awaits a handler's result. If that is a function, Observable or `Left`, the delivery counts as done, with
+ * the warning `ResultIgnored`. Wrap such a handler in `effectTask` from `memoir/fp`, which runs its result, and treats
+ * a `Left` as a failed attempt.
+ *
+ * `store.close()` gives running handlers five seconds, and then aborts their `signal`. Unfinished deliveries are due
+ * when the store is opened again. A store in memory aborts them immediately.
+ *
+ * On a shared log, one process at a time runs an effect. If it closes, or is unresponsive for `takeoverMs`, another
+ * takes over. Replicas and read-only stores run no effects, but a replica still needs the option `effects`. In a
+ * cluster, the leader runs them.
+ *
+ * Due deliveries take memory, and count towards the limits of the store. They are rows of the system table
+ * `memoir.deliveries`, so you also see them in unfiltered change streams and in exports.
+ *
  * @param options the name, the events and their handlers, and other settings; see {@link EffectOptions}
  * @returns the definition, for `createStore({ effects: […] })` and `openStore`
  * @throws `DefinitionInvalid` with the path of the invalid option

@@ -22,6 +22,16 @@ export interface EraseOptions<S extends Tables, N extends keyof S & string> {
    * Strings to replace in all events, `meta` and transaction ids, even where personal fields are declared or other rows
    * contain the same string. Default: the old string values of the erased fields, where they can be distinguished from
    * the values of other rows. Old values that are not in this list stay, and the receipt lists them.
+   *
+   * Without this option, the search follows these rules:
+   *
+   * - A distinctive string, such as an email address, is replaced everywhere. A string is distinctive if no other row
+   *   has had it in the same field, and it is at least four characters long, or seven if it contains no letter.
+   * - Any other string, such as a common first name, is replaced only in data about the row, such as events containing
+   *   its key.
+   * - A match inside another row's value stays, such as "York" in "New York".
+   * - Strings from rows erased by `cascade` are listed in the receipt but not replaced, because they may not be
+   *   personal: an order holds both an address and a product name.
    */
   readonly texts?: readonly string[];
   /** Tables whose rows are meant to stay, such as invoices. Those linked to the row are listed in `kept`. */
@@ -86,6 +96,9 @@ export interface ErasureReceipt {
   /**
    * What the `refolded` projections lose of their recorded past. A row version goes if it differs from today's fold of
    * the erased log, since it may hold erased data. After a fold has changed, that includes other people's rows.
+   *
+   * It does not affect `isComplete`. Reading such a state as recorded throws `ProjectionStale`, `history` and `diff`
+   * warn of the gap, and change streams have a deletion where it begins.
    */
   readonly lostHistory: readonly {
     readonly projection: string;
@@ -97,6 +110,9 @@ export interface ErasureReceipt {
   /**
    * The names of the projections that could not be recomputed, including those started with `store.project`. Their rows
    * were searched for the erased strings instead, which may have replaced too much or too little.
+   *
+   * A projection is searched if the log has lost its first batches, or `skipBackfill` has kept its rows. Its past can
+   * then lack rows without an error. A row whose key contains such a string is removed, also from copies.
    */
   readonly searched: readonly string[];
   /** The uncertain matches of erased strings, ordered by offset; at most 1,000 of each kind. */
@@ -129,7 +145,14 @@ export interface ErasureReceipt {
   readonly historyFrom: number;
   /** Open views of older states, which show the old values until they are closed. */
   readonly holders: readonly Holder[];
-  /** Descriptions of other places that may still hold the values, such as backups and background projections. */
+  /**
+   * Descriptions of other places that may still hold the values, such as backups and background projections.
+   *
+   * In PostgreSQL, `vacuum (full, analyze)` blocks the log while it runs. If the server logs statements, as with
+   * `log_statement` or `log_min_duration_statement`, its log has the written batches too: set
+   * `log_parameter_max_length = 0` to leave them out. A mirror's database keeps old values for a while, too. A browser
+   * can keep them until it compacts its files.
+   */
   readonly notReached: readonly string[];
 }
 
@@ -144,6 +167,32 @@ export interface EraseMethod<S extends Tables> {
    *
    * An event stream that is named after the person is removed, such as `user-u1` when the whole row is erased. Its
    * events stay in their batches, and its stream position falls to 0.
+   *
+   * - A second erasure of a key can report `isComplete` while rows listed in the first receipt remain. Act on the first
+   *   receipt.
+   * - Pending deliveries are sent with the replacements. If a farewell email needs the address, await
+   *   `store.effects.idle()` first.
+   * - Without a recorded input, memoir only searches a command's stored result for the erased strings. Numbers and
+   *   dates remain, and the receipt does not report them. Keep personal values out of the results and rejections of
+   *   commands.
+   * - Numbers and dates survive if their definition was removed. An event type, an event field or a table that the
+   *   release no longer defines is only searched for strings. So is the dropped table of a projection. Erase before you
+   *   remove them.
+   * - An erasure can be refused. With `BatchTooLarge`, first delete the dependent rows in several transactions. With
+   *   `SchemaIncompatible`, a migration would bring a value back from old batches. Erase the whole row if its key has
+   *   stayed the same, or first delete those batches.
+   * - An erasure reads the whole log several times. The first one in a folder also rewrites all of it, so the disk
+   *   needs room for a second copy.
+   * - A replica that misses the erasure throws `LineageChanged`: restore it from a snapshot. If the row had been
+   *   deleted earlier, the replica cannot tell, and keeps its history.
+   * - A running or failed rebuild does not block an erasure. A running `store.rebuild` rejects with `WaitAborted`.
+   * - A background projection corrects itself afterwards: call its `waitFor` with the receipt's `offset`.
+   *
+   * A log in etcd or JetStream cannot be rewritten. You can replace it instead, but you lose its whole history:
+   *
+   * 1. Change or delete the row.
+   * 2. Commit any other transaction, because a snapshot contains the newest batch.
+   * 3. Run `await store.restore(await store.snapshot().toBytes())`.
    *
    * @param row the table and the primary key
    * @param options the replacement values of the erased fields, and other settings; see {@link EraseOptions}

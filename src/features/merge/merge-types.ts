@@ -10,6 +10,14 @@ import type { Appended, Repeated, TransactOptions } from '../../txn/transaction-
 /**
  * A row that a merge cannot decide by itself. `ours` is the row in the store, `theirs` is the row that is merged into
  * it, and `base` is the row from which both started. `table` and `kind` narrow their types.
+ *
+ * - `update`: both sides have changed the `fields` of the conflict.
+ * - `insert`: both have inserted the key.
+ * - `delete`: one has deleted the row, and the other has changed it.
+ * - `invalid`: the merged row does not fit the schema.
+ *
+ * Both sides get the same numbers from `nextId`, so their new rows conflict. To avoid that, skip ahead in the fork with
+ * `tx.nextId('orders', { atLeast: 1_000_000 })`.
  */
 export type MergeConflict<S extends Tables, E extends Events = NoEvents> =
   | { readonly [N in keyof S & string]: ConflictIn<N, KeyOf<S[N]>, RowOf<S[N]>> }[keyof S & string]
@@ -54,7 +62,32 @@ export interface MergePreview<S extends Tables, E extends Events = NoEvents> {
   readonly violations: readonly MemoirError[];
 }
 
-/** Warns of a batch that may make a merge after a replay give different rows than the fixed code would have. */
+/**
+ * Warns of a batch that may make a merge after a replay give different rows than the fixed code would have.
+ *
+ * These are its kinds, each with its cause and what to do:
+ *
+ * - `later`: a command after the replay would have written something else. Remedy: pass `catchUp`.
+ * - `outcome`: a command that failed now succeeds, or the reverse. Remedy: `exclude` it in a new fork, to keep what
+ *   happened.
+ * - `skipped`: an accepted command could not run again. Remedy: check that it needs no correction.
+ * - `event`: a command emits more events of a type than it did. Remedy: accept it, and pass `events: true`.
+ * - `nondeterministic`: a command that differs reads the clock or draws random values. Remedy: use `at`, `idFor` and
+ *   `tx.random`.
+ * - `id`: the parent and the fork allocated the same number from `nextId`. Remedy: replay on a new fork, with `idGap`.
+ * - `idCount`, `key`: a command allocates more or fewer ids, or inserts a different key. Remedy: allocate additional
+ *   ids last, and check the rows.
+ * - `conflict`: a batch that did not run again conflicts with the correction. Remedy: pass `resolve` to the replay.
+ * - `upgrade`: a data upgrade ran after the fork point. Remedy: fork after it, and correct older rows by hand.
+ * - `erasure`: a batch before an erasure differs, perhaps because erased rows are missing. Remedy: replay with the old
+ *   handlers, and `exclude` what differs.
+ * - `correction`: an earlier merge has corrected some of the same batches. Remedy: fork at the end of that replay, or
+ *   later.
+ * - `undo`: an undo reverted the original changes, not the replayed ones. Remedy: pass `catchUp`, or correct its rows
+ *   in the fork.
+ * - `timer`: the parent has fired a timer that differs in the fork, and you merge `timers`. Remedy: cancel or set that
+ *   timer in the fork.
+ */
 export interface ReplayWarning {
   readonly kind:
     | 'outcome'
@@ -111,6 +144,16 @@ export interface MergeMethod<S extends Tables, E extends Events> {
   ): Promise<MergePreview<S, E>>;
   /**
    * Commits the net changes of a fork as one transaction, by a three-way merge of fields. A fork is merged once.
+   *
+   * Lists and nested objects count as one field. Deletions do not cascade again: if a newer row of the parent refers to
+   * a row that the fork has deleted, the merge is refused with `ReferenceViolation`. Events that the parent has already
+   * emitted for a replayed command are never merged, so nobody gets an email twice.
+   *
+   * - A merge does not know what a transaction has read. Check rules that span rows in the dry run.
+   * - A fork is merged once, and only into the store object that made it. If the fork changes the merged data's
+   *   definitions, deploy that release first.
+   * - Users cannot undo replayed commands after a merge has changed something.
+   * - A large merge blocks the process while it commits, and must fit into one transaction.
    *
    * @param fork an open fork of this store
    * @param options see {@link MergeOptions}

@@ -84,7 +84,12 @@ export interface PastMethods<S extends Tables, E extends Events, Time = never> {
     condition: (view: View<S>) => unknown,
     options?: { readonly from?: number | Time | Position },
   ): FirstState<S, E> | undefined;
-  /** Like `firstWhere`, but does not block the event loop. By default, it starts at the state before `retainedFrom`. */
+  /**
+   * Like `firstWhere`, but does not block the event loop. By default, it starts at the state before `retainedFrom`.
+   *
+   * Like the query of `readAt`, the condition must have no side effects. Searching a large log can take minutes, so
+   * pass `from` if you know roughly when it happened.
+   */
   firstWhereAsync(
     condition: (view: View<S>) => unknown,
     options?: { readonly from?: number | Time | Position } & ReadOptions,

@@ -12,6 +12,27 @@ interface SubscriptionFields extends Pick<FollowOptions, 'holdLimit'> {
    * a time owns the name, even across processes. Needs a store from `openStore` that can write. If the owner
    * may have lost the name while messages wait for their `ack`, it fails with `Conflict` and the reason `LeaseLost`.
    * That makes `concatMap` drop them, and `retry` waits until the name is free again.
+   *
+   * After another process takes over a subscription, the former owner may still finish a message, and overwrite newer
+   * rows in the target. memoir detects this from the late `ack`. It then sends all current rows to the new owner again,
+   * or only warns if the subscription does not use the `initial` option.
+   *
+   * In a read-only store, the subscription fails until the writer has recorded its environment, which in an empty log
+   * comes with the first batch. `retry` then continues.
+   *
+   * What the subscription does after a failover or a restore depends on whether it only copies rows, with `initial` and
+   * `tables`:
+   *
+   * - After a failover or a move of PostgreSQL, a copy reloads. Any other continues, with the warning
+   *   `SubscriptionContinued`.
+   * - If memoir detects a copied database, a copy reloads. Any other pauses with `SubscriptionPaused`, until you seek.
+   * - After `memoir backup` from PostgreSQL, or `restore` into it without `--at`, both continue.
+   * - After any other restore, or a crash without `fsync: 'always'`, a copy reloads. Any other fails with `EventsLost`,
+   *   until you seek.
+   *
+   * After a failover, delivered events may repeat with different ids, or may be lost from the log. A position from
+   * `after` stays valid only if its batch survived and the store is writable. A new name may not have reached the
+   * standby: pass `from: 1`, so that it restarts without a gap.
    */
   readonly name?: string;
   /**
@@ -28,12 +49,24 @@ interface SubscriptionFields extends Pick<FollowOptions, 'holdLimit'> {
    * A load includes the subscribed tables that refer to its tables, and those that they refer to unless the copy is
    * known to have all their changes. The reset lists children first, and the rows come parents first. Rows of one table
    * come by primary key, so a target cannot enforce a reference within a table, or a cycle, during a load.
+   *
+   * A changed definition or a rebuilt projection reloads the affected tables. A restore, or the deletion of unread
+   * batches, reloads all tables. The target must defer foreign key checks to the end of each message.
+   *
+   * - A copy without `tables` selects the events too, and so can fail with `EventsLost`. Always name its tables.
+   * - Changed helpers go unnoticed. memoir reloads a copy when the source text of `where` or of a `migrate` step
+   *   changes, but not when a function or variable that it uses does. Call `removeConsumer`, or delete your saved
+   *   position.
    */
   readonly initial?: boolean;
   /**
    * Continues after the message with this `position`, which you have saved together with its changes. A function is
    * called whenever the subscription restarts, as after `retry`. A store that is behind the position waits for it.
    * In a cluster, a position from one node is valid on all.
+   *
+   * While no position is saved, `previous` is `undefined`, even if `after` returned `null`. `after` works on every
+   * store, including read-only stores and the nodes of a cluster. A `name` needs a store from `openStore` that can
+   * write, or a node with a folder.
    */
   readonly after?: SavedPosition | (() => SavedPosition | PromiseLike<SavedPosition>);
   /**
@@ -60,6 +93,9 @@ interface SubscriptionFields extends Pick<FollowOptions, 'holdLimit'> {
  *
  * With `name` or `after`, closing the store waits for up to 10 s while at least one message is acknowledged each second
  * (on a shared log, every 5 s). If messages are left then, the subscription fails with `StoreClosed`.
+ *
+ * Close the store before the target. A short job stops at the marker `caughtUp`, and gives `retry` a `count`, so that
+ * it also ends when the target is down.
  */
 export type SubscriptionOptions<
   S extends Tables,

@@ -76,6 +76,8 @@ export function unschedule<E extends Events>(tx: Emitter<E>, key: string): void 
 /**
  * Unparks a timer, and keeps its old due time. Does nothing if no parked timer has the key.
  *
+ * A parked timer emits nothing, does not repeat, and blocks no other timer. It keeps the message in `parked.error`.
+ *
  * @throws `OptionInvalid`, `TransactionEnded`
  *
  * @example

@@ -10,7 +10,12 @@ export interface ScheduleOptions {
   readonly stream?: string | undefined;
   /** Plain data for the `meta` of the transaction that fires the timer, for example a `traceparent`. */
   readonly meta?: Meta | undefined;
-  /** Repeats the timer: an interval in milliseconds, or the name of a function in the store's `repeats`. */
+  /**
+   * Repeats the timer: an interval in milliseconds, or the name of a function in the store's `repeats`.
+   *
+   * Missed runs fire only once. After a week of downtime, a nightly job fires one event. Its `meta.timer.at` is the
+   * first time that it missed, so the handler can catch up from there.
+   */
   readonly repeat?: number | string | undefined;
 }
 
@@ -70,6 +75,9 @@ export interface TimerOptions {
   /**
    * When this process fires timers. `automatic`: as soon as they are due. `manual`: in `fireTimers`. Default:
    * `automatic`.
+   *
+   * In a test, give the store a `clock` with a past date and `manual`, advance that clock, and await
+   * `store.fireTimers()` and `store.effects.idle()`.
    */
   readonly timers?: 'automatic' | 'manual';
 }

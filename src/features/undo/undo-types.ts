@@ -6,7 +6,11 @@ import type { Outcome } from '../../core/store-types.js';
 import type { Appended, Repeated, TransactOptions, Transaction } from '../../txn/transaction-types.js';
 import type { MergePreview, ResolveConflict } from '../merge/merge-types.js';
 
-/** The batches of one user that `undo` takes back together. Both ends are included. */
+/**
+ * The batches of one user that `undo` takes back together. Both ends are included.
+ *
+ * `readAt(store, date, (db) => db.offset)` finds the offset of a time.
+ */
 export interface UndoRange {
   readonly from: number | Position;
   /** Default: the newest batch. */

@@ -12,6 +12,12 @@ type OnNode<O> = Omit<O, 'id' | 'signal'> &
 /**
  * The calls by which the leader corrects the state. Each pauses all writes briefly. All members need memoir 0.8 or
  * later, and none can return to 0.7 afterwards.
+ *
+ * - One correction can change 200,000 rows, and 32 MiB of them as JSON. A larger one fails with `BatchTooLarge`. Every
+ *   node applies it without a pause, and raftd replaces a leader that blocks for five seconds.
+ * - A member that is down prevents an undo or a merge, since the leader cannot check its version of memoir. That does
+ *   not apply while a release with `rebuild` or `record` is active.
+ * - `LogRefused` always means that nothing was changed. A preview with `dryRun: true` works on any node.
  */
 export interface CorrectionMethods<S extends Tables, E extends EventSchemas> {
   /** Shows what an undo would do, on any node. */
@@ -21,6 +27,10 @@ export interface CorrectionMethods<S extends Tables, E extends EventSchemas> {
   ): Promise<MergePreview<S, E>>;
   /**
    * Undoes a batch on all nodes, as `store.undo` does. Call it on the leader.
+   *
+   * It has no option `id`. After `OutcomeUnknown`, look for a batch whose `meta.undoes` is that offset before you call
+   * it again, or pass the same `expect` both times.
+   *
    * @param target the `offset` of the batch, which is not the `index` of its entry; or a range, with `merge: true`
    * @throws (rejects) the errors of `store.undo`; `LogRefused` on another node, naming the leader; `OutcomeUnknown`
    */
@@ -35,6 +45,9 @@ export interface CorrectionMethods<S extends Tables, E extends EventSchemas> {
   ): Promise<MergePreview<S, E>>;
   /**
    * Commits the changes of a fork on all nodes, as `store.merge` does. Call it on the leader.
+   *
+   * A fork is merged at most once, so you can repeat the call with the same fork after `OutcomeUnknown`.
+   *
    * @param fork made by `store.fork` of this node
    * @throws (rejects) the errors of `store.merge`; `LogRefused` on another node, naming the leader; `OutcomeUnknown`
    */

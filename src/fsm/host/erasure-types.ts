@@ -32,6 +32,9 @@ export interface NodeEraseMethod<S extends Tables> {
   /**
    * Erases several rows in order, with one pause in writes. Either all are erased, or none.
    *
+   * A row can have its own `fields`, `texts` and `keep`, which replace those of the call. Each row still takes its own
+   * pass over the history, so a longer list needs a longer pause.
+   *
    * @returns a receipt for each row
    * @throws (rejects) as for one row; `LogRefused` with the reason `MemberOutdated` unless all members run memoir 0.9
    */
@@ -44,6 +47,30 @@ export interface NodeEraseMethod<S extends Tables> {
    * on the leader, which needs a `log`. All members must be running, with memoir 0.8 or later. Writes pause while the
    * history is rewritten and copied, except in a dry run. The cluster then has a new lineage. Streams of events
    * continue in it, as do those with `initial` or `markers`, if all members run memoir 0.9.
+   *
+   * The leader erases in a copy of its folder, every member stores the result, and then all switch to it. Raise
+   * `timeoutMs` if that needs more than a minute. A command whose own time limit ends meanwhile fails with
+   * `LogRefused`, and has not run. Reads continue. The leader needs a folder, memory for a second copy of its state,
+   * and free space of three times its folder. The others need room for one copy. All members get the leader's history,
+   * and one without a folder keeps only the state.
+   *
+   * Every offset stays. Afterwards:
+   *
+   * - Timers and effects continue. A delivery that the pause interrupts is repeated, with the same key.
+   * - Streams of only events, or with `initial` or `markers`, also continue from a position that you saved before.
+   * - Other streams and their saved positions fail with `LineageChanged`. One that feeds a replica fails or resets.
+   *   Clients reload.
+   * - Other subscriptions with a `name`, and without `after`, continue when they subscribe again.
+   * - The ids of messages stay the same, and backups replace their files at the next update.
+   *
+   * A node without a folder lacks the erasure's batches, so its streams end or reset as after a restore.
+   *
+   * The message of `OutcomeUnknown` names one of two cases:
+   *
+   * - A member has yet to delete its old files. It does so when it returns, and then reports `erasedBefore` in
+   *   `node.status().members`. If it never returns, remove it, and destroy its folders.
+   * - The switch has failed, and no leader has confirmed it in time. If the node has stopped, start it again. If it
+   *   halts, delete its folders, and let it join again. Then repeat the call on the new leader.
    *
    * @returns the receipt, once every member has replaced its files, and those of its consensus library
    * @throws (rejects) the errors of `store.erase`, `LogRefused` or `WaitAborted` if nothing was erased;

@@ -47,6 +47,9 @@ export interface Release<
   /**
    * Identifies the code of the release, for example by a hash of its files. Nodes with different checksums for one
    * number do not run together. It is compared only if both sides have one. Default: none.
+   *
+   * A node with another checksum then delays the activation. After the activation, it refuses to start or halts: deploy
+   * its changes under the next number, with the active release as `previous`.
    */
   readonly checksum?: string | undefined;
   /**
@@ -57,6 +60,10 @@ export interface Release<
   /**
    * The names of the subscriptions that belong to the cluster. Call `node.store.changes({ name })` on every node: the
    * leader delivers, and the position is replicated. All nodes need `log`. Default: none, so names are local to a node.
+   *
+   * A new leader can repeat the last messages. An added name waits for the activation, and continues where a local
+   * subscription of that name stopped. If there was none, it starts at `from`, or else at the activation. A removed
+   * name becomes local: delete it on each node.
    */
   readonly subscriptions?: readonly string[];
   /**
@@ -351,6 +358,10 @@ export interface ClusterNode<
    * Deletes the history before an entry on every member: from memory, from the folder, and from the log and snapshots
    * of the consensus library. Resolves when all have done so. raftd rewrites its log file for this, so that no free
    * page keeps the bytes, and takes no entries meanwhile.
+   *
+   * If a member is down, the call times out, and that member deletes when it returns. A backup is rewritten at its next
+   * update. Without `waitForSubscribers`, a subscriber that lags loses its events.
+   *
    * @throws (rejects) `WaitAborted`, on timeout, naming the members that are not done. They finish later.
    *   `OutcomeUnknown` if this node halts meanwhile.
    */

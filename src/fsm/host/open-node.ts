@@ -23,6 +23,46 @@ import { REAL_RUNTIME, RUNTIME, type Runtime } from './runtime.js';
  * Opens a node of a replicated state machine. It applies the entries of a consensus library, takes commands whether it
  * leads or not, and as the leader fires timers, expires rows, runs effects and activates releases.
  *
+ * Each command becomes one batch, even if rejected. Projections are updated as part of each entry. To read their tables
+ * in a command, pass those tables to `commandOn`, too. `checkPurity: { every: 100 }` runs every hundredth command
+ * twice, in production too, and halts if the results differ. A handler that catches errors must rethrow a stack
+ * overflow, because another node may have a larger stack. `isStackFull(error)` recognizes one.
+ *
+ * When you enable `streamsAsState` in a running cluster, earlier events are copied from the leader, so the leader
+ * should have the longest history. Commands that need missing events are rejected.
+ *
+ * The leader sets the time of each command, fires timers, and deletes expired rows. If you pass `events` and `effects`
+ * to `openNode`, it also runs the effects. Their handlers write with `node.run`, and `node.effects` controls deliveries
+ * from any node. A new leader repeats, with the same keys, the deliveries whose outcome the last leader has not stored.
+ *
+ * A node halts if it cannot write its folder, if raftd dies, or if it cannot apply an entry.
+ *
+ * Keep many calls in flight: concurrent commands share a disk sync, and reads share a request to the leader. A node
+ * sends up to 1,024 commands at a time. The others wait, which counts towards their `timeoutMs`, so raise that for an
+ * import.
+ *
+ * With `log`, backups, SQL and the inspector can read the node's folder while it runs. They can miss the newest
+ * batches, which reach the folder after their commands have returned. A crash loses none, since Raft's log has them. A
+ * new node, or one that has missed more than `entriesKept` entries, copies the missing history from the leader before
+ * it is `running`. Its streams and backups continue. If the leader lacks those batches or has no folder, the node loses
+ * its older history, with the warning `HistoryIncomplete`. So give all nodes a folder and the same `retain`. A new node
+ * copies the leader's rows, too. If the new node or the leader has no folder, the new node reruns the commands in
+ * Raft's log instead.
+ *
+ * Until an activation, if the release adds an optional input field, only calls that set it are refused. A table stays
+ * readable if it only gets an index, an enum value, or an optional field without a default. If the activation overtakes
+ * a read of `node.previous`, that read gets `ReleaseInactive`: repeat it on `node`. A follower converts only after the
+ * leader has, so its writes wait about twice as long.
+ *
+ * To roll back to a backup, deploy `activation: 'manual'`, restore a backup of the previous release, and then deploy
+ * its program. In a rollback by a newer release:
+ *
+ * - A table that returns to an earlier definition is checked row by row, so a new enum value prevents the rollback only
+ *   while a row has it. If a row has ever had it, keep the value: erasures, rebuilds and reads of the past fail where
+ *   they reach it. If a table keeps a newer field, keep its newer enum values, too.
+ * - Timers and deliveries are parked if the rollback lacks their event type, handler or name in `repeats`. They resume
+ *   when a release has those again. Timers also wait until all members are reachable.
+ *
  * @param options the definitions of a {@link Release}, and the {@link NodeOptions}
  * @returns the node, without waiting for a leader: `run` and `read` do that
  * @throws (rejects) `DefinitionInvalid`; `SchemaIncompatible` if the definitions are not those of the active release;

@@ -26,6 +26,13 @@ const CLOSE_MS_MAX = 10_000;
  * build it with `npx --no-install memoir-raftd build`. If raftd dies, or cannot write its log, the node halts. raftd
  * ignores SIGTERM, SIGINT and SIGHUP. An entry, and a request to the leader, can be up to 64 MiB.
  *
+ * A leader transfers leadership when it closes; raftd does so if the leader's process dies or hangs. In a container,
+ * raftd dies with the main process, so close the node on SIGTERM. raftd logs to stderr. An orderly restart causes only
+ * lines with `[WARN]`. A follower that has been unreachable for a minute causes an `[ERROR]`.
+ *
+ * The nodes of a new cluster become ready only after they have reached each other. If you write your own StatefulSet,
+ * give it `podManagementPolicy: Parallel`, and give its headless service `publishNotReadyAddresses: true`.
+ *
  * @returns the plan, for the option `consensus` of `openNode`
  * @throws `OptionInvalid`
  *

@@ -30,7 +30,13 @@ export interface RaftOptions {
   readonly bootstrap?: boolean | Readonly<Record<string, string>>;
   /** Addresses of members, through which a node with an empty `dir` joins. May include its own. Default: none. */
   readonly join?: readonly string[];
-  /** Certificates for mutual TLS between the nodes. Default: none. */
+  /**
+   * Certificates for mutual TLS between the nodes. Default: none.
+   *
+   * The warning `CertificateExpiring` comes daily once a certificate, or its authority, has less than 30 days and a
+   * quarter of its lifetime left. Renew it without a restart: `await node.consensus.renewTls({ ca, cert, key })`. To
+   * change the authority, first give every node a `ca` that contains both.
+   */
   readonly tls?: RaftTls;
   /**
    * Allows an `address` beyond loopback without `tls`. Anyone who can connect can then write to the log.
@@ -40,6 +46,9 @@ export interface RaftOptions {
   /**
    * The path of raftd. Default: a local build, or else the prebuilt one. `npx --no-install memoir-raftd build` makes
    * the first. The second is from the other tarball of memoir's release, and only it is checked against a hash.
+   *
+   * If you bundle your program, copy your system's file from `node_modules/memoir-raftd`, and pass its path as
+   * `binary`. To build into a file, pass `--out FILE`, and for another system also `--target linux/arm64`.
    */
   readonly binary?: string;
   /** Entries between snapshots. Default: 8,192 to 65,536, by the size of the last snapshot. */

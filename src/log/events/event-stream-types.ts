@@ -32,7 +32,11 @@ export interface StreamRange {
   readonly limit?: number;
 }
 
-/** The events of one stream, as of the time of the call. */
+/**
+ * The events of one stream, as of the time of the call.
+ *
+ * In a transaction, `tx.stream` also shows the events that the transaction has emitted.
+ */
 export interface EventStream<E extends Events = NoEvents> {
   readonly name: string;
   /** The position of the last event that was appended to the stream; 0 if there has been none. */

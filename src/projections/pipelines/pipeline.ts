@@ -25,6 +25,10 @@ const OPTIONS = ['name', 'version', 'sources', 'events', 'from', 'indexes', 'tab
  * `check()` finds state that does not come from `saved`. In development, a store also looks for it in the first 16
  * batches with input of a new log, which it therefore runs several times.
  *
+ * In the background, `scan` thus keeps its state between batches, but loses it when the pipeline resumes from a
+ * snapshot, and `reduce` never emits. If the first batches are gone, `project` refuses a snapshot from before an
+ * erasure, so save one after each erasure.
+ *
  * @param options the name and version, the input, the tables and the operators; see {@link PipelineOptions}
  * @throws `DefinitionInvalid` with the path of the invalid option
  *

@@ -51,6 +51,11 @@ type ElementCondition<E> = [E] extends [never]
  * Infinity, and fails `lt`, `lte`, `gt` and `gte`, as do values of different types. For an empty, null or missing
  * array, `every` and `none` are true. A path through a relation is null, and also missing, if the related row or its
  * field is absent.
+ *
+ * A value is missing if an optional field is absent. Null is a value. The condition `null` finds null, and
+ * `missing: true` finds a missing value. For both, `ne` and `notIn` with other values are true, and `lt`, `gt`,
+ * `contains` and the like are false. As join keys, they match no row. Values of different types are never equal.
+ * Objects and arrays cannot be compared as a whole.
  */
 export interface Operators<T> {
   readonly eq?: Given<Single<T>>;
@@ -120,9 +125,19 @@ type Directions<R, Via extends string> = { readonly [P in PathTo<Entries<R>, Sca
 
 /** @typeParam Via the names of the values of related rows that can be ordered by */
 interface Paging<R, Via extends string = never> {
-  /** The sort order. Ties are broken by the primary key, or the group keys, in the direction of the last field. */
+  /**
+   * The sort order. Ties are broken by the primary key, or the group keys, in the direction of the last field.
+   *
+   * You can also order by a related field, `'assignee.name'`, or by the number of related rows, `'tickets.$count'`. No
+   * index has such an order, so the query reads all matching rows. In ascending order, missing values come first, and
+   * then null.
+   */
   readonly orderBy?: Directions<R, Via> | readonly Directions<R, Via>[] | undefined;
-  /** Returns the rows after this cursor. Pass the `next` of a page. */
+  /**
+   * Returns the rows after this cursor. Pass the `next` of a page.
+   *
+   * A cursor stays valid when rows change.
+   */
   readonly after?: Given<string | undefined>;
   /** Returns the rows before this cursor. Pass the `previous` of a page. */
   readonly before?: Given<string | undefined>;
@@ -167,6 +182,8 @@ interface TotalOptions<D extends Database, N> {
    * The aggregates to compute, keyed by their names in the result. A sum is computed exactly, and rounded once; NaN
    * makes it NaN. The sum of bigints is a bigint, and their average a number. Without `groupBy`, counts, minima and
    * maxima are read from an index if it covers the whole condition and its next field is the measured one.
+   *
+   * A measure skips null and missing values. If there are no values, `sum`, `average`, `min` and `max` are null.
    */
   readonly measures?: Readonly<
     Record<
@@ -189,7 +206,13 @@ type GroupKey<C, Time = PathTo<C, Date | number | string>> =
   | { readonly each: PathTo<C, readonly (Scalar | undefined)[]> };
 
 interface GroupOptions<D extends Database, N, O> extends TotalOptions<D, N>, Paging<GroupRow<Columns<D, N>, O>> {
-  /** The fields to group by, including related ones such as `assignee.team`. Use an object to name the keys. */
+  /**
+   * The fields to group by, including related ones such as `assignee.team`. Use an object to name the keys.
+   *
+   * Weeks begin on Monday, and periods without rows are left out. To group by the elements of an array, write
+   * `groupBy: { tag: { each: 'tags' } }`. A row then counts once for each of its distinct tags. A missing key counts as
+   * null, which forms a group.
+   */
   readonly groupBy: readonly PathTo<Columns<D, N>, Scalar>[] | Readonly<Record<string, GroupKey<Columns<D, N>>>>;
   readonly having?: RowCondition<GroupRow<Columns<D, N>, O>> | undefined;
 }

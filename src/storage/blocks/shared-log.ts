@@ -13,7 +13,17 @@ import { LogMoved } from '../../log/stored/log-moved.js';
 /** Whether one process at a time writes to a shared log, or all processes do. */
 export type Writers = 'one' | 'many';
 
-/** The options that all shared logs have. */
+/**
+ * The options that all shared logs have.
+ *
+ * If the database loses the end of the log:
+ *
+ * - `onError` gets `LineageChanged` with the reason `LogRewound`. Its `head` is the offset that the process had
+ *   reached.
+ * - Transactions in flight reject with `LogRefused`, and are not in the log.
+ * - Effects continue after a failover, and repeat the deliveries whose completion was lost. In a copy of the database,
+ *   they may pause until resumed.
+ */
 export interface SharedLogOptions {
   /** The name of the log in the database. Processes that open the same name share a store. */
   readonly name: string;
@@ -21,6 +31,18 @@ export interface SharedLogOptions {
    * `one`: one process writes, and the others follow it. If it closes or fails, another one takes over. `many`: every
    * process writes. A transaction is retried if another process commits first. Use the same value in all processes.
    * Default: `one`, but `many` in IndexedDB.
+   *
+   * With `many`, `nextId` is not available in `transactAsync`. A transaction sees everything that any process had
+   * acknowledged before the call. If it ends without a batch, because it changes nothing, throws, or fails an `expect`,
+   * memoir first asks the database for the head of the log. If the process was behind, the body runs again.
+   *
+   * - That costs one round trip, which concurrent calls share. In JetStream, it is the append of an empty block, which
+   *   takes space until the batches before it are deleted. So poll with a live query there, not with transactions.
+   * - A transaction that writes costs nothing more. Neither does one that reads nothing, such as a liveness probe.
+   * - Read through `tx`. In `transact`, `store.now`, `store.read` and `store.stream` also count as reads, but nothing
+   *   else does.
+   * - If the database cannot be reached, a body that has thrown keeps its error. A transaction that has changed nothing
+   *   rejects with `LogRefused`, and the reason `HeadUnconfirmed`. A served command gets the status 503 in both cases.
    */
   readonly writers?: Writers;
   /**
@@ -33,6 +55,10 @@ export interface SharedLogOptions {
   /**
    * How long a transaction waits for the database before it rejects, in ms. Default: 30,000. While the database is
    * unreachable, `close` waits as long for pending transactions.
+   *
+   * On a slow network, make it long enough for your largest transaction. If the response to an append is lost, memoir
+   * asks whether the block has arrived. If the database is full or a permission is missing, transactions reject with
+   * `LogRefused`, whose message says what to do.
    */
   readonly timeoutMs?: number;
   /** How rows are encoded. Default: `json`. */

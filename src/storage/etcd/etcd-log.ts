@@ -8,6 +8,10 @@ export type EtcdLogOptions = EtcdOptions & SharedLogOptions;
 /**
  * A log in etcd, for a store that several processes share. It needs no additional npm package.
  *
+ * Besides the log, etcd keeps everything that was written since its last compaction. All keys of a log begin with its
+ * name and a colon, so one permission is enough: `etcdctl role grant-permission helpdesk --prefix=true readwrite
+ * helpdesk:`.
+ *
  * @param options `endpoints`, the `name` of the log, and further settings; see {@link EtcdLogOptions}
  * @returns the log, for the option `log` of `openStore`
  * @throws `OptionInvalid`

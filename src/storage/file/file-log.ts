@@ -68,6 +68,10 @@ export interface FileLogOptions {
    * How often a snapshot is written, in batches or bytes of batches. Default: when the log has grown by the size of the
    * last snapshot, and by at least 4 MiB. `close` then also saves a small one if the log has grown by 256 KiB. If a
    * snapshot cannot be written, `onError` is called and the store continues.
+   *
+   * While a snapshot is saved, the log may grow by 2 MiB, plus half of what the snapshot has written. Beyond that,
+   * transactions resolve later until it has caught up. That also holds for shared logs and nodes, but not with
+   * `sync: true`.
    */
   readonly snapshotEvery?: SnapshotEvery;
   /**
@@ -185,6 +189,21 @@ const SEGMENT_BYTES = 2 ** 26;
 /**
  * Defines a log that is stored as files in a folder, for the option `log` of `openStore`. This call does not open the
  * log.
+ *
+ * Concurrent transactions share one write and one sync. The indexes of tables are built in the background after the
+ * store has opened. A scan of an unfinished index does the rest of that work first, so the first scans of a large table
+ * can be slow. `get` and `find` never wait.
+ *
+ * After a crash on the same machine and in the same container, the next process sees that the holder has exited.
+ * Elsewhere, or after a reboot, it takes over when the lock has had no heartbeat for 6 seconds. A paused holder, as at
+ * a breakpoint, keeps the lock on the same machine, except on Windows or in a worker thread.
+ *
+ * If log files are missing but a newer snapshot is intact, the store opens with that snapshot under a new lineage, and
+ * tells `onError` what is lost.
+ *
+ * The files contain their schema, so the command line can read any folder. Your own tools can do the same with
+ * `storedDefinitions`, and with `readLog`, which reads batches without loading the state. The log files and snapshots
+ * are also standard Avro files.
  *
  * @throws `OptionInvalid`
  * @example

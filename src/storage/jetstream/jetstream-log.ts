@@ -15,6 +15,14 @@ export type JetStreamLogOptions = JetStreamOptions & SharedLogOptions;
  * `max_msgs_per_subject: 1`. Settings with which NATS could lose messages are refused with `LogRefused`, also if they
  * are changed while the log is open. `caps.durability` is `os`, because a client cannot see `sync_interval`.
  *
+ * Do not limit the streams by `max_age` or `discard: old`. For the log `helpdesk`, the NATS user needs these
+ * permissions, where `<stream>` is the name of each stream:
+ *
+ * - publish, to read: `$JS.API.STREAM.INFO.<stream>`, `$JS.API.STREAM.MSG.GET.<stream>`
+ * - publish, to write: `memoir.helpdesk.blocks`, `memoir.helpdesk.values.*`, `$JS.API.STREAM.PURGE.<stream>`
+ * - publish, to create the streams: `$JS.API.STREAM.CREATE.<stream>`
+ * - subscribe: `_INBOX.>`, `memoir.helpdesk.stored`
+ *
  * @param options `servers`, the `name` of the log, and further settings; see {@link JetStreamLogOptions}
  * @returns the log, for the option `log` of `openStore`
  * @throws `OptionInvalid`

@@ -14,6 +14,15 @@ export type PostgresLogOptions = PostgresOptions & SharedLogOptions;
  * `pg_walfile_name`. The server's settings are read when the first log of a pool opens, and reported as
  * `caps.durability`. Opening a hot standby is refused; once the log is open, calls wait for a promotion.
  *
+ * In PostgreSQL, every promotion of a standby, point-in-time recovery, restored dump and `pg_upgrade` gives the log a
+ * new lineage. That happens even if nothing was lost, and even if none of your processes was running.
+ *
+ * Amazon Aurora is not tested. It is reported to need `rds.logical_replication = 1` for a function that memoir calls;
+ * otherwise, opening rejects with `ServerUnsupported`.
+ *
+ * With a `connectionString`, each log opens up to five connections. If you have several logs, pass them the same
+ * `pool`, so that they share connections and statements. PgBouncer in transaction mode needs no setting.
+ *
  * @param options a `connectionString` or a `pool`, the `name` of the log, and further settings; see
  *   {@link PostgresLogOptions}
  * @returns the log, for the option `log` of `openStore`

@@ -82,6 +82,8 @@ const PROBLEMS_MAX = 20;
  * the older release refuses to update a row with a longer value. A codec or transform that gives old values a new
  * meaning is not noticed either: write a step.
  *
+ * For a cluster, the verdicts `goingBack` and `overlapping` do not apply: they describe a single store.
+ *
  * @param options what the release passes to `openStore`; for a cluster, also its `skipBackfill`
  * @throws (rejects) `DefinitionInvalid`; `Damaged`, `FormatUnknown`
  *

@@ -246,6 +246,14 @@ export interface CheckableStore<S extends Tables, E extends Events = NoEvents> e
    *
    * A batch goes first to live queries, then to change streams in the order of subscription. Batches that are not in
    * memory arrive asynchronously; if the store closes first, the error `StoreClosed` has the `offset` to resume at.
+   *
+   * - If a reader of tables resumes across an erasure or a migration, `onError` gets `ErasureMissed` or `CopyOutdated`.
+   *   The latter needs a stored batch from before the migration. If the reader keeps no copy, give its stream
+   *   `erasures: 'handled'`.
+   * - If the store can no longer read its log, running streams and subscriptions fail once, with the reason
+   *   `StoreFailed`. New streams complete immediately, as after `close()`. A store that only refuses writes keeps its
+   *   streams open.
+   * - With `markers: true`, save the `offset` of a marker like that of a batch.
    */
   changes<N extends keyof S & string = keyof S & string, M extends keyof E & string = keyof E & string>(
     options?: StreamOptions<S, N, M, Date>,

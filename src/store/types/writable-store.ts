@@ -184,6 +184,9 @@ export interface ForkMethod<S extends Tables, E extends Events = NoEvents> {
    *
    * With `tables`, it does not warn if you omit `upgrades` or `drop`.
    *
+   * The fork then inherits none of `events`, `projections`, `effects`, `migrate`, `upgrades` and `drop`, so pass all
+   * that the release has.
+   *
    * @throws (rejects) also `DefinitionInvalid`, `SchemaIncompatible`, and errors for rows that do not fit
    */
   fork<const T extends Tables, F extends Events = NoEvents, const P extends readonly Projection[] = readonly []>(
@@ -202,6 +205,11 @@ export interface ForkMethod<S extends Tables, E extends Events = NoEvents> {
 /**
  * A store in memory whose history up to `origin` is that of its parent. It delivers no effects, and its clock stands
  * still until you advance it. Once it is closed, it cannot be read.
+ *
+ * A fork shares the row objects of its parent, but builds its own indexes. Close it when you are done.
+ * `fork.effects.due()` lists what a store would deliver. Only the parent fires timers for real: once a fork has fired
+ * one, its timers cannot be merged. A fork closes and loses its data when its parent closes, erases, is restored or has
+ * to load its log again.
  */
 export interface Fork<S extends Tables, E extends Events = NoEvents> extends Store<S, E> {
   /** The position in the parent at which the fork starts. */

@@ -9,6 +9,9 @@ export interface ForEachOptions {
    * Keeps the progress under this name. A later call with it visits only the stores that are left or have failed. After
    * a crash, those of the last second are visited again. Two processes that run the same job can also both visit a
    * store. The record has the names of failed stores until the job runs again, even if they are deleted.
+   *
+   * Make the function idempotent. Stores that are created during a job may be left out. Give each job a unique name. A
+   * finished job stays finished, and calling it again warns unless you pass `skipFinished: true`.
    */
   readonly job?: string | undefined;
   /** Suppresses the warning that `job` had already finished, in which case the call visits no store. */

@@ -32,6 +32,22 @@ const OPTIONS = [...POSTGRES_OPTIONS, 'name', 'address', 'takeoverMs', 'timeoutM
  * A process above 80 % of its limits leaves new requests and wake-ups to those that have room. A guest closes a store
  * after two idle seconds. The owner sees a guest's writes a moment later, or after `store.sync()`.
  *
+ * The role needs the grants of `postgresLog` on two more tables, `memoir_stores` and `memoir_processes`. The logs have
+ * many writers, so no commit depends on who the owner is. Transaction bodies can therefore run again.
+ *
+ * - The owner of a store is the process that opened it first. Open stores do not move when you add a process.
+ * - `use` works in every process. If another one owns the store, this one loads it too, as a guest, and catches up
+ *   before each `use`. The owner does not: to read another process's latest write there, call `await store.sync()`
+ *   first.
+ * - `close` hands the stores over. If a process dies or hangs, its stores are released after `takeoverMs`.
+ * - In PostgreSQL, a process has one connection beside its pool, and up to four more for mirrors. With pools of 10,
+ *   nine processes use up the default `max_connections`.
+ * - Size PostgreSQL by the commits, since an idle open store costs it little. Concurrent commits of a process share a
+ *   statement, so a few busy processes cost it less than many quiet ones.
+ *
+ * To outgrow one database, call `openStores` for each, and divide the memory among them. Note in an ordinary store
+ * where each tenant is, and give each set of stores a handler with its own `prefix` and `address`.
+ *
  * @throws `OptionInvalid`
  * @example
  * ```ts ignore it needs PostgreSQL

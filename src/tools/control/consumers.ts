@@ -46,6 +46,10 @@ export async function listConsumers(store: NamedConsumerMethods): Promise<readon
  * An idle one continues at the new position, or fails with `OptionInvalid` if its name is removed. Removing a name that
  * another process owns takes its `takeoverMs`. Unless the log is shared, a loop over `follow` must end first.
  *
+ * A running subscriber continues at the new position through `retry`, which also recreates a removed name. A seek
+ * reloads a subscription with `initial`, so if its target refuses a row, correct the row. A subscriber with `after`
+ * cannot be moved.
+ *
  * @param store a store from `openStore` that can write
  * @param change what to do; with `dryRun`, nothing is changed
  * @returns what the consumer skips, repeats and reloads, once the change is stored

@@ -36,6 +36,8 @@ type IsLiteral<V, All = V> = V extends string
  * Turns a tagged union of io-ts into the `events` of a store. Each value of the tag names an event type. The event's
  * `data` is the whole member, including the tag, so functions and decoders of the union work on it.
  *
+ * A store with events needs no tables; commands and state machines take `{}` as their tables.
+ *
  * @param union a `t.union` of objects, which may be nested, or intersected with common fields
  * @param tag the field that names the events. Default: the only one with a different string literal in each member
  * @returns the codecs by event type. To give one of them options, replace it with `event(events.Paid, options)`

@@ -28,6 +28,25 @@ import { mirrorSettings } from './settings.js';
  * character, or is that of a system column. So is a table's name that begins with `memoir_` or `sqlite_`. Of names that
  * differ only in case, the one in lower case stays.
  *
+ * You can add indexes, views and grants. They stay, because the mirror alters its tables in place. It updates a row by
+ * deleting and inserting it, so do not point foreign keys at its tables. Keep the tables out of your ORM's migrations.
+ *
+ * When batches cannot bring the tables up to date, the mirror compares all rows and events with the store, and writes
+ * the differences in one transaction. That happens after a schema change, an erasure or a restore, and when it has
+ * missed deleted batches. A comparison needs room for a second copy in the database. With `events`, it reads the whole
+ * log.
+ *
+ * - After a new field, default or `migrate` step, rows get the columns and values that the store now shows.
+ * - If a field, table or event type is renamed, with `aliases`, it is renamed in the database.
+ * - If a field's type changes, the column gets that type, or is replaced.
+ * - If a field is removed, the column is dropped or emptied.
+ * - If a table or event type is no longer mirrored, its table is emptied, and you can drop it.
+ *
+ * Every process of a shared log can run the same mirror. A database lock serializes their writes.
+ *
+ * To remove a mirror, close it, drop its tables, and delete its row in the table `memoir_mirrors`. If you delete only
+ * the row, the mirror copies the store again.
+ *
  * @throws `OptionInvalid`, `StoreClosed`
  * @example
  * ```ts

@@ -21,7 +21,11 @@ export interface ReplayOptions<S extends Tables, E extends EventSchemas = NoEven
   readonly to?: number | Date;
   /** For a state machine without records: the entries of its replicated log, in order. Earlier ones are skipped. */
   readonly entries?: Iterable<Entry> | AsyncIterable<Entry>;
-  /** Tables, event types or fields, such as `orders.total`, that are expected to differ and are not compared. */
+  /**
+   * Tables, event types or fields, such as `orders.total`, that are expected to differ and are not compared.
+   *
+   * A merge still writes what this option lists.
+   */
   readonly ignore?: readonly string[];
   /** Returns true for the batch of a command that must not run again. Its original changes are merged. */
   readonly exclude?: (batch: Batch<S, E>) => boolean;

@@ -11,6 +11,19 @@ import { ReplayTarget } from './running/replay-target.js';
  * Runs the recorded commands of a store again on a fork, with their original times, users, ids and random numbers, and
  * reports what differs. Other batches are merged by field. A later `store.merge(fork)` applies the difference.
  *
+ * Some batches cannot run again. These are transactions of jobs and imports, commands without a complete record, and
+ * commands that the new release lacks or whose input it refuses. The replay merges their original changes into the fork
+ * instead. If the fork has changed the same field, the original batch wins, unless the replay's `resolve` decides
+ * otherwise. Not all nondeterminism is noticed. The replay misses `node:crypto` values in non-key fields, and ids
+ * swapped between rows of one table.
+ *
+ * In a cluster, every node records the commands of servers and of `node.run`, and `replay` takes `node.store`. It
+ * compares the answer of a `node.run` only if the call had an `id`.
+ *
+ * A state machine from `createFsm` records no commands. If your consensus library can read its log, fork the machine's
+ * `store`, and pass the log's entries to `replay` as `entries`. You can compare the results, but not merge them.
+ * `hashicorpRaft` cannot return its entries, so a cluster replays recorded commands instead.
+ *
  * @param store the store that was forked; it is only read
  * @throws (rejects) `OptionInvalid`, `DefinitionInvalid`, `OffsetInFuture`, `OffsetCompacted`, `WaitAborted`,
  *   `StoreClosed`, the errors of the log, and what the callbacks throw

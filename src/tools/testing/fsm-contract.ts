@@ -48,6 +48,9 @@ export interface Check {
  * harm. Each log begins with the machine's `setupEntries()`, and states are compared by their hashes. It needs
  * fast-check, but no test runner: each check is a name and a function.
  *
+ * A bare machine takes no edition, so it accepts `undefined` in a patch, which your nodes refuse. A failure names the
+ * seed, the shortest failing log that was found, and the first entry that differs.
+ *
  * @param options `create`, arbitraries by command, and limits; see {@link FsmContractOptions}
  * @returns the checks
  * @throws `OptionInvalid` if the machines have no state hashes

@@ -30,13 +30,24 @@ export interface ConnectOptions<S extends Tables, C, U extends User = User> {
   /**
    * Headers for each request, such as `authorization`. A function is called each time, so it can renew a token.
    * Default: none.
+   *
+   * When a token expires, the client calls the function again, and needs a login only if the new token is refused too.
+   * After a login, `reconnect()` tries immediately.
    */
   readonly headers?: HeaderFields | (() => HeaderFields | Promise<HeaderFields>);
-  /** Sends the requests. Replace it, for example, to send cookies to another origin. Default: the global `fetch`. */
+  /**
+   * Sends the requests. Replace it, for example, to send cookies to another origin. Default: the global `fetch`.
+   *
+   * To test a component without a port or a mock, connect to a server in memory: pass `url: 'http://localhost'` and
+   * `fetch: (url, init) => handler(new Request(url, init))`.
+   */
   readonly fetch?: (url: string, init: RequestInit) => Promise<Response>;
   /**
    * A name under which synced rows and waiting commands are saved in IndexedDB, separately for each user and `store`.
    * Default: none, so they are kept only in memory.
+   *
+   * The database holds the rows of the most recently active tab only. To make a query available offline on every page,
+   * subscribe to it whenever a page loads.
    */
   readonly storage?: string;
   /** How long rows stay synced after the last subscriber of their query has left, in ms. Default: 5,000. */
@@ -100,7 +111,23 @@ export interface WaitingCommand {
   readonly id: string;
   readonly name: string;
   readonly input: unknown;
-  /** Present if the command takes effect only when the server has run it. It says why, for the developer. */
+  /**
+   * Present if the command takes effect only when the server has run it. It says why, for the developer.
+   *
+   * That happens if the handler:
+   *
+   * - throws on the client, since the server may have other rows;
+   * - calls `tx.nextId`, `tx.random` or `tx.stream` (make ids with `idFor(name)` instead);
+   * - reads a hidden field;
+   * - scans a range that is not synced, or finds no row for a key in such a range.
+   *
+   * A range is _synced_ if a live query covers all of it and has not reached its `limit`. For example, a query with
+   * `where: { status: 'open' }` syncs `prefix: ['open']` on an index that begins with `status`.
+   *
+   * Some things always wait for the server. Only the server checks references, cascades deletes and updates
+   * projections. It also computes related counts, and the results of queries with groups, measures, `offset`, `before`,
+   * an order by related rows, or a negated condition on related rows.
+   */
   readonly needsServer?: string;
 }
 

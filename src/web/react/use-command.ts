@@ -37,6 +37,8 @@ interface Target {
  * Runs a command of a client, or a transaction on a local store, from a component. Returns `{ run, isPending, error }`:
  * `run` starts a call, and the other two report the state of the calls.
  *
+ * The next call clears `error`.
+ *
  * @example
  * ```ts
  * import * as t from 'io-ts';

@@ -9,7 +9,11 @@ import { retryCheckOf, useKeyCheck } from './unstable-keys.js';
 
 /** Options of `useLive` and `useGrowingList`. */
 export interface UseLiveOptions<A> {
-  /** Suspends the component until the query has loaded, unless there is an `initial` value. Default: false. */
+  /**
+   * Suspends the component until the query has loaded, unless there is an `initial` value. Default: false.
+   *
+   * Offline, a query that is not cached stays suspended.
+   */
   readonly suspend?: boolean;
   /**
    * The value to return during server-side rendering, during hydration, and until the query has loaded. During the

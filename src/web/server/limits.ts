@@ -4,6 +4,9 @@ import { host } from './host.js';
 /**
  * The limits of a server. Each is a whole number, or `Infinity` for no limit. Each process counts the per-user limits
  * separately.
+ *
+ * Queries and subscriptions run in short time slices, shared fairly among users. Commands run between the slices. The
+ * default limits leave about 40 % of the heap to the store. If yours needs more, lower `memoryPerProcess`.
  */
 export interface ServerLimits {
   /** The maximum size of a request body, in bytes. Default: 1 MiB. */

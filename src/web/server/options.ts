@@ -54,6 +54,8 @@ export interface ServeOptions<
   /**
    * The longest time between two calls of `authenticate` for an open stream, in ms. The stream ends if the call finds
    * no user, finds one that differs in any field, or fails. `Infinity` turns these calls off. Default: 60,000.
+   *
+   * Keep values that vary, such as a time, out of `user`.
    */
   readonly reauthenticateMs?: number;
   /**
@@ -82,6 +84,8 @@ export interface ServeOptions<
    * dropped. Without a shared `secret`, it sees the URL from this function, where any client can claim `https:`. If it
    * does not answer within 10 s, the caller gets 503. Without this option, a read-only store or a replica answers 403.
    * Default: none.
+   *
+   * You need no sticky sessions.
    */
   readonly forward?: Forward;
   /**
@@ -121,6 +125,11 @@ export interface ServeOptions<
   /**
    * How long the store remembers which commands have run, so that a retry does not run them again. Default: set per
    * field.
+   *
+   * Each id is a row in memory until it expires. If you receive many, shorten `retention.idMs`, and let commands return
+   * small results. No outcome is deleted early to make room. Instead, a user who has too many gets 429 for new
+   * commands. Raising `retention` does not extend stored outcomes. A retry whose outcome expired under the old value
+   * runs again, even with its `age`.
    */
   readonly retention?: Partial<CommandRetention>;
   /**

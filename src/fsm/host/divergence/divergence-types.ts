@@ -1,4 +1,32 @@
-/** How the state and the events of a node compare with those of the other members. */
+/**
+ * How the state and the events of a node compare with those of the other members.
+ *
+ * Every node that has a leader shows the same verdict. A verdict survives restarts and deploys. It ends when the node's
+ * state and history are replaced. A copied state counts only once a member other than its source confirms it.
+ *
+ * A diverged node still votes, and stores and applies entries. But its state never replaces that of the majority:
+ *
+ * - As the leader, it hands over. Until that succeeds, it serves the other members' commands and reads. It starts no
+ *   erasure, correction, rebuild, activation, timer, effect or deletion of history.
+ * - The next leader repeats the cluster's subscriptions from `divergedAt`, and reloads copies with `initial`. Events
+ *   keep their ids, so a broker that drops duplicates keeps the wrong ones.
+ * - A new or lagging member waits for a healthy leader, and keeps its folder meanwhile.
+ * - An erasure compares all members while writes are paused. On a healthy leader, it also replaces the wrong state.
+ * - The results of its backups have `divergedAt`, and the command line warns. So do a backup to S3 and its restore.
+ *
+ * With `onDivergence: 'stop'`, its `run`, `read` and `watch` reject with `LogRefused` and the reason `NodeDiverged`,
+ * and a command that was under way with `OutcomeUnknown`. `node.store` stays readable, with its other streams, so that
+ * you can inspect the difference.
+ *
+ * The comparison has these limits:
+ *
+ * - Two voters have no majority against each other. Run three or five.
+ * - A voter that has stopped within half a second of a difference in events cannot decide it after the others have
+ *   restarted. Replacing the wrong node ends that dispute.
+ * - A node without `log` installs any snapshot, and is judged again after each start.
+ * - Only the direct successor of a diverged leader repeats its subscriptions. If the leader changes twice before the
+ *   verdict, they are not repeated: seek or reload them yourself.
+ */
 export interface MemberAgreement {
   /**
    * `agrees`: with a majority of the voters. `diverged`: it differs from such a majority, and must be replaced.
@@ -13,7 +41,12 @@ export interface MemberAgreement {
   readonly divergedAt?: number;
 }
 
-/** A difference between members that no majority decides. Erasures, corrections and rebuilds are refused meanwhile. */
+/**
+ * A difference between members that no majority decides. Erasures, corrections and rebuilds are refused meanwhile.
+ *
+ * No node stops for it, and all report `NodeDiverged`. A disputed member that falls behind by more than `entriesKept`
+ * keeps its state, and waits for the repair.
+ */
 export interface ClusterDispute {
   /** The index of the first entry that is known to differ. */
   readonly index: number;

@@ -12,9 +12,21 @@ export interface AccessRule<S extends Tables, N extends keyof S, U extends User 
   /**
    * The condition that a row must meet to be visible: `true` for all rows, `false` for none, or a function of the user
    * that returns a condition. Access rules do not apply to the related rows that the condition reads.
+   *
+   * To keep rules fast:
+   *
+   * - Index the fields that a rule compares with the user, such as `team`.
+   * - Prefer equalities, also under `$has`. They let the server skip users unaffected by a write. Negations do not.
+   * - Prefer conditions that users share. The server evaluates a query once for all users with the same `user.team`,
+   *   but separately for each `user.id`.
    */
   readonly read: PerUser<U, Where<S, N, X> | boolean>;
-  /** Fields that are removed from the rows and cannot be used in queries. Primary key fields cannot be hidden. */
+  /**
+   * Fields that are removed from the rows and cannot be used in queries. Primary key fields cannot be hidden.
+   *
+   * The type of a row includes its hidden fields. Make them optional in the schema, so that the compiler asks for a
+   * check.
+   */
   readonly hide?: PerUser<U, readonly FieldOf<RowOf<S[N]>>[]>;
   /**
    * Whether a user may read old versions and deleted rows: with `at`, in histories and in `changes`. If it is set, a
@@ -32,6 +44,22 @@ export interface AccessRule<S extends Tables, N extends keyof S, U extends User 
    * - An access rule that tests the projection's rows makes each served read cost up to about two builds, even with
    *   cached states. The server folds on to the boundary to learn what became of those rows. `read: true` avoids that,
    *   and so does `readAt` in your own route, which must then check permissions itself.
+   *
+   * If the past is denied, a query with `at` gets 403 even if it reads the table only for related rows, a condition or
+   * a count. `GET changes` gets 403 if it names the table, and otherwise leaves it out. Events follow their own rules.
+   *
+   * For a deleted row, "now" includes the related rows that were deleted in the same batch, and no other deleted row
+   * grants access. So the row is hidden in these cases:
+   *
+   * - A comment is deleted while its ticket is private, and then that is shared.
+   * - A member joins after the row was deleted, or is removed in a batch before or after the deletion.
+   * - A comment is deleted, and its ticket in a later batch.
+   *
+   * If a cascade deletes a ticket's comments, or a project with its members, they stay visible to those who saw them.
+   *
+   * Reusing a primary key does not expose the previous row's history, provided that the rule reads permissions from
+   * rows. Undoing a deletion counts as reuse, but deleting and inserting in one transaction is an update. A deleted row
+   * is also hidden from users who may not see the newest row with its key.
    */
   readonly past?: PerUser<U, boolean>;
 }

@@ -18,6 +18,10 @@ export type PreviousServeOptions<
  * Options of `serve` for a node of a cluster. `P` is the type of `node.previous` while that is defined. A node that is
  * behind a position in a request waits for up to 2 s, and then answers 503. A command goes into the log in the version
  * that its client has sent, so upcasts must be deterministic.
+ *
+ * The tables must include `sessionTables()`. Clients can run the `commands` that you list, but cannot undo or redo.
+ * Keep `user` small, since each entry contains it. A node answers 503 while it is starting, stale, halted or activating
+ * a release, and clients retry automatically. Queries over HTTP read `node.store`.
  */
 export interface ServeNodeOptions<
   S extends Tables,

@@ -12,6 +12,9 @@ export type NodeHandler = (request: IncomingMessage, response: ServerResponse, n
 /**
  * Adapts the result of `serve` to node:http, node:http2 and Express. Responses respect backpressure from the client.
  *
+ * `nodeHandler` trusts no `X-Forwarded-*` header. So behind a proxy that terminates TLS, `authenticate` sees a URL with
+ * `http:`.
+ *
  * @param handler the result of `serve`, or a function that wraps it. A wrapper is slower, because it needs a `Request`
  *   and a `Response`. If it answers 404, except for an unknown table or store, the middleware calls `next`.
  * @throws `DefinitionInvalid` if `handler` is not a function

@@ -30,6 +30,10 @@ export interface ServeStoresOptions<
    * Returns the name of the store for a request, or undefined to refuse it with 403. It is called after each call of
    * `authenticate`. Write it below that option, so that TypeScript knows the type of the user. An HTTP stream ends if
    * the result differs when it is authenticated again.
+   *
+   * If `storeOf` returns a different store than the client requested, the request is refused. The client's
+   * `status.needs` becomes `login`, and its commands wait until the user switches back to that store. A store that does
+   * not exist answers 404, unless `createStore` lets the request create it.
    */
   readonly storeOf: (request: StoreRequest, user: U) => string | undefined | PromiseLike<string | undefined>;
   /** Whether a request may create its store if that does not exist. Default: false, which answers 404. */
