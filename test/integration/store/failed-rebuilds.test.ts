@@ -1,5 +1,3 @@
-import { setTimeout as sleep } from 'node:timers/promises';
-
 import { openStore, planRelease } from 'memoir';
 import { openStores } from 'memoir/stores';
 import { postgresLogs } from 'memoir/stores/postgres';
@@ -9,6 +7,7 @@ import { HOSTING, type Hosting } from '../../../src/tenants/hosting.js';
 import { DatabaseCluster } from '../../support/databases/database-cluster.js';
 import { createDatabase } from '../../support/databases/shared-postgres.js';
 import { openLog, type Engine } from '../../support/sharing/counters.js';
+import { openedAfterPolls, untilPolled } from '../../support/stores/catalog-polls.js';
 import { events, joining, letters, noText, tables } from '../../support/stores/letters.js';
 
 async function logIn(engine: Engine) {
@@ -97,8 +96,8 @@ it('a tenant that cannot be built does not wake up again and again', async () =>
   await using next = await (await oneTenant())('next', 0);
   await next.use('acme', () => undefined);
   await expect.poll(() => next.stats().open).toBe(0);
-  await sleep(2500);
-  expect(next.stats()).toMatchObject({ open: 0, opened: 1 });
+  await untilPolled(1);
+  expect(await openedAfterPolls(next)).toBe(1);
 });
 
 it.each(['blocking', 'online'] as const)('forEach lists a tenant whose %s build fails', async (rebuild) => {

@@ -2,8 +2,9 @@ import { readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 import { fileLogs } from 'memoir/stores';
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
 
+import { POLL_MS, SILENCE_MS } from '../../../src/storage/file/lock/previous-owner.js';
 import { testFolder } from '../../support/folders/temporary-folders.js';
 import { openTeams, until } from '../../support/stores/teams.js';
 import { copyFolder } from '../../support/logs/copy-folder.js';
@@ -57,8 +58,11 @@ it("waits once for a dead process's lock to expire, not once for each store that
   // The locks of a copy get no heartbeats, like those of a container that was killed.
   const copy = testFolder();
   await copyFolder(dir, copy);
+  using timers = vi.spyOn(globalThis, 'setTimeout');
+  const expiries = () =>
+    Math.floor((timers.mock.calls.filter(([, ms]) => ms === POLL_MS).length * POLL_MS) / SILENCE_MS);
   const { ids } = await openTeams(fileLogs({ dir: copy }));
-  const start = performance.now();
+  expect(expiries()).toBe(1);
   expect(await ids('a')).toEqual(['1']);
-  expect(performance.now() - start).toBeLessThan(5000);
+  expect(expiries()).toBe(1);
 });

@@ -5,6 +5,7 @@ import { effects } from 'memoir';
 import { describe, expect, it } from 'vitest';
 import * as z from 'zod';
 
+import { openedAfterPolls } from '../../support/stores/catalog-polls.js';
 import { deployer, scheduleIn, useSets, write } from '../../support/stores/deployed-stores.js';
 import { rowsOf, rowsWith, text } from '../../support/stores/releases.js';
 import { until } from '../../support/stores/teams.js';
@@ -43,14 +44,10 @@ describe.each(kinds)('a closed store in %s wakes up when the newer release is ba
       write((tx) => tx.emit('Paid', {}, {})),
     );
     const older = await start({ tables, events });
-    await sleep(1200);
-    expect(older.stats().opened).toBe(0);
-    await older.close();
+    expect(await openedAfterPolls(older)).toBe(0);
     const newer = await start(release);
     await until(() => expect(sent).toEqual(['Paid a']));
-    await until(() => expect(newer.stats().opened).toBeGreaterThan(0));
-    await sleep(1200);
-    expect(newer.stats().opened).toBe(1);
+    expect(await openedAfterPolls(newer)).toBe(1);
   });
 
   it.each([
@@ -117,10 +114,7 @@ describe.each(kinds)('a script on stores in %s', (_kind, newLogs) => {
     await deploy({ tables, events, wake: false }, ['other']);
     const teams = await start(release);
     await until(() => expect(sent).toEqual(['Due a']));
-    // A store delivers events before it counts as opened.
-    await until(() => expect(teams.stats().opened).toBeGreaterThan(0));
-    await sleep(1200);
-    expect(teams.stats().opened).toBe(1);
+    expect(await openedAfterPolls(teams)).toBe(1);
   });
 
   it('leaves its events to the effects of the program, which wakes the store', async () => {

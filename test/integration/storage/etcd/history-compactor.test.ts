@@ -1,5 +1,3 @@
-import { setTimeout as sleep } from 'node:timers/promises';
-
 import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 
 import { openStore } from '../../../../src/entries/index.js';
@@ -35,6 +33,11 @@ async function leaveGarbage(store: EtcdBlockStore): Promise<string> {
   return header.revision;
 }
 
+const readMarkers = () => ask('kv/range', { key: btoa('log:compaction:'), range_end: btoa('log:compaction;') });
+
+/** The compactor writes a marker after it has looked for the keys of other programs. */
+const untilMarked = () => expect.poll(readMarkers).toHaveProperty('kvs');
+
 function hasRevision(revision: string): Promise<boolean> {
   return ask('kv/range', { key: btoa('a'), revision }).then(
     () => true,
@@ -54,7 +57,7 @@ describe('by default, memoir', () => {
     for (let run = 0; run < 3; run++) {
       const { store, warnings } = open();
       const revision = await leaveGarbage(store);
-      await sleep(100);
+      await untilMarked();
       expect(await hasRevision(revision)).toBe(true);
       await store.close();
       expect(await hasRevision(revision)).toBe(false);
@@ -80,7 +83,7 @@ describe('by default, memoir', () => {
   it('notices keys that another program has written since the last check', async () => {
     const { store, warnings } = open();
     await leaveGarbage(store);
-    await sleep(200);
+    await untilMarked();
     await ask('kv/put', { key: btoa('config') });
     await store.close();
     expect(await hasRevision('1')).toBe(true);
@@ -95,8 +98,7 @@ describe('with revisionsKeptMs, memoir', () => {
     for (const text of ['first', 'second']) await store.put('heartbeat', bytesOf(text));
     await expect.poll(() => hasRevision('3')).toBe(false);
     expect(warnings).toEqual([]);
-    const markers = { key: btoa('log:compaction:'), range_end: btoa('log:compaction;') };
-    await expect.poll(() => ask('kv/range', markers)).not.toHaveProperty('kvs');
+    await expect.poll(readMarkers).not.toHaveProperty('kvs');
   });
 
   it('leaves revisions that are too recent at close for the next process to compact', async () => {

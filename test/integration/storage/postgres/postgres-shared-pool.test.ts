@@ -82,9 +82,11 @@ describe('idle stores', () => {
     expect([await sql(server.url, `select 1 ${LISTENERS}`), pool.listenerCount('error')]).toEqual([[[1]], 1]);
     const before = await heartbeats();
     const count = countStatements();
+    const start = performance.now();
     await sleep(3000);
-    expect(count()).toBeLessThanOrEqual(10);
-    expect(new Set([...before, ...(await heartbeats())]).size).toBe(60);
+    const seconds = Math.round((performance.now() - start) / 1000);
+    expect(count()).toBeLessThanOrEqual(4 + 2 * seconds);
+    await expect.poll(async () => new Set([...before, ...(await heartbeats())]).size, SOON).toBe(60);
     await Promise.all(all.map(({ store }) => store.close()));
     await server.until(`not exists (select ${LISTENERS})`);
     expect([await heartbeats(), pool.listenerCount('error'), all.flatMap(({ errors }) => errors)]).toEqual([[], 0, []]);

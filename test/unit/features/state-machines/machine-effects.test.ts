@@ -182,9 +182,12 @@ describe('deliveries', () => {
     own.setActive(true);
     cluster.run('say', 'a');
     await proposed;
-    const start = performance.now();
-    await own.close();
-    expect(performance.now() - start).toBeLessThan(4000);
+    vi.useFakeTimers();
+    onTestFinished(() => void vi.useRealTimers());
+    const onClosed = vi.fn();
+    void own.close().then(onClosed);
+    await vi.advanceTimersByTimeAsync(4000);
+    expect(onClosed).toHaveBeenCalledOnce();
     expect([own.control.due().length, cluster.errors]).toEqual([1, []]);
   });
 });

@@ -77,11 +77,13 @@ describe.each(LOGS)('incrementalErasure on %s', (_, createLog) => {
     ]);
     await copy.gets(`${(await store.erase(ADA)).offset}: delete u1`);
     expect(JSON.stringify(copy.messages.slice(3))).not.toContain(EMAIL);
-    expect(copy.messages.at(-1)!.position).not.toContain('"u1"');
+    const { position } = copy.messages.at(-1)!;
     await store.close();
     const next = await open(log);
     const { offset } = await next.put('u3');
     await subscribe(next.store, COPY).gets(`${offset}: insert u3`);
+    const { name: _name, ...unnamed } = COPY;
+    await subscribe(next.store, { ...unnamed, after: () => position }).gets(`${offset}: insert u3`);
   });
 
   it('judges `where` on the original rows', async () => {

@@ -9,6 +9,7 @@ import { downloadBackup } from '../../../../../src/storage/s3/download.js';
 import { Machine, MemoryBucket } from '../../../../support/logs/memory-bucket.js';
 import { divergingCluster, until, untilListed } from '../../../../support/state-machines/diverging-nodes.js';
 import type { TestNode } from '../../../../support/state-machines/nodes.js';
+import { subscribe } from '../../../../support/stores/subscribers.js';
 
 /** Collects the rows and the data of the events that any of the nodes delivers. */
 function collect(nodes: readonly TestNode[], options: object): readonly unknown[] {
@@ -56,13 +57,14 @@ describe('a subscription', () => {
   it('pauses on a stopped node if it has `after` and no name', async () => {
     const { nodes } = await divergingCluster(['right', 'right', 'wrong'], { onDivergence: 'stop' });
     const options = { initial: true, tables: ['jobs'] };
-    const durable = collect([nodes[2]], { ...options, after: () => undefined });
-    const inMemory = collect([nodes[2]], options);
+    const durable = subscribe(nodes[2].store, { ...options, after: () => undefined });
+    const inMemory = subscribe(nodes[2].store, options);
+    for (const subscriber of [durable, inMemory]) await subscriber.gets('reset jobs', 'rows a', 'loaded jobs');
     await nodes[0].run('name', 'b');
     await untilListed(nodes, 'agrees', 'agrees', 'diverged');
     await nodes[0].run('name', 'c');
-    await until(() => expect(inMemory).toContainEqual({ id: 'c', name: 'wrong' }));
-    expect(durable).not.toContainEqual({ id: 'c', name: 'wrong' });
+    await until(() => expect(inMemory.copy.get('jobs c')).toEqual({ id: 'c', name: 'wrong' }));
+    expect([durable.copy.get('jobs c'), durable.end]).toEqual([undefined, undefined]);
   });
 });
 
