@@ -7,7 +7,7 @@ import { RemoteNode, type Report } from './remote-node.js';
 
 export type { Ending, Report } from './remote-node.js';
 
-type Build = 'current' | '0.5' | '0.6' | '0.9';
+type Build = 'current' | 'previous' | '0.5' | '0.6' | '0.9';
 
 export interface Version {
   readonly memoir: Build;

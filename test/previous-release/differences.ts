@@ -8,6 +8,8 @@ export interface PreviousRelease {
   readonly commit: string;
   /** The projects of its vitest.config.ts that have tests of the public API. */
   readonly projects: readonly string[];
+  /** Its newest edition, if it has one. */
+  readonly edition?: 2027 | 2027.1;
   /** What fails on purpose with the current package. If users must act, docs/versions/upgrading.md says how. */
   readonly differences: readonly Difference[];
 }
@@ -51,7 +53,7 @@ const STARTER_TEXT: Difference = {
     'goes through a handler fix, a new field and a rollback under load, with no failed command',
   reason:
     "It inserts code before the first export of the starter's schema, but `memoir init` writes the current starter, " +
-    'which exports `edition` first. The stage `cluster` runs the same test.',
+    'which exports `edition` first. The stage `deploys` runs the same test.',
 };
 
 const EDITION_MESSAGE: readonly Difference[] = ['memoir/core', 'memoir'].flatMap((entry) =>
@@ -60,6 +62,8 @@ const EDITION_MESSAGE: readonly Difference[] = ['memoir/core', 'memoir'].flatMap
     reason: 'It compares the message of the error, which also names the edition 2027.1.',
   })),
 );
+
+const SINCE_0_10: readonly Difference[] = [PRIVATE_RECOVERY];
 
 const SINCE_0_9: readonly Difference[] = [
   PRIVATE_RECOVERY,
@@ -122,9 +126,18 @@ const SINCE_0_5: readonly Difference[] = [
 
 /** By version. The first is the default. */
 export const RELEASES: ReadonlyMap<string, PreviousRelease> = new Map([
-  ['0.9', { commit: '9458382b', projects: [...PROJECTS, 'webdriver'], differences: SINCE_0_9 }],
+  ['0.10', { commit: '5d8b234b', projects: [...PROJECTS, 'webdriver'], edition: 2027.1, differences: SINCE_0_10 }],
+  ['0.9', { commit: '9458382b', projects: [...PROJECTS, 'webdriver'], edition: 2027, differences: SINCE_0_9 }],
   ['0.8', { commit: 'b1932b68', projects: [...PROJECTS, 'webdriver'], differences: SINCE_0_8 }],
   ['0.7', { commit: 'aea08c07', projects: [...PROJECTS, 'webdriver'], differences: SINCE_0_7 }],
   ['0.6', { commit: '6a2800aa', projects: [...PROJECTS, 'webdriver'], differences: SINCE_0_6 }],
   ['0.5', { commit: '7e9f0c6d', projects: PROJECTS, differences: SINCE_0_5 }],
 ]);
+
+/** The release that MEMOIR_PREVIOUS names, or the default. */
+export function chosenRelease(): PreviousRelease {
+  const versions = [...RELEASES.keys()];
+  const release = RELEASES.get(process.env['MEMOIR_PREVIOUS'] ?? versions[0]!);
+  if (release === undefined) throw new Error(`MEMOIR_PREVIOUS must be one of: ${versions.join(' ')}`);
+  return release;
+}

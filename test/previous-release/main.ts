@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 
 import { checkOut } from './checkout.js';
-import { RELEASES } from './differences.js';
+import { chosenRelease } from './differences.js';
 import { isPublicTest } from './release.js';
 import type { Outcome } from './reporter.js';
 
@@ -25,13 +25,7 @@ const EXAMPLES = [
 /** These import `memoir/avro`, whose bundle is for Node only in every release. The part `quick` runs them. */
 const NODE_ONLY = ['value-coder', 'values/absent-fields', 'values/overlapping-unions'];
 
-const versions = [...RELEASES.keys()];
-const previous = RELEASES.get(process.env['MEMOIR_PREVIOUS'] ?? versions[0]!);
-if (previous === undefined) {
-  console.error(`MEMOIR_PREVIOUS must be one of: ${versions.join(' ')}`);
-  process.exit(2);
-}
-const { commit, projects, differences } = previous;
+const { commit, projects, differences } = chosenRelease();
 const allParts = ['examples', ...projects];
 
 const [tarball, ...chosen] = process.argv.slice(2);

@@ -7,21 +7,32 @@ import type { TestProject } from 'vitest/node';
 
 import { currentTarball, installPackage, installWithNpm, pack } from '../../cluster/install.js';
 import { root } from '../../support/repository/repository.js';
-import { RELEASES } from '../differences.js';
+import { chosenRelease, RELEASES } from '../differences.js';
+
+declare module 'vitest' {
+  export interface ProvidedContext {
+    /** The newest edition that both versions know. */
+    readonly sharedEdition: 2027 | 2027.1;
+  }
+}
 
 const PROGRAMS = ['../../cluster/program.ts', '../../cluster/client.ts', 'store-program.ts'].map((path) =>
   join(import.meta.dirname, path),
 );
 
-/** Installs the current package, and 0.9 in a subfolder. MEMOIR_PREVIOUS_TARBALL saves building 0.9. */
+/** Installs the current package, and the previous release in a subfolder. MEMOIR_PREVIOUS_TARBALL saves its build. */
 export function setup(project: TestProject): () => void {
+  const chosen = chosenRelease();
+  // The programs need an edition, and 0.9 is the first release that has one.
+  const { commit, edition } = chosen.edition === undefined ? RELEASES.get('0.9')! : chosen;
   const folder = mkdtempSync(join(tmpdir(), 'memoir-mixed-'));
   installPackage(currentTarball(folder), folder, PROGRAMS);
-  const previous = join(folder, '0.9');
+  const previous = join(folder, 'previous');
   mkdirSync(previous);
-  const tarball = process.env['MEMOIR_PREVIOUS_TARBALL'] ?? packCommit(RELEASES.get('0.9')!.commit, previous);
+  const tarball = process.env['MEMOIR_PREVIOUS_TARBALL'] ?? packCommit(commit, previous);
   installPackage(resolve(tarball), previous, PROGRAMS);
   project.provide('installed', folder);
+  project.provide('sharedEdition', edition!);
   return () => rmSync(folder, { recursive: true });
 }
 

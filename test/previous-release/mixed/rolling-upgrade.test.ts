@@ -8,7 +8,7 @@ import type { Version } from '../../cluster/node-process.js';
 import type { Order } from '../../cluster/program.js';
 import { Writers } from '../../cluster/writers.js';
 
-const OLD: Version = { memoir: '0.9' };
+const OLD: Version = { memoir: 'previous' };
 const NEW: Version = { memoir: 'current' };
 
 /** Restarts a node, and checks that it runs the raftd of its own version. */
@@ -16,7 +16,7 @@ async function deploy(cluster: Cluster, id: string, version: Version, releases: 
   expect(await cluster.stop(id, 'SIGTERM')).toBe(0);
   await cluster.start(id, releases, version);
   const { pid } = await cluster.node(id).call('raftStatus');
-  const raftd = join(inject('installed'), version === OLD ? '0.9' : '.', 'node_modules/memoir/raftd');
+  const raftd = join(inject('installed'), version === OLD ? 'previous' : '.', 'node_modules/memoir/raftd');
   expect(readFileSync(`/proc/${pid}/cmdline`, 'utf8')).toContain(raftd);
 }
 
@@ -45,8 +45,9 @@ async function writeUntilSnapshots(cluster: Cluster): Promise<void> {
   });
 }
 
-it('upgrades nodes of 0.9 under writes, with each version leading and a rollback, and activates 2027.1', async () => {
-  const cluster = await Cluster.found({ version: OLD, editions: { 1: 2027, 2: 2027.1 } });
+it('upgrades nodes under writes, with each version leading and a rollback, and activates a release', async () => {
+  const edition = inject('sharedEdition');
+  const cluster = await Cluster.found({ version: OLD, editions: { 1: edition, 2: 2027.1 } });
   const first = await cluster.node('a').call('add', 'first', 60_000);
   const writers = new Writers(cluster);
   const step = (action: () => Promise<void>) => writers.during(action).then(() => expectNoAlarm(cluster));
@@ -61,7 +62,7 @@ it('upgrades nodes of 0.9 under writes, with each version leading and a rollback
   }
   await untilAgreeing(cluster, ['a', 'b']);
 
-  // 0.9 opens the folders of a leader of the new version.
+  // The previous version opens the folders of a leader of the new version.
   await restart('a', OLD);
   await lead('a');
   for (const id of ['a', 'c']) await restart(id, NEW);
@@ -83,5 +84,10 @@ it('upgrades nodes of 0.9 under writes, with each version leading and a rollback
   await expectNoAlarm(cluster);
 
   await cluster.stop('c', 'SIGTERM');
-  await expect(cluster.start('c', [2, 1], OLD)).rejects.toThrow('got 2027.1');
+  const rollback = cluster.start('c', [2, 1], OLD);
+  if (edition === 2027) return await expect(rollback).rejects.toThrow('got 2027.1');
+  await rollback;
+  await untilAgreeing(cluster, FOUNDERS);
+  expect(await cluster.hashes()).toHaveLength(1);
+  await expectNoAlarm(cluster);
 });

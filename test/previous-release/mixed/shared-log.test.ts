@@ -8,7 +8,7 @@ import { sql } from '../../support/databases/postgres-server.js';
 import { createDatabase } from '../../support/databases/shared-postgres.js';
 import type { Calls, Order } from './store-program.js';
 
-type Version = '0.9' | 'current';
+type Version = 'previous' | 'current';
 
 const VISITS_PER_ROUND = 10;
 
@@ -41,7 +41,7 @@ class SharedLog {
   /** Stops a process, and starts it again once the other one accepts writes. */
   async restart(version: Version): Promise<void> {
     expect(await this.store(version).stop('SIGTERM')).toBe(0);
-    const other = this.store(version === 'current' ? '0.9' : 'current');
+    const other = this.store(version === 'current' ? 'previous' : 'current');
     await until(async () => expect(await other.call('role')).toBe('writer'));
     await this.start(version);
     await this.#checkRows();
@@ -90,14 +90,14 @@ class SharedLog {
 }
 
 it.each(['one', 'many'] as const)(
-  'shares a log in PostgreSQL with 0.9, and each version writes, saves a snapshot and erases, with writers: %s',
+  'shares a log in PostgreSQL between two versions, and each writes, saves a snapshot and erases, with writers: %s',
   async (writers) => {
-    const log = new SharedLog({ connectionString: await createDatabase(), writers });
-    await log.start('0.9');
+    const log = new SharedLog({ connectionString: await createDatabase(), writers, edition: inject('sharedEdition') });
+    await log.start('previous');
     await log.start('current');
     for (const [active, other, user] of [
-      ['0.9', 'current', 'ada'],
-      ['current', '0.9', 'bob'],
+      ['previous', 'current', 'ada'],
+      ['current', 'previous', 'bob'],
     ] as const) {
       const writing = writers === 'many' ? [active, other] : [active];
       await log.write(writing);

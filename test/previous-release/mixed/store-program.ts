@@ -11,9 +11,10 @@ export interface Order {
   readonly id: string;
   readonly connectionString: string;
   readonly writers: 'one' | 'many';
+  readonly edition: 2027 | 2027.1;
 }
 
-const { id, ...logOptions } = JSON.parse(process.argv[2]!) as Order;
+const { id, edition, ...logOptions } = JSON.parse(process.argv[2]!) as Order;
 
 const users = table(z.object({ id: z.string(), email: z.string(), visits: z.int() }), { primaryKey: 'id' });
 const events = {
@@ -35,7 +36,7 @@ const totals = projection({
 });
 
 const store = await openStore({
-  edition: 2027,
+  edition,
   tables: { users },
   events,
   projections: [histogram, totals],
