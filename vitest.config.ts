@@ -265,7 +265,6 @@ export default defineConfig({
         test: {
           name: 'cluster',
           include: ['test/cluster/*.test.ts'],
-          exclude: process.env['MEMOIR_DEPLOYS'] === undefined ? ['**/earlier-starter.test.ts'] : [], // for `test:long`
           globalSetup: ['test/cluster/install.ts'],
           hookTimeout: 120_000, // hooks stop servers
           testTimeout: 600_000, // only to end a test that hangs

@@ -1,23 +1,12 @@
 // Prints the end of a run of the gate: the slowest files, the failures, the times of each stage, and a count of tests.
-// The arguments are the folder of results, the exit status, and the seconds of the whole run.
-import { readdirSync, readFileSync } from 'node:fs';
+// Saves the time of each file in `times`, beside this script. The arguments are the folder of results, the exit status,
+// and the seconds of the whole run.
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
 
-/** The elapsed seconds that a stage may take on two idle cores. A stage that takes longer is flagged, but passes. */
-const BUDGETS = {
-  build: 30,
-  check: 170,
-  package: 170,
-  quick: 200,
-  slow: 620,
-  browser: 80,
-  integration: 840,
-  cluster: 380,
-  programs: 310,
-};
-/** For the default stages. It includes `npm ci`, and `check` runs alongside `package`. */
-const TOTAL_BUDGET = 2700;
+import { DEFAULT, DEFAULT_BUDGET, STAGES } from './stages.mjs';
 
+const TIMES = '.ci/times';
 const SLOWEST = 20;
 const FAILURES = 10;
 const FAILURE_LINES = 8;
@@ -45,9 +34,16 @@ for (const report of readdirSync(folder).filter((name) => name.endsWith('.json')
 }
 if (status !== '0' && sum.failed === 0) sum.failed = 1; // a step that is not a test
 
-if (files.length > 0) console.log('==== slowest files, from the first test to the last');
-for (const { stage, path, ms } of files.sort((a, b) => b.ms - a.ms).slice(0, SLOWEST))
-  print(ms / 1000, `${path} (${stage})`);
+files.sort((a, b) => b.ms - a.ms);
+mkdirSync(TIMES, { recursive: true });
+for (const name of new Set(files.map(({ stage }) => stage))) {
+  const lines = files
+    .filter(({ stage }) => stage === name)
+    .map(({ path, ms }) => `${(ms / 1000).toFixed(1)}\t${path}\n`);
+  writeFileSync(join(TIMES, `${name}.tsv`), lines.join(''));
+}
+if (files.length > 0) console.log(`==== slowest files, from the first test to the last; ${TIMES} has all`);
+for (const { stage, path, ms } of files.slice(0, SLOWEST)) print(ms / 1000, `${path} (${stage})`);
 
 if (failures.length > 0) console.log('==== failures');
 for (const failure of failures.slice(0, FAILURES)) console.log(failure.split('\n', FAILURE_LINES).join('\n    '));
@@ -66,11 +62,11 @@ function printTimes({ name, elapsed, cpu, budget, hasFailed }) {
 function parseStage(line) {
   const [name, ...figures] = line.split(' ');
   const [elapsed, user, system, code] = figures.map(Number);
-  return { name, elapsed, cpu: user + system, budget: BUDGETS[name], hasFailed: code !== 0 };
+  return { name, elapsed, cpu: user + system, budget: STAGES[name]?.budget, hasFailed: code !== 0 };
 }
 
 const stages = read('stages').split('\n').filter(Boolean).map(parseStage);
-const hasOtherStages = stages.some(({ name, budget }) => name !== 'install' && budget === undefined);
+const hasOtherStages = stages.some(({ name }) => name in STAGES && !(name in DEFAULT));
 console.log('==== stages, in seconds');
 printRow(['elapsed', 'CPU', 'budget'], 'stage');
 for (const stage of stages) printTimes(stage);
@@ -78,6 +74,6 @@ printTimes({
   name: 'in total',
   elapsed: Number(total),
   cpu: stages.reduce((seconds, { cpu }) => seconds + cpu, 0),
-  budget: hasOtherStages ? undefined : TOTAL_BUDGET,
+  budget: hasOtherStages ? undefined : DEFAULT_BUDGET,
 });
 console.log(`${sum.passed} passed, ${sum.failed} failed, ${sum.skipped} skipped`);

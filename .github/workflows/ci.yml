@@ -17,7 +17,24 @@ concurrency:
   cancel-in-progress: true
 
 jobs:
+  # The names come from .ci/stages.mjs: the default and subject stages for a change, and otherwise the nightly ones.
+  plan:
+    runs-on: ubuntu-latest
+    timeout-minutes: 5
+    outputs:
+      stages: ${{ steps.names.outputs.stages }}
+    steps:
+      - uses: actions/checkout@v7
+      - id: names
+        run: |
+          case $GITHUB_EVENT_NAME in
+            pull_request | push) names=$(node .ci/plan.mjs names default subjects) ;;
+            *) names=$(node .ci/plan.mjs names nightly) ;;
+          esac
+          echo "stages=$(jq --raw-input --compact-output 'split(" ")' <<<"$names")" >>"$GITHUB_OUTPUT"
+
   gate:
+    needs: plan
     runs-on: ubuntu-latest
     timeout-minutes: 60
     # The stages install Debian's packages. Without an init process, a killed child of a test would stay a zombie.
@@ -27,11 +44,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        # DEFAULT_STAGES of .ci/run for a change, and otherwise its OTHER_STAGES.
-        stage: >-
-          ${{ fromJSON((github.event_name == 'pull_request' || github.event_name == 'push')
-          && '["check", "package", "quick", "slow", "browser", "integration", "cluster", "programs"]'
-          || '["oldest", "hosts", "tools", "windows", "site", "benchmarks", "kafka", "databases", "previous"]') }}
+        stage: ${{ fromJSON(needs.plan.outputs.stages) }}
     steps:
       - uses: actions/checkout@v7
         with:

@@ -2,10 +2,11 @@
 import { it } from 'vitest';
 
 import { testFolder } from '../../support/folders/temporary-folders.js';
+import { seedCount } from '../../support/random/random-seed.js';
 import { TestRandom } from '../../support/random/test-random.js';
 import { Life } from './life.js';
 
-const { MEMOIR_SEED = '1', MEMOIR_SEEDS = '30' } = process.env;
+const { MEMOIR_SEED = '1', MEMOIR_SEEDS = seedCount({ usual: 30, few: 10 }) } = process.env;
 const SEEDS = Array.from({ length: Number(MEMOIR_SEEDS) }, (_, i) => Number(MEMOIR_SEED) + i);
 const STEPS = ['write', 'write', 'release', 'release', 'rebuild', 'erase'] as const;
 const ERASURES_DURING_BUILDS = ['releaseAndErase', 'rebuildAndErase', 'failAndErase'] as const;

@@ -3,6 +3,7 @@ import { beforeEach, it } from 'vitest';
 
 import { useSmallRuns } from '../../support/logs/small-runs.js';
 import { useSmallThresholds } from '../../support/logs/small-thresholds.js';
+import { seedCount } from '../../support/random/random-seed.js';
 import { changes } from './changes.js';
 import { drawLife } from './life.js';
 import { checkLives } from './lives.js';
@@ -43,5 +44,5 @@ beforeEach(useSmallRuns);
 beforeEach(useSmallThresholds);
 
 it.skipIf(MEMOIR_PROGRAM !== undefined)('a store keeps every value through a life of releases', () =>
-  checkLives({ draw: drawLife, run: runLife, count: 24, required: REQUIRED }),
+  checkLives({ draw: drawLife, run: runLife, count: seedCount({ usual: 24, few: 6 }), required: REQUIRED }),
 );

@@ -7,10 +7,12 @@ import { linearizable, type Operation, type SequentialModel } from '../../../src
 import { sharedLog } from '../../../src/storage/blocks/shared-log.js';
 import { platform } from '../../../src/platform/platform.js';
 import { BlockMedium } from '../../support/logs/memory-block-store.js';
+import { seedCount } from '../../support/random/random-seed.js';
 import { TestRandom } from '../../support/random/test-random.js';
 
 const FIRST_SEED = Number(process.env['MEMOIR_SEED'] ?? 1);
-const SEEDS = Array.from({ length: Number(process.env['MEMOIR_SEEDS'] ?? 12) }, (_, i) => FIRST_SEED + i);
+const COUNT = Number(process.env['MEMOIR_SEEDS'] ?? seedCount({ usual: 12, few: 4 }));
+const SEEDS = Array.from({ length: COUNT }, (_, i) => FIRST_SEED + i);
 const KINDS = ['get', 'put', 'delete', 'insert', 'update'] as const;
 const tables = { cells: table(t.strict({ key: t.string, value: t.number }), { primaryKey: 'key' }) };
 

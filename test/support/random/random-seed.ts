@@ -11,3 +11,7 @@ export const randomSeed = Number(env['MEMOIR_SEED'] ?? (isLongRun ? Math.floor(M
 
 /** The seeds of a test that long runs repeat. */
 export const testSeeds = isLongRun ? [...new Set([1, 2, randomSeed])] : [randomSeed];
+
+/** How many seeds a model runs. The gate's stage `models` sets `MEMOIR_FEW_SEEDS`, and `seeds` runs the usual ones. */
+export const seedCount = ({ usual, few }: Readonly<Record<'usual' | 'few', number>>): number =>
+  'MEMOIR_FEW_SEEDS' in env ? few : usual;

@@ -1,6 +1,7 @@
 // Random lives of a set of stores, in which each tenant must show what its twin shows. See `twin.ts`.
 import { it } from 'vitest';
 
+import { seedCount } from '../../../support/random/random-seed.js';
 import { checkLives } from '../lives.js';
 import { codeChanges } from './programs.js';
 import { drawSetLife } from './set-life.js';
@@ -36,5 +37,5 @@ const REQUIRED = [
 ];
 
 it.skipIf(MEMOIR_PROGRAM !== undefined)('a tenant that misses releases ends up as one that has seen each', () =>
-  checkLives({ draw: drawSetLife, run: runSetLife, count: 8, required: REQUIRED }),
+  checkLives({ draw: drawSetLife, run: runSetLife, count: seedCount({ usual: 8, few: 2 }), required: REQUIRED }),
 );

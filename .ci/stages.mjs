@@ -1,0 +1,357 @@
+// The stages of the gate, for .ci/run and the workflow. ADR 074 says what belongs where.
+//
+// A stage has these fields, of which only `steps` is required:
+//
+//   budget   the seconds that it may take on two idle cores. A stage that takes longer is flagged, but passes.
+//   covers   the beginnings of paths. `.ci/run changed` runs a subject stage if one of these, or a test file of the
+//            stage, has changed. It runs all subject stages for a path that no stage covers, such as src/engine.
+//   needs    functions of .ci/run that install or build something.
+//   steps    each is a suite, a shell command with the functions of .ci/run, or a pair of these that run at once.
+//
+// A suite, such as `slow(...paths)`, owns the test files that begin with its paths. If several suites match a file, the
+// longest path wins, so each file has one owner. A command that runs tests repeats them under other conditions.
+
+const isSlow = (file) => file.endsWith('.slow.test.ts');
+
+/** @param runner the beginning of the command @param projects of vitest.config.ts */
+const suite =
+  (runner, projects, { options = [], accepts = () => true } = {}) =>
+  (...paths) => ({
+    projects,
+    paths,
+    accepts,
+    command: (files) => [runner, projects.join(' --project '), ...options, ...files].join(' '),
+  });
+
+/** On two cores, for tests that often wait for a timer, a disk or a server. */
+const WAITING = '--maxWorkers=3';
+
+/** The README's command, which runs its whole project. */
+const npmTest = (...paths) => ({
+  projects: ['quick'],
+  paths,
+  accepts: (file) => !isSlow(file),
+  command: () => 'on_oldest counted test -s --',
+});
+// These mostly compute, which the newest Node does fastest.
+const slow = suite('on_newest tests', ['slow', 'isolated'], { accepts: isSlow });
+const types = suite('on_newest tests', ['types']);
+const structures = suite('on_newest tests', ['structures']);
+const integration = suite('MEMOIR_BROWSER=Chromium on_lts tests', ['integration', 'reloading'], { options: [WAITING] });
+const differential = suite('on_lts tests', ['differential']);
+const modelsWithFewSeeds = suite('MEMOIR_FEW_SEEDS=true on_lts tests', ['model']);
+const inChromium = suite('on_lts tests', ['browser', 'quota']);
+const cluster = suite('on_lts tests', ['cluster']);
+
+/** For the default stages, with `npm ci` and the build. `check` runs alongside `package`. */
+export const DEFAULT_BUDGET = 1200;
+
+/** For every change. */
+export const DEFAULT = {
+  check: {
+    budget: 170,
+    covers: ['.github/', '.oxfmtrc.json', '.oxlintrc.json', 'knip.json'],
+    needs: ['nodes', 'use_linters'],
+    steps: [
+      'fast_compilers',
+      'step actionlint',
+      'step shellcheck .ci/run',
+      'on_newest step npm run -s lint',
+      'on_newest step npm run -s format -- --check',
+      'on_newest step npm run -s typecheck',
+      'on_newest step npx knip',
+    ],
+  },
+  package: {
+    budget: 170,
+    covers: ['scripts/smoke/', 'test/api-report/'],
+    steps: [
+      'pack',
+      'step npm run -s check:api',
+      'step npm run -s check:bundles',
+      'step npm run -s smoke -- "$tarball" --node-only',
+    ],
+  },
+  quick: {
+    budget: 200,
+    steps: [
+      'on_oldest step npm start',
+      npmTest('test/', 'cli/'),
+      // What depends on the version of Node. The stage `hosts` runs the rest.
+      'on_newest step npm start',
+      'on_newest counted test -s -- test/unit/{platform,codecs/bytes,storage/file,web/server/node}/',
+    ],
+  },
+  manual: {
+    budget: 100,
+    covers: ['docs/', 'README.md', 'CHANGELOG.md', 'CONTRIBUTING.md', 'SECURITY.md'],
+    steps: [
+      'fast_compilers',
+      [
+        slow('test/docs.', 'test/first-programs.', 'test/gate.', 'test/unit/docs/', 'test/unit/examples/recipes.'),
+        types('test/types/'),
+      ],
+    ],
+  },
+  crashes: {
+    budget: 100,
+    steps: [structures('test/crashes/')],
+  },
+  models: {
+    budget: 100,
+    needs: ['compiler'],
+    steps: [modelsWithFewSeeds('test/model/')],
+  },
+  deployments: {
+    budget: 250,
+    needs: ['compiler', 'postgres', 's3_server', 'chromium', 'debian openssl', 'use_go'],
+    steps: [
+      'pack',
+      integration(
+        'test/integration/scenarios/scenarios.',
+        'test/integration/examples/helpdesk-page.',
+        // The golden files.
+        'test/integration/fsm/golden-node.',
+        'test/integration/store/golden.',
+        'test/integration/store/release',
+        // Killed processes.
+        'test/integration/features/effects/effect-crash.',
+        'test/integration/storage/file/file-log-kill.',
+        'test/integration/store/store-crash.',
+      ),
+      cluster('test/cluster/operations.', 'test/cluster/deploys.'),
+    ],
+  },
+};
+
+/** For a change of their subject. With the default stages, they are what the workflow runs for a pull request. */
+export const SUBJECTS = {
+  engine: {
+    budget: 300,
+    covers: ['src/query/', 'test/differential/', 'test/structures/'],
+    needs: ['compiler', 'use_go'],
+    steps: [
+      slow('test/unit/engine/', 'test/unit/txn/', 'test/unit/platform/', 'test/property/engine/'),
+      structures('test/structures/'),
+      differential('test/differential/'),
+    ],
+  },
+  codecs: {
+    budget: 200,
+    covers: ['src/codecs/', 'src/query/', 'src/features/snapshots/', 'test/unit/codecs/', 'test/property/codecs/'],
+    needs: ['chromium'],
+    steps: [
+      'fast_compilers',
+      slow('test/unit/codecs/', 'test/property/codecs/', 'test/type-budget.', 'test/completions.'),
+      // The parts that generate code, and those that read and write bytes. The stage `hosts` runs the rest.
+      `on_newest tests csp test/{unit,property}/codecs/{avro,json,shapes,values}/ test/unit/core/core-store \
+        test/unit/{codecs/standard-schema/compile-zod,engine/tables/row-prefetch,query/group-keys} \
+        test/property/{codecs/generated-code,features/snapshots/ordered-rows,query/queries,store/selective-reads}`,
+      `on_lts tests browser test/{unit,property}/codecs/{avro,bytes,json,keys,values}/ \
+        test/property/{features/snapshots/snapshot,store/durable-store}`,
+    ],
+  },
+  stores: {
+    budget: 400,
+    covers: [
+      'src/codecs/',
+      'src/features/',
+      'src/projections/',
+      'src/storage/',
+      'src/tools/testing/',
+      'docs/recipes/jetstream.md',
+    ],
+    needs: ['servers'],
+    // Also the files of a new folder.
+    steps: [slow('test/'), integration('test/integration/')],
+  },
+  storage: {
+    budget: 400,
+    covers: [
+      'src/features/snapshots/',
+      'src/storage/',
+      'src/tools/s3/',
+      'docs/operate/backups.md',
+      'docs/storage/shared-log.md',
+    ],
+    needs: ['servers'],
+    steps: [slow('test/unit/storage/'), integration('test/integration/storage/', 'test/integration/log/')],
+  },
+  tenants: {
+    budget: 200,
+    covers: ['src/tenants/', 'src/features/release-order/', 'src/storage/file/', 'src/storage/postgres/', 'cli/src/'],
+    needs: ['servers'],
+    steps: [integration('test/integration/tenants/')],
+  },
+  cluster: {
+    budget: 400,
+    covers: [
+      'raftd/',
+      'src/commands/',
+      'src/features/erasure/',
+      'src/features/state-',
+      'src/fsm/',
+      'src/tools/testing/',
+      'src/web/server/cluster/',
+      'cli/src/',
+      'test/cluster/',
+    ],
+    needs: ['servers'],
+    steps: [
+      'pack',
+      'check_go raftd',
+      slow('test/unit/fsm/', 'test/property/fsm/', 'test/unit/tools/testing/'),
+      structures('test/simulations/tools/'),
+      integration('test/integration/fsm/'),
+      "raftd_tests -run '^$'", // only compiles, which would take the processors from the nodes
+      ['raftd_tests', cluster('test/cluster/')], // both mostly wait for elections
+    ],
+  },
+  web: {
+    budget: 300,
+    covers: [
+      'src/commands/',
+      'src/features/sessions/',
+      'src/features/undo/',
+      'src/query/',
+      'src/storage/indexeddb/',
+      'src/web/',
+      'docs/recipes/python.md',
+    ],
+    needs: ['servers', 'chromium'],
+    steps: [
+      slow('test/unit/web/', 'test/property/web/'),
+      structures('test/simulations/'),
+      inChromium('test/browser/'),
+      integration('test/integration/web/', 'test/integration/network/'),
+    ],
+  },
+  operations: {
+    budget: 200,
+    covers: ['cli/src/', 'cli/test/support/', 'src/tools/'],
+    needs: ['servers', 'chromium'],
+    steps: [
+      slow('cli/test/', 'test/unit/tools/', 'test/property/tools/'),
+      integration('test/integration/cli/', 'test/integration/tools/'),
+    ],
+  },
+  deploys: {
+    budget: 300,
+    covers: [
+      'cli/src/',
+      'cli/starter/',
+      'src/storage/s3/',
+      'src/tools/lifecycle/',
+      'src/tools/s3/',
+      'docs/operate/supervisor.md',
+      'test/cluster/',
+    ],
+    needs: ['servers', 'use_compose'],
+    steps: [
+      'pack',
+      integration('test/integration/starter-soak.'),
+      cluster('test/cluster/lost-machine.', 'test/cluster/starter.', 'test/cluster/unattended.'),
+    ],
+  },
+  examples: {
+    budget: 300,
+    covers: ['examples/', 'bench/', 'cli/starter/', 'docs/start/'],
+    needs: ['servers', 'chromium'],
+    steps: [
+      slow('test/unit/examples/', 'test/unit/bench/'),
+      integration('test/integration/examples/', 'test/integration/bench/'),
+      'on_lts step npm run -s example:helpdesk',
+      'on_lts step npm run -s example:raft',
+      'on_lts step npm run -s example:cluster',
+      'on_lts step npm run -s example:cluster postgres',
+    ],
+  },
+  seeds: {
+    budget: 300,
+    covers: ['src/features/', 'src/fsm/', 'src/projections/', 'src/tenants/', 'test/model/'],
+    needs: ['compiler'],
+    steps: ['on_lts tests model'],
+  },
+};
+
+/** Other hosts and tools, and the previous release. */
+export const NIGHTLY = {
+  oldest: {
+    needs: ['servers', 'chromium', 'use_compose'],
+    steps: [
+      'pack',
+      `MEMOIR_BROWSER=Chromium on_oldest tests integration --project reloading ${WAITING}`,
+      'on_oldest tests differential',
+      'on_oldest tests cluster',
+    ],
+  },
+  hosts: {
+    needs: ['browsers'],
+    steps: [
+      suite('tests', ['webdriver'])('test/integration/browsers/'),
+      'tests integration examples/tutorial',
+      'tests csp',
+      'tests browser test/{unit,property}/',
+      'on_oldest tests slow --project isolated',
+      'on_newest counted test -s --',
+    ],
+  },
+  tools: {
+    covers: ['scripts/release/'],
+    needs: ['nodes', 'chromium', 'debian openssl', 'use_go'],
+    steps: [
+      'pack',
+      'step env MEMOIR_NEWEST_NODE="$TOOLS/node-$NEWEST_NODE/bin/node" npm run -s smoke -- "$tarball"',
+      suite('tests', ['nextjs'])('test/nextjs/'),
+      'on_lts step npm run -s release',
+      suite('on_lts tests', ['release'])('test/release/'),
+      'on_newest step npm run -s check:package',
+    ],
+  },
+  windows: {
+    covers: ['test/windows/'],
+    needs: ['debian wine wine64'],
+    steps: ['pack', 'step npm run -s test:windows -- "$tarball"'],
+  },
+  site: {
+    covers: ['site/'],
+    needs: ['chromium'],
+    steps: ['step npm run -s docs:check', suite('tests', ['site'])('test/site/')], // the project builds the site
+  },
+  benchmarks: {
+    needs: ['use_go'],
+    steps: [
+      'smoke_bench soak',
+      'smoke_bench sizes',
+      `for module in $(git ls-files '*/go.mod' ':!raftd'); do check_go "$(dirname "$module")"; done`,
+      'on_newest smoke_bench', // for better-sqlite3
+      'on_newest smoke_bench peers --lockstep',
+    ],
+  },
+  kafka: {
+    covers: ['test/kafka/'],
+    needs: ['debian default-jre-headless maven kcat postgresql'],
+    steps: [suite('on_newest tests', ['kafka'])('test/kafka/')], // the client needs that Node
+  },
+  databases: {
+    needs: ['servers', 'use_newest_databases'],
+    steps: [
+      `MEMOIR_SCENARIOS=databases on_lts tests integration ${WAITING} \
+        test/integration/storage/{etcd/,jetstream/,restored-database,slow-link} \
+        test/integration/store/{shared-store,failed-rebuilds} test/integration/scenarios/scenarios \
+        test/integration/features/{consumers/leased-consumers,subscriptions/jetstream-recipe}`,
+    ],
+  },
+  previous: {
+    covers: ['test/previous-release/'],
+    needs: ['servers', 'browsers', 'use_compose'],
+    steps: [
+      'pack',
+      suite('on_lts tests', ['mixed'])('test/previous-release/mixed/'),
+      'on_lts step npm run -s test:previous -- "$tarball"', // a cluster test of 0.8 does not start on the oldest Node
+      cluster('test/cluster/earlier-starter.'),
+    ],
+  },
+};
+
+export const STAGES = { ...DEFAULT, ...SUBJECTS, ...NIGHTLY };
