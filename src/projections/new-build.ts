@@ -3,6 +3,7 @@ import type { EngineDefinitions } from '../engine/tables/engine-definitions.js';
 import type { ProjectionDefinition } from './definition/projection.js';
 import { Engine } from '../engine/tables/engine.js';
 import { StandaloneProjection, tablesForRebuild } from './building/standalone-projection.js';
+import type { StandaloneProjectionParts } from './building/standalone-projection.js';
 import { OnlineBuild, type OnlineBuildOptions } from './building/online-build.js';
 import { loadLastFolded } from './last-folded.js';
 import type { StoreWriter } from '../core/store-writer.js';
@@ -13,6 +14,8 @@ import type { ProjectionParts } from './projections-feature.js';
  * third slower: their removed index entries had to be kept in the history for that view.
  */
 const ROUND_BYTES = 2 * 2 ** 20;
+
+export type BuildSettings = StandaloneProjectionParts['settings'] & { readonly filterRows: number };
 
 export type Pace = Pick<OnlineBuildOptions, 'sliceMs' | 'signal' | 'wait' | 'retryPolicy'>;
 
@@ -27,7 +30,7 @@ export function emptyState(
 
 /** Like `emptyState`, for a group of the store's projections. @param withSources false if no fold reads a source */
 export function emptyGroup(
-  { settings, engine: stored }: ProjectionParts,
+  { settings, engine: stored }: { readonly settings: BuildSettings; readonly engine: Engine },
   group: readonly ProjectionDefinition[],
   withSources: boolean,
 ): StandaloneProjection {

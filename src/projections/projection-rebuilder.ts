@@ -16,6 +16,8 @@ import type { TableComparison } from './building/table-comparison.js';
 import { compareTables, withReplaced, replaceTables } from './building/table-replacement.js';
 import { DependencyRecord, type DependencyChange } from './building/dependency-record.js';
 import { refuseOutdated } from './building/projection-versions.js';
+import { hasOutdatedCopies } from './building/copied-rows.js';
+import { buildFromRows } from './building/offline-build.js';
 import { countRows, withUnchangedRows } from './building/whole-rebuild.js';
 import type { OpenTransaction } from '../txn/transaction.js';
 import type { StoreWriter } from '../core/store-writer.js';
@@ -97,9 +99,12 @@ export class ProjectionRebuilder {
     return this.#rebuild(next, { sliceMs, signal }, accept as Accept | undefined) as Promise<Rebuilt<O>>;
   }
 
-  /** Rebuilds, one by one, the projections whose tables are missing or were made with other folds or dependencies. */
-  async rebuildStale(): Promise<void> {
-    for (const definition of this.suspendStale()) await this.#rebuild(definition, { sliceMs: SLICE_MS });
+  /**
+   * Rebuilds, one by one, the projections whose tables are missing, were made with other folds or dependencies, or have
+   * outdated copies of rows.
+   */
+  async rebuildStale(stale = this.suspendStale()): Promise<void> {
+    for (const definition of this.#withOutdatedCopies(stale)) await this.#rebuild(definition, { sliceMs: SLICE_MS });
   }
 
   /** Rebuilds a stale projection while the store is in use. */
@@ -110,12 +115,25 @@ export class ProjectionRebuilder {
 
   /** As `rebuildStale`, synchronously, for a store that has rows but no log. @throws `ProjectionStale` */
   rebuildStaleNow(): void {
-    for (const definition of this.suspendStale()) {
+    const { engine, log, settings } = this.#parts;
+    for (const definition of this.#withOutdatedCopies(this.suspendStale())) {
       if (definition.from === 'log') refuseOutdated([definition], this.#sequences);
-      const state = emptyGroup(this.#parts, [definition], true);
-      newBuild(this.#parts, this.#writer, state, { sliceMs: SLICE_MS }).readNow();
-      const { changes } = this.#swap(state, undefined);
-      if (changes.length > 0) new RebuildGroup(this.#parts, definition, false).warnOfKeptReaders();
+      const group = new RebuildGroup(this.#parts, definition, false);
+      const building = buildFromRows({ engine, head: log.head, at: log.lastAt }, settings, definition, group);
+      let step = building.next();
+      while (step.done !== true) step = building.next();
+      this.#swap(step.value);
+      group.warnOfKeptReaders();
+    }
+  }
+
+  /** Adds the projections with outdated copies. Each is compared when its turn comes, after the rebuild of its source. */
+  *#withOutdatedCopies(stale: readonly ProjectionDefinition[]): Generator<ProjectionDefinition> {
+    const { projector, engine, projectionPast, rebuilds } = this.#parts;
+    for (const one of projector?.definitions ?? []) {
+      if (stale.includes(one)) yield one;
+      else if (rebuilds.isDeferred(one.name)) continue;
+      else if (hasOutdatedCopies(one, engine, projectionPast.interruptionsOf(one.name))) yield one;
     }
   }
 
@@ -177,9 +195,9 @@ export class ProjectionRebuilder {
       const attempt = (upstream?: Upstream) =>
         this.#buildAndSwap(emptyGroup(this.#parts, members, copiesSources), { group, upstream }, job, accept);
       try {
-        const readsLog = isWhole && (next.from === 'log' || members.length > 1);
+        const readsLog = isWhole && members.some(({ from }) => from === 'log');
         const rebuilt = await (readsLog ? withUpstream(this.#parts, members, attempt) : attempt());
-        if (rebuilt.from !== rebuilt.to || rebuilt.changes.length > 0) group.warnOfKeptReaders();
+        group.warnOfKeptReaders();
         return rebuilt;
       } catch (error) {
         if (error instanceof SourceCopyNeeded) copiesSources = true;

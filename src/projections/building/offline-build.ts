@@ -1,4 +1,4 @@
-import { Engine } from '../../engine/tables/engine.js';
+import type { Engine } from '../../engine/tables/engine.js';
 import { validSinceEntry } from '../../log/system-catalog/projection-dependencies.js';
 import type { ProjectionDefinition } from '../definition/projection.js';
 import { UntypedTableReader } from '../../engine/views/table-reader.js';
@@ -6,11 +6,12 @@ import { tableLabel, type StateHash } from '../../codecs/values/state-hash.js';
 import { Projector } from '../projector.js';
 import { OpenTransaction } from '../../txn/transaction.js';
 import { DependencyRecord } from './dependency-record.js';
-import { readersToRebuild, refuseOutdated } from './projection-versions.js';
-import { insertBatches, StandaloneProjection, tablesForRebuild } from './standalone-projection.js';
-import type { StandaloneProjectionParts } from './standalone-projection.js';
+import { refuseOutdated } from './projection-versions.js';
+import { insertBatches, type StandaloneProjection } from './standalone-projection.js';
 import { HEAD_SCOPE, replaceTables } from './table-replacement.js';
-import { NO_FIRST_BATCHES, warnOfKeptReader } from '../chains/kept-readers.js';
+import { hasOutdatedCopies } from './copied-rows.js';
+import { RebuildGroup } from '../chains/rebuild-group.js';
+import { emptyGroup, type BuildSettings } from '../new-build.js';
 import type { Warn } from '../../platform/warnings.js';
 
 /** A state that was loaded from a snapshot. */
@@ -22,8 +23,7 @@ interface LoadedState {
   sequences: ReadonlyMap<string, number>;
 }
 
-type Settings = StandaloneProjectionParts['settings'] & {
-  readonly filterRows: number;
+type Settings = BuildSettings & {
   readonly onError: (error: unknown) => void;
   readonly warn: Warn;
   readonly machine?: { readonly isHosted?: boolean } | undefined;
@@ -51,34 +51,53 @@ export function* rebuildOutdated(
   }
   const stale = projector.stale(loaded.sequences);
   for (const { name } of stale) projector.suspend(name);
-  for (const definition of stale) {
-    const engine = new Engine(tablesForRebuild(definition, loaded.engine), settings.filterRows);
-    const projection = new StandaloneProjection({ engine, definition, settings });
-    for (const name of definition.sources.keys()) {
-      const source = loaded.engine.tables.get(name)!;
-      const rows = new UntypedTableReader(source, HEAD_SCOPE).scan();
-      for (const batch of insertBatches(source, rows, { offset: loaded.head, at: loaded.at })) {
-        projection.buildFold(batch);
-        yield undefined;
-      }
-    }
-    const hasChanged = replaceIn(loaded, projection, projector, settings);
-    if (hasChanged && settings.machine === undefined)
-      for (const reader of readersToRebuild(definitions, definition))
-        if (!stale.includes(reader)) warnOfKeptReader(settings.warn, reader, definition.name, NO_FIRST_BATCHES);
+  // A state machine rebuilds nothing else: nodes with different versions of memoir must compute the same state.
+  const isMachine = settings.machine !== undefined;
+  for (const definition of definitions) {
+    if (!stale.includes(definition) && (isMachine || !hasOutdatedCopies(definition, loaded.engine))) continue;
+    const group = isMachine
+      ? undefined
+      : new RebuildGroup({ projector, metadata: loaded, settings }, definition, false);
+    replaceIn(loaded, yield* buildFromRows(loaded, settings, definition, group), projector, settings);
+    group?.warnOfKeptReaders();
     if (settings.machine?.isHosted === true)
       loaded.sequences = new Map([...loaded.sequences, validSinceEntry(definition.name, loaded.head)]);
     projector.resume(definition.name);
   }
 }
 
-/** Replaces the projection's tables in the loaded state, without keeping history. Returns true if a row has changed. */
+/** Builds a projection, and the readers in its group, from the rows of a state that nobody writes to meanwhile. */
+export function* buildFromRows(
+  { engine, head: offset, at }: Pick<LoadedState, 'engine' | 'head' | 'at'>,
+  settings: BuildSettings,
+  definition: ProjectionDefinition,
+  group: RebuildGroup | undefined,
+): Generator<undefined, StandaloneProjection> {
+  for (;;) {
+    const state = emptyGroup({ engine, settings }, group?.members() ?? [definition], true);
+    try {
+      for (const name of state.sources) {
+        const source = engine.tables.get(name)!;
+        const rows = new UntypedTableReader(source, HEAD_SCOPE).scan();
+        for (const batch of insertBatches(source, rows, { offset, at })) {
+          state.buildFold(batch);
+          yield undefined;
+        }
+      }
+      return state;
+    } catch (error) {
+      if (group?.leaveOutAfter(error, state.group) !== true) throw error;
+    }
+  }
+}
+
+/** Replaces the projection's tables in the loaded state, without keeping history. */
 function replaceIn(
   loaded: LoadedState,
   projection: StandaloneProjection,
   projector: Projector,
   settings: Settings,
-): boolean {
+): void {
   const { engine, head: offset, at, rows, sequences } = loaded;
   const { development } = settings;
   engine.begin();
@@ -93,5 +112,4 @@ function replaceIn(
   engine.endTransaction();
   engine.trim(engine.version, Infinity);
   loaded.sequences = new Map([...sequences, ...(tx.changedSequences ?? [])]);
-  return changes.length > 0;
 }

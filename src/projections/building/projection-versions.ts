@@ -70,7 +70,7 @@ export function inputTablesOf(group: readonly ProjectionDefinition[]): readonly 
   return sources.filter((name) => !group.some(({ tables }) => tables.has(name)));
 }
 
-/** The downstream projections that need a rebuild too, since folding the changes of `rebuilt` would not fix them. */
+/** For a cluster: the readers that folding the changes of `rebuilt` would not correct. Every node must agree on them. */
 export function readersToRebuild(
   all: readonly ProjectionDefinition[],
   rebuilt: ProjectionDefinition,

@@ -54,9 +54,10 @@ export class StandaloneProjection {
   engine: Engine;
   readonly definition: ProjectionDefinition;
   readonly group: readonly ProjectionDefinition[];
+  /** The tables that the group reads, and does not write itself. */
+  readonly sources: ReadonlySet<string>;
   /** While this is set, `buildFold` and `buildSkip` take the changes of upstream projections from it. */
   upstream: { readonly definitions: readonly ProjectionDefinition[]; convert(batch: AnyBatch): AnyBatch } | undefined;
-  readonly #sources: ReadonlySet<string>;
   readonly #events: ReadonlySet<string>;
   readonly #settings: StandaloneProjectionParts['settings'];
   readonly #projector: Projector;
@@ -70,15 +71,15 @@ export class StandaloneProjection {
     this.engine = engine;
     this.definition = definition;
     this.group = group;
-    this.#sources = new Set(inputTablesOf(group));
+    this.sources = new Set(inputTablesOf(group));
     this.#events = new Set(group.flatMap(({ events }) => [...events.keys()]));
-    this.#hasSources = [...this.#sources].every((name) => engine.tables.has(name));
+    this.#hasSources = [...this.sources].every((name) => engine.tables.has(name));
     this.#projector = new Projector(group, settings, () => this.#onRead());
   }
 
-  /** What the state is built from. Several projections are always folded from the log. */
+  /** What the state is built from. A group is folded from the log if one of its members needs the log. */
   get from(): ProjectionDefinition['from'] {
-    return this.group.length > 1 || this.upstream !== undefined ? 'log' : this.definition.from;
+    return this.upstream === undefined && this.group.every(({ from }) => from === 'rows') ? 'rows' : 'log';
   }
 
   /** What `buildFold` reads of the log. */
@@ -185,14 +186,14 @@ export class StandaloneProjection {
 
   #hasInput({ changes, events }: AnyBatch): boolean {
     for (let i = 0; i < events.length; i++) if (this.#events.has(events[i]!.type)) return true;
-    for (let i = 0; i < changes.length; i++) if (this.#sources.has(changes[i]!.table)) return true;
+    for (let i = 0; i < changes.length; i++) if (this.sources.has(changes[i]!.table)) return true;
     return false;
   }
 
   /** Returns the changes of the sources. */
   #applyToSources({ offset, changes }: AnyBatch): readonly AnyChange[] {
     if (changes.length === 0) return NO_CHANGES;
-    const own = changes.filter(({ table }) => this.#sources.has(table));
+    const own = changes.filter(({ table }) => this.sources.has(table));
     if (this.#hasSources) for (const change of own) applyChange(this.engine, offset, change);
     return own;
   }

@@ -50,7 +50,8 @@ export function withLeftOverRows(engine: Engine, batch: AnyBatch): AnyBatch {
   return deletions.length === 0 ? batch : createBatch({ ...batch, changes: [...deletions, ...batch.changes] });
 }
 
-function unlistedRows(table: TableState, changes: readonly AnyChange[]) {
+/** The rows of a table that none of the changes concerns. */
+export function unlistedRows(table: TableState, changes: readonly AnyChange[]) {
   const own = changes.filter((change) => change.table === table.name);
   const listed = new Set(own.map(({ key }) => table.rowByKey(table.toPrimaryKey(key))));
   return [...rowsOf(table, Infinity)].filter((row) => !listed.has(row));

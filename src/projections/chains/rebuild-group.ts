@@ -1,12 +1,20 @@
 import { keptRowsCause } from '../../log/system-catalog/projection-dependencies.js';
+import type { Sequences } from '../../log/system-catalog/sequences.js';
 import { MemoirError, type ErrorCode } from '../../platform/errors.js';
-import { readersToRebuild, upstreamOf, withReaders } from '../building/projection-versions.js';
+import type { Warn } from '../../platform/warnings.js';
+import { withReaders } from '../building/projection-versions.js';
 import { withReplaced } from '../building/table-replacement.js';
 import { sortByDependency } from '../definition/projection-dependencies.js';
 import type { ProjectionDefinition } from '../definition/projection.js';
-import type { ProjectionParts } from '../projections-feature.js';
 import { NO_FIRST_BATCHES, warnOfKeptReader } from './kept-readers.js';
-import { awaitsRebuild, isReplaced } from './upstream.js';
+import { awaitsRebuild, isReplaced, type FoldingParts } from './upstream.js';
+
+type Definitions = readonly ProjectionDefinition[];
+
+interface RebuildGroupParts extends FoldingParts {
+  readonly metadata: { readonly sequences: Sequences };
+  readonly settings: { readonly warn: Warn };
+}
 
 /** The errors of reading and folding old batches. */
 const ERRORS_OF_OLD_BATCHES: readonly ErrorCode[] = [
@@ -19,69 +27,78 @@ const ERRORS_OF_OLD_BATCHES: readonly ErrorCode[] = [
   'Damaged',
 ];
 
-/** Chooses the dependent projections (readers) to rebuild together with a projection, in one pass and one batch. */
+/** A projection and all that read it (its readers), which are built from nothing in one pass. See ADR 096. */
 export class RebuildGroup {
-  readonly #parts: ProjectionParts;
+  readonly #parts: RebuildGroupParts;
   readonly #first: ProjectionDefinition;
   readonly #hasWholeLog: boolean;
   /** The readers that have failed, each with the cause. */
   readonly #failed = new Map<string, string>();
 
-  constructor(parts: ProjectionParts, first: ProjectionDefinition, hasWholeLog: boolean) {
+  constructor(parts: RebuildGroupParts, first: ProjectionDefinition, hasWholeLog: boolean) {
     this.#parts = parts;
     this.#first = first;
     this.#hasWholeLog = hasWholeLog;
   }
 
-  /** The projection, the readers that need a rebuild, and those between them, in the order in which they fold. */
-  members(): readonly ProjectionDefinition[] {
+  /** The projection and its readers that can be rebuilt, in the order in which they fold. */
+  members(): Definitions {
     const chain = this.#chain();
     const kept = withReaders(chain, (one) => this.#causeToKeep(one) !== undefined);
-    const readers = readersToRebuild(chain, this.#first).filter((one) => !kept.includes(one));
-    const between = upstreamOf(chain, readers);
-    return chain.filter((one) => one === this.#first || readers.includes(one) || between.includes(one));
+    return chain.filter((one) => !kept.includes(one));
   }
 
   /** True if a reader was replaced during a build of these members, or no longer awaits a rebuild of its own. */
-  hasChangedSince(members: readonly ProjectionDefinition[]): boolean {
+  hasChangedSince(members: Definitions): boolean {
     return isReplaced(this.#parts, members.slice(1)) || this.members().some((one) => !members.includes(one));
   }
 
   /** Leaves out the readers that may have caused an error. Returns false if a rebuild without them would fail too. */
-  leaveOutAfter(error: unknown, members: readonly ProjectionDefinition[]): boolean {
+  leaveOutAfter(error: unknown, members: Definitions): boolean {
     if (!(error instanceof MemoirError)) return false;
-    const readers = members.slice(1);
-    const failed = readers.filter(({ name }) => name === error.projection);
-    // Log errors are due to the readers if the projection has `from: 'rows'`, since alone it does not read the log.
-    const isOfLog = this.#first.from === 'rows' && ERRORS_OF_OLD_BATCHES.includes(error.code);
-    const dropped = failed.length === 0 && (isOfLog || error.code === 'BatchTooLarge') ? readers : failed;
-    for (const { name } of dropped) this.#failed.set(name, error.message);
-    return dropped.length > 0;
+    const suspects = this.#suspectsOf(error, members.slice(1));
+    for (const { name } of suspects) this.#failed.set(name, error.message);
+    return suspects.length > 0;
+  }
+
+  #suspectsOf({ code, projection }: MemoirError, readers: Definitions): Definitions {
+    const failed = readers.filter(({ name }) => name === projection);
+    if (failed.length > 0) return failed;
+    const ofLog = readers.filter(({ from }) => from === 'log');
+    // A kept reader from rows changes about as many rows as a rebuilt one, so the others are left out first.
+    if (code === 'BatchTooLarge') return ofLog.length > 0 ? ofLog : readers;
+    if (!ERRORS_OF_OLD_BATCHES.includes(code)) return [];
+    // Without its readers from the log, a projection from rows reads no old batch.
+    if (this.#first.from === 'rows') return ofLog;
+    // An unreadable batch may belong to a table that only a reader from rows needs.
+    return projection === undefined ? readers.filter(({ from }) => from === 'rows') : [];
   }
 
   warnOfKeptReaders(): void {
     const chain = this.#chain();
-    const readers = readersToRebuild(chain, this.#first);
     for (const kept of chain) {
       const cause = this.#causeToKeep(kept);
       if (cause === undefined) continue;
       for (const reader of withReaders(chain, (one) => one === kept))
-        if (readers.includes(reader)) warnOfKeptReader(this.#parts.settings.warn, reader, this.#first.name, cause);
+        warnOfKeptReader(this.#parts.settings.warn, reader, this.#first.name, cause);
     }
   }
 
   /** Why a reader keeps its rows; undefined if it can be rebuilt. */
-  #causeToKeep({ name }: ProjectionDefinition): string | undefined {
+  #causeToKeep({ name, from }: ProjectionDefinition): string | undefined {
     if (name === this.#first.name) return undefined;
-    if (!this.#hasWholeLog) return NO_FIRST_BATCHES;
+    if (!this.#hasWholeLog && (from === 'log' || this.#first.from === 'log')) return NO_FIRST_BATCHES;
     return this.#failed.get(name) ?? keptRowsCause(this.#parts.metadata.sequences, name);
   }
 
   /** The projection and its readers, except those that a later rebuild will replace. */
-  #chain(): readonly ProjectionDefinition[] {
+  #chain(): Definitions {
     const all = sortByDependency(withReplaced(this.#parts.projector!.definitions, this.#first));
     const chain = withReaders(all, (one) => one === this.#first);
-    const later = withReaders(chain, (one) => one !== this.#first && awaitsRebuild(this.#parts, one));
+    const isStale = (one: ProjectionDefinition): boolean => one !== this.#first && awaitsRebuild(this.#parts, one);
+    // A build from rows cannot read another source that is stale. The rebuild of that source includes the reader.
+    const waiting = withReaders(all, isStale).filter((one) => one.from === 'rows' && one !== this.#first);
+    const later = withReaders(chain, (one) => isStale(one) || waiting.includes(one));
     return chain.filter((one) => !later.includes(one));
   }
 }

@@ -22,6 +22,9 @@ import type { CatalogWriter } from '../../log/system-catalog/sequences.js';
 type Definitions = readonly ProjectionDefinition[];
 type StoredState = Pick<PinnedState, 'tables' | 'version'>;
 
+/** The projections of a store, or those of a loaded state, which has no guard. */
+export type FoldingParts = Pick<ProjectionParts, 'projector'> & Partial<Pick<ProjectionParts, 'projectionGuard'>>;
+
 /** An upstream projection cannot be folded again: the build must start over, and read its logged rows. */
 export class LoggedRowsNeeded extends Error {
   constructor(
@@ -193,8 +196,8 @@ export function newUpstream(
 }
 
 /** True if the stored rows of a projection are stale, and a rebuild of its own will replace them. */
-export function awaitsRebuild({ projector, projectionGuard }: ProjectionParts, one: ProjectionDefinition): boolean {
-  return projector!.isSuspended(one.name) || projectionGuard.isStale(one);
+export function awaitsRebuild({ projector, projectionGuard }: FoldingParts, one: ProjectionDefinition): boolean {
+  return projector!.isSuspended(one.name) || projectionGuard?.isStale(one) === true;
 }
 
 /** Like `awaitsRebuild`, but also true if the batch of that rebuild comes after an offset, or is still pending. */
@@ -205,7 +208,7 @@ function isStaleAt(parts: ProjectionParts, one: ProjectionDefinition, offset: nu
 }
 
 /** True if a rebuild has replaced one of these projections in the store. */
-export function isReplaced({ projector }: ProjectionParts, definitions: Definitions): boolean {
+export function isReplaced({ projector }: FoldingParts, definitions: Definitions): boolean {
   return definitions.some((one) => !projector!.definitions.includes(one));
 }
 

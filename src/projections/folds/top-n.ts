@@ -43,6 +43,9 @@ export interface TopNOptions<N extends string, S extends Tables, P> {
  * Defines a projection with the first `n` rows of an index, or of each group in it. A changed row costs a scan of `n`
  * rows, regardless of the size of the table.
  *
+ * If a renamed field, or a release with other fields, has left its rows different from the table's, a writer rebuilds
+ * it. In a cluster, raise its `version` for that.
+ *
  * @param options the table, the index that ranks its rows, and the number of rows; see {@link TopNOptions}
  * @returns the projection, whose table has the same name
  * @throws `DefinitionInvalid` with the path of the invalid option
@@ -78,7 +81,7 @@ export function topN<
   const on = { changes: { [source]: (tx: FoldTables, change: FoldedChange) => ranking.changed(tx, change) } };
   return readyMadeProjection(
     { name, version, from: 'rows', sources: of, tables, indexes, on },
-    { options: ranking.options },
+    { options: ranking.options, copyField: 'row' },
   );
 }
 

@@ -203,7 +203,12 @@ export class ProjectionPast {
 
   /** True if other processes of this release may have other rows of a projection, so that its rebuild must be whole. */
   wasInterrupted(projection: string): boolean {
-    return this.#seen.interrupted.has(projection);
+    return this.#seen.interruptions.has(projection);
+  }
+
+  /** The schemas of the releases that have interrupted a projection. */
+  interruptionsOf(projection: string): Iterable<SchemaMapping> {
+    return this.#seen.interruptions.get(projection) ?? [];
   }
 
   isMigrating(projection: string): boolean {

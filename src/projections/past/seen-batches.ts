@@ -4,6 +4,7 @@ import type { AnyBatch } from '../../log/batch.js';
 import type { Discontinuity } from '../../log/history/archive.js';
 import { projectionStatus } from '../../log/system-catalog/projection-versions.js';
 import { binarySearch } from '../../platform/collections/binary-search.js';
+import { getOrInsert } from '../../platform/collections/maps.js';
 import { wholeTablesOf } from '../building/whole-rebuild.js';
 import type { ProjectionDefinition } from '../definition/projection.js';
 import { Discontinuities, insertedRows } from './discontinuities.js';
@@ -23,8 +24,8 @@ export class SeenBatches {
   readonly discontinuities: Discontinuities;
   /** By projection: the rebuild since which the head has rows that the writer has ignored. */
   readonly leftOverSince = new Map<string, number>();
-  /** The projections whose rows may differ between the processes of this release, until it rebuilds them. */
-  readonly interrupted = new Set<string>();
+  /** By projection: the schemas after which its rows may differ between processes, until this release rebuilds it. */
+  readonly interruptions = new Map<string, Set<SchemaMapping>>();
   readonly #projections: readonly ProjectionDefinition[];
   readonly #schemas: { readonly from: number; readonly schema: SchemaMapping }[] = [];
   readonly #crossings: Crossing[] = [];
@@ -47,7 +48,8 @@ export class SeenBatches {
   /** Records that a release with this schema has written after the rebuilds that were seen so far. */
   addWriter(schema: SchemaMapping): void {
     for (const { name, tables } of this.#projections)
-      if ([...tables.keys()].some((table) => hasInterrupted(schema, table))) this.interrupted.add(name);
+      if ([...tables.keys()].some((table) => hasInterrupted(schema, table)))
+        getOrInsert(this.interruptions, name, () => new Set()).add(schema);
   }
 
   /** @param engine the store's tables, if the batch is from another process and was just applied to them */
@@ -89,7 +91,7 @@ export class SeenBatches {
       this.leftOverSince.delete(name);
       const schema = this.schemaAt(offset);
       const isOwnTable = (table: string) => schema !== undefined && TableShape.of(schema, table)?.isCurrent === true;
-      if ([...tables.keys()].every(isOwnTable)) this.interrupted.delete(name);
+      if ([...tables.keys()].every(isOwnTable)) this.interruptions.delete(name);
     }
   }
 

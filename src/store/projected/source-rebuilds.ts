@@ -7,9 +7,10 @@ import { forEachInSlices } from '../../features/erasure/storage/history.js';
 import type { AnyBatch } from '../../log/batch.js';
 import { projectionStatus, versionEntry } from '../../log/system-catalog/projection-versions.js';
 import { messageOf } from '../../platform/error-message.js';
-import { batchOfChanges, tablesForFollower } from '../../projections/building/standalone-projection.js';
+import { batchOfChanges, insertBatches, tablesForFollower } from '../../projections/building/standalone-projection.js';
 import type { Revision } from '../../projections/building/standalone-projection.js';
 import { replaceRows } from '../../projections/building/table-replacement.js';
+import { unlistedRows } from '../../projections/building/whole-rebuild.js';
 import { NO_FIRST_BATCHES, warnOfKeptReader } from '../../projections/chains/kept-readers.js';
 import { sourceBatches, upstreamIn } from '../../projections/chains/source-batches.js';
 import type { ProjectionDefinition } from '../../projections/definition/projection.js';
@@ -37,7 +38,7 @@ export function awaitsSource({ source, older }: ProjectedStart, reader: Projecti
 }
 
 /**
- * Folds the log again up to a batch that rebuilds an upstream projection, and returns the correction for that batch.
+ * Builds a projection again up to a batch that rebuilds an upstream projection, and returns that batch's correction.
  * Returns undefined if the store was erased or restored meanwhile, or the projection has closed.
  */
 export async function correctionAfterRebuild(
@@ -55,7 +56,7 @@ export async function correctionAfterRebuild(
   let failure: string | undefined;
   try {
     if (!canBuild(source, older, definition)) failure = NO_FIRST_BATCHES;
-    else if (definition.from === 'log') revision = await refold(start, definition, batch.offset, replaced);
+    else revision = await refold(start, definition, batch, replaced);
   } catch (error) {
     failure = messageOf(error);
   }
@@ -71,13 +72,16 @@ export async function correctionAfterRebuild(
 async function refold(
   start: ProjectedStart,
   definition: ProjectionDefinition,
-  last: number,
+  rebuild: AnyBatch,
   replaced: readonly string[],
 ): Promise<Revision> {
   const { source, older, parts } = start;
   const state = emptyState(source, definition, tablesForFollower(definition, source.engine));
+  const last = rebuild.offset;
+  const batches =
+    definition.from === 'log' ? sourceBatches(source, older, definition, last) : rowsAfter(start, definition, rebuild);
   try {
-    await forEachInSlices(sourceBatches(source, older, definition, last), (batch) => {
+    await forEachInSlices(batches, (batch) => {
       parts.streams.checkOpen();
       source.transactions.forbidDuring(() => state.buildFold(batch));
     });
@@ -93,4 +97,13 @@ async function refold(
       return batchOfChanges([], batch);
     },
   };
+}
+
+/** Batches that insert the rows which a projection's copies of its sources will have after the next batch. */
+function* rowsAfter({ parts }: ProjectedStart, { sources }: ProjectionDefinition, next: AnyBatch): Generator<AnyBatch> {
+  for (const name of sources.keys()) {
+    const copy = parts.engine.tables.get(name)!;
+    const written = next.changes.flatMap(({ table, after }) => (table === name && after !== undefined ? [after] : []));
+    yield* insertBatches(copy, [...unlistedRows(copy, next.changes), ...written], next);
+  }
 }

@@ -26,7 +26,6 @@ export async function rebuildOrDefer(
     rebuilder.rebuildStale().catch((error: unknown) => Promise.reject(withWayToOpen(error, parts, writer)));
   if (projector === undefined || settings.rebuild !== 'online') return rebuildNow();
   const stale = rebuilder.suspendStale();
-  if (stale.length === 0) return;
   const affected = buildsToDefer(parts, writer, stale);
   if (affected.length === 0) return rebuildNow();
 
@@ -41,6 +40,8 @@ export async function rebuildOrDefer(
   for (const { name } of stale) projector.resume(name);
   guard.update(log.head);
   parts.rebuilds.defer(affected);
+  // Outdated copies of rows are never deferred, since that would make the past of their projection unreadable.
+  await rebuilder.rebuildStale([]);
 }
 
 /** Adds advice to the error of a fold that refuses stored data, such as a batch from during an online build. */

@@ -85,9 +85,10 @@ export class RebuildScheduler implements Listener {
     return this.#isActive && this.#parts.parts.streams.isOpen;
   }
 
-  #onRebuilt({ name, version }: ProjectionDefinition, stored: number): void {
+  #onRebuilt(definition: ProjectionDefinition, stored: number): void {
     const { parts, owners } = this.#parts;
-    const isOwn = stored === version && !this.#hasOtherDependencies(name);
+    const { name, version } = definition;
+    const isOwn = stored === version && !this.#mayDiffer(definition);
     // A release that starts takes its projections over, even if the previous one repairs them meanwhile.
     if (!isOwn && parts.rebuilds.isDeferred(name)) return;
     if (this.#running?.projection === name) this.#running.stopping.abort();
@@ -96,8 +97,10 @@ export class RebuildScheduler implements Listener {
     else owners?.cede(name);
   }
 
-  #hasOtherDependencies(name: string): boolean {
-    const { projector, metadata } = this.#parts.parts;
+  /** True if a release with other dependencies has written the rows, or one that copies other fields into them. */
+  #mayDiffer({ name, parameters }: ProjectionDefinition): boolean {
+    const { projector, metadata, projectionPast } = this.#parts.parts;
+    if (parameters.copyField !== undefined && projectionPast.wasInterrupted(name)) return true;
     return projector!.changeOf(name, metadata.sequences) !== undefined;
   }
 
@@ -124,8 +127,8 @@ export class RebuildScheduler implements Listener {
     const { name } = definition;
     if (!this.#mayBuild || log.head === 0 || platform.elapsed() < (this.#retries.get(name)?.at ?? 0)) return false;
     if (!rebuilds.isDeferred(name) && (owners === undefined || owners.isForeign(name))) return false;
-    // Only a rebuild shows whether other defaults, indexes or callbacks have made a difference.
-    if (!guard.isStale(definition) && !(this.#hasOtherDependencies(name) && canBuild(parts, writer, definition)))
+    // Only a rebuild shows whether other defaults, indexes, callbacks or fields have made a difference.
+    if (!guard.isStale(definition) && !(this.#mayDiffer(definition) && canBuild(parts, writer, definition)))
       return false;
     // Skip a definition that `store.rebuild` has replaced, or whose upstream projections must be rebuilt first.
     const all = this.#definitions;
