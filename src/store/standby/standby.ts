@@ -1,4 +1,4 @@
-// A standby does two things concurrently: it tries the lock, and it keeps a state warm. See ADR 105.
+// A standby does two things concurrently: it tries the lock, and it keeps a state warm. See ADR 118.
 
 import type { ByteLog, LogPlan } from '../../log/byte-log.js';
 import { Cancellation, onAbort } from '../../platform/async/abort.js';
