@@ -20,6 +20,7 @@ import { openFork } from './forks/open-fork.js';
 /** Makes a store that commits to memory. */
 export function memoryStore<S extends Tables, E extends Events>(parts: FullParts, writer: MemoryWriter): Store<S, E> {
   prepareForWrites(parts);
+  parts.scrub.start();
   const effects = effectsOfStore(parts, writer);
   return new WritableStore<S, E, false>({
     parts,

@@ -18,6 +18,7 @@ import { addQuotas } from '../features/quotas/quotas-feature.js';
 import { addRecording } from '../features/recorded-commands/recording-feature.js';
 import { addReferences } from '../features/references/references-feature.js';
 import { addReleaseOrder } from '../features/release-order/release-order-feature.js';
+import { Scrub } from '../features/scrub/scrub.js';
 import { WriteMetrics } from '../features/statistics/write-metrics.js';
 import { addUpgrades } from '../features/upgrades/upgrades-feature.js';
 import { addStreamGuard } from '../features/subscriptions/hide-erased.js';
@@ -36,7 +37,7 @@ import { checkSingleRow, migratedDiff } from '../features/past-states/migrated-c
 import { historyOf } from '../engine/history/row-history.js';
 import { recomputedHistory } from '../features/past-states/recomputed/recomputed-changes.js';
 import { addRecomputedPast } from '../features/past-states/recomputed/recomputed-tables.js';
-import { checkFirstBatches } from '../projections/first-batches.js';
+import { checkFirstBatches } from '../projections/checks/first-batches.js';
 
 export type CommitterParts = Pick<FullParts, 'log' | 'retained' | 'metadata' | 'feed' | 'retention' | 'written'>;
 
@@ -58,6 +59,7 @@ export type FullParts = {
   readonly settings: FullSettings;
   readonly consumers: Consumers;
   readonly writes: WriteMetrics;
+  readonly scrub: Scrub;
 } & EventParts &
   ExpiryParts &
   TimerParts &
@@ -109,7 +111,7 @@ export function createFullParts<C extends Committer>(init: FullPartsInit<C>): Fu
     checkFirstBatches(full);
     addRecomputedPast(full);
     parts.streams.inSlices = (work) => new SlicedRead(parts, undefined).run(work);
-    return Object.assign(full, { pastChecks: pastChecksOf(full) });
+    return Object.assign(full, { pastChecks: pastChecksOf(full), scrub: new Scrub(full) });
   });
 }
 

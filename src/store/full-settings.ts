@@ -98,6 +98,7 @@ export const STORE_OPTIONS = [
   'projectionPast',
   'requireFreshProjections',
   'checkPurity',
+  'scrub',
   'effects',
   'environment',
   'history',
@@ -174,6 +175,7 @@ export function resolveStoreOptions(given: Partial<StoreOptions<Tables, Events>>
     projectionPast: projectionPastOf(options.projectionPast),
     requireFreshProjections: flagOrDefault('requireFreshProjections', options.requireFreshProjections),
     purityCheckEvery: purityCheckInterval(options.checkPurity),
+    scrub: options.scrub === undefined || flagOrDefault('scrub', options.scrub),
     history: historySettings(options.history),
   };
 }

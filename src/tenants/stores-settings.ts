@@ -1,6 +1,7 @@
 import type { Events } from '../codecs/definitions/event-types.js';
 import type { Tables } from '../codecs/definitions/table-types.js';
 import { copyGraph } from '../codecs/values/copy-graph.js';
+import { ScrubGroup } from '../features/scrub/scrub-group.js';
 import { resolveStoreOptions } from '../store/full-settings.js';
 import { checkRebuild } from '../store/opening/open-log.js';
 import { checkRequiredOptions } from '../store/opening/required-options.js';
@@ -32,6 +33,7 @@ export interface CheckedOptions {
   readonly readOnly: boolean;
   readonly privateFolders: boolean;
   readonly release: DescribedRelease;
+  readonly scrubGroup: ScrubGroup;
   readonly clock: () => number;
   /** Never throws. */
   readonly report: (error: unknown, store?: string) => void;
@@ -76,6 +78,7 @@ export function storesSettings(options: AnyStoresOptions): CheckedOptions {
     readOnly,
     privateFolders: resolved.privateFolders,
     release: describeRelease(resolved),
+    scrubGroup: new ScrubGroup(),
     clock,
     report,
     warn: warnOnce(report).warn,

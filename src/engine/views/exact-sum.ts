@@ -1,3 +1,5 @@
+import { isPlainObject } from '../../codecs/values/plain-data.js';
+
 /** A sum that one number cannot hold. `groupBy` stores these fields under these names. */
 interface Parts {
   /** Numbers whose exact sum is that of the finite values, in ascending order of magnitude. */
@@ -12,6 +14,12 @@ interface Parts {
 
 /** An exact sum, from which values can be subtracted again in any order. It is nearly always a plain number. */
 export type Sum = number | Parts;
+
+export function isSumOfParts(value: unknown): value is Parts {
+  return (
+    isPlainObject(value) && Object.keys(value).sort().join() === 'down,nan,parts,up' && Array.isArray(value['parts'])
+  );
+}
 
 /** Adds a value to a sum, or subtracts it. */
 export function addTo(sum: Sum, value: number, sign: 1 | -1): Sum {

@@ -26,6 +26,7 @@ export const LOCAL_OPTIONS = [
   'freezeRows',
   'onError',
   'checkPurity',
+  'scrub',
   'lineage',
   'environment',
 ] as const;

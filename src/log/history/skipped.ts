@@ -6,6 +6,12 @@ export interface Skipped {
    * - `Erased`: an erasure has changed the log.
    * - `Stale`: the projection is not up to date with its folds.
    * - `NoBackfill`: a cluster has added or changed the projection with `skipBackfill`.
+   * - `Disabled`: the store or the projection has `scrub: false`.
+   * - `Migrated`: `migrate` converts the rows of the projection, which differ from a new fold.
+   * - `HistoryDependent`: a projection with `from: 'rows'` equals neither a fold of the rows nor one of the log.
+   * - `FoldFailed`: a fold has thrown in the scrub.
+   * - `Unreadable`: the scrub could not read a batch.
+   * - `HeapFull`: the heap has no room for the scrub's copy of the projection.
    * - `UnknownFormat`: a snapshot has a newer format or another codec.
    * - `Damaged`: a backup has left out a damaged snapshot.
    * - `NoInput`: a test has no input for a command.
@@ -20,6 +26,12 @@ export interface Skipped {
     | 'Erased'
     | 'Stale'
     | 'NoBackfill'
+    | 'Disabled'
+    | 'Migrated'
+    | 'HistoryDependent'
+    | 'FoldFailed'
+    | 'Unreadable'
+    | 'HeapFull'
     | 'UnknownFormat'
     | 'Damaged'
     | 'NoInput'

@@ -1,6 +1,7 @@
 // The projection rows in the log were computed by past releases. So a build from the log recomputes the projections
 // that it reads (its upstream projections) in the same pass. See ADR 096.
 
+import type { Row } from '../../codecs/definitions/index-definition.js';
 import { getOwn } from '../../codecs/values/plain-data.js';
 import type { PinnedState } from '../../engine/views/view.js';
 import { createBatch, type AnyBatch, type AnyChange } from '../../log/batch.js';
@@ -15,12 +16,11 @@ import type { StandaloneProjection } from '../building/standalone-projection.js'
 import type { ProjectionDefinition } from '../definition/projection.js';
 import { emptyGroup } from '../new-build.js';
 import type { ProjectionParts } from '../projections-feature.js';
-import { differences, firstSignificant, type Difference } from '../row-differences.js';
+import { differences, firstSignificant, rowsAt, type Difference } from '../row-differences.js';
 import { markMissed } from '../../log/system-catalog/projection-versions.js';
 import type { CatalogWriter } from '../../log/system-catalog/sequences.js';
 
 type Definitions = readonly ProjectionDefinition[];
-type StoredState = Pick<PinnedState, 'tables' | 'version'>;
 
 /** The projections of a store, or those of a loaded state, which has no guard. */
 export type FoldingParts = Pick<ProjectionParts, 'projector'> & Partial<Pick<ProjectionParts, 'projectionGuard'>>;
@@ -99,7 +99,8 @@ export class Upstream {
     const stale = this.definitions.filter((one) => isStaleAt(this.#parts, one, stored.offset));
     for (const definition of this.definitions) {
       const found: Difference[] = [];
-      for await (const one of inSlices(this.#differences(definition, stored), SLICE_MS, platform)) found.push(one);
+      const all = this.differencesFrom((name) => rowsAt(stored.tables.get(name)!, stored.version), [definition]);
+      for await (const one of inSlices(all, SLICE_MS, platform)) found.push(one);
       const isStale = [definition, ...upstreamOf(this.definitions, [definition])].some((one) => stale.includes(one));
       const kind = isStale ? 'stale' : firstSignificant(found) === undefined ? 'rounding' : 'significant';
       if (kind === 'significant') this.#reportDifference(definition);
@@ -123,14 +124,10 @@ export class Upstream {
       if (projectionGuard.isStale(one) && !projector!.isSuspended(one.name)) markMissed(tx, one.name);
   }
 
-  /** Like `compare`, but synchronous and without warnings. */
-  agreesWith(stored: StoredState): boolean {
-    return this.definitions.every((one) => firstSignificant(this.#differences(one, stored)) === undefined);
-  }
-
-  *#differences(definition: ProjectionDefinition, { tables, version }: StoredState): Generator<Difference | undefined> {
-    for (const name of definition.tables.keys())
-      yield* differences(tables.get(name)!, version, this.#state.engine.tables.get(name)!);
+  /** Compares stored rows with the folded ones. Yields undefined for each equal row. */
+  *differencesFrom(rowsOf: (table: string) => Iterable<Row>, of = this.definitions): Generator<Difference | undefined> {
+    for (const { tables } of of)
+      for (const name of tables.keys()) yield* differences(rowsOf(name), this.#state.engine.tables.get(name)!);
   }
 
   #reportDifference({ name, tables }: ProjectionDefinition): void {

@@ -53,8 +53,17 @@ export type ValueFolds<V, S extends Tables, E extends Events> = {
   readonly changes?: { readonly [N in keyof S & string]?: ValueFold<V, Change<Pick<S, N>>, S> };
 } & { readonly [N in keyof E & string]?: ValueFold<V, DomainEvent<Pick<E, N>>, S> };
 
+/** An option that all kinds of projection have. */
+export interface ScrubOption {
+  /**
+   * With false, neither the scrub, the plan nor `check()` compares the rows with a new fold. Set it if a change of the
+   * folds is meant only for new batches. A rebuild or an erasure still recomputes the earlier rows. Default: true.
+   */
+  readonly scrub?: boolean;
+}
+
 /** The options that `projection` and `valueProjection` share. */
-export interface ProjectionSources<S extends Tables, E extends Events> {
+export interface ProjectionSources<S extends Tables, E extends Events> extends ScrubOption {
   /** The name of the projection, which must be unique in the store. */
   readonly name: string;
   /** Increase this number whenever you change the folds, so that stored results are not reused. Default: 1. */

@@ -35,6 +35,8 @@ export interface ProjectionDefinition {
   readonly name: string;
   readonly version: number;
   readonly from: 'log' | 'rows';
+  /** False if the rows may differ from a new fold on purpose. */
+  readonly scrub: boolean;
   /** The tables that the projection writes, by name. */
   readonly tables: ReadonlyMap<string, TableDefinition>;
   readonly sources: ReadonlyMap<string, TableDefinition>;
@@ -62,7 +64,7 @@ export interface FoldParameters {
 
 const definitions = new OwnDefinitions<ProjectionDefinition>('projection');
 
-const OPTIONS = ['name', 'version', 'sources', 'events', 'from', 'indexes', 'on'];
+const OPTIONS = ['name', 'version', 'sources', 'events', 'from', 'indexes', 'scrub', 'on'];
 
 /** The key in `on` under which the folds of changes are; all other keys are event types. */
 const CHANGES = 'changes';
@@ -209,12 +211,13 @@ function define(options: AnyProjection, kind: string, extra: readonly string[], 
   if (!isObject(options)) throw invalid('options', `${kind}() needs { name, sources, ${extra.join(', ')}, on }`);
   const known = [...OPTIONS, ...extra];
   refuseUnknownOptions('', options, known, `is not an option of ${kind}, which has ${known.join(', ')}`);
-  const { name, version = 1, from = 'log' } = options;
+  const { name, version = 1, from = 'log', scrub = true } = options;
   if (typeof name !== 'string' || name === '' || !name.isWellFormed())
     throw invalid('name', `must be a well-formed, non-empty string, got ${show(name)}`);
   if (!Number.isSafeInteger(version) || version < 1)
     throw invalid('version', `must be a whole number from 1, got ${show(version)}`);
   if (!['log', 'rows'].includes(from)) throw invalid('from', `must be 'log' or 'rows', got ${show(from)}`);
+  if (typeof scrub !== 'boolean') throw invalid('scrub', `must be true or false, got ${show(scrub)}`);
   const value = extra.includes('value') ? storedValue(options) : undefined;
   const ownTables = value === undefined ? options.tables : { [name]: value.table };
   const tables = tablesOf('tables', ownTables);
@@ -245,7 +248,7 @@ function define(options: AnyProjection, kind: string, extra: readonly string[], 
   const changes = value === undefined ? folds.changes : onValue(value, folds.changes);
   const events = value === undefined ? folds.events : onValue(value, folds.events);
   const parameters = value === undefined ? given : { details: value.initial };
-  definitions.set(definition, { name, version, from, tables, sources, changes, events, indexes, parameters });
+  definitions.set(definition, { name, version, from, scrub, tables, sources, changes, events, indexes, parameters });
   return definition;
 }
 

@@ -10,7 +10,7 @@ import { defineTable, definitionOf, plainTable, type TableDefinition } from '../
 import type { Declared, IndexesOf, PrimaryKey, RowOf, Tables } from '../../codecs/definitions/table-types.js';
 import { codeOf } from '../definition/fold-indexes.js';
 import { readyMadeProjection } from '../definition/projection.js';
-import type { Projection } from '../definition/projection-types.js';
+import type { Projection, ScrubOption } from '../definition/projection-types.js';
 import { fieldCodec } from './measures.js';
 import { columns, onlyTable, valuesOf } from './fold-tables.js';
 import type { FoldedChange, FoldedTable, FoldTables, IndexesFor, KeyFields, Row } from './fold-tables.js';
@@ -19,7 +19,14 @@ type Only<S extends Tables> = S[keyof S];
 type IndexName<S extends Tables> = (keyof IndexesOf<Only<S>> & string) | 'primaryKey';
 
 /** Options of `join`. */
-export interface JoinOptions<N extends string, L extends Tables, O extends Tables, C extends Schema, P, I> {
+export interface JoinOptions<
+  N extends string,
+  L extends Tables,
+  O extends Tables,
+  C extends Schema,
+  P,
+  I,
+> extends ScrubOption {
   /** The name of the projection and of its table. */
   readonly name: N;
   /** The left table, as an object with one property that has the table's name in the store: `{ orders }`. */
@@ -86,7 +93,7 @@ export function join<
 >(
   options: JoinOptions<N, L, O, C, P, I>,
 ): Projection<FoldedTable<N, TypeOf<C>, PrimaryKey<TypeOf<C>, P>, Declared<I>>, L & O> {
-  const { name, left, right, on, row, primaryKey, indexes = {}, select, version = 1 } = options;
+  const { name, left, right, on, row, primaryKey, indexes = {}, select, version = 1, scrub = true } = options;
   const leftSide = sideOf('left', left, on[0]);
   const rightSide = sideOf('right', right, on[1]);
   const sides = [leftSide, rightSide] as const;
@@ -98,6 +105,7 @@ export function join<
   const definition = {
     name,
     version,
+    scrub,
     from: 'rows' as const,
     sources: { ...left, ...right },
     indexes: { [leftSide.name]: [leftSide.index], [rightSide.name]: [rightSide.index], ...joined.indexes },

@@ -9,7 +9,7 @@ import { compareRuns } from './hidden-state.js';
 import type { PipelineOptions } from './pipeline-types.js';
 import { SubscribedRun } from './subscribed-run.js';
 
-const OPTIONS = ['name', 'version', 'sources', 'events', 'from', 'indexes', 'tables', 'pipe'];
+const OPTIONS = ['name', 'version', 'sources', 'events', 'from', 'indexes', 'scrub', 'tables', 'pipe'];
 
 /**
  * Defines a projection as an RxJS pipeline. The writes that one batch causes become visible together, at the offset of

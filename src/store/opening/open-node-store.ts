@@ -35,7 +35,7 @@ import { deleteHistory } from '../node/delete-history.js';
 import { openFolder, type FolderParts, type OpenFolder } from '../node/open-folder.js';
 import { asMachineState, isOfSingleStore } from '../node/single-store.js';
 import { WriteBehind } from '../node/write-behind.js';
-import { checkFolds, closeOnError, prepareExclusiveLog } from './phases.js';
+import { closeOnError, prepareExclusiveLog } from './phases.js';
 import { projectionStatus } from '../../log/system-catalog/projection-versions.js';
 
 type Options = StoreOptions<Tables, Events>;
@@ -81,7 +81,6 @@ export async function openNodeStore(options: Options, own: NodeStoreOptions): Pr
     const recovery = await recover(settings, log, own);
     const { parts, committer: queue, consumers } = recovery;
     // Check the definitions.
-    await checkFolds(recovery);
     parts.streamState.checkOption();
     // Rebuild: only the leader does, for the projections that the state marks as stale.
     const writer = new DurableWriter({ ...recovery, queue, durableLog: log, plan });
@@ -90,6 +89,7 @@ export async function openNodeStore(options: Options, own: NodeStoreOptions): Pr
     await writer.markLog();
     if (settings.releases !== undefined) await recordRelease(log, parts.written().schema);
     // Start.
+    parts.scrub.start({ stored: recovery.archive });
     return start({ parts, folder, log, queue, writer, consumers });
   });
 }

@@ -5,13 +5,11 @@ import { dropSnapshotsAfterHead } from '../../features/snapshots/newest-snapshot
 import { LateWrites } from '../../features/upgrades/late-writes.js';
 import type { ByteLog, LogPlan, ReadableLog } from '../../log/byte-log.js';
 import { platform } from '../../platform/platform.js';
-import { reportChangedFolds } from '../../projections/changed-folds.js';
 import { CommitQueue, type CommitQueueParts } from '../../txn/commit/commit-queue.js';
 import { recordRetention } from '../archive/recorded-retention.js';
 import type { CommitterParts, FullParts } from '../full-parts.js';
 import type { FullSettings } from '../full-settings.js';
 import { checkNewRelease } from '../planning/check-release.js';
-import { recentBatches } from '../recovery/recent-batches.js';
 import type { Recovery } from '../recovery/recover-store.js';
 import { initializeLog } from './initialize-log.js';
 
@@ -48,11 +46,6 @@ export function commitToQueue({ idWindow }: FullSettings, options: QueueOptions)
     createCommitter: (parts: CommitterParts) => new CommitQueue({ ...parts, ...options, randomId: platform.lineage }),
     createPending: (durable: StoredMetadata) => new StoredMetadata(idWindow, false, durable),
   };
-}
-
-/** Warns of folds that were changed without their version. Call it before anything else uses the store. */
-export function checkFolds({ parts, archive, schemas }: Recovery): Promise<void> {
-  return reportChangedFolds(parts, recentBatches(parts, archive, schemas));
 }
 
 /** Refuses definitions that would lose data of an exclusive log, and warns of likely mistakes in a new release. */

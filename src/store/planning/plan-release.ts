@@ -10,7 +10,7 @@ import { loadHistory, newestStoredSchema } from '../../features/encoding/log-his
 import { entryDecoder, logReadOptions } from '../../features/encoding/stored-batches.js';
 import { forEachInSlices } from '../../features/erasure/storage/history.js';
 import { rebuiltBy } from '../../projections/building/projection-versions.js';
-import { skippedProjection } from '../../projections/check-projection.js';
+import { skippedProjection } from '../../projections/checks/skipped-projections.js';
 import type { Projection } from '../../projections/definition/projection-types.js';
 import { codecChanges } from '../../features/schema-changes/codec-changes.js';
 import { constraintChanges } from '../../features/schema-changes/constraint-changes.js';
@@ -74,6 +74,7 @@ const PROBLEMS_MAX = 20;
 /**
  * Checks a new release of your application against an existing log, without changing the log. It opens the log in a dry
  * run, with the release's migration steps, upgrades, indexes, references and projections, and reads all batches.
+ * It folds the projections that the release does not rebuild, and warns if their rows differ.
  * Effects do not run. Another process can write to the log at the same time.
  *
  * For the folder of a cluster's node, it rehearses the activation of the next release instead.
@@ -110,7 +111,7 @@ export async function planRelease<const S extends Tables = NoTables, E extends E
   options: OptionalTables<OpenOptions<S, E>, S> & {
     readonly projections?: readonly Projection[];
     readonly skipBackfill?: readonly string[];
-    /** Folds each projection that the release does not rebuild, and compares it with its rows. Default: false. */
+    /** Adds `projections` to the plan, and also tests pipelines for state outside their tables. Default: false. */
     readonly checkProjections?: boolean;
   },
 ): Promise<ReleasePlan> {
@@ -166,8 +167,9 @@ class Rehearsal {
   /** The changes that are refused unless their tables are empty. */
   #ofEmptyTables: readonly ReleaseChange[] = [];
   #hasOpened = false;
-  /** By projection; undefined without `checkProjections`. */
-  #checks: Map<string, ProjectionCheck> | undefined;
+  /** By projection. */
+  readonly #checks = new Map<string, ProjectionCheck>();
+  #listsChecks = false;
 
   constructor(settings: FullSettings, plan: LogPlan, source: FollowedLog, warnings: Set<string>) {
     // Force blocking rebuilds, so that the plan finds build failures even if the release builds online.
@@ -180,7 +182,7 @@ class Rehearsal {
   }
 
   async run({ checkProjections = false } = {}): Promise<ReleasePlan> {
-    if (checkProjections) this.#checks = new Map();
+    this.#listsChecks = checkProjections;
     const start = () => (this.#settings.machine === undefined ? this.#open() : this.#activate());
     for (const step of [() => this.#compare(), start, () => this.#readBatches()])
       await step().catch((error: unknown) => this.#note(error));
@@ -261,23 +263,24 @@ class Rehearsal {
     }
     for (const problem of await timerProblems(parts, PROBLEMS_MAX)) this.#problems.add(problem);
     await this.#settings.codecCheck.checkAllRows(parts);
-    await this.#checkProjections(parts).catch((error: unknown) => this.#note(error));
+    // Unless the results are asked for, a comparison that fails is no problem of the release.
+    await this.#checkProjections(parts).catch((error: unknown) => this.#listsChecks && this.#note(error));
   }
 
   async #checkProjections(parts: FullParts): Promise<void> {
-    if (this.#checks === undefined) return;
     const decode = this.#decoder();
+    const log = checkedLogOf(this.#log, decode);
     // Find out which projections opening has built.
     for await (const entry of this.#log.read(this.#head + 1)) this.#addWork(decode(entry));
     for (const definition of parts.projector?.definitions ?? []) {
       if (this.#built.has(definition.name)) continue;
-      this.#checks.set(definition.name, await checkPlanned(definition, parts, checkedLogOf(this.#log, decode)));
+      this.#checks.set(definition.name, await checkPlanned(definition, parts, log, this.#listsChecks));
     }
   }
 
   #checkOf(name: string): ProjectionCheck {
     const why = this.#built.has(name) ? 'which the release builds' : 'since the release cannot read the data';
-    return this.#checks!.get(name) ?? skippedCheck(skippedProjection(name, 'Stale', why));
+    return this.#checks.get(name) ?? skippedCheck(skippedProjection(name, 'Stale', why));
   }
 
   /** Reads all batches, including the rehearsal's own, which show what opening has done. */

@@ -6,11 +6,16 @@ import type { LogEntry, ReadableLog } from '../../log/byte-log.js';
 import type { BatchSelection } from '../../log/history/batch-selection.js';
 import type { Skipped } from '../../log/history/skipped.js';
 import { runSteps, settled } from '../../platform/async/steps.js';
-import { MemoirError, show } from '../../platform/errors.js';
+import { MemoirError } from '../../platform/errors.js';
+import { platform } from '../../platform/platform.js';
+import { TimeSlice } from '../../platform/scheduling/time-slices.js';
 import { isFoldError } from '../../projections/building/fold-retry.js';
-import { compareProjection, differenceText, type CheckedLog } from '../../projections/check-projection.js';
+import { checkOfHead, type CheckedLog } from '../../projections/checks/check-input.js';
+import { compareProjection } from '../../projections/checks/compare-projection.js';
+import { warnOfChangedFold } from '../../projections/checks/fold-changed.js';
+import { lacksOnlyBatches, skippedProjection } from '../../projections/checks/skipped-projections.js';
 import type { ProjectionDefinition } from '../../projections/definition/projection.js';
-import { isClose, type Difference } from '../../projections/row-differences.js';
+import { differenceWithValues } from '../../projections/row-differences.js';
 import type { FullParts } from '../full-parts.js';
 
 /** Whether the folds of a release give the stored rows of a projection. */
@@ -35,16 +40,23 @@ export function checkedLogOf(
   };
 }
 
+/** Compares a projection as the scrub will, and gives the same warning. */
 export async function checkPlanned(
   definition: ProjectionDefinition,
   parts: FullParts,
   log: CheckedLog,
+  findsHiddenState: boolean,
 ): Promise<ProjectionCheck> {
   const { name } = definition;
+  if (!parts.settings.scrub) return skippedCheck(skippedProjection(name, 'Disabled', 'since `scrub` is false'));
   try {
-    const found = await runSteps(compareProjection({ definition, owner: parts, source: parts, log }));
-    if ('reason' in found) return skippedCheck(found);
-    return { name, result: found.length === 0 ? 'equal' : 'different', details: found.map(withValues) };
+    const ofHead = checkOfHead({ definition, owner: parts, source: parts, log });
+    const check = { ...ofHead, pacer: new TimeSlice(platform), findsHiddenState };
+    const { differences, skipped } = await runSteps(compareProjection(check));
+    if (skipped !== undefined && (differences.length === 0 || !lacksOnlyBatches(skipped))) return skippedCheck(skipped);
+    if (differences.length === 0) return { name, result: 'equal', details: [] };
+    if (skipped === undefined) warnOfChangedFold(parts, { projection: name, offset: check.last.offset }, differences);
+    return { name, result: 'different', details: differences.map(differenceWithValues) };
   } catch (error) {
     if (!(error instanceof MemoirError && (error.reason === 'HiddenState' || isFoldError(error)))) throw error;
     return { name, result: 'different', details: [error.message] };
@@ -53,13 +65,4 @@ export async function checkPlanned(
 
 export function skippedCheck({ name, message }: Skipped): ProjectionCheck {
   return { name: name!, result: 'skipped', details: [message] };
-}
-
-function withValues(difference: Difference): string {
-  const { stored, folded } = difference;
-  if (stored === undefined || folded === undefined) return differenceText(difference);
-  const values = Object.keys({ ...stored, ...folded })
-    .filter((field) => !isClose(stored[field], folded[field]))
-    .map((field) => `stored ${show(stored[field])}, folded ${show(folded[field])}`);
-  return `${differenceText(difference)}: ${values.join('; ')}`;
 }

@@ -20,7 +20,8 @@ import { replaceState } from '../restore.js';
 import { refoldedBatches, type OlderBatches } from '../../projections/refolded-batches.js';
 import { CHECK_PROJECTIONS, MOVE_STOPPED, StoreReader } from '../store-reader.js';
 import type { ProjectedStore } from '../types/readable-store.js';
-import { checkProjection, skippedProjection } from '../../projections/check-projection.js';
+import { checkProjection } from '../../projections/checks/check-projection.js';
+import { skippedProjection } from '../../projections/checks/skipped-projections.js';
 import {
   discard,
   projectionMetadata,

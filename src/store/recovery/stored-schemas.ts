@@ -29,11 +29,6 @@ export class StoredSchemas {
     return hasBatchesAfterSnapshot ? this.#all.at(-1)?.schema : this.#ofSnapshot;
   }
 
-  /** Maps the schema of a batch that recovery has read to the current one. */
-  mappingAt(offset: number): SchemaMapping {
-    return SchemaMapping.of(this.#all.findLast(({ from }) => from <= offset)!.schema, this.current);
-  }
-
   /**
    * @param upgrades may read tables that are no longer defined
    * @throws `SchemaIncompatible` if the log has tables, but neither a table nor an event type that is known here

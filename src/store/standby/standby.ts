@@ -38,7 +38,9 @@ export interface StandbyParts extends StandbyOptions {
 export interface Takeover {
   readonly log: ByteLog;
   /** The state at the head of the log; undefined if the store must open cold. */
-  readonly warm?: Pick<WarmState, 'settings' | 'state' | 'checked'> | undefined;
+  readonly warm?: Pick<WarmState, 'settings' | 'state' | 'hasCheckedRows'> | undefined;
+  /** True if another process had the log open. */
+  readonly isTakeover?: boolean;
 }
 
 /**
@@ -77,7 +79,8 @@ class Standby {
         await platform.wait(LOCK_POLL_MS, this.#stopped);
       }
       this.#stopped.abort();
-      return { log, warm: await closeOnError(log, () => this.#finish(log, following)) };
+      const warm = await closeOnError(log, () => this.#finish(log, following));
+      return { log, warm, isTakeover: following !== undefined };
     } catch (error) {
       this.#fail(error);
       await following;

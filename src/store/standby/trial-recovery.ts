@@ -6,18 +6,16 @@ import { platform } from '../../platform/platform.js';
 import { recordRetention } from '../archive/recorded-retention.js';
 import { commitToMemory } from '../full-parts.js';
 import type { FullSettings } from '../full-settings.js';
-import { checkDefinitions, checkFolds } from '../opening/phases.js';
+import { checkDefinitions } from '../opening/phases.js';
 import { checkRebuilds } from '../rebuilds/rebuild-or-defer.js';
 import { defaultWindow } from '../recovery/history-window.js';
 import { recoverStore } from '../recovery/recover-store.js';
 import type { RecoveredState } from '../recovery/recovered-state.js';
 
-/** The checks of opening that a standby has run. Rows cannot be checked before pending upgrades have changed them. */
-export type Checked = 'nothing' | 'definitions' | 'rows';
-
 export interface Trial {
   readonly state: RecoveredState;
-  readonly checked: Checked;
+  /** False if the lock came first, or if pending upgrades will change the rows. */
+  readonly hasCheckedRows: boolean;
   /** True if a projection must be built, and the checks have passed while the log still had its first batch. */
   readonly mayNeedWholeLog: boolean;
 }
@@ -58,14 +56,13 @@ export async function recoverOnTrial(
   });
   const { parts, archive, state } = recovery;
   try {
-    if (hasLock()) return { state, checked: 'nothing', mayNeedWholeLog: false };
-    await checkFolds(recovery);
+    if (hasLock()) return { state, hasCheckedRows: false, mayNeedWholeLog: false };
     await checkDefinitions(parts, source);
     const isWhole = source.floor === 1;
     const mayNeedWholeLog = (await checkRebuilds(parts, archive)) && isWhole;
-    if (pendingUpgrades(parts).length > 0) return { state, checked: 'definitions', mayNeedWholeLog };
+    if (pendingUpgrades(parts).length > 0) return { state, hasCheckedRows: false, mayNeedWholeLog };
     await settings.codecCheck.checkAllRows(parts);
-    return { state, checked: 'rows', mayNeedWholeLog };
+    return { state, hasCheckedRows: true, mayNeedWholeLog };
   } finally {
     parts.streams.close();
     parts.log.close();

@@ -5,7 +5,7 @@ import type { ByteLog, LogPlan, StandbyLog } from '../../log/byte-log.js';
 import { MemoirError } from '../../platform/errors.js';
 import type { FullSettings } from '../full-settings.js';
 import type { RecoveredState } from '../recovery/recovered-state.js';
-import { recoverOnTrial, type Checked, type Trial, type TrialControl } from './trial-recovery.js';
+import { recoverOnTrial, type Trial, type TrialControl } from './trial-recovery.js';
 
 /** Old row versions are dropped after this many batches. */
 const BATCHES_PER_TRIM = 1024;
@@ -18,22 +18,22 @@ export class WarmState {
   readonly settings: FullSettings;
   readonly source: StandbyLog;
   readonly state: RecoveredState;
-  readonly checked: Checked;
+  readonly hasCheckedRows: boolean;
   readonly #mayNeedWholeLog: boolean;
   readonly #origin: Origin;
   readonly #control: TrialControl;
   readonly #references: ReferenceWatch | undefined;
 
   private constructor(settings: FullSettings, trial: Trial, origin: Origin, control: TrialControl) {
-    const { state, checked } = trial;
+    const { state, hasCheckedRows } = trial;
     this.settings = settings;
     this.source = origin.source;
     this.state = state;
-    this.checked = checked;
+    this.hasCheckedRows = hasCheckedRows;
     this.#mayNeedWholeLog = trial.mayNeedWholeLog;
     this.#origin = origin;
     this.#control = control;
-    if (checked === 'rows') this.#references = new ReferenceWatch(state.engine, settings.references, settings.onError);
+    if (hasCheckedRows) this.#references = new ReferenceWatch(state.engine, settings.references, settings.onError);
     // A standby keeps no batches in memory. With a floor after the head, the metadata keeps no history either.
     state.metadata.follow({
       get floor() {

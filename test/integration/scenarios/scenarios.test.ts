@@ -129,6 +129,8 @@ describe.each(DEPLOYMENTS)('a program %s', (_, column, start) => {
     const result = await resultOf(task, siteOf(deployment), REFUSALS[column]?.[task]);
     expect(result).toBe(rows.find(([name]) => name === task)?.[header!.indexOf(column)]);
     // A node warns if it takes 10 s to start, as it can on a busy machine.
-    expect(warnings.filter((warning) => (warning as MemoirError).reason !== 'NodeStale')).toEqual([]);
+    const reported = (warnings as MemoirError[]).filter(({ reason }) => reason !== 'NodeStale');
+    const expected = task === 'find a forgotten version' ? ['FoldChanged'] : [];
+    expect([...new Set(reported.map((one) => (one.reason === 'FoldChanged' ? one.reason : one)))]).toEqual(expected);
   });
 });

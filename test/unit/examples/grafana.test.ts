@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 import * as t from 'io-ts';
-import { effects, openStore, schedule, table } from 'memoir';
+import { createStore, effects, openStore, schedule, table } from 'memoir';
 import { commandOn } from 'memoir/commands';
 import { openNode } from 'memoir/fsm';
 import { fileLog } from 'memoir/log/file';
@@ -71,7 +71,7 @@ async function exportedByStores(): Promise<string[]> {
   return namesIn(await teams.use('acme', () => metrics({ teams }).text()));
 }
 
-/** The metrics of a store that has yet to build a projection. */
+/** The metrics of a store that has yet to build a projection, and of one whose projection is verified. */
 async function exportedByRebuild(): Promise<string[]> {
   const tables = { tasks: table(t.strict({ id: t.Int }), { primaryKey: 'id' }) };
   const medium = new MemoryMedium();
@@ -80,7 +80,8 @@ async function exportedByRebuild(): Promise<string[]> {
   await old.close();
   const projections = [groupBy({ name: 'ids', of: tables, by: 'id', measures: { n: count() } })];
   await using store = await openStore({ tables, projections, log: medium.plan(), rebuild: 'online' });
-  return namesIn(metrics({ store }).text());
+  using empty = createStore({ tables, projections });
+  return namesIn(metrics({ store, empty }).text());
 }
 
 function namesIn(text: string): string[] {

@@ -212,6 +212,7 @@ describe('the cost of stats', () => {
     const { tables: counted } = statsOf({
       settings: { clock: () => 0 },
       rebuilds: { stats: () => [] },
+      scrub: { stats: () => [] },
       timerQueue: { isUsed: false, due: () => [] },
       engine,
       log,

@@ -328,7 +328,7 @@ it('warns of a fold that a release has changed without its version', async () =>
   await first.run('add', { id: 'a', name: 'web' });
   await first.close();
   await (await open('n1', { ...withSuffix('!'), release: 2, previous: withSuffix('.') })).waitForRelease();
-  expect(errors.map(({ reason }) => reason)).toEqual(['FoldChanged']);
+  await expect.poll(() => errors.map(({ reason }) => reason)).toEqual(['FoldChanged']);
 });
 
 it("nodes with and without a folder agree if a projection's source table reuses a field name", async () => {

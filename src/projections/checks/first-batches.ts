@@ -1,8 +1,8 @@
-import type { AnyBatch } from '../log/batch.js';
-import { MemoirError } from '../platform/errors.js';
+import type { AnyBatch } from '../../log/batch.js';
+import { MemoirError } from '../../platform/errors.js';
 import { CheckFold } from './check-fold.js';
-import { hasInput, type ProjectionDefinition } from './definition/projection.js';
-import type { ProjectionParts } from './projections-feature.js';
+import { hasInput, type ProjectionDefinition } from '../definition/projection.js';
+import type { ProjectionParts } from '../projections-feature.js';
 
 /** A pipeline is checked after these numbers of batches with input for it. Each check starts at the first batch. */
 const CHECKED_AFTER = [2, 4, 8, 16];
@@ -37,7 +37,7 @@ function isPipeline({ pipeline }: ProjectionDefinition): boolean {
 function warnOfHiddenState(parts: ProjectionParts, definition: ProjectionDefinition, last: number): void {
   const { transactions, log, settings } = parts;
   try {
-    using fold = new CheckFold(definition, parts);
+    using fold = new CheckFold(definition, parts, { copiesSources: true, findsHiddenState: true });
     transactions.forbidDuring(() => fold.add(log.read(1, last)));
   } catch (error) {
     if (!(error instanceof MemoirError)) throw error;

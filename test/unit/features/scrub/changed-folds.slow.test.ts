@@ -1,48 +1,18 @@
 import { readdirSync } from 'node:fs';
 
-import { beforeEach, describe, expect, it, vi } from 'vitest';
+import { beforeEach, describe, expect, it } from 'vitest';
 import { z } from 'zod';
 
-import { count, groupBy } from '../../../src/entries/folds.js';
-import { openStore, planRelease, projection, table, valueProjection } from '../../../src/entries/index.js';
-import { fileLog } from '../../../src/entries/log-file.js';
-import { sharedLog } from '../../../src/entries/log-shared.js';
-import type { MemoirError } from '../../../src/platform/errors.js';
-import { platform } from '../../../src/platform/platform.js';
-import { testFolder } from '../../support/folders/temporary-folders.js';
-import { BlockMedium } from '../../support/logs/memory-block-store.js';
+import { count, groupBy } from '../../../../src/entries/folds.js';
+import { openStore, planRelease, projection, table } from '../../../../src/entries/index.js';
+import { fileLog } from '../../../../src/entries/log-file.js';
+import { sharedLog } from '../../../../src/entries/log-shared.js';
+import type { MemoirError } from '../../../../src/platform/errors.js';
+import { testFolder } from '../../../support/folders/temporary-folders.js';
+import { BlockMedium } from '../../../support/logs/memory-block-store.js';
+import { events, gross, insertOrders, net, Order, orders, revenue } from '../../../support/projections/revenue.js';
 
-const Order = z.object({ id: z.int(), net: z.number(), tax: z.number() });
-type Order = z.infer<typeof Order>;
-const orders = table(Order, { primaryKey: 'id' });
 const notes = table(z.object({ id: z.int(), text: z.string() }), { primaryKey: 'id' });
-const events = { Refunded: z.object({ net: z.number() }) };
-
-const net = (order: Order): number => order.net;
-const gross = (order: Order): number => order.net + order.tax;
-
-/** The text of its folds is the same whatever it is given. */
-const revenue = (amount = net, { version = 1, fee = 0, source = orders } = {}) =>
-  valueProjection({
-    name: 'revenue',
-    version,
-    sources: { orders: source },
-    events,
-    value: z.number(),
-    initial: 0,
-    on: {
-      changes: {
-        orders: (sum, { before, after }) => sum + (after ? amount(after) : 0) - (before ? amount(before) : 0),
-      },
-      Refunded: (sum, { data }) => sum - data.net - fee,
-    },
-  });
-
-// The search for a changed fold ends after 100 ms, and a busy machine can need longer.
-beforeEach(() => {
-  const elapsed = vi.spyOn(platform, 'elapsed').mockReturnValue(platform.elapsed());
-  return () => elapsed.mockRestore();
-});
 
 let dir: string;
 beforeEach(() => void (dir = testFolder()));
@@ -60,11 +30,7 @@ async function run(one: object, work?: (store: Store) => unknown, options: objec
   return errors as MemoirError[];
 }
 
-const insert = (total: number) => async (store: Store) => {
-  const first = store.head + 1;
-  const one = (id: number) => store.transact((tx) => tx.orders.insert({ id, net: 100, tax: 20 }));
-  await Promise.all(Array.from({ length: total }, (_, i) => one(first + i)));
-};
+const insert = (total: number) => (store: Store) => insertOrders(store, total);
 
 const CHANGED = [{ code: 'ProjectionStale', reason: 'FoldChanged', projection: 'revenue', isWarning: true }];
 
@@ -73,7 +39,7 @@ describe('a fold that was changed without its version', () => {
     await run(revenue(), insert(1), { mode });
     const errors = await run(revenue(gross), insert(1), { mode });
     expect(errors).toMatchObject(CHANGED);
-    expect(errors[0]!.message).toMatch(/batch 1 .* raise `version`/);
+    expect(errors[0]!.message).toMatch(/batch 1 .* stored 100, folded 120.* earlier ones, raise `version`/);
     expect(await run(revenue(gross), undefined, { mode })).toMatchObject(CHANGED);
     expect(await run(revenue(gross, { version: 2 }), insert(1), { mode })).toEqual([]);
     expect(await run(revenue(gross, { version: 2 }), undefined, { mode })).toEqual([]);
@@ -93,13 +59,35 @@ describe('a fold that was changed without its version', () => {
     expect(await run(revenue(gross), undefined, { log: log() })).toMatchObject(CHANGED);
   });
 
-  it('is detected even if many unrelated batches follow its last input, up to a limit', async () => {
+  it('is detected even if many unrelated batches follow its last input', async () => {
     await run(revenue(), async (store) => {
       await store.transact((tx) => tx.emit('Refunded', { net: 5 }));
-      await insert(255)(store);
+      await insert(999)(store);
     });
-    expect(await run(revenue(net, { fee: 1 }), insert(1))).toMatchObject([{ ...CHANGED[0], offset: 1 }]);
-    expect(await run(revenue(net, { fee: 1 }))).toEqual([]);
+    expect(await run(revenue(net, { fee: 1 }))).toMatchObject([{ ...CHANGED[0], offset: 1000 }]);
+  });
+
+  it('is reported after an erasure', async () => {
+    await run(revenue(), async (store) => {
+      await insert(3)(store);
+      await store.erase({ table: 'orders', key: 2 });
+    });
+    expect(await run(revenue(gross))).toMatchObject(CHANGED);
+    const options = { tables: { orders, notes }, events, log: fileLog({ dir }), checkProjections: true };
+    const plan = await planRelease({ ...options, projections: [revenue(gross)] });
+    expect(plan.projections).toMatchObject([{ result: 'different' }]);
+  });
+
+  it.each([
+    ['store', revenue(gross), { scrub: false }],
+    ['projection', revenue(gross, { scrub: false }), {}],
+  ])('is not reported if the %s has scrub: false', async (_, changed, options) => {
+    await run(revenue(), insert(3));
+    const skipped = (store: Store) => expect(store.stats().scrub).toMatchObject([{ reason: 'Disabled' }]);
+    expect(await run(changed, skipped, options)).toEqual([]);
+    const release = { tables: { orders, notes }, events, projections: [changed], ...options };
+    const plan = await planRelease({ ...release, log: fileLog({ dir }), checkProjections: true });
+    expect(plan).toMatchObject({ warnings: [], changes: [], projections: [{ result: 'skipped' }] });
   });
 
   it('is reported if the release also adds a table and an optional field', async () => {
@@ -157,7 +145,7 @@ describe('a fold that was changed without its version', () => {
   });
 });
 
-describe.each(['development', 'production'])('an unchanged fold over nested values, in %s', (mode) => {
+describe.each(['development', 'production'])('a fold over nested values, in %s', (mode) => {
   const Item = z.object({ id: z.int(), title: z.string(), at: z.date(), options: z.record(z.string(), z.string()) });
   type Item = z.infer<typeof Item>;
   const items = table(Item, { primaryKey: 'id' });
@@ -191,33 +179,25 @@ describe.each(['development', 'production'])('an unchanged fold over nested valu
   it.each<[string, Label]>([
     ['its input', (after) => Object.values(after.options).join()],
     ['a row that it reads', (_, __, stored) => Object.values(stored.options).join()],
-  ])('is not reported if it lists a record of %s', async (_, label) => {
+  ])('is reported if it depends on the order of keys in %s', async (_, label) => {
     await openWith(label);
-    expect((await openWith(label)).errors).toEqual([]);
+    expect((await openWith(label)).errors).toMatchObject([{ reason: 'FoldChanged' }]);
   });
 
-  it('is not reported if it compares fields with !==', async () => {
-    const edited: Label = (after, before) =>
-      (['title', 'at', 'options'] as const).filter((name) => before?.[name] !== after[name]).join();
-    await openWith(edited);
-    expect((await openWith(edited)).errors).toEqual([]);
+  it('is not reported if it sorts the keys', async () => {
+    const sorted: Label = (after) => Object.keys(after.options).sort().join();
+    await openWith(sorted);
+    expect((await openWith(sorted)).errors).toEqual([]);
   });
 
-  it('is distinguished from a changed fold that also lists a record', async () => {
+  it('is reported if it has changed', async () => {
     await openWith((after) => Object.values(after.options).sort().join());
     const { errors } = await openWith((after) => Object.keys(after.options).sort().join());
     expect(errors).toMatchObject([{ reason: 'FoldChanged' }]);
   });
 });
 
-describe('the check for changed folds', () => {
-  it('runs each fold on at most 16 batches', async () => {
-    await run(revenue(), insert(100));
-    const amount = vi.fn<typeof net>(net);
-    expect(await run(revenue(amount))).toEqual([]);
-    expect(amount).toHaveBeenCalledTimes(16);
-  });
-
+describe('the scrub', () => {
   it('accepts other code with the same results, except for rounding errors', async () => {
     await run(
       revenue((order) => order.net * 0.07),
@@ -247,16 +227,15 @@ describe('the check for changed folds', () => {
     expect(await run(ranks)).toEqual([]);
   });
 
-  it('ignores folds that throw or are impure', async () => {
+  it('skips a fold that throws, and reports one that is impure', async () => {
     await run(revenue(), insert(3));
-    const production = { mode: 'production' };
-    expect(await run(revenue(() => JSON.parse('') as number))).toEqual([]);
-    expect(await run(revenue(Math.random.bind(Math)), undefined, production)).toEqual([]);
-    const today = (): number => new Date().getUTCDate();
-    expect(await run(revenue(today), undefined, production)).toEqual([]);
+    const failing = revenue(() => JSON.parse('') as number);
+    const skipped = (store: Store) => expect(store.stats().scrub).toMatchObject([{ reason: 'FoldFailed' }]);
+    expect(await run(failing, skipped)).toEqual([]);
+    expect(await run(revenue(Math.random.bind(Math)), undefined, { mode: 'production' })).toMatchObject(CHANGED);
   });
 
-  it('does not go back beyond a rebuild', async () => {
+  it('accepts a projection that was rebuilt with the same version', async () => {
     await run(revenue(), async (store) => {
       await insert(3)(store);
       await store.rebuild(revenue(gross));
@@ -265,7 +244,7 @@ describe('the check for changed folds', () => {
     expect(await run(revenue(gross))).toEqual([]);
   });
 
-  it('does not go back beyond an erasure', async () => {
+  it('accepts a projection that an erasure has folded again', async () => {
     await run(revenue(), async (store) => {
       await insert(3)(store);
       await store.erase({ table: 'orders', key: 2 });
@@ -274,15 +253,7 @@ describe('the check for changed folds', () => {
     expect(await run(revenue())).toEqual([]);
   });
 
-  it('skips batches written before a field of the source table was renamed', async () => {
-    const keyLength = (order: Order): number => Object.keys(order).join().length;
-    await run(revenue(keyLength), insert(3));
-    const Renamed = z.object({ id: z.int(), net: z.number(), salesTax: z.number() });
-    const source = table(Renamed, { primaryKey: 'id', fields: { salesTax: { aliases: ['tax'] } } }) as never;
-    expect(await run(revenue(keyLength, { source }), undefined, { tables: { orders: source, notes } })).toEqual([]);
-  });
-
-  it("skips batches written before a field with a default was added to the projection's table", async () => {
+  it("reports a new field of the projection's table whose default the fold does not give", async () => {
     const seen = (row: z.ZodObject, fields: object) =>
       projection({
         name: 'seen',
@@ -292,6 +263,6 @@ describe('the check for changed folds', () => {
       });
     await run(seen(z.object({ id: z.int() }), {}), insert(3));
     const Row = z.object({ id: z.int(), state: z.string().default('new') });
-    expect(await run(seen(Row, { state: { default: 'unknown' } }))).toEqual([]);
+    expect(await run(seen(Row, { state: { default: 'unknown' } }))).toMatchObject([{ reason: 'FoldChanged' }]);
   });
 });

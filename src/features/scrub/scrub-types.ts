@@ -1,0 +1,17 @@
+import type { Skipped } from '../../log/history/skipped.js';
+
+/**
+ * What the scrub has found for a projection. The scrub folds each projection again in the background, and compares all
+ * its rows; see the option `scrub`.
+ */
+export interface ScrubStats {
+  readonly projection: string;
+  /** `different` comes with the warning `FoldChanged`. `pending`: the comparison waits, or is running. */
+  readonly state: 'verified' | 'different' | 'pending' | 'skipped';
+  /** For `verified` and `different`: the offset of the state that was compared. */
+  readonly offset?: number;
+  /** For `skipped`: why the rows were not compared, or may rightly differ. */
+  readonly reason?: Skipped['reason'];
+  /** For `skipped`: the reason in words. */
+  readonly message?: string;
+}

@@ -1,0 +1,92 @@
+// What a projection is folded from when it is checked, and how that work pauses.
+
+import type { Row } from '../../codecs/definitions/index-definition.js';
+import type { AnyBatch } from '../../log/batch.js';
+import type { BatchReader } from '../../log/history/archive.js';
+import type { BatchSelection } from '../../log/history/batch-selection.js';
+import type { RetainedLog } from '../../log/history/retained-log.js';
+import type { Steps } from '../../platform/async/steps.js';
+import { SYNC, type Pacer } from '../../platform/scheduling/pacer.js';
+import { insertBatches } from '../building/standalone-projection.js';
+import type { ProjectionDefinition } from '../definition/projection.js';
+import type { ProjectionParts } from '../projections-feature.js';
+import { rowsAt } from '../row-differences.js';
+
+/** Passes batches to `fold` in order, in one call or in several. */
+export type Input = (fold: (batches: Iterable<AnyBatch>) => void) => Steps<void>;
+
+export interface CheckedLog extends Pick<RetainedLog, 'floor' | 'retainedFrom'> {
+  /** The batches from the first one to `last`, with at least the selected data. */
+  read(last: number, selection: BatchSelection): Input;
+}
+
+/** A state of a store, and one of its projections to check. */
+export interface Check {
+  readonly definition: ProjectionDefinition;
+  /** The store that has the tables. */
+  readonly owner: ProjectionParts;
+  /** The store whose batches are folded. */
+  readonly source: ProjectionParts;
+  readonly log: CheckedLog;
+  /** The last batch of the state. */
+  readonly last: Pick<AnyBatch, 'offset' | 'at'>;
+  /** The rows that a table of `owner` or `source` has in the state. */
+  readonly rowsOf: (store: ProjectionParts, table: string) => Iterable<Row>;
+  readonly pacer: Pacer;
+  /** True to test whether a pipeline keeps state outside its tables. */
+  readonly findsHiddenState: boolean;
+  /** Called before each batch, with the rows and events that this pass has read, or its batches if those are more. */
+  readonly onInput?: (items: number) => void;
+}
+
+/** A check of the state at the head of the log, without pending batches. Neither store may change while it runs. */
+export function checkOfHead(given: Pick<Check, 'definition' | 'owner' | 'source' | 'log'>): Check {
+  const { head, lastAt } = given.owner.log;
+  return {
+    ...given,
+    last: { offset: head, at: lastAt },
+    rowsOf: ({ engine, retention, log }, table) => rowsAt(engine.tables.get(table)!, retention.versions.at(log.head)),
+    pacer: SYNC,
+    findsHiddenState: true,
+  };
+}
+
+/** The batches from the first one to `last`. The reader decides when to pause. */
+export function inputOfLog(reader: BatchReader, last: number): Input {
+  return function* (fold) {
+    let next = 1;
+    function* withReady(first: AnyBatch): Generator<AnyBatch> {
+      for (let batch: AnyBatch | undefined = first; batch !== undefined;) {
+        yield batch;
+        batch = ++next <= last ? reader.find?.(next) : undefined;
+      }
+    }
+    while (next <= last) fold(withReady(yield* reader.at(next)));
+  };
+}
+
+/** Batches that insert the rows of the sources. */
+export function inputOfRows(check: Check): Input {
+  return function* (fold) {
+    const batches = insertsOf(check);
+    const slice = { isLast: false };
+    function* untilDue(): Generator<AnyBatch> {
+      for (let step = batches.next(); step.done !== true; step = batches.next()) {
+        yield step.value;
+        if (check.pacer.isDue()) return;
+      }
+      slice.isLast = true;
+    }
+    for (fold(untilDue()); !slice.isLast; fold(untilDue())) yield check.pacer.pause();
+  };
+}
+
+function* insertsOf({ definition, owner, last, rowsOf, findsHiddenState }: Check): Generator<AnyBatch> {
+  // Give a pipeline one batch per row, so that resuming is tested between every two rows.
+  const isSingly = findsHiddenState && definition.pipeline !== undefined;
+  for (const name of definition.sources.keys()) {
+    const table = owner.engine.tables.get(name)!;
+    if (isSingly) for (const row of rowsOf(owner, name)) yield* insertBatches(table, [row], last);
+    else yield* insertBatches(table, rowsOf(owner, name), last);
+  }
+}

@@ -1,0 +1,160 @@
+// Decides whether the rows of a projection equal its definition, for `check`, the plan and the scrub. See ADR 121.
+
+import type { Skipped } from '../../log/history/skipped.js';
+import { erasureOffset } from '../../log/system-catalog/erasures.js';
+import { keptRowsCause, lacksBackfill } from '../../log/system-catalog/projection-dependencies.js';
+import type { Steps } from '../../platform/async/steps.js';
+import { MemoirError } from '../../platform/errors.js';
+import { isFoldError } from '../building/fold-retry.js';
+import { upstreamOf } from '../building/projection-versions.js';
+import { findUpstreamChange } from '../chains/source-batches.js';
+import { LoggedRowsNeeded, newUpstream } from '../chains/upstream.js';
+import type { ProjectionDefinition } from '../definition/projection.js';
+import type { ProjectionParts } from '../projections-feature.js';
+import { differences, isClose, type Difference } from '../row-differences.js';
+import type { Check } from './check-input.js';
+import { refoldLog, refoldRows, type Refolded } from './refold.js';
+import { skippedForBatches, skippedForUpstream, skippedProjection } from './skipped-projections.js';
+
+/** The most rows that a comparison returns. */
+const DIFFERENCES_MAX = 3;
+
+export interface Comparison {
+  /** The first rows that differ from a new fold. They prove a fault only if there is no `skipped`. */
+  readonly differences: readonly Difference[];
+  /** Why the rows were not compared, or may rightly differ. */
+  readonly skipped?: Skipped | undefined;
+}
+
+const EQUAL: Comparison = { differences: [] };
+
+/** @throws `Defect` if a pipeline has state outside its tables; `ProjectionFailed`, `ImpureFold` */
+export function* compareProjection(check: Check): Steps<Comparison> {
+  const { definition, owner, source } = check;
+  const { name } = definition;
+  if (!definition.scrub) return notCompared(skippedProjection(name, 'Disabled', 'which has `scrub: false`'));
+  try {
+    const found = yield* definition.from === 'rows' ? compareWithRows(check) : compareWithLog(check);
+    return found.differences.length === 0 ? found : { ...found, skipped: editOf(owner, definition) ?? found.skipped };
+  } catch (error) {
+    const isErased = erasureOffset(source.metadata.sequences) !== undefined;
+    if (!isErased || !(error instanceof MemoirError) || error.reason === 'HiddenState') throw error;
+    const why = `which cannot be folded again after an erasure (${error.message})`;
+    return notCompared(skippedProjection(name, 'Erased', why));
+  }
+}
+
+function notCompared(skipped: Skipped): Comparison {
+  return { differences: [], skipped };
+}
+
+/** What has edited the rows of a projection on purpose; undefined if only its folds have written them. */
+function editOf({ metadata, settings }: ProjectionParts, { name, tables }: ProjectionDefinition): Skipped | undefined {
+  if (keptRowsCause(metadata.sequences, name) !== undefined)
+    return skippedProjection(name, 'Erased', 'whose rows an erasure has searched for erased texts');
+  const isMigrated = [...tables.keys()].some((table) => Object.hasOwn(settings.migrate ?? {}, table));
+  return isMigrated ? skippedProjection(name, 'Migrated', 'whose rows `migrate` converts') : undefined;
+}
+
+function* compareWithLog(check: Check): Steps<Comparison> {
+  const { definition, owner, source, log } = check;
+  const { name } = definition;
+  if (lacksBackfill(owner.metadata.sequences, name))
+    return notCompared(skippedProjection(name, 'NoBackfill', 'which `skipBackfill` has applied only to later batches'));
+  if (log.floor > 1) return notCompared(skippedForBatches(name, log));
+  const hasOtherUpstream = source.settings.isFollower && [...findUpstreamChange(source, definition)].includes(true);
+  const replayed = hasOtherUpstream === true ? undefined : yield* replay(check);
+  if (replayed === undefined) return notCompared(skippedForUpstream(name));
+  const found = yield* differencesFrom(check, replayed);
+  if (found.length === 0 || (yield* reproducesUpstream(check, replayed))) return { differences: found };
+  return { differences: found, skipped: skippedForUpstream(name) };
+}
+
+/**
+ * A program's own folds may keep more than the current rows give, such as timestamps or emptied groups. So a value is
+ * wrong only if a fold of the rows and a fold of the log agree on another one.
+ */
+function* compareWithRows(check: Check): Steps<Comparison> {
+  const { definition, log } = check;
+  const { name, parameters, pipeline } = definition;
+  // Inserting each row once cannot reveal state that a pipeline keeps per row.
+  if (pipeline !== undefined && check.findsHiddenState && log.floor === 1) yield* replay(check);
+  const built = yield* refoldRows(check);
+  const found = yield* differencesFrom(check, built);
+  if (found.length === 0) return EQUAL;
+  const replayed = log.floor === 1 ? yield* tryReplay(check) : undefined;
+  if (replayed !== undefined && (yield* differencesFrom(check, replayed)).length === 0) return EQUAL;
+  const isReadyMade = parameters.options !== undefined;
+  if (isReadyMade) return { differences: found };
+  if (log.floor > 1) return { differences: found, skipped: skippedForBatches(name, log) };
+  const confirmed = replayed ? yield* differencesFrom(check, built, (one) => isConfirmed(one, replayed)) : [];
+  if (confirmed.length > 0) return { differences: confirmed };
+  const why = "whose rows depend on more than the current rows of its sources: it may need `from: 'log'`";
+  return { differences: found, skipped: skippedProjection(name, 'HistoryDependent', why) };
+}
+
+/** True if a second fold agrees with the first on a value that the stored row lacks. */
+function isConfirmed({ table, stored, folded }: Difference, { tables }: Refolded): boolean {
+  const second = tables.get(table.name)!.rowByKey(table.keyOf((stored ?? folded)!));
+  if (stored === undefined || folded === undefined || second === undefined)
+    return (folded === undefined) === (second === undefined);
+  const isWrong = (field: string) => isClose(folded[field], second[field]) && !isClose(folded[field], stored[field]);
+  return Object.keys({ ...stored, ...folded }).some(isWrong);
+}
+
+/** Folds the log, with the projections that this one reads. Returns undefined if one of those cannot be folded. */
+function* replay(check: Check): Steps<Refolded | undefined> {
+  const { definition, source } = check;
+  try {
+    return yield* refoldLog(check, () => newUpstream(source, [definition], (one) => keepsRows(source, one)));
+  } catch (error) {
+    if (error instanceof LoggedRowsNeeded) return undefined;
+    throw error;
+  }
+}
+
+/** Like `replay`, but also returns undefined if a fold of the projection itself throws. */
+function* tryReplay(check: Check): Steps<Refolded | undefined> {
+  try {
+    return yield* replay(check);
+  } catch (error) {
+    if (isFoldError(error)) return undefined;
+    throw error;
+  }
+}
+
+/** True if the logged rows of a projection count, and not those of a new fold. */
+function keepsRows({ metadata }: ProjectionParts, { name, scrub }: ProjectionDefinition): boolean {
+  return !scrub || keptRowsCause(metadata.sequences, name) !== undefined;
+}
+
+/** True if a replay has folded all projections that the checked one reads, and has got their stored rows. */
+function* reproducesUpstream({ definition, source, rowsOf, pacer }: Check, { upstream }: Refolded): Steps<boolean> {
+  const all = upstreamOf(source.projector?.definitions ?? [], [definition]);
+  if (all.some((one) => keepsRows(source, one) || editOf(source, one) !== undefined)) return false;
+  const found = upstream?.differencesFrom((table) => rowsOf(source, table)) ?? [];
+  return (yield* firstDifferences(found, pacer)).length === 0;
+}
+
+/** The first stored rows of the projection that differ from those of a new fold. */
+export function differencesFrom(check: Check, { tables }: Refolded, counts?: (one: Difference) => boolean) {
+  const { definition, owner, rowsOf, pacer } = check;
+  function* all(): Generator<Difference | undefined> {
+    for (const name of definition.tables.keys()) yield* differences(rowsOf(owner, name), tables.get(name)!);
+  }
+  return firstDifferences(all(), pacer, counts);
+}
+
+function* firstDifferences(
+  all: Iterable<Difference | undefined>,
+  pacer: Check['pacer'],
+  counts: (one: Difference) => boolean = () => true,
+): Steps<readonly Difference[]> {
+  const found: Difference[] = [];
+  for (const one of all) {
+    if (one !== undefined && !isClose(one.stored, one.folded) && counts(one)) found.push(one);
+    if (found.length === DIFFERENCES_MAX) break;
+    if (pacer.isDue()) yield pacer.pause();
+  }
+  return found;
+}

@@ -1,0 +1,276 @@
+// When the scrub runs, and what it leaves alone.
+import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { z } from 'zod';
+
+import { commandOn } from '../../../../src/entries/commands.js';
+import { count, groupBy } from '../../../../src/entries/folds.js';
+import { createStore, openStore, readSnapshot, type MemoirError } from '../../../../src/entries/index.js';
+import { fileLog } from '../../../../src/entries/log-file.js';
+import { sharedLog } from '../../../../src/entries/log-shared.js';
+import { metrics } from '../../../../src/entries/metrics.js';
+import { fileLogs, openStores } from '../../../../src/entries/stores.js';
+import { deferred } from '../../../../src/platform/async/promises.js';
+import { platform } from '../../../../src/platform/platform.js';
+import { heap } from '../../../../src/platform/runtime/heap.js';
+import { trackTimers } from '../../../support/async/running-timers.js';
+import { testFolder } from '../../../support/folders/temporary-folders.js';
+import { BlockMedium } from '../../../support/logs/memory-block-store.js';
+import {
+  deleteHistory,
+  events,
+  gross,
+  insertOrders,
+  net,
+  orders,
+  revenue,
+  scrubbed,
+} from '../../../support/projections/revenue.js';
+import { deployingCluster } from '../../../support/state-machines/deploys.js';
+
+let warnings: unknown[];
+let folder: () => ReturnType<typeof fileLog>;
+beforeEach(() => {
+  const dir = testFolder();
+  folder = () => fileLog({ dir, fsync: 'never', segmentBytes: 2 ** 14 });
+  warnings = [];
+});
+
+const onError = (error: unknown) => void warnings.push((error as MemoirError).reason ?? error);
+const releaseOf = (one = revenue()) =>
+  ({ tables: { orders }, events, projections: [one], mode: 'production', onError }) as const;
+
+async function open(one = revenue(), options: object = {}) {
+  const store = await openStore({ ...releaseOf(one), log: folder(), ...options });
+  onTestFinished(() => store.close());
+  return store;
+}
+
+async function fill(batches: number, perBatch: number, options: object = {}): Promise<void> {
+  const store = await open(revenue(), options);
+  await insertOrders(store, batches, perBatch);
+  await store.close();
+}
+
+function sharedLogs() {
+  const medium = new BlockMedium();
+  return () => sharedLog(() => Promise.resolve(medium.open()), { name: 'shop', takeoverMs: 600 });
+}
+
+const stateOf = (store: Parameters<typeof scrubbed>[0]) => store.stats().scrub![0]!.state;
+
+/** Makes each call of the returned fold take a millisecond, on the only clock that the scrub reads. */
+function slowFold(amount = net) {
+  const { elapsed } = platform;
+  const start = elapsed();
+  const fold = vi.fn<typeof net>(amount);
+  const clock = vi.spyOn(platform, 'elapsed').mockImplementation(() => start + fold.mock.calls.length);
+  onTestFinished(() => clock.mockRestore());
+  return fold;
+}
+
+/** Holds the timers of the background until `release`. */
+function holdTimers() {
+  const { after } = platform;
+  const held = new Set<Parameters<typeof after>>();
+  const spy = vi.spyOn(platform, 'after').mockImplementation((...timer) => {
+    held.add(timer);
+    return () => void held.delete(timer);
+  });
+  onTestFinished(() => spy.mockRestore());
+  return () => {
+    spy.mockRestore();
+    for (const [, target, act] of held) act(target);
+  };
+}
+
+describe.each([
+  ['a folder', () => () => folder()],
+  ['a shared log', sharedLogs],
+])('opening %s', (_, logs) => {
+  it('waits for 5,000 rows and events, however long they take', async () => {
+    const log = logs();
+    await fill(500, 10, { log: log() });
+    holdTimers();
+    const store = await open(revenue(slowFold(gross)), { log: log() });
+    expect(store.stats().scrub).toEqual([{ projection: 'revenue', state: 'different', offset: store.head }]);
+    expect(warnings).toEqual(['FoldChanged']);
+  });
+
+  it('leaves the rest to the background, which compares the state at opening', async () => {
+    const log = logs();
+    await fill(502, 10, { log: log() });
+    const release = holdTimers();
+    const store = await open(revenue(slowFold()), { log: log() });
+    const { head } = store;
+    await insertOrders(store, 3);
+    expect([stateOf(store), store.stats().pins]).toEqual(['pending', []]);
+    release();
+    expect([await scrubbed(store), warnings]).toEqual([
+      [{ projection: 'revenue', state: 'verified', offset: head }],
+      [],
+    ]);
+  });
+});
+
+describe('a scrub in the background', () => {
+  /** Opens a store whose scrub has paused. */
+  async function paused(amount = gross, batches = 520) {
+    await fill(batches, 10);
+    const release = holdTimers();
+    const fold = slowFold(amount);
+    const store = await open(revenue(fold));
+    expect(stateOf(store)).toBe('pending');
+    return { store, fold, release };
+  }
+
+  it('pauses nine times as long as it has worked, on timers that keep no process alive', async () => {
+    await fill(504, 10);
+    const referenced = trackTimers();
+    const after = vi.spyOn(platform, 'after');
+    onTestFinished(() => after.mockRestore());
+    const store = await open(revenue(slowFold()));
+    expect([stateOf(store), referenced()]).toEqual(['pending', []]);
+    await scrubbed(store);
+    // Each batch takes 10 ms.
+    expect(after.mock.calls.filter(([ms]) => ms === 90).length).toBeGreaterThanOrEqual(3);
+  });
+
+  it('ends with the store, and does not delay that', async () => {
+    const { store, fold, release } = await paused();
+    const calls = fold.mock.calls.length;
+    await store.close();
+    release();
+    await platform.pause();
+    expect([fold.mock.calls.length, warnings]).toEqual([calls, []]);
+  });
+
+  it('does not delay an erasure, and starts again after it', async () => {
+    const { store, release } = await paused(net);
+    const { offset } = await store.erase({ table: 'orders', key: 7 });
+    expect(stateOf(store)).toBe('pending');
+    vi.mocked(platform.elapsed).mockReturnValue(platform.elapsed());
+    release();
+    expect([await scrubbed(store), warnings]).toMatchObject([[{ state: 'verified', offset }], []]);
+  });
+
+  it('does not keep the log from deleting batches', async () => {
+    const { store, release } = await paused(gross, 4000);
+    await deleteHistory(store);
+    vi.mocked(platform.elapsed).mockReturnValue(platform.elapsed());
+    release();
+    expect([await scrubbed(store), warnings]).toMatchObject([[{ reason: 'NotRetained' }], []]);
+  });
+
+  it('gives up before the heap is full', async () => {
+    const { store, release } = await paused();
+    const room = vi.spyOn(heap, 'hasRoomFor').mockReturnValue(false);
+    onTestFinished(() => room.mockRestore());
+    release();
+    expect([await scrubbed(store), warnings]).toMatchObject([[{ state: 'skipped', reason: 'HeapFull' }], []]);
+  });
+});
+
+describe('the scrub runs again', () => {
+  it('after a rebuild, as the metrics show', async () => {
+    await fill(3, 1);
+    const store = await open(revenue(gross));
+    const lines = () =>
+      metrics(store)
+        .text()
+        .match(/^memoir_scrub.*/gm);
+    expect(lines()).toEqual([expect.stringMatching(/projection="revenue",state="different"\} 1$/)]);
+    await store.rebuild(revenue(gross, { version: 2 }));
+    await scrubbed(store);
+    expect(lines()).toEqual([expect.stringMatching(/state="verified"\} 1$/), expect.stringMatching(/offset.* 4$/)]);
+  });
+
+  it('after a takeover of a shared log', async () => {
+    const log = sharedLogs();
+    const writer = await open(revenue(), { log: log() });
+    const next = await open(revenue(gross), { log: log() });
+    await insertOrders(writer, 3);
+    expect([stateOf(next), warnings]).toEqual(['verified', []]);
+    await writer.close();
+    await expect.poll(() => [stateOf(next), warnings]).toEqual(['different', ['FoldChanged']]);
+  });
+
+  it('after a restore, also in memory', async () => {
+    const large = (limit: number) => ({
+      ...releaseOf(),
+      projections: [
+        groupBy({
+          name: 'large',
+          of: { orders },
+          by: 'tax',
+          where: (row) => row.net > limit,
+          measures: { n: count() },
+        }),
+      ],
+    });
+    using first = createStore(large(50));
+    await insertOrders(first, 3);
+    using second = createStore(large(150));
+    await second.restore(await readSnapshot(await first.snapshot().toBytes()));
+    expect([await scrubbed(second), warnings]).toMatchObject([[{ state: 'different', offset: 3 }], ['FoldChanged']]);
+  });
+
+  it('on a node after an activation', async () => {
+    const { deploy, errors } = deployingCluster();
+    const order = commandOn({ orders })(z.int(), (tx, id) => void tx.orders.insert({ id, net: 100, tax: 20 }));
+    const definitions = (one = revenue()) => ({ tables: { orders }, events, projections: [one], commands: { order } });
+    await (await deploy(definitions())).run('order', 1);
+    expect([await scrubbed((await deploy(definitions())).store), errors]).toMatchObject([[{ state: 'verified' }], []]);
+    expect(await scrubbed((await deploy(definitions(revenue(gross)))).store)).toMatchObject([{ state: 'different' }]);
+    expect(errors).toMatchObject([{ reason: 'FoldChanged' }]);
+  });
+});
+
+it('does not delay the takeover of a standby', async () => {
+  const writer = await open();
+  await insertOrders(writer, 3);
+  const release = holdTimers();
+  const warm = deferred();
+  const opening = open(revenue(gross), { standby: { onChange: () => warm.resolve() } });
+  await warm.promise;
+  await writer.close();
+  const store = await opening;
+  expect(stateOf(store)).toBe('pending');
+  release();
+  expect([await scrubbed(store), warnings]).toMatchObject([[{ state: 'different' }], ['FoldChanged']]);
+});
+
+it('does not run in a read-only store or a fork', async () => {
+  await fill(3, 1);
+  const reader = await open(revenue(gross), { readOnly: true });
+  expect([reader.stats().scrub, warnings]).toEqual([undefined, []]);
+  using fork = await (await open()).fork();
+  expect(fork.stats().scrub).toBeUndefined();
+});
+
+it('scrubs tenants in the background, one at a time, and once in a process', async () => {
+  const logs = fileLogs({ dir: testFolder(), fsync: 'never' });
+  const first = await openStores({ ...releaseOf(), logs });
+  for (const [name, tax] of Object.entries({ a: 1, b: 2 }))
+    await first.use(
+      name,
+      async (store) => {
+        for (let id = 0; id < 10; id++) await store.transact((tx) => tx.orders.insert({ id, net: 1, tax }));
+      },
+      { create: true },
+    );
+  await first.close();
+
+  const release = holdTimers();
+  const fold = slowFold();
+  await using stores = await openStores({ ...releaseOf(revenue(fold)), logs, openMax: 2 });
+  for (const name of ['a', 'b']) expect(await stores.use(name, stateOf)).toBe('pending');
+  release();
+  for (const name of ['a', 'b']) await stores.use(name, scrubbed);
+  expect(fold.mock.calls.map(([{ tax }]) => tax).join('')).toBe('1'.repeat(10) + '2'.repeat(10));
+
+  // A third store evicts the first.
+  await stores.use('c', stateOf, { create: true });
+  await expect.poll(() => stores.stats().open).toBe(2);
+  expect(await stores.use('a', (store) => store.stats().scrub)).toMatchObject([{ state: 'verified', offset: 10 }]);
+  expect(fold).toHaveBeenCalledTimes(20);
+});

@@ -1,0 +1,158 @@
+// What the scrub makes of rows that differ from a new fold for a good reason, and of their neighbours that are wrong.
+import { describe, expect, it } from 'vitest';
+import { z } from 'zod';
+
+import { count, groupBy, sum } from '../../../../src/entries/folds.js';
+import { openStore, projection, table, type MemoirError, type Projection } from '../../../../src/entries/index.js';
+import { fileLog } from '../../../../src/entries/log-file.js';
+import { testFolder } from '../../../support/folders/temporary-folders.js';
+import {
+  deleteHistory,
+  events,
+  gross,
+  net,
+  orders,
+  revenue,
+  scrubbed,
+  type Order,
+} from '../../../support/projections/revenue.js';
+
+const Total = table(z.object({ tax: z.number(), sum: z.number(), at: z.number() }), { primaryKey: 'tax' });
+
+/** Keeps a timestamp, and the rows of emptied groups. */
+const totals = (amount = net, version = 1) =>
+  projection({
+    name: 'totals',
+    version,
+    from: 'rows',
+    sources: { orders },
+    tables: { totals: Total },
+    on: {
+      changes: {
+        orders(tx, { before, after }) {
+          const add = (order: Order, sign: number) => {
+            const old = tx.totals.get(order.tax)?.sum ?? 0;
+            tx.totals.put({ tax: order.tax, sum: old + sign * amount(order), at: tx.at });
+          };
+          if (before) add(before, -1);
+          if (after) add(after, 1);
+        },
+      },
+    },
+  });
+
+/** Counts the changes of the revenue. */
+const moves = (source: ReturnType<typeof revenue>, step = 1) =>
+  projection({
+    name: 'moves',
+    sources: source.tables,
+    tables: { moves: table(z.object({ id: z.int(), n: z.number() }), { primaryKey: 'id' }) },
+    on: {
+      changes: {
+        revenue: (tx, { after }) => void tx.moves.put({ id: 0, n: (tx.moves.get(0)?.n ?? 0) + step * after!.value }),
+      },
+    },
+  });
+
+const nextId = (tx: { orders: { size: number } }) => tx.orders.size + 1;
+
+function shop() {
+  const log = fileLog({ dir: testFolder(), fsync: 'never', segmentBytes: 4096 });
+  let time = 0;
+
+  /** Returns the result of each projection at opening, and the warnings. Then it writes. */
+  return async (projections: readonly Projection[], { deletesHistory = false, ...options }: object & Deleting = {}) => {
+    const warned: unknown[] = [];
+    const onError = (error: unknown) => void warned.push((error as MemoirError).projection);
+    const given = { tables: { orders }, events, projections, log, onError, clock: () => ++time, ...options };
+    await using store = await openStore(given);
+    const results = (await scrubbed(store)).map(({ state, reason }) => reason ?? state);
+    for (let i = 0; i < 60; i++)
+      await store.transact((tx) => tx.orders.insert({ id: nextId(tx), net: 10 ** (i % 7) / 3, tax: i % 4 }));
+    await store.transact((tx) => tx.orders.insert({ id: 0, net: 5, tax: 1000 + store.head }));
+    await store.transact((tx) => tx.orders.delete(0));
+    if (deletesHistory) await deleteHistory(store).then(() => store.close().then(() => log.compact({ keep: 1 })));
+    return [...results, ...warned];
+  };
+}
+
+interface Deleting {
+  readonly deletesHistory?: boolean;
+}
+
+describe('a projection from rows that keeps timestamps and emptied groups', () => {
+  it('is verified if it has folded every batch, and different if its fold has changed', async () => {
+    const open = shop();
+    await open([totals()]);
+    expect(await open([totals()])).toEqual(['verified']);
+    expect(await open([totals(gross)])).toEqual(['different', 'totals']);
+  });
+
+  it('is skipped if it was built later, and still different if its fold has changed', async () => {
+    const open = shop();
+    await open([]);
+    await open([totals()]);
+    expect(await open([totals()])).toEqual(['HistoryDependent']);
+    expect(await open([totals(gross)])).toEqual(['different', 'totals']);
+  });
+});
+
+it('compares only the ready-made folds of rows if the first batches are gone', async () => {
+  const large = (limit: number) =>
+    groupBy({ name: 'large', of: { orders }, by: 'tax', where: (row) => row.net > limit, measures: { n: count() } });
+  const open = shop();
+  await open([revenue(), totals(), large(1)], { deletesHistory: true });
+  expect(await open([revenue(), totals(), large(1)])).toEqual(['NotRetained', 'NotRetained', 'verified']);
+  expect(await open([revenue(), totals(), large(50)])).toEqual(['NotRetained', 'NotRetained', 'different', 'large']);
+});
+
+it('verifies exact sums that hold their value in other parts', async () => {
+  const sums = groupBy({ name: 'sums', of: { orders }, by: 'tax', measures: { net: sum('net') } });
+  const log = fileLog({ dir: testFolder(), fsync: 'never', segmentBytes: 4096 });
+  const options = { tables: { orders }, projections: [sums], log };
+  const first = await openStore(options);
+  for (let id = 200; id > 0; id--)
+    await first.transact((tx) => tx.orders.insert({ id, net: 1.1 ** ((id * 37) % 400), tax: id % 5 }));
+  await deleteHistory(first);
+  await first.close();
+  await log.compact({ keep: 1 });
+  await using store = await openStore(options);
+  expect([store.retainedFrom > 1, store.stats().scrub]).toMatchObject([true, [{ state: 'verified', offset: 202 }]]);
+});
+
+it('skips rows that migrate converts', async () => {
+  const open = shop();
+  await open([revenue()]);
+  const migrate = { revenue: { 2: (row: { id: string; value: number }) => ({ ...row, value: 2 * row.value }) } };
+  expect(await open([revenue()], { migrate } as object)).toEqual(['Migrated']);
+});
+
+describe('a reader', () => {
+  const chain = (source: ReturnType<typeof revenue>, step?: number) => [source, moves(source, step)];
+
+  it('is different if its own fold has changed', async () => {
+    const open = shop();
+    await open(chain(revenue()));
+    expect(await open(chain(revenue()))).toEqual(['verified', 'verified']);
+    expect(await open(chain(revenue(), 2))).toEqual(['verified', 'different', 'moves']);
+  });
+
+  it('is not blamed for a source that has changed', async () => {
+    const open = shop();
+    await open(chain(revenue()));
+    expect(await open(chain(revenue(gross)))).toEqual(['different', 'Stale', 'revenue']);
+  });
+
+  it('is verified against the logged rows of a source with scrub: false', async () => {
+    const open = shop();
+    await open(chain(revenue()));
+    await open(chain(revenue(gross, { scrub: false })));
+    expect(await open(chain(revenue(gross, { scrub: false })))).toEqual(['Disabled', 'verified']);
+  });
+});
+
+it('refuses a value of scrub that is not a boolean', async () => {
+  const refusal = { code: 'DefinitionInvalid', message: expect.stringContaining('scrub') };
+  expect(() => revenue(net, { scrub: 'off' as never })).toThrow(expect.objectContaining(refusal));
+  await expect(shop()([], { scrub: 'off' } as object)).rejects.toMatchObject(refusal);
+});
