@@ -54,9 +54,9 @@ export function scrubbed(store: { stats(): { readonly scrub?: readonly ScrubStat
 /** Drops the first segments of a folder. Their files stay for a minute, unless `log.compact` follows. */
 export async function deleteHistory(given: object): Promise<void> {
   const store = given as DurableStore<{ orders: typeof orders }>;
-  store.compact(store.head);
   for (let snapshots = 0; snapshots < 2; snapshots++) {
     await insertOrders(store, 1);
+    store.compact(store.head);
     await store.saveSnapshot();
   }
 }
