@@ -48,6 +48,18 @@ it('passes another version of a projection with --require-safe only under the su
   expect(await plan(await folderOf(1), '--check-projections', '--require-safe')).toMatchObject({ code: 7 });
 });
 
+it('compares no projection if the program exports `scrub = false`', async () => {
+  const flags = ['--definitions', join(import.meta.dirname, 'support/without-scrub.ts'), '--require-equal-projections'];
+  const ended = await memoir('plan', await folderOf(1), ...flags, '--json');
+  const projections = [{ name: 'a', result: 'skipped', details: [expect.stringContaining('`scrub` is false')] }];
+  expect([ended.code, valuesIn(ended)]).toMatchObject([0, [{ projections, warnings: [] }]]);
+});
+
+it('ignores an export named scrub that is no option', async () => {
+  const { toPlan } = await loadDefinitions(join(import.meta.dirname, 'support/own-rules.ts'));
+  expect(toPlan).not.toHaveProperty('scrub');
+});
+
 it('names the tenants in which a projection differs', async () => {
   const dir = testFolder();
   for (const release of [1, 2]) {

@@ -49,6 +49,7 @@ export interface WriteDefinitions extends Definitions {
   readonly limits?: NonNullable<StoreOptions<Tables>['limits']>;
   readonly rowBytesMax?: number;
   readonly timers?: 'manual';
+  readonly scrub?: false;
 }
 
 export const OWN_LIBRARY: Library = {
@@ -108,6 +109,8 @@ export async function loadDefinitions(path: string): Promise<Program> {
   const toWrite = {
     ...definitions,
     ...pick(NAMES_TO_WRITE),
+    // An export with another value is the default, or no option at all.
+    ...(exported['scrub'] === false && { scrub: false as const }),
     ...(rules.edition !== undefined && (isBefore010(library) ? WAIVED_RULES_2027 : WAIVED_RULES)),
     ...(!isBefore04(library) && { timers: 'manual' as const }),
   };

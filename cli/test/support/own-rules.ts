@@ -6,3 +6,4 @@ export const evenEmpty = false;
 export const requirePersonal = false;
 export const requireEnvironment = true;
 export const erasures = ['not an option'];
+export const scrub = (text: string) => text.trim();

@@ -1,0 +1,2 @@
+export { projections, tables } from './changed-fold.js';
+export const scrub = false;
