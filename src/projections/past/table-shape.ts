@@ -17,6 +17,8 @@ export class TableShape {
   readonly id: string;
   readonly isCurrent: boolean;
   readonly isReadable: boolean;
+  /** True if the release had fields that the current definition lacks. */
+  readonly hasFurtherFields: boolean;
   readonly #mapping: SchemaMapping;
   readonly #table: string;
   readonly #stored: TableSchema;
@@ -36,7 +38,10 @@ export class TableShape {
     this.isReadable = canReadTable(mapping, now.name);
     // Fields cannot be matched across a migration step.
     const isComparable = this.isReadable && !this.isCurrent && stored.version === now.version;
-    this.#missing = isComparable ? allFieldNodes(this.#reader.root).filter((node) => !this.#storedField(node)) : [];
+    const fields = isComparable ? allFieldNodes(this.#reader.root) : [];
+    this.#missing = fields.filter((node) => !this.#storedField(node));
+    const sharedCount = fields.length - this.#missing.length;
+    this.hasFurtherFields = isComparable && allFieldNodes(this.#writer.root).length > sharedCount;
   }
 
   /** Returns undefined if the release lacked the table. */
@@ -108,19 +113,21 @@ export class TableShape {
 }
 
 /**
- * True if a release has run after the current definition of a table, and its snapshots may lack rows or values that a
- * replay of its batches keeps.
+ * True if processes may have different rows of a table after a release has written. Either the current definition
+ * discards rows or values of that release, which its readers keep. Or the release has run after the current definition,
+ * and its snapshots may lack rows or values that a replay of its batches keeps.
  */
 export function hasInterrupted(mapping: SchemaMapping, table: string): boolean {
   const { record } = mapping.written;
   const now = mapping.current.tables.find(({ name }) => name === table)!;
   const known = (record && rootIdentityOf(table, 'tables', record))?.definitions ?? [];
-  if (!known.some(([digest]) => digest === definitionDigest(now))) return false;
   const shape = TableShape.of(mapping, table);
+  if (shape?.isCurrent === false && (!shape.isReadable || shape.hasFurtherFields)) return true;
+  if (!known.some(([digest]) => digest === definitionDigest(now))) return shape === undefined && known.length > 0;
   // See `mayBeGeneralized`.
   if (shape === undefined) return known.length > 1 || mapping.asDefined(now).optionalWithDefault.length > 0;
   if (shape.isCurrent) return false;
-  return !shape.isReadable || shape.missingFields.length > 0 || !couldReadTable(undefined, mapping, table);
+  return shape.missingFields.length > 0 || !couldReadTable(undefined, mapping, table);
 }
 
 function idOf(table: TableSchema, { ids }: ResolvedDefinition): string {

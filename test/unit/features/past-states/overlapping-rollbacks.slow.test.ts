@@ -91,6 +91,7 @@ describe('a running process that takes a shared log back', () => {
     ['first', 'newFieldAndFewerRows'],
     ['first', 'newType'],
     ['first', 'removedField'],
+    ['first', 'optionalField'],
     ['optionalField', 'first'],
   ])('to %s gives all rows to one that loads the snapshot of %s', async (own, other) => {
     const log = inDatabase();
@@ -103,18 +104,15 @@ describe('a running process that takes a shared log back', () => {
     expect(restarted.read(copyIn)).toEqual(writer.read(copyIn));
   });
 
-  it.each(['optionalField', 'noProjection'] as const)(
-    'writes only the changed rows after %s, which loses nothing',
-    async (release) => {
-      const log = inDatabase();
-      await using writer = await open(log, 'first');
-      await fill(writer);
-      await interrupt(log, release);
-      const { meta, changes } = await takeOver(writer);
-      expect(meta).toEqual({ projection: 'copy', version: 1 });
-      expect(changes.map(({ key }) => key)).not.toContain(0);
-    },
-  );
+  it('writes only the changed rows after a release without the projection, which loses nothing', async () => {
+    const log = inDatabase();
+    await using writer = await open(log, 'first');
+    await fill(writer);
+    await interrupt(log, 'noProjection');
+    const { meta, changes } = await takeOver(writer);
+    expect(meta).toEqual({ projection: 'copy', version: 1 });
+    expect(changes.map(({ key }) => key)).not.toContain(0);
+  });
 
   it('writes only the changed rows if all do not fit into a batch', async () => {
     const log = inDatabase(new BlockMedium(), 2 ** 14);

@@ -93,10 +93,7 @@ describe.each([
     }
   });
 
-  it.each<[Release, unknown]>([
-    ['twoNewFields', REFUSED],
-    ['newField', [0, 1, 2].map((id) => ({ id, n: 1 }))],
-  ])('is refused only if the log does not show from which rows %s has started', async (third, expected) => {
+  it.each<Release>(['twoNewFields', 'newField'])('shows from which rows %s has started', async (third) => {
     const log = newLog();
     const releases = ['newField', 'first', third, 'first'] as const;
     const ends: number[] = [];
@@ -106,8 +103,8 @@ describe.each([
       if (id === 3) await store.saveSnapshot();
     }
     await using store = await open(log, 'first');
-    // The third release had row 0, unless the second one saved a snapshot. Only a returning release lists that row.
-    expect(await readAt(store, ends[2]!, copyIn)).toEqual(expected);
+    // The third release has recovered row 0 from the first one's batch, and lists it in its whole rebuild.
+    expect(await readAt(store, ends[2]!, copyIn)).toEqual([0, 1, 2].map((id) => ({ id, n: 1 })));
   });
 
   it('has the states before a release without the projection, whose snapshot mixes two tables', async () => {
