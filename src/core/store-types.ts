@@ -164,7 +164,8 @@ export interface CoreReadableStore<S extends Tables, E extends Events = NoEvents
   ): AsyncIterableIterator<Batch<Pick<S, N>, Pick<E, M>>>;
   /**
    * Runs a query on the current state, and returns its result as `value`. Pass `next` as `from` to `changes` or
-   * `follow` to receive exactly the batches after that state.
+   * `follow` to receive exactly the batches after that state. Like those batches, the query sees the recorded rows of
+   * projections, even in a read-only store that folds its own.
    */
   snapshotThenFollow<A>(query: (view: View<S>) => A): { readonly value: A; readonly next: Position };
   /**

@@ -38,6 +38,7 @@ const CODES: Readonly<Record<WarningReason, ErrorCode>> = {
   SourceDiffers: 'ProjectionStale',
   BackfillSkipped: 'ProjectionStale',
   ReaderNotRebuilt: 'ProjectionStale',
+  VersionDiffers: 'ProjectionStale',
   FoldPending: 'ProjectionStale',
   HiddenState: 'Defect',
   EffectFailing: 'ProjectionFailed',

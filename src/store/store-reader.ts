@@ -202,6 +202,14 @@ export class StoreReader<S extends Tables, E extends Events>
     return takeSnapshot(this.#parts, options.label ?? 'snapshot()');
   }
 
+  /** Reads the recorded rows, since the batches that follow have the recorded changes. */
+  override snapshotThenFollow<A>(query: (view: View<S>) => A): { readonly value: A; readonly next: Position } {
+    const { views } = this.#parts;
+    if (views.shownTables === undefined) return super.snapshotThenFollow(query);
+    using recorded = views.on(views.pinNewest('read()'));
+    return super.snapshotThenFollow(() => query(recorded as View<S>));
+  }
+
   stateHash(point?: Bound): string {
     return readStateHash(this.#parts, point);
   }

@@ -9,7 +9,7 @@ import type { Engine } from '../tables/engine.js';
 import type { Retention } from '../history/retention.js';
 import type { TrackedView } from './live/live-queries.js';
 import type { ReadSet } from './read-set.js';
-import { PinnedView, ViewFacade, type PinnedState } from './view.js';
+import { PinnedView, ViewFacade, type PinnedState, type ShownTables } from './view.js';
 
 export interface ViewFactoryParts {
   readonly engine: Engine;
@@ -40,6 +40,8 @@ export class ViewFactory implements Listener {
   isWrongInMemory: ((offset: number) => boolean) | undefined;
   /** Extension point: substitutes tables in the state of `asOf`. It releases that state if it throws. */
   withSubstitutes: ((state: PinnedState, pacer: Pacer) => Steps<PinnedState>) | undefined;
+  /** Extension point: substitutes tables in the newest states. After a change, reset the views and live queries. */
+  shownTables: ShownTables | undefined;
   /** Extension point: creates a new view's `checkTable`, which throws if a table is not up to date at an offset. */
   tableCheck: (() => (table: string, offset: number) => void) | undefined;
   /** Extension point: waits for the batches of a shared log, or of the source of a background projection. */
@@ -59,7 +61,7 @@ export class ViewFactory implements Listener {
   /** A view of the newest state. Returns the same one until the state changes or the view is closed. */
   now(label = 'now()'): ViewFacade {
     if (this.#now?.view.isOpen !== true || this.#now.view.offset !== this.#parts.log.head) {
-      const view = this.open(label);
+      const view = this.#openShown(label);
       const finalized = { state: this.#isClosed ? undefined : view.state };
       this.#now = { view, finalized, facade: this.#releasedWhenDropped(view, finalized) };
     }
@@ -98,7 +100,7 @@ export class ViewFactory implements Listener {
 
   /** Runs a query on the newest state; its view is closed afterwards. */
   read<A>(query: (view: ViewFacade) => A): A {
-    const view = this.open('read()');
+    const view = this.#openShown('read()');
     try {
       return query(this.#facadeOf(view));
     } finally {
@@ -106,9 +108,17 @@ export class ViewFactory implements Listener {
     }
   }
 
-  /** A view of the newest state for internal use. The caller must close it. */
-  open(label: string, reads?: ReadSet): PinnedView {
-    return this.#viewOn(this.pinNewest(label), reads);
+  /** A view of the newest stored rows, for internal use. The caller must close it. */
+  open(label: string): PinnedView {
+    return this.#viewOn(this.pinNewest(label));
+  }
+
+  #openShown(label: string, reads?: ReadSet): PinnedView {
+    return this.#viewOn(this.#shown(this.pinNewest(label)), reads);
+  }
+
+  #shown(state: PinnedState): PinnedState {
+    return this.shownTables?.inState(state) ?? state;
   }
 
   /** Pins the newest state, so that many views of it need no pin of their own. The caller must release it. */
@@ -125,9 +135,9 @@ export class ViewFactory implements Listener {
   openTracked(reads: ReadSet, pinned?: PinnedState): TrackedView {
     const { engine, log } = this.#parts;
     if (pinned?.offset !== log.head || pinned.tables !== engine.tables)
-      return this.#tracked(this.open('live()', reads));
+      return this.#tracked(this.#openShown('live()', reads));
     const { version, offset, tables } = pinned;
-    return this.trackedOn({ version, offset, tables, release: keepPinned }, reads);
+    return this.trackedOn(this.#shown({ version, offset, tables, release: keepPinned }), reads);
   }
 
   /** A view of the given state that records what is read. The caller must close it. */
@@ -141,7 +151,7 @@ export class ViewFactory implements Listener {
     if (offset < retention.oldestInMemory) return undefined;
     const version = retention.versions.at(offset);
     this.#Unprotected ??= ViewFacade.withTables([...engine.tables.keys()]);
-    const view = this.#viewOn({ version, offset, tables: engine.tables, release: keepPinned });
+    const view = this.#viewOn(this.#shown({ version, offset, tables: engine.tables, release: keepPinned }));
     return this.#facadeOf(view, this.#Unprotected);
   }
 

@@ -1,4 +1,5 @@
 import type { TableDefinition } from '../../codecs/definitions/table.js';
+import type { AnyBatch } from '../../log/batch.js';
 import { MemoirError } from '../../platform/errors.js';
 import type { Warn } from '../../platform/warnings.js';
 import type { Engine } from '../tables/engine.js';
@@ -24,6 +25,13 @@ export interface PinnedState {
   /** Throws for a table whose rows could not be reconstructed. */
   readonly checkTable?: ((table: string) => void) | undefined;
   release(): void;
+}
+
+/** Tables that the program's views and live queries show in place of the stored ones. */
+export interface ShownTables {
+  inState(state: PinnedState): PinnedState;
+  /** The newest batch, with the changes that lead between the shown states. */
+  inBatch(batch: AnyBatch): AnyBatch;
 }
 
 /** A view, which pins its state while it is open. Users get a `ViewFacade` of it. */

@@ -9,6 +9,7 @@ import type { FullSettings } from '../full-settings.js';
 import { defaultWindow, fullWindow, startingEmpty } from '../recovery/history-window.js';
 import { recoverStore } from '../recovery/recover-store.js';
 import { attemptRead, LogFollower } from '../replication/log-follower.js';
+import { OwnFolds } from '../replication/own-folds.js';
 import { restrictViews } from '../replication/restricted-reads.js';
 import type { ReadableStore } from '../types/readable-store.js';
 import { closeOnError } from './phases.js';
@@ -44,6 +45,9 @@ function recoverAndFollow(given: FullSettings, plan: LogPlan): Promise<LogFollow
     const wanted = limitsOnlyMemory ? fullWindow(settings, log) : defaultWindow(settings, log);
     const history = compactions < COMPACTIONS_MAX ? wanted : startingEmpty(wanted, log);
     await loadHistory(settings.releases, log);
-    return new LogFollower(await recoverStore(settings, log, { history, createCommitter: commitToMemory }), log, open);
+    const recovered = await recoverStore(settings, log, { history, createCommitter: commitToMemory });
+    const ownFolds = new OwnFolds(recovered.parts);
+    ownFolds.show(await ownFolds.load(log));
+    return new LogFollower(recovered, log, open, ownFolds);
   });
 }

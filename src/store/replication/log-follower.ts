@@ -8,6 +8,7 @@ import { storeFailedError } from '../../log/streams/store-failure.js';
 import { definitionsOf } from '../../engine/tables/engine-definitions.js';
 import type { FullParts } from '../full-parts.js';
 import { BatchApplier } from './batch-applier.js';
+import type { OwnFolds } from './own-folds.js';
 import { decodeBatches, logReadOptions } from '../../features/encoding/stored-batches.js';
 import type { RecoveredStore } from '../recovery/recover-store.js';
 import { reloadState } from '../recovery/reload-state.js';
@@ -67,6 +68,7 @@ export class LogFollower {
   readonly archive: RecoveredStore['archive'];
   readonly #applier: BatchApplier;
   readonly #open: OpenLog;
+  readonly #ownFolds: OwnFolds;
   #source: FollowedLog;
   #isClosing = false;
   /** The current round of following. It ends once the log cannot be followed further and the state is reloaded. */
@@ -75,12 +77,13 @@ export class LogFollower {
   readonly #following: Promise<void>;
   #closed: Promise<void> | undefined;
 
-  constructor({ parts, archive }: RecoveredStore, source: FollowedLog, open: OpenLog) {
+  constructor({ parts, archive }: RecoveredStore, source: FollowedLog, open: OpenLog, ownFolds: OwnFolds) {
     this.parts = parts;
     this.archive = archive;
     this.#applier = new BatchApplier(parts);
     this.#source = source;
     this.#open = open;
+    this.#ownFolds = ownFolds;
     this.#following = this.#follow();
     archive.whenStable = async () => {
       // `#follow` reports the error.
@@ -169,6 +172,9 @@ export class LogFollower {
     };
     for await (const batch of decodeBatches(recovery, source.follow(log.head + 1))) {
       if (this.#isOver()) return;
+      const building = this.#ownFolds.fold(source, batch);
+      if (building !== undefined) await building;
+      if (this.#isOver()) return;
       if (log.lineage === '') log.setLineage(source.lineage);
       // Delay notifications until the batch is recorded, so that live queries know which projections are stale.
       this.parts.feed.after(() => {
@@ -192,9 +198,11 @@ export class LogFollower {
       const isErased = source.lineage === this.parts.log.lineage && (source.erasure ?? 0) > erasure;
       const same = isErased ? await readHistory(this.parts, source) : undefined;
       const state = same?.state ?? (await reloadState(this.parts, source));
+      const ownRows = await this.#ownFolds.load(source, state);
       this.#source = source;
       if (this.#isOver()) return await source.close();
       this.archive.use(source);
+      this.#ownFolds.show(ownRows);
       if (same !== undefined) replaceHistory(this.parts, state, same.history);
       else replaceState(this.parts, state, source.lineage, isReplaced);
     });

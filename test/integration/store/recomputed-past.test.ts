@@ -47,6 +47,23 @@ describe('a recomputed past on PostgreSQL', () => {
     await expectSamePast(reader, ledger.oracle(2, store.head));
   });
 
+  it('gives a read-only store its own rows when the writer changes its version, and after an erasure', async () => {
+    const ledger = newLedger();
+    await (await ledger.deploy([{ version: 2 }], 10)).close();
+    await using reader = await ledger.open({ version: 2, readOnly: true });
+    await using store = await ledger.deploy([{ version: 1 }], 12);
+    await reader.waitFor(store.head);
+    expect([...reader.now().balances.scan()]).toEqual([...ledger.oracle(2, store.head).now().balances.scan()]);
+
+    await store.transact((tx) => tx.emit('Posted', { account: 'a1', memo: 'secret', cents: 5 }));
+    await reader.waitFor(store.head);
+    expect(reader.now().balances.get('a1')?.memo).toBe('secret');
+    await store.erase({ table: 'accounts', key: 'a1' }, { texts: [] });
+    await reader.waitFor(store.head);
+    expect(JSON.stringify([...reader.now().balances.scan()])).toBe(await balancesAt(reader, store.head));
+    expect(await balancesAt(reader, store.head)).not.toContain('secret');
+  });
+
   it('keeps a mirror equal to the present across a rebuild', async () => {
     const ledger = newLedger();
     const site = mirrorSite({ url: connectionString });

@@ -95,6 +95,8 @@ export interface Release {
   readonly rebuild?: 'online';
   readonly readOnly?: boolean;
   readonly keep?: 'all';
+  readonly stateHash?: boolean;
+  readonly migrate?: object;
 }
 
 const inMemory = (version: number) => createStore({ tables, events, projections: projectionsOf(version), keep: 'all' });

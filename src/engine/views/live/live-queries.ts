@@ -18,7 +18,7 @@ import { checkNotLazy } from '../lazy-result.js';
 import { ReadRanges, type ReadRange } from './read-ranges.js';
 import { ReadSet, type Read } from '../read-set.js';
 import type { TableIndex } from '../../indexes/table-index.js';
-import type { PinnedState, PinnedView, ViewFacade } from '../view.js';
+import type { PinnedState, PinnedView, ShownTables, ViewFacade } from '../view.js';
 
 type Query = ((view: never) => unknown) & { readonly [MAINTAINER]?: MaintainerClass };
 
@@ -35,6 +35,7 @@ export type OpenTracked = (reads: ReadSet) => TrackedView;
 export interface LiveViews {
   readonly tableCheck: (() => PinnedView['checkTable']) | undefined;
   readonly isWrongInMemory: ((offset: number) => boolean) | undefined;
+  readonly shownTables: ShownTables | undefined;
   pinNewest(label: string): PinnedState;
   openTracked(reads: ReadSet, pinned?: PinnedState): TrackedView;
   unpinnedAt(offset: number): ViewFacade | undefined;
@@ -160,7 +161,8 @@ export class LiveQueries implements Listener {
     }
   }
 
-  deliver(batch: AnyBatch): void {
+  deliver(stored: AnyBatch): void {
+    const batch = this.#parts.views.shownTables?.inBatch(stored) ?? stored;
     for (const maintainer of this.#maintainers.values()) maintainer.deliver(batch);
     if (this.#queries.size === 0) return;
     const found = this.#affectedBy(batch);

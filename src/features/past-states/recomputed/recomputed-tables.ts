@@ -125,7 +125,7 @@ export class RecomputedTables {
       }
       const result = this.#refolder.resultOf(plan.ownerOf(table)!)!;
       if (result instanceof MemoirError) throw result;
-      return new UntypedTableReader(result.engine.tables.get(table)!, atNewestVersion(context));
+      return new UntypedTableReader(result.engine.tables.get(table)!, atVersion(context, Infinity));
     };
     if (this.#further === undefined) return { ...state, substitute };
     const { tables, View } = this.#further;
@@ -166,9 +166,9 @@ function rethrow(error: MemoirError, _table: string): void {
   throw error;
 }
 
-/** The versions of the store's engine mean nothing in that of a cursor. */
-function atNewestVersion(context: ReadContext): ReadContext {
+/** The versions of the store's engine mean nothing in an engine that folds beside it. */
+export function atVersion(context: ReadContext, version: number): ReadContext {
   const { offset, lineage, readSet, filterRows, warn } = context;
   const assertOpen = (): void => context.assertOpen();
-  return { version: Infinity, snapshotVersion: () => Infinity, offset, lineage, readSet, filterRows, warn, assertOpen };
+  return { version, snapshotVersion: () => version, offset, lineage, readSet, filterRows, warn, assertOpen };
 }

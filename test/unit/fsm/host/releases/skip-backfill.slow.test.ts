@@ -96,6 +96,13 @@ describe.each([false, true])('a pipeline of events in a cluster (folders: %s)', 
     await using reader = await openStore({ tables, events, projections: second.projections, log, readOnly: true });
     expect(reader.read(sumOf)).toBe(55);
     expect(reader.check({ report: true }).skipped).toContainEqual(skipped);
+    const warnings: unknown[] = [];
+    const options = {
+      projectionPast: 'recomputed',
+      onError: (warning: unknown) => void warnings.push(warning),
+    } as const;
+    await using other = await openStore({ tables, events, projections: [totals(11)], log, readOnly: true, ...options });
+    expect([other.read(sumOf), warnings]).toMatchObject([55, [{ reason: 'VersionDiffers', projection: 'totals' }]]);
   });
 
   it('is refused if its rows no longer fit, until a step converts them', async () => {

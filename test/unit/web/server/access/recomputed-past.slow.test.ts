@@ -96,11 +96,20 @@ describe('served queries and histories', () => {
     expect((await ask({ from: 'accounts' }, first.head)).result).toMatchObject([{ id: 'kept' }]);
   });
 
-  it('need no build, unless a rule reads the present rows', async () => {
+  it('need no build by the writer', async () => {
     const ledger = ledgerInDatabase();
     await using writer = await ledger.deploy([{ version: 0 }]);
     await using store = await ledger.open({ version: 2, readOnly: true });
-    expect(await pastOf(store, RULES.all)).toEqual(await pastOf(ledger.oracle(2, writer.head), RULES.all));
+    for (const rules of [RULES.all, RULES.fields])
+      expect(await pastOf(store, rules)).toEqual(await pastOf(ledger.oracle(2, writer.head), rules));
+    expect(await served(store, RULES.fields).read('changes')).toMatchObject({ status: 503 });
+  });
+
+  it('are refused if a rule reads present rows that a read-only store cannot fold', async () => {
+    const ledger = ledgerInDatabase();
+    await (await ledger.deploy([{ version: 1 }])).close();
+    const migrate = { balances: { 2: (row: object) => row } };
+    await using store = await ledger.open({ version: 2, readOnly: true, migrate });
     const { ask, read } = served(store, RULES.fields);
     expect(await ask({ from: 'balances' }, 10)).toMatchObject({ status: 503 });
     expect(await read('changes')).toMatchObject({ status: 503 });

@@ -1,0 +1,203 @@
+// With `projectionPast: 'recomputed'`, a read-only store folds a projection itself if the log has another version.
+// Only views and live queries show these rows. The engine and the batches keep the recorded ones. See ADR 110.
+
+import { currentSchema } from '../../codecs/evolution/current-schema.js';
+import { rowsOf } from '../../engine/tables/copy-rows.js';
+import { definitionsOf } from '../../engine/tables/engine-definitions.js';
+import { entryDecoder, logReadOptions } from '../../features/encoding/stored-batches.js';
+import { FoldGroup } from '../../features/past-states/recomputed/fold-group.js';
+import { FoldPlan } from '../../features/past-states/recomputed/fold-plan.js';
+import { runFolds } from '../../features/past-states/recomputed/fold-rows.js';
+import { OwnRows } from '../../features/past-states/recomputed/own-rows.js';
+import type { ReplacementState } from '../../features/snapshots/read-state.js';
+import type { AnyBatch } from '../../log/batch.js';
+import type { BatchSelection } from '../../log/history/batch-selection.js';
+import type { ReadableLog } from '../../log/byte-log.js';
+import { recordsProjection } from '../../log/system-catalog/kinds.js';
+import { keptRowsCause } from '../../log/system-catalog/projection-dependencies.js';
+import { isCurrentIn } from '../../log/system-catalog/projection-versions.js';
+import type { Sequences } from '../../log/system-catalog/sequences.js';
+import { detached } from '../../platform/async/async-context.js';
+import { messageOf } from '../../platform/error-message.js';
+import { MemoirError } from '../../platform/errors.js';
+import { platform } from '../../platform/platform.js';
+import { TimeSlice } from '../../platform/scheduling/time-slices.js';
+import { DependencyRecord } from '../../projections/building/dependency-record.js';
+import { upstreamOf, withReaders } from '../../projections/building/projection-versions.js';
+import { insertBatches } from '../../projections/building/standalone-projection.js';
+import type { ProjectionDefinition } from '../../projections/definition/projection.js';
+import type { FullParts } from '../full-parts.js';
+
+type Definitions = readonly ProjectionDefinition[];
+type State = Pick<ReplacementState, 'engine' | 'head' | 'at' | 'releases'> & { readonly sequences: Sequences };
+
+/** The errors of a log that must be read again. After any other error, the store does without its own rows. */
+const REREAD: readonly unknown[] = ['LineageChanged', 'OffsetCompacted'];
+
+/** Decides which projections a read-only store folds itself, and builds their rows. */
+export class OwnFolds {
+  readonly #parts: FullParts;
+  /** The projections that this store could fold. Each comes after those that it reads. */
+  readonly #all: Definitions;
+  /** Why projections have failed since the state was loaded. */
+  readonly #failures = new Map<ProjectionDefinition, string>();
+  #rows: OwnRows | undefined;
+
+  constructor(parts: FullParts) {
+    this.#parts = parts;
+    this.#all = parts.settings.projectionPast === 'recomputed' ? new FoldPlan(parts).projections : [];
+  }
+
+  /** Folds the rows for a loaded state. Pass them to `show` in the turn in which it becomes the store's state. */
+  load(source: ReadableLog, state = this.#present()): Promise<OwnRows | undefined> {
+    this.#failures.clear();
+    return this.#build(source, state, undefined);
+  }
+
+  show(rows: OwnRows | undefined): void {
+    this.#rows = this.#parts.views.shownTables = rows;
+    this.#parts.views.reset();
+  }
+
+  /** Call before the store applies a batch. If it returns a promise, the store must wait with that batch. */
+  fold(source: ReadableLog, batch: AnyBatch): Promise<void> | undefined {
+    const { offset, sequences } = batch;
+    const isChange = ({ name }: ProjectionDefinition) =>
+      offset === 1 || (sequences && recordsProjection(sequences, name));
+    return this.#all.some(isChange) || !this.#tryFold(batch) ? this.#rebuildFor(source, batch) : undefined;
+  }
+
+  async #rebuildFor(source: ReadableLog, next: AnyBatch): Promise<void> {
+    const { feed, liveQueries } = this.#parts;
+    do {
+      const rows = await this.#build(source, this.#present(), next);
+      if (rows === this.#rows) continue;
+      this.show(rows);
+      feed.after(() => detached(() => liveQueries.reset()));
+    } while (!this.#tryFold(next));
+  }
+
+  #tryFold(batch: AnyBatch): boolean {
+    try {
+      this.#rows?.fold(batch);
+      return true;
+    } catch (error) {
+      this.#addFailure(error, this.#rows!.shown);
+      return false;
+    }
+  }
+
+  #present(): State {
+    const { engine, log, metadata } = this.#parts;
+    return { engine, head: log.head, at: log.lastAt, sequences: metadata.sequences };
+  }
+
+  /** @param next the batch after the state, unless the state was just loaded */
+  async #build(source: ReadableLog, state: State, next: AnyBatch | undefined): Promise<OwnRows | undefined> {
+    if (this.#all.length === 0 || (next?.offset ?? state.head) === 0) return undefined;
+    const sequences = new Map([...state.sequences, ...Object.entries(next?.sequences ?? {})]);
+    const present = next && this.#rows;
+    const before = present?.shown ?? [];
+    const isWhole = source.floor <= 1;
+    // The present rows can continue even if the log has lost its first batches since.
+    const { shown: after } = this.#choose(sequences, isWhole, before, before);
+    if (after.length === before.length && after.every((one) => before.includes(one))) return present;
+    for (;;) {
+      const { shown, members } = this.#choose(sequences, isWhole, before, []);
+      if (shown.length === 0) return undefined;
+      try {
+        const group = new FoldGroup(this.#parts, members);
+        // A fold may read a source for the first time in any later batch.
+        group.needsInputs = true;
+        const built = group.emptyState();
+        const input = isWhole ? this.#loggedBatches(source, state, built.selection) : insertsOf(group.inputs, state);
+        const slice = new TimeSlice(platform, { check: () => this.#parts.streams.checkOpen() });
+        for await (const batch of input) {
+          runFolds(this.#parts, () => built.buildFold(batch));
+          if (slice.isDue()) await slice.pause();
+        }
+        for (const _ of built.fillIndexes()) if (slice.isDue()) await slice.pause();
+        return new OwnRows(this.#parts, shown, built, state.head);
+      } catch (error) {
+        if (!this.#parts.streams.isOpen || REREAD.includes((error as MemoirError).code)) throw error;
+        this.#addFailure(error, shown);
+      }
+    }
+  }
+
+  /**
+   * The projections to show, and all that must be folded for them. Warns of those that keep another version's rows.
+   *
+   * @param present stay shown even if the log has their version again, so that overlapping releases cause one build
+   * @param built need no batches from the log
+   */
+  #choose(
+    sequences: Sequences,
+    isWhole: boolean,
+    present: Definitions,
+    built: Definitions,
+  ): Record<'shown' | 'members', Definitions> {
+    const { projector, settings } = this.#parts;
+    const isForeign = (one: ProjectionDefinition): boolean =>
+      !isCurrentIn(sequences, one) || projector!.changeOf(one.name, sequences)?.forbidsUse === true;
+    const foreign = withReaders(this.#all, isForeign);
+    const wanted = withReaders(this.#all, (one) => foreign.includes(one) || present.includes(one));
+    // Without the first batches, a projection from rows starts from the recorded rows of those that it reads.
+    const chainOf = (group: Definitions) => [
+      ...upstreamOf(this.#all, group, (one) => isWhole || wanted.includes(one)),
+      ...group,
+    ];
+    const shown = wanted.filter((projection) => {
+      const [cause] = chainOf([projection]).flatMap(
+        (one) => this.#obstacle(one, sequences, isWhole || built.includes(one)) ?? [],
+      );
+      if (cause !== undefined && foreign.includes(projection))
+        settings.warn('VersionDiffers', { projection: projection.name }, () => notFolded(projection, cause));
+      return cause === undefined;
+    });
+    const needed = chainOf(shown);
+    return { shown, members: this.#all.filter((one) => needed.includes(one)) };
+  }
+
+  /** Why a projection cannot be folded, or must not be. */
+  #obstacle(projection: ProjectionDefinition, sequences: Sequences, hasBatches: boolean): string | undefined {
+    const { name, from } = projection;
+    if (new DependencyRecord(projection, this.#parts.settings).isConverted(sequences))
+      return `\`migrate\` converts the stored rows of ${name}`;
+    if (!hasBatches && from === 'log') return `${name} needs the first batches, which the log no longer has`;
+    return keptRowsCause(sequences, name) ?? this.#failures.get(projection);
+  }
+
+  /** @param affected the projections that fail, unless the error names one */
+  #addFailure(error: unknown, affected: Definitions): void {
+    const named = this.#all.filter(({ name }) => error instanceof MemoirError && error.projection === name);
+    for (const one of named.length > 0 ? named : affected) this.#failures.set(one, messageOf(error));
+  }
+
+  async *#loggedBatches(source: ReadableLog, state: State, selection: BatchSelection): AsyncGenerator<AnyBatch> {
+    const { settings } = this.#parts;
+    const { engine, head, releases = settings.releases } = state;
+    // Fields that only old batches have must not become part of the store's snapshots.
+    const current = {
+      ...currentSchema({ ...settings, releases, definitions: definitionsOf(engine) }),
+      unknownFields: undefined,
+    };
+    const decode = entryDecoder(logReadOptions(settings, source, current));
+    if (head > 0) for await (const entry of source.read(1, head)) yield decode(entry, selection);
+  }
+}
+
+function* insertsOf(tables: readonly string[], { engine, head: offset, at }: State): Generator<AnyBatch> {
+  for (const name of tables) {
+    const table = engine.tables.get(name)!;
+    yield* insertBatches(table, rowsOf(table, Infinity), { offset, at });
+  }
+}
+
+function notFolded({ name, version }: ProjectionDefinition, cause: string): string {
+  return (
+    `the rows of the projection ${name} in the log are not those of this store's version ${version}, and this ` +
+    `read-only store cannot fold its own: ${cause}. Reads give the recorded rows, or throw. Open the store with the ` +
+    "writer's projections, or with `projectionPast: 'recorded'`"
+  );
+}
