@@ -34,5 +34,7 @@ export interface StoreWriter {
   commitExclusively?<A>(append: () => A): Promise<A>;
   /** Reads the batches from offset 1 to `last` from the durable log. Undefined unless the log has them all. */
   readOlder(last: number): BatchSequence | undefined;
+  /** Only on a durable log: saves a snapshot beside it, and returns its offset. */
+  saveSnapshot?(): Promise<number>;
   close(): void | Promise<void>;
 }

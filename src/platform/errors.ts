@@ -54,7 +54,7 @@ export type WarningReason =
   | 'ErasureIncomplete' | 'ErasureUndone' | 'ErasureMissed' | 'ErasedValuesCopied'
   // projections
   | 'FoldChanged' | 'FoldPending' | 'ProjectionNotRetained' | 'HiddenState' | 'SourceDiffers' | 'ReaderNotRebuilt'
-  | 'BackfillSkipped' | 'VersionDiffers'
+  | 'BackfillSkipped' | 'VersionDiffers' | 'RebuildTooLarge'
   // background work
   | 'EffectFailing' | 'EffectHanging' | 'EffectMissing' | 'WriteNotAwaited' | 'ConsumerHanging'
   | 'ResultIgnored' | 'LeftCommitted' | 'DeliveriesDropped'

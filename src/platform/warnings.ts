@@ -39,6 +39,7 @@ const CODES: Readonly<Record<WarningReason, ErrorCode>> = {
   BackfillSkipped: 'ProjectionStale',
   ReaderNotRebuilt: 'ProjectionStale',
   VersionDiffers: 'ProjectionStale',
+  RebuildTooLarge: 'BatchTooLarge',
   FoldPending: 'ProjectionStale',
   HiddenState: 'Defect',
   EffectFailing: 'ProjectionFailed',

@@ -18,7 +18,7 @@ import { DependencyRecord, type DependencyChange } from './building/dependency-r
 import { refuseOutdated } from './building/projection-versions.js';
 import { hasOutdatedCopies } from './building/copied-rows.js';
 import { buildFromRows } from './building/offline-build.js';
-import { countRows, withUnchangedRows } from './building/whole-rebuild.js';
+import { checksumOf, countRows, withUnchangedRows } from './building/whole-rebuild.js';
 import type { OpenTransaction } from '../txn/transaction.js';
 import type { StoreWriter } from '../core/store-writer.js';
 import type { ProjectionParts } from './projections-feature.js';
@@ -50,7 +50,7 @@ interface Prepared {
 
 export type RebuildWriter = LocalWriter | ClusterWriter;
 
-interface LocalWriter extends Pick<StoreWriter, 'commit' | 'readOlder'> {
+interface LocalWriter extends Pick<StoreWriter, 'commit' | 'readOlder' | 'saveSnapshot'> {
   /** On a shared log: like `commit`, but with no other batch pending, since a build cannot undo a reverted batch. */
   commitExclusively?<A>(append: () => A): Promise<A>;
 }
@@ -96,7 +96,9 @@ export class ProjectionRebuilder {
         },
       );
     checkSameTables(current, next);
-    return this.#rebuild(next, { sliceMs, signal }, accept as Accept | undefined) as Promise<Rebuilt<O>>;
+    const rebuilt = await this.#rebuild(next, { sliceMs, signal }, accept as Accept | undefined);
+    await this.#saveNeededSnapshot();
+    return rebuilt as Rebuilt<O>;
   }
 
   /**
@@ -105,12 +107,22 @@ export class ProjectionRebuilder {
    */
   async rebuildStale(stale = this.suspendStale()): Promise<void> {
     for (const definition of this.#withOutdatedCopies(stale)) await this.#rebuild(definition, { sliceMs: SLICE_MS });
+    await this.#saveNeededSnapshot();
   }
 
   /** Rebuilds a stale projection while the store is in use. */
   async repair(definition: ProjectionDefinition, signal: Abort): Promise<void> {
     this.#needsRebuildForDependencies(definition);
     await this.#rebuild(definition, { sliceMs: SLICE_MS, signal, isRepair: true });
+    await this.#saveNeededSnapshot();
+  }
+
+  /** A failure is only reported: the store needs a writer, and later processes refuse rows that differ from this one's. */
+  async #saveNeededSnapshot(): Promise<void> {
+    const { streams, settings, rebuilds } = this.#parts;
+    // A store that is closing saves it itself.
+    if ('replicate' in this.#writer || !streams.isOpen || !rebuilds.takeSnapshotRequest()) return;
+    await this.#writer.saveSnapshot?.().catch(settings.onError);
   }
 
   /** As `rebuildStale`, synchronously, for a store that has rows but no log. @throws `ProjectionStale` */
@@ -227,6 +239,7 @@ export class ProjectionRebuilder {
         return { comparisons, upstream };
       };
       const batch = await this.#commit(state, finish, accept);
+      if (batch.meta['checksum'] !== undefined) warnOfUnlistedRows(this.#parts, next.name);
       const changes = this.#changesOf(next, batch.changes);
       return { projection: next.name, from, to: next.version, offset: batch.offset, changes };
     } finally {
@@ -245,21 +258,24 @@ export class ProjectionRebuilder {
 
   /** Replaces the tables of a projection with the rebuilt ones, in one batch. If it throws, nothing has changed. */
   #swap(state: StandaloneProjection, accept?: Accept, prepared: Prepared = {}): AnyBatch {
-    const { name } = state.definition;
+    const { definition, engine } = state;
+    if (!this.#parts.projectionPast.wasInterrupted(definition.name)) return this.#append(state, accept, prepared, {});
     try {
-      if (this.#parts.projectionPast.wasInterrupted(name)) return this.#append(state, accept, prepared, 'whole');
+      return this.#append(state, accept, prepared, { rows: countRows(definition, engine) });
     } catch (error) {
-      // The changed rows alone may fit.
       if (!isTooLarge(error)) throw error;
+      // The changed rows alone may fit.
+      const batch = this.#append(state, accept, prepared, { checksum: checksumOf(definition, engine) });
+      this.#parts.rebuilds.requestSnapshot();
+      return batch;
     }
-    return this.#append(state, accept, prepared, 'changes');
   }
 
   #append(
     state: StandaloneProjection,
     accept: Accept | undefined,
     { comparisons, upstream }: Prepared,
-    rows: 'whole' | 'changes',
+    meta: { readonly rows?: Record<string, number>; readonly checksum?: number },
   ): AnyBatch {
     const { projector, transactions, committer, log } = this.#parts;
     const { definition } = state;
@@ -274,11 +290,10 @@ export class ProjectionRebuilder {
       upstream?.markForeign(tx);
       if (this.#invalidatesPast(name, changes)) tx.setSequence(...validSinceEntry(name, tx.offset));
       if (accept !== undefined) checkAccepted(name, accept(this.#changesOf(definition, changes)));
-      return rows === 'whole' ? withUnchangedRows(definition, tx.engine, changes) : changes;
+      return meta.rows === undefined ? changes : withUnchangedRows(definition, tx.engine, changes);
     };
     try {
-      const counts = rows === 'whole' && { rows: countRows(definition, state.engine) };
-      const batch = transactions.append(swap, { projection: name, version, ...counts });
+      const batch = transactions.append(swap, { projection: name, version, ...meta });
       endRebuild(this.#parts, name, batch);
       return batch;
     } catch (error) {
@@ -312,6 +327,13 @@ export function endRebuild(
   projector!.resume(name);
   projectionPast.addRebuild(name, batch);
   projectionGuard.update(batch.offset);
+}
+
+function warnOfUnlistedRows({ settings }: ProjectionParts, projection: string): void {
+  const message =
+    `the rebuild of ${projection} follows a release with another table, and all its rows do not fit into one batch. ` +
+    'So the writer saves a snapshot. Restart the processes in which the projection throws ProjectionStale';
+  settings.warn('RebuildTooLarge', { projection }, () => message);
 }
 
 function isTooLarge(error: unknown): error is MemoirError {

@@ -45,6 +45,7 @@ export class RebuildStatus implements Listener {
   readonly #deferred = new Set<string>();
   readonly #failures = new Map<string, Failure>();
   readonly #waiters = new Set<() => void>();
+  #needsSnapshot = false;
 
   constructor(parts: RebuildStatusParts) {
     this.#parts = parts;
@@ -53,6 +54,19 @@ export class RebuildStatus implements Listener {
   defer(projections: readonly ProjectionDefinition[]): void {
     for (const one of projections) this.#deferred.add(one.name);
     this.#update();
+  }
+
+  /** Call after a rebuild that had to list all rows, but could not. */
+  requestSnapshot(): void {
+    this.#needsSnapshot = true;
+  }
+
+  /** True once after `requestSnapshot`, but not while a snapshot would present suspended rows as current. */
+  takeSnapshotRequest(): boolean {
+    const { projector } = this.#parts;
+    if (!this.#needsSnapshot || projector!.definitions.some(({ name }) => projector!.isSuspended(name))) return false;
+    this.#needsSnapshot = false;
+    return true;
   }
 
   isDeferred(projection: string): boolean {

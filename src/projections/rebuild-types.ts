@@ -34,7 +34,8 @@ export interface Rebuilding {
   /**
    * Replaces one of the store's projections with a new version while the store stays in use. The new tables are built
    * in time slices, from the log or from the current rows, depending on the projection's `from` option. A single batch
-   * then writes the rows that differ, also for the projections that read this one.
+   * then writes the rows that differ. The projections that read this one are built again too, in the same batch. One
+   * that cannot be built folds the changed rows instead, and warns with `ReaderNotRebuilt`.
    * To revert, call `rebuild` with the previous version.
    *
    * That batch is exempt from `batchChangesMax` and `batchBytesMax`, but not from the log's limit on size. Batches that

@@ -1,6 +1,7 @@
 import { MemoirError, show } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
 import { INSPECT, sizesOf, summary } from '../../engine/views/summary.js';
+import type { ProjectionPast } from '../../projections/past/projection-past.js';
 import type { EncodingParts } from '../encoding/encoding-feature.js';
 import { encodeSnapshot, type SnapshotState } from '../../log/format/snapshot-encoder.js';
 import type { SnapshotLayout } from '../../log/format/snapshot-layout.js';
@@ -124,9 +125,12 @@ export function sliceMsOf({ sliceMs = SLICE_MS }: SnapshotOptions): number {
   throw new MemoirError('OptionInvalid', `sliceMs must be a number above 0, got ${show(sliceMs)}`);
 }
 
+type SnapshotParts = EncodingParts & { readonly projectionPast: ProjectionPast };
+
 /** Takes a snapshot of the head. It holds history until it is encoded or closed; `holders()` lists it by its label. */
-export function takeSnapshot(parts: EncodingParts, label: string, scheduler: Scheduler = platform): Snapshot {
-  const content = parts.metadata.capture();
+export function takeSnapshot(parts: SnapshotParts, label: string, scheduler: Scheduler = platform): Snapshot {
+  const captured = parts.metadata.capture();
+  const content = { ...captured, sequences: parts.projectionPast.withMismatchesMarked(captured.sequences) };
   const layout = parts.snapshotLayout(content);
   const view = parts.views.open(label);
   return new Snapshot(layout, { view, at: parts.log.lastAt, ...content }, scheduler);

@@ -1,12 +1,15 @@
 // The batch of a rebuild normally has only the rows that differ from the writer's. After a rollback across another
 // definition of the table, that is not enough: a process that has loaded a snapshot of the other release has other rows
 // than one that has kept running. So such a rebuild is *whole*: it also lists the unchanged rows, and `meta.rows` has
-// their number for each table. A process that applies it deletes the rows that it does not list. See ADR 120.
+// their number for each table. A process that applies it deletes the rows that it does not list. If the log
+// refuses so large a batch, `meta.checksum` tells each process whether it has the writer's rows. See ADR 120.
 
 import { rowsOf } from '../../engine/tables/copy-rows.js';
 import type { Engine } from '../../engine/tables/engine.js';
 import type { TableState } from '../../engine/tables/table-state.js';
+import { writeCanonical } from '../../codecs/values/canonical-bytes.js';
 import { isPlainObject } from '../../codecs/values/plain-data.js';
+import { StateHash, tableLabel } from '../../codecs/values/state-hash.js';
 import { createBatch, type AnyBatch, type AnyChange } from '../../log/batch.js';
 import { changeOf } from '../../txn/writes/row-change.js';
 import type { ProjectionDefinition } from '../definition/projection.js';
@@ -17,6 +20,26 @@ export function countRows({ tables }: ProjectionDefinition, rebuilt: Engine): Re
   return Object.fromEntries(
     Array.from(tables.keys(), (name) => [name, rebuilt.tables.get(name)!.rowCountAt(Infinity)]),
   );
+}
+
+/** The value of `meta.checksum`: 32 bits of a hash of all rows of a projection. */
+export function checksumOf({ tables }: ProjectionDefinition, engine: Engine): number {
+  const hash = new StateHash();
+  for (const name of tables.keys()) {
+    for (const row of rowsOf(engine.tables.get(name)!, Infinity)) {
+      writeCanonical(row, hash.begin(tableLabel(name)));
+      hash.end();
+    }
+  }
+  return new DataView(hash.digest().buffer).getUint32(0, true);
+}
+
+/** Whether an engine that has just applied a rebuild has the rows of its writer; undefined if the batch does not tell. */
+export function hasWritersRows(definition: ProjectionDefinition, engine: Engine, batch: AnyBatch): boolean | undefined {
+  const { checksum } = batch.meta;
+  if (checksum !== undefined) return checksum === checksumOf(definition, engine);
+  const whole = wholeTablesOf(batch);
+  return [...definition.tables.keys()].every((name) => whole.includes(name)) ? true : undefined;
 }
 
 /** Adds the other rows of a projection to the changes of its rebuild, each with the same `before` and `after`. */

@@ -130,8 +130,12 @@ export class ProjectionGaps {
     }
   }
 
-  /** Updates the gaps. A batch with a projection's version has its rebuilt tables, unless it marks them as missed. */
-  addBatch(batch: AnyBatch): void {
+  /**
+   * Updates the gaps. A batch with a projection's version has its rebuilt tables, unless it marks them as missed.
+   *
+   * @param mismatched the projections whose rebuild has not given this process the writer's rows
+   */
+  addBatch(batch: AnyBatch, mismatched: ReadonlySet<string>): void {
     const { offset, sequences } = batch;
     if (sequences === undefined && this.#missing.length === 0) return;
     this.addRebuilds(sequences);
@@ -140,10 +144,11 @@ export class ProjectionGaps {
       const status = sequences && projectionStatus(sequences, name);
       const isMissing = this.#missing.includes(name);
       if (status !== undefined) {
-        if (status === 'missed' || isMissing) this.open(name, offset);
+        if (status === 'missed' || isMissing || mismatched.has(name)) this.open(name, offset);
         else this.close(name, offset);
-        // This rebuild's rows are unreadable. Keep `addConversions` from treating it as a rebuild without a batch.
-        if (isMissing && validSince(sequences, name) === offset) this.#lastMissing.set(name, offset + 1);
+        // This rebuild's rows are unusable. Keep `addConversions` from treating it as a rebuild without a batch.
+        if (mismatched.has(name) || (isMissing && validSince(sequences, name) === offset))
+          this.#lastMissing.set(name, offset + 1);
       } else if (isMissing) {
         if (hasInput(projection, batch)) this.open(name, offset);
         // Remove the gap that `addSchema` opened: the projection has not missed any input yet.

@@ -6,7 +6,8 @@ import type { AnyBatch } from '../../log/batch.js';
 import type { Discontinuity, OffsetRange } from '../../log/history/archive.js';
 import type { RetainedLog } from '../../log/history/retained-log.js';
 import type { Listener } from '../../log/memory/feed.js';
-import { projectionStatus } from '../../log/system-catalog/projection-versions.js';
+import { missedEntry, projectionStatus, storedVersion } from '../../log/system-catalog/projection-versions.js';
+import type { Sequences } from '../../log/system-catalog/sequences.js';
 import type { Steps } from '../../platform/async/steps.js';
 import { MemoirError } from '../../platform/errors.js';
 import type { Pacer } from '../../platform/scheduling/pacer.js';
@@ -88,7 +89,7 @@ export class ProjectionPast {
     // This process may have written the batch before it.
     if (this.#foreignSchema !== undefined) this.#seen.addSchema(this.#foreignSchema, batch.offset);
     this.#seen.addBatch(batch, engine);
-    this.#gaps.addBatch(batch);
+    this.#gaps.addBatch(batch, this.#seen.mismatched);
   }
 
   /** Records a committed batch as written by this process, unless `addBatch` has got it. */
@@ -203,7 +204,16 @@ export class ProjectionPast {
 
   /** True if other processes of this release may have other rows of a projection, so that its rebuild must be whole. */
   wasInterrupted(projection: string): boolean {
-    return this.#seen.interruptions.has(projection);
+    return this.#seen.interruptions.has(projection) || this.#seen.mismatched.has(projection);
+  }
+
+  /** The sequences for a snapshot. It must not present rows as current that differ from those of their writer. */
+  withMismatchesMarked(sequences: Sequences): Sequences {
+    const marks = [...this.#seen.mismatched].flatMap((name) => {
+      const version = storedVersion(sequences, name);
+      return version === undefined ? [] : [missedEntry({ name, version })];
+    });
+    return marks.length === 0 ? sequences : new Map([...sequences, ...marks]);
   }
 
   /** The schemas of the releases that have interrupted a projection. */
@@ -234,6 +244,7 @@ export class ProjectionPast {
 
   /** Like `tableCheck`, but accepts a state that lacks erased rows. @throws `ProjectionStale` */
   checkUpToDate(table: string, offset: number): void {
+    if (this.#seen.mismatched.size > 0) this.#checkMatches(table, offset);
     this.#stale.check(table, offset);
     this.#gaps.check(table, offset);
     // Earlier states are reconstructed, but the head is always read from memory.
@@ -241,6 +252,12 @@ export class ProjectionPast {
     const projection = this.#ownerOf(table);
     if (projection !== undefined && this.#seen.leftOverSince.has(projection))
       throw leftOverError(table, projection, offset);
+  }
+
+  #checkMatches(table: string, offset: number): void {
+    const projection = this.#ownerOf(table);
+    if (projection === undefined || !this.#seen.mismatched.has(projection)) return;
+    if (offset >= this.#gaps.openSince(projection)) throw mismatchError(table, projection, offset);
   }
 
   /** True if views show the recorded rows of a table at an offset, provided that those can be reconstructed. */
@@ -384,5 +401,12 @@ function leftOverError(table: string, projection: string, offset: number): Memoi
   const message =
     `table ${table} is not up to date at offset ${offset}, because a release with an incompatible table has rebuilt ` +
     `the projection ${projection}: open the log for writing with this projection, which rebuilds it`;
+  return new MemoirError('ProjectionStale', message, { table, projection, offset });
+}
+
+function mismatchError(table: string, projection: string, offset: number): MemoirError {
+  const message =
+    `table ${table} is not up to date at offset ${offset}, because a rebuild of the projection ${projection} was too ` +
+    'large to list all rows, and this process has other ones: open the store again when the writer has saved a snapshot';
   return new MemoirError('ProjectionStale', message, { table, projection, offset });
 }

@@ -5,7 +5,8 @@ import type { Discontinuity } from '../../log/history/archive.js';
 import { projectionStatus } from '../../log/system-catalog/projection-versions.js';
 import { binarySearch } from '../../platform/collections/binary-search.js';
 import { getOrInsert } from '../../platform/collections/maps.js';
-import { wholeTablesOf } from '../building/whole-rebuild.js';
+import { rebuiltBy } from '../building/projection-versions.js';
+import { hasWritersRows, wholeTablesOf } from '../building/whole-rebuild.js';
 import type { ProjectionDefinition } from '../definition/projection.js';
 import { Discontinuities, insertedRows } from './discontinuities.js';
 import { hasInterrupted, TableShape } from './table-shape.js';
@@ -26,6 +27,8 @@ export class SeenBatches {
   readonly leftOverSince = new Map<string, number>();
   /** By projection: the schemas after which its rows may differ between processes, until this release rebuilds it. */
   readonly interruptions = new Map<string, Set<SchemaMapping>>();
+  /** The projections that have other rows here than the checksum of a rebuild says. */
+  readonly mismatched = new Set<string>();
   readonly #projections: readonly ProjectionDefinition[];
   readonly #schemas: { readonly from: number; readonly schema: SchemaMapping }[] = [];
   readonly #crossings: Crossing[] = [];
@@ -56,6 +59,7 @@ export class SeenBatches {
   addBatch(batch: AnyBatch, engine?: Engine): void {
     const { offset, sequences, changes } = batch;
     if (sequences !== undefined) this.#addRebuilds(sequences, offset);
+    if (sequences !== undefined) this.#compareRows(batch, engine);
     if (!this.discontinuities.needsBatches) return;
     const restarted = this.discontinuities.restartedBy(batch);
     this.discontinuities.addBatch(batch);
@@ -93,6 +97,15 @@ export class SeenBatches {
       const isOwnTable = (table: string) => schema !== undefined && TableShape.of(schema, table)?.isCurrent === true;
       if ([...tables.keys()].every(isOwnTable)) this.interruptions.delete(name);
     }
+  }
+
+  /** A rebuild that lists only changed rows does not end a mismatch, unless this process has written it. */
+  #compareRows(batch: AnyBatch, engine: Engine | undefined): void {
+    const rebuilt = this.#projections.find(({ name }) => name === rebuiltBy(batch));
+    if (rebuilt === undefined) return;
+    const isEqual = engine === undefined || hasWritersRows(rebuilt, engine, batch);
+    if (isEqual === true) this.mismatched.delete(rebuilt.name);
+    else if (isEqual === false) this.mismatched.add(rebuilt.name);
   }
 
   #addCrossings(offset: number): void {

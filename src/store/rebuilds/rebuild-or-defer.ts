@@ -18,7 +18,7 @@ import type { FullParts } from '../full-parts.js';
  */
 export async function rebuildOrDefer(
   parts: FullParts,
-  writer: Pick<StoreWriter, 'commit' | 'readOlder'>,
+  writer: Required<Pick<StoreWriter, 'commit' | 'readOlder' | 'saveSnapshot'>>,
 ): Promise<void> {
   const { projector, projectionGuard: guard, settings, transactions, pending, log } = parts;
   const rebuilder = new ProjectionRebuilder(parts, writer);

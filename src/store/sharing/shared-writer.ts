@@ -107,7 +107,7 @@ export class SharedWriter implements FullWriter {
     const commit = <A>(append: () => A): Promise<A> =>
       this.#retryConflicts(() => (log.mayWrite ? writer.commit(append) : Promise.reject(replacedError())));
     try {
-      await rebuildOrDefer(parts, { commit, readOlder: (last) => writer.readOlder(last) });
+      await rebuildOrDefer(parts, { commit, readOlder: writer.readOlder, saveSnapshot: () => writer.saveSnapshot() });
     } catch (error) {
       // Record the failure only if still the writer. Otherwise this process waits for its successor's build.
       if (log.mayWrite) parts.rebuilds.recordBlockingFailure(error);

@@ -8,6 +8,7 @@ import { DatabaseCluster } from '../../support/databases/database-cluster.js';
 import { createDatabase } from '../../support/databases/shared-postgres.js';
 import { openLog, type Engine } from '../../support/sharing/counters.js';
 import { openedAfterPolls, untilPolled } from '../../support/stores/catalog-polls.js';
+import { invoiceReleases, rollBack, ROWS, whenWriter } from '../../support/stores/large-rollback.js';
 import { events, joining, letters, noText, tables } from '../../support/stores/letters.js';
 
 async function logIn(engine: Engine) {
@@ -40,6 +41,17 @@ it.each([
   await using previous = await openStore(options);
   expect([next.role, previous.role]).toEqual(['reader', 'writer']);
   await previous.transact(joining(0));
+});
+
+it.each([
+  ['postgres', 5_000_000],
+  ['etcd', 700_000],
+  ['jetstream', 700_000],
+] as const)('a restart on %s has all rows after a rollback that cannot list them', async (engine, bytes) => {
+  const releases = invoiceReleases(await logIn(engine), bytes);
+  await using writer = await rollBack(releases);
+  await whenWriter(writer);
+  expect([await releases.rowsAtStart(), releases.reasons]).toEqual([ROWS, ['RebuildTooLarge']]);
 });
 
 it('a plan finds a projection that needs removed batches', async () => {
