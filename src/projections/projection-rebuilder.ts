@@ -117,7 +117,7 @@ export class ProjectionRebuilder {
     await this.#saveNeededSnapshot();
   }
 
-  /** A failure is only reported: the store needs a writer, and later processes refuse rows that differ from this one's. */
+  /** A failure is only reported: the store needs a writer, and the checksum protects later processes. */
   async #saveNeededSnapshot(): Promise<void> {
     const { streams, settings, rebuilds } = this.#parts;
     // A store that is closing saves it itself.
@@ -139,7 +139,7 @@ export class ProjectionRebuilder {
     }
   }
 
-  /** Adds the projections with outdated copies. Each is compared when its turn comes, after the rebuild of its source. */
+  /** Adds the projections with outdated copies. Each is compared in its turn, after the rebuild of its source. */
   *#withOutdatedCopies(stale: readonly ProjectionDefinition[]): Generator<ProjectionDefinition> {
     const { projector, engine, projectionPast, rebuilds } = this.#parts;
     for (const one of projector?.definitions ?? []) {

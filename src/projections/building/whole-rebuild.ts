@@ -34,7 +34,7 @@ export function checksumOf({ tables }: ProjectionDefinition, engine: Engine): nu
   return new DataView(hash.digest().buffer).getUint32(0, true);
 }
 
-/** Whether an engine that has just applied a rebuild has the rows of its writer; undefined if the batch does not tell. */
+/** Whether an engine that has just applied a rebuild has its writer's rows; undefined if the batch does not tell. */
 export function hasWritersRows(definition: ProjectionDefinition, engine: Engine, batch: AnyBatch): boolean | undefined {
   const { checksum } = batch.meta;
   if (checksum !== undefined) return checksum === checksumOf(definition, engine);

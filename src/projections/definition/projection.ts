@@ -58,7 +58,7 @@ export interface FoldParameters {
   readonly details?: unknown;
   /** True if a measure reads a field that can be null. Versions of memoir without a dependency record counted nulls. */
   readonly skipsNull?: boolean;
-  /** The field that has a whole row of the only source, in the table with the projection's name. No digest covers it. */
+  /** The field with a whole row of the only source, in the table with the projection's name. No digest covers it. */
   readonly copyField?: string;
 }
 

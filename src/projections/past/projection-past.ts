@@ -407,6 +407,6 @@ function leftOverError(table: string, projection: string, offset: number): Memoi
 function mismatchError(table: string, projection: string, offset: number): MemoirError {
   const message =
     `table ${table} is not up to date at offset ${offset}, because a rebuild of the projection ${projection} was too ` +
-    'large to list all rows, and this process has other ones: open the store again when the writer has saved a snapshot';
+    'large to list all rows, and this process has other ones: reopen the store when the writer has saved a snapshot';
   return new MemoirError('ProjectionStale', message, { table, projection, offset });
 }

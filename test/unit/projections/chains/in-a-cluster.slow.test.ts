@@ -18,7 +18,7 @@ function releaseOf(release: number) {
   const row = Card.extend({ [field]: z.string().optional() }) as unknown as typeof Card;
   const fields = release === 1 ? {} : { text: { aliases: ['note'] } };
   const tables = {
-    cards: table(row, { primaryKey: 'id', indexes: { byPoints: ['points'] }, fields: fields as object }),
+    cards: table(row, { primaryKey: 'id', indexes: { byPoints: ['points'] }, fields }),
   };
   const factor = Math.min(release, 2);
   const version = release === 3 ? 2 : 1;

@@ -37,7 +37,7 @@ const failing = projection({
   name: 'failing',
   sources: { wealth: amounts },
   tables: { failing: amounts },
-  on: { changes: { wealth: (_, { before, after }) => void expect(before ?? after.n).not.toBe(10) } },
+  on: { changes: { wealth: (_, { before, after }) => expect(before ?? after.n).not.toBe(10) } },
 });
 
 type Chain = readonly [ReturnType<typeof wealth>, ReturnType<typeof total>];
@@ -130,7 +130,7 @@ it('a `groupBy` counts each row once after a required field is added, rolled bac
   const warnings: unknown[] = [];
   const counts = [];
   for (const version of [1, 2, 1, 2]) {
-    const row = (version === 1 ? Line : Line.extend({ currency: z.string() })) as typeof Line;
+    const row: typeof Line = version === 1 ? Line : Line.extend({ currency: z.string() });
     const lines = projection({
       name: 'lines',
       version,

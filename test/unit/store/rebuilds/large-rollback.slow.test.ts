@@ -1,6 +1,6 @@
 // The rebuild of a rollback must list every row, but the log takes only the changed ones.
 
-import { createStore, MemoirError, planRelease, readAt, type LogPlan } from 'memoir';
+import { createStore, MemoirError, planRelease, readAt } from 'memoir';
 import { fileLog } from 'memoir/log/file';
 import { sharedLog } from 'memoir/log/shared';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
@@ -122,7 +122,7 @@ describe('on a folder', () => {
       open: async () => limited(await plan.open()),
       follow: async () => limited(await plan.follow()),
     };
-    return invoiceReleases(log as LogPlan, BYTES);
+    return invoiceReleases(log, BYTES);
   }
 
   it.each(['blocking', 'online'])('a standby saves a snapshot after its %s rebuild', async (rebuild) => {
