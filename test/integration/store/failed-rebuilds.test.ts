@@ -45,7 +45,7 @@ it.each([
 
 it.each([
   ['postgres', 5_000_000],
-  ['etcd', 700_000],
+  ['etcd', 1_000_000],
   ['jetstream', 700_000],
 ] as const)('a restart on %s has all rows after a rollback that cannot list them', async (engine, bytes) => {
   const releases = invoiceReleases(await logIn(engine), bytes);

@@ -11,6 +11,7 @@ import {
   type MemoirError,
   type Projection,
 } from '../../../../src/entries/index.js';
+import { backfillsIn } from '../../../../src/log/system-catalog/projection-dependencies.js';
 import { MemoryMedium } from '../../../support/logs/memory-byte-log.js';
 import { amounts, tables, wealth } from '../../../support/projections/auctions.js';
 
@@ -95,6 +96,18 @@ describe.each(Object.entries(WAYS))('after %s, a reader from rows', (_, totalAft
     const sum = await totalAfter(data, [wealth(2), total(), failing]);
     expect([sum, data.kept()]).toEqual([10, ['ReaderNotRebuilt failing']]);
   });
+});
+
+it('a reader of two changed projections is built with the second one', async () => {
+  const names = (version: number) =>
+    groupBy({ name: 'names', version, of: tables, by: 'id', measures: { n: count() } });
+  const sources = { wealth: amounts, ...names(1).tables };
+  const on = { changes: { names: () => {}, wealth: () => {} } };
+  const both = projection({ name: 'both', from: 'rows', sources, tables: { both: amounts }, on });
+  const { open, kept } = await written([names(1), both]);
+  const store = await open([wealth(2), total(), names(2), both]);
+  const readersIn = (offset: number) => backfillsIn(store.batch(offset).sequences);
+  expect([readersIn(2), readersIn(3), kept()]).toEqual([['total'], ['both'], []]);
 });
 
 it('a kept reader is reported even if the rebuild changes neither the version nor a row', async () => {
