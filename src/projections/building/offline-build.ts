@@ -55,9 +55,7 @@ export function* rebuildOutdated(
   const isMachine = settings.machine !== undefined;
   for (const definition of definitions) {
     if (!stale.includes(definition) && (isMachine || !hasOutdatedCopies(definition, loaded.engine))) continue;
-    const group = isMachine
-      ? undefined
-      : new RebuildGroup({ projector, metadata: loaded, settings }, definition, false);
+    const group = isMachine ? undefined : new RebuildGroup({ projector, pending: loaded, settings }, definition, false);
     replaceIn(loaded, yield* buildFromRows(loaded, settings, definition, group), projector, settings);
     group?.warnOfKeptReaders();
     if (settings.machine?.isHosted === true)

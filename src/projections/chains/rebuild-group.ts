@@ -12,7 +12,7 @@ import { awaitsRebuild, isReplaced, type FoldingParts } from './upstream.js';
 type Definitions = readonly ProjectionDefinition[];
 
 interface RebuildGroupParts extends FoldingParts {
-  readonly metadata: { readonly sequences: Sequences };
+  readonly pending: { readonly sequences: Sequences };
   readonly settings: { readonly warn: Warn };
 }
 
@@ -34,6 +34,8 @@ export class RebuildGroup {
   readonly #hasWholeLog: boolean;
   /** The readers that have failed, each with the cause. */
   readonly #failed = new Map<string, string>();
+  /** The readers that the last call of `members` has left out, each with the cause. */
+  readonly #kept = new Map<ProjectionDefinition, string>();
 
   constructor(parts: RebuildGroupParts, first: ProjectionDefinition, hasWholeLog: boolean) {
     this.#parts = parts;
@@ -44,8 +46,13 @@ export class RebuildGroup {
   /** The projection and its readers that can be rebuilt, in the order in which they fold. */
   members(): Definitions {
     const chain = this.#chain();
-    const kept = withReaders(chain, (one) => this.#causeToKeep(one) !== undefined);
-    return chain.filter((one) => !kept.includes(one));
+    this.#kept.clear();
+    for (const kept of chain) {
+      const cause = this.#causeToKeep(kept);
+      if (cause === undefined) continue;
+      for (const reader of withReaders(chain, (one) => one === kept)) this.#kept.set(reader, cause);
+    }
+    return chain.filter((one) => !this.#kept.has(one));
   }
 
   /** True if a reader was replaced during a build of these members, or no longer awaits a rebuild of its own. */
@@ -75,20 +82,15 @@ export class RebuildGroup {
   }
 
   warnOfKeptReaders(): void {
-    const chain = this.#chain();
-    for (const kept of chain) {
-      const cause = this.#causeToKeep(kept);
-      if (cause === undefined) continue;
-      for (const reader of withReaders(chain, (one) => one === kept))
-        warnOfKeptReader(this.#parts.settings.warn, reader, this.#first.name, cause);
-    }
+    for (const [reader, cause] of this.#kept)
+      warnOfKeptReader(this.#parts.settings.warn, reader, this.#first.name, cause);
   }
 
   /** Why a reader keeps its rows; undefined if it can be rebuilt. */
   #causeToKeep({ name, from }: ProjectionDefinition): string | undefined {
     if (name === this.#first.name) return undefined;
     if (!this.#hasWholeLog && (from === 'log' || this.#first.from === 'log')) return NO_FIRST_BATCHES;
-    return this.#failed.get(name) ?? keptRowsCause(this.#parts.metadata.sequences, name);
+    return this.#failed.get(name) ?? keptRowsCause(this.#parts.pending.sequences, name);
   }
 
   /** The projection and its readers, except those that a later rebuild will replace. */
