@@ -29,3 +29,9 @@ export function hasOutdatedCopies(
   }
   return false;
 }
+
+/** True if one of these releases has written a projection's copies without a field that they have here. */
+export function hasLostFields({ name, parameters }: ProjectionDefinition, writers: Iterable<SchemaMapping>): boolean {
+  if (parameters.copyField === undefined) return false;
+  return [...writers].some((schema) => TableShape.of(schema, name)?.missingFields[0] !== undefined);
+}

@@ -1,4 +1,5 @@
 import { storedVersion } from '../../log/system-catalog/projection-versions.js';
+import { hasLostFields } from '../../projections/building/copied-rows.js';
 import { rebuiltBy, withReaders } from '../../projections/building/projection-versions.js';
 import type { ProjectionDefinition } from '../../projections/definition/projection.js';
 import { canBuild } from '../../projections/new-build.js';
@@ -97,10 +98,11 @@ export class RebuildScheduler implements Listener {
     else owners?.cede(name);
   }
 
-  /** True if a release with other dependencies has written the rows, or one that copies other fields into them. */
-  #mayDiffer({ name, parameters }: ProjectionDefinition): boolean {
+  /** True if a release with other dependencies has written the rows, or one that has copied fewer fields into them. */
+  #mayDiffer(definition: ProjectionDefinition): boolean {
     const { projector, metadata, projectionPast } = this.#parts.parts;
-    if (parameters.copyField !== undefined && projectionPast.wasInterrupted(name)) return true;
+    const { name } = definition;
+    if (hasLostFields(definition, projectionPast.interruptionsOf(name))) return true;
     return projector!.changeOf(name, metadata.sequences) !== undefined;
   }
 
