@@ -11,7 +11,7 @@ import type { Skipped } from '../../log/history/skipped.js';
 import type { Listener } from '../../log/memory/feed.js';
 import { runSteps } from '../../platform/async/steps.js';
 import { messageOf } from '../../platform/error-message.js';
-import { heap } from '../../platform/runtime/heap.js';
+import { hasRoomForCopy } from '../../platform/runtime/heap.js';
 import { isFoldError } from '../../projections/building/fold-retry.js';
 import { rebuiltBy, upstreamOf, withReaders } from '../../projections/building/projection-versions.js';
 import { compareProjection } from '../../projections/checks/compare-projection.js';
@@ -27,9 +27,6 @@ import { captureState, floorOf, type ScrubbedLog } from './scrubbed-state.js';
 
 /** `openStore` waits until a projection has more rows and events than this. A count gives all machines one result. */
 const AWAITED_ITEMS_MAX = 5000;
-
-/** The share of the heap that must stay free, so that the scrub ends before the memory budget shrinks any window. */
-const HEAP_RESERVE = 0.15;
 
 type ScrubParts = ProjectionParts & { readonly erasures: Pick<Erasures, 'isRunning' | 'whenIdle'> };
 
@@ -158,7 +155,7 @@ export class Scrub implements Listener, ScrubTask {
     const parts = this.#parts;
     const check = (): void => {
       if (isObsolete()) throw new ComparisonEnded();
-      if (!heap.hasRoomFor(HEAP_RESERVE * heap.limit))
+      if (!hasRoomForCopy())
         throw new ComparisonEnded(skippedProjection(projection, 'HeapFull', 'since the heap has no room for a copy'));
       this.#queue.resume();
     };

@@ -153,6 +153,14 @@ export function knownHeapLimit(): number | undefined {
 /** The share of the heap limit for all default windows combined, and for each queue if the heap is nearly full. */
 export const HEAP_SHARE = 1 / 16;
 
+/** The share of the heap that an optional copy of tables leaves free, so that no window must shrink because of it. */
+const COPY_RESERVE = 0.15;
+
+/** False if work that builds a second copy of tables must give up. */
+export function hasRoomForCopy(): boolean {
+  return heap.hasRoomFor(COPY_RESERVE * heap.limit);
+}
+
 /** True if a queue that takes this many bytes must stop growing. */
 export function isTooMuchForHeap(bytes: number): boolean {
   return bytes > HEAP_SHARE * heap.limit && heap.read().nearlyFull !== undefined;

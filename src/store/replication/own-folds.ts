@@ -21,6 +21,7 @@ import { detached } from '../../platform/async/async-context.js';
 import { messageOf } from '../../platform/error-message.js';
 import { MemoirError } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
+import { hasRoomForCopy } from '../../platform/runtime/heap.js';
 import { TimeSlice } from '../../platform/scheduling/time-slices.js';
 import { DependencyRecord } from '../../projections/building/dependency-record.js';
 import { upstreamOf, withReaders } from '../../projections/building/projection-versions.js';
@@ -111,7 +112,8 @@ export class OwnFolds {
         group.needsInputs = true;
         const built = group.emptyState();
         const input = isWhole ? this.#loggedBatches(source, state, built.selection) : insertsOf(group.inputs, state);
-        const slice = new TimeSlice(platform, { check: () => this.#parts.streams.checkOpen() });
+        const slice = new TimeSlice(platform, { check: () => this.#checkBuild() });
+        this.#checkBuild();
         for await (const batch of input) {
           runFolds(this.#parts, () => built.buildFold(batch));
           if (slice.isDue()) await slice.pause();
@@ -123,6 +125,11 @@ export class OwnFolds {
         this.#addFailure(error, shown);
       }
     }
+  }
+
+  #checkBuild(): void {
+    this.#parts.streams.checkOpen();
+    if (!hasRoomForCopy()) throw new Error('the heap has no room for them');
   }
 
   /**

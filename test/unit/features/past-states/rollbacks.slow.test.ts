@@ -1,8 +1,9 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 
 import { openStore, readAt, type MemoirError } from '../../../../src/entries/index.js';
 import { fileLog } from '../../../../src/entries/log-file.js';
 import type { LogPlan } from '../../../../src/log/byte-log.js';
+import { ProjectionPast } from '../../../../src/projections/past/projection-past.js';
 import { sharedLog } from '../../../../src/storage/blocks/shared-log.js';
 import { testFolder } from '../../../support/folders/temporary-folders.js';
 import { BlockMedium } from '../../../support/logs/memory-block-store.js';
@@ -93,18 +94,24 @@ describe.each([
     }
   });
 
-  it.each<Release>(['twoNewFields', 'newField'])('shows from which rows %s has started', async (third) => {
+  it.each<[Release, 'whole' | 'changed', unknown]>([
+    ['twoNewFields', 'whole', [0, 1, 2].map((id) => ({ id, n: 1 }))],
+    ['newField', 'whole', [0, 1, 2].map((id) => ({ id, n: 1 }))],
+    ['twoNewFields', 'changed', REFUSED], // as version 0.10 writes it
+  ])('is refused only if the log does not show from which rows %s has started (%s)', async (third, rows, expected) => {
     const log = newLog();
     const releases = ['newField', 'first', third, 'first'] as const;
     const ends: number[] = [];
     for (const [id, release] of releases.entries()) {
+      using isWhole = vi.spyOn(ProjectionPast.prototype, 'wasInterrupted');
+      if (id === 2 && rows === 'changed') isWhole.mockReturnValue(false);
       await using store = await open(log, release);
       ends.push((await store.transact((tx) => tx.items.put({ id, n: 1 }))).offset);
       if (id === 3) await store.saveSnapshot();
     }
     await using store = await open(log, 'first');
-    // The third release has recovered row 0 from the first one's batch, and lists it in its whole rebuild.
-    expect(await readAt(store, ends[2]!, copyIn)).toEqual([0, 1, 2].map((id) => ({ id, n: 1 })));
+    // The third release had row 0, unless the second one saved a snapshot. Only a whole rebuild lists that row.
+    expect(await readAt(store, ends[2]!, copyIn)).toEqual(expected);
   });
 
   it('has the states before a release without the projection, whose snapshot mixes two tables', async () => {

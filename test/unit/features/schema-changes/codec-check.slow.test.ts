@@ -142,7 +142,7 @@ describe('a codec that has changed', () => {
     };
     await open(t.string, ISO, 1);
     const found = await open(DateFromISOString, MARCH, 1);
-    expect(found).toMatchObject([{ table: 'seen', path: 'at' }]);
+    expect(found).toMatchObject([{ table: 'seen', path: 'at' }, { reason: 'FoldChanged' }]);
     expect((found[0] as Error).message).toContain('Raise `version` of the projection visits');
     expect(await open(DateFromISOString, MARCH, 2)).toEqual([]);
     expect(await open(DateFromISOString, MARCH, 2)).toEqual([]);

@@ -1,4 +1,4 @@
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { z } from 'zod';
 
 import {
@@ -13,6 +13,7 @@ import {
 import { fileLog } from '../../../../src/entries/log-file.js';
 import { queryOn } from '../../../../src/entries/query.js';
 import { serve } from '../../../../src/entries/server.js';
+import { heap } from '../../../../src/platform/runtime/heap.js';
 import { sharedLog } from '../../../../src/storage/blocks/shared-log.js';
 import { eventually } from '../../../support/async/eventually.js';
 import { testFolder } from '../../../support/folders/temporary-folders.js';
@@ -213,6 +214,15 @@ describe('a read-only store that cannot fold', () => {
     expect([reader.read(totalsOf), live]).toEqual([0, 1].map(() => [101, 202, 4]));
     expect(warningsOf({ warnings })).toEqual(['VersionDiffers a']);
     expect(String(warnings[0])).toContain('too much');
+  });
+
+  it('shows the recorded rows if the heap has no room for its own', async () => {
+    const { pay, follow, warnings } = await start();
+    await pay(1);
+    using _ = vi.spyOn(heap, 'hasRoomFor').mockReturnValue(false);
+    const reader = await follow();
+    expect(reader.read(totalsOf)).toEqual([1, 1, 1]);
+    expect(String(warnings[0])).toContain('the heap has no room');
   });
 
   it('keeps rows that `migrate` converts', async () => {
