@@ -98,7 +98,7 @@ export const DEFAULT = {
     steps: [structures('test/crashes/')],
   },
   models: {
-    budget: 100,
+    budget: 220,
     needs: ['compiler'],
     steps: [modelsWithFewSeeds('test/model/')],
   },
@@ -267,10 +267,11 @@ export const SUBJECTS = {
     ],
   },
   seeds: {
-    budget: 300,
+    budget: 150,
     covers: ['src/features/', 'src/fsm/', 'src/projections/', 'src/tenants/', 'test/model/'],
     needs: ['compiler'],
-    steps: ['on_lts tests model'],
+    // The models that call `seedCount`. The others need all their seeds to reach their rare cases, or have few.
+    steps: ['on_lts tests model test/model/{chains,nodes,releases,writers}/'],
   },
 };
 

@@ -5,7 +5,7 @@ import { beforeEach, expect, it } from 'vitest';
 
 import { useSmallRuns } from '../support/logs/small-runs.js';
 import { useSmallThresholds } from '../support/logs/small-thresholds.js';
-import { randomSeed, seedCount } from '../support/random/random-seed.js';
+import { randomSeed } from '../support/random/random-seed.js';
 import { features } from './features.js';
 import { Crossings } from './harness/crossings.js';
 import { printProgram, runProgram, runSeed, type Failure, type Program } from './harness/program.js';
@@ -14,7 +14,7 @@ import { onlineRebuilds } from './features/online-rebuilds.js';
 import { standby } from './features/standby.js';
 import { subscriptions } from './features/subscriptions.js';
 
-const { MEMOIR_PROGRAMS = seedCount({ usual: 24, few: 6 }), MEMOIR_PROGRAM } = process.env;
+const { MEMOIR_PROGRAMS = 24, MEMOIR_PROGRAM } = process.env;
 
 /** Pairs that are missing then get programs of their own, up to this number. */
 const FOCUSED_MAX = 500;
