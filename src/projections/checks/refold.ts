@@ -47,7 +47,7 @@ function* withCopiesIfNeeded(check: Check, attempt: (copiesSources: boolean) => 
 function* foldAll(check: Check, input: Input, copiesSources: boolean, upstream?: Upstream): Steps<Refolded> {
   const { definition, owner, source, findsHiddenState, onInput } = check;
   using fold = new CheckFold(definition, owner, { copiesSources, findsHiddenState });
-  const { tables, events } = selectionOf([...(upstream?.definitions ?? []), definition], true);
+  const { tables = [], events } = selectionOf([...(upstream?.definitions ?? []), definition], true);
   const count = { batches: 0, items: 0 };
   function* converted(batches: Iterable<AnyBatch>): Generator<AnyBatch> {
     for (const batch of batches) {
