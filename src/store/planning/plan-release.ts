@@ -5,7 +5,6 @@ import { isRowMismatch, type RowMismatch } from '../../codecs/evolution/row-conv
 import { nodeReleaseOf } from '../../codecs/schema-history/schema-history.js';
 import { roleOf } from '../../codecs/schema/table-roles.js';
 import { flagOrDefault } from '../../core/store-settings.js';
-import type { StoreWriter } from '../../core/store-writer.js';
 import { loadHistory, newestStoredSchema } from '../../features/encoding/log-history.js';
 import { entryDecoder, logReadOptions } from '../../features/encoding/stored-batches.js';
 import { forEachInSlices } from '../../features/erasure/storage/history.js';
@@ -36,7 +35,6 @@ import type { FullSettings } from '../full-settings.js';
 import { checkPlan, settingsWith } from '../opening/open-log.js';
 import { checkRequiredOptions } from '../opening/required-options.js';
 import { recoverAndUpgrade } from '../opening/open-exclusive-store.js';
-import { buildsToDefer } from '../rebuilds/rebuild-or-defer.js';
 import type { NoTables, OpenOptions, OptionalTables } from '../types/options.js';
 import { comparisonOf } from './check-release.js';
 import { checkedLogOf, checkPlanned, skippedCheck, type ProjectionCheck } from './projection-checks.js';
@@ -153,7 +151,6 @@ class Rehearsal {
   /** True if the activation of a cluster leaves builds to its leader. */
   hasOnlineBuilds = false;
   readonly #settings: FullSettings;
-  readonly #isOnline: boolean;
   readonly #plan: LogPlan;
   readonly #log: RehearsalLog;
   /** The head before the rehearsal. */
@@ -174,7 +171,6 @@ class Rehearsal {
   constructor(settings: FullSettings, plan: LogPlan, source: FollowedLog, warnings: Set<string>) {
     // Force blocking rebuilds, so that the plan finds build failures even if the release builds online.
     this.#settings = { ...settings, rebuild: 'blocking', retain: 'all', keep: { batches: 1 } };
-    this.#isOnline = settings.rebuild === 'online';
     this.#warnings = warnings;
     this.#plan = plan;
     this.#log = new RehearsalLog(source);
@@ -225,18 +221,8 @@ class Rehearsal {
       plan: this.#plan,
       pendingBytesMax: Infinity,
     });
-    if (this.#isOnline) await this.#addOnlineBuilds(parts, writer);
     await this.#checkState(parts);
     await writer.close();
-  }
-
-  /** An online rebuild also includes the readers that only fold its changes in the rehearsal's blocking one. */
-  async #addOnlineBuilds(parts: FullParts, older: Pick<StoreWriter, 'readOlder'>): Promise<void> {
-    const decode = this.#decoder();
-    const names = new Set<string | undefined>();
-    for await (const entry of this.#log.read(this.#head + 1)) names.add(rebuiltBy(decode(entry)));
-    const stale = parts.projector?.definitions.filter(({ name }) => names.has(name)) ?? [];
-    for (const { name } of buildsToDefer(parts, older, stale)) this.#built.add(name);
   }
 
   async #activate(): Promise<void> {

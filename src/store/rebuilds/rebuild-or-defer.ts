@@ -59,7 +59,7 @@ function withWayToOpen(error: unknown, parts: FullParts, older: Pick<StoreWriter
 }
 
 /** What `rebuild: 'online'` builds after opening: the stale projections and all their readers, or none of them. */
-export function buildsToDefer(
+function buildsToDefer(
   parts: FullParts,
   older: Pick<StoreWriter, 'readOlder'>,
   stale: readonly ProjectionDefinition[],
