@@ -12,6 +12,7 @@ import type { Listener } from '../../log/memory/feed.js';
 import { runSteps } from '../../platform/async/steps.js';
 import { messageOf } from '../../platform/error-message.js';
 import { hasRoomForCopy } from '../../platform/runtime/heap.js';
+import { hasOutdatedCopies } from '../../projections/building/copied-rows.js';
 import { isFoldError } from '../../projections/building/fold-retry.js';
 import { rebuiltBy, upstreamOf, withReaders } from '../../projections/building/projection-versions.js';
 import { compareProjection } from '../../projections/checks/compare-projection.js';
@@ -176,8 +177,20 @@ export class Scrub implements Listener, ScrubTask {
     const all = projector!.definitionsAt(log.head);
     const definition = all.find(({ name }) => name === projection)!;
     const kept = keptProjections(this.#parts);
-    if ([definition, ...upstreamOf(all, [definition])].every((one) => kept.includes(one))) return definition;
+    const chain = [definition, ...upstreamOf(all, [definition])];
+    if (chain.every((one) => kept.includes(one) && !this.#warnsOfCopies(one))) return definition;
     throw new ComparisonEnded(skippedProjection(projection, 'Stale', 'whose tables were not written by these folds'));
+  }
+
+  /** Outdated copies need no new `version`, except in a cluster: a writer of this release rebuilds them. */
+  #warnsOfCopies(definition: ProjectionDefinition): boolean {
+    const { settings, engine } = this.#parts;
+    if (settings.machine !== undefined || !hasOutdatedCopies(definition, engine)) return false;
+    const message =
+      `the rows of the projection ${definition.name} differ from those of its source, because a release with other ` +
+      'fields has written them. They are rebuilt when a process of this release becomes the writer';
+    settings.warn('VersionDiffers', { projection: definition.name }, () => message);
+    return true;
   }
 }
 

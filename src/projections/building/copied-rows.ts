@@ -30,6 +30,11 @@ export function hasOutdatedCopies(
   return false;
 }
 
+/** True if a release writes a projection's copies with other fields than they have here. */
+export function copiesOtherFields({ name, parameters }: ProjectionDefinition, writer: SchemaMapping): boolean {
+  return parameters.copyField !== undefined && TableShape.of(writer, name)?.isCurrent === false;
+}
+
 /** True if one of these releases has written a projection's copies without a field that they have here. */
 export function hasLostFields({ name, parameters }: ProjectionDefinition, writers: Iterable<SchemaMapping>): boolean {
   if (parameters.copyField === undefined) return false;

@@ -1,6 +1,7 @@
 import { MemoirError } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
 import { backoffMs, type Backoff } from '../../platform/scheduling/backoff.js';
+import { SchemaMapping } from '../../codecs/evolution/schema-mapping.js';
 import { currentSchema } from '../../codecs/evolution/current-schema.js';
 import type { StoreSchema } from '../../codecs/schema/store-schema.js';
 import type { FollowedLog } from '../../log/byte-log.js';
@@ -164,7 +165,10 @@ export class LogFollower {
     const { log, settings, engine, metadata, projectionPast } = this.parts;
     const source = this.#source;
     const current = currentSchema({ ...settings, definitions: definitionsOf(engine) });
-    const onSchema = (written: StoreSchema, from: number): void => projectionPast.addSchema(written, current, from);
+    const onSchema = (written: StoreSchema, from: number): void => {
+      projectionPast.addSchema(written, current, from);
+      this.#ownFolds.addWriter(SchemaMapping.of(written, current));
+    };
     const recovery = {
       ...logReadOptions(settings, source, current, metadata),
       onSchema,

@@ -2,8 +2,10 @@
 // Only views and live queries show these rows. The engine and the batches keep the recorded ones. See ADR 110.
 
 import { currentSchema } from '../../codecs/evolution/current-schema.js';
+import { SchemaMapping } from '../../codecs/evolution/schema-mapping.js';
 import { rowsOf } from '../../engine/tables/copy-rows.js';
 import { definitionsOf } from '../../engine/tables/engine-definitions.js';
+import { newestStoredSchema } from '../../features/encoding/log-history.js';
 import { entryDecoder, logReadOptions } from '../../features/encoding/stored-batches.js';
 import { FoldGroup } from '../../features/past-states/recomputed/fold-group.js';
 import { FoldPlan } from '../../features/past-states/recomputed/fold-plan.js';
@@ -23,6 +25,7 @@ import { MemoirError } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
 import { hasRoomForCopy } from '../../platform/runtime/heap.js';
 import { TimeSlice } from '../../platform/scheduling/time-slices.js';
+import { copiesOtherFields, hasOutdatedCopies } from '../../projections/building/copied-rows.js';
 import { DependencyRecord } from '../../projections/building/dependency-record.js';
 import { upstreamOf, withReaders } from '../../projections/building/projection-versions.js';
 import { insertBatches } from '../../projections/building/standalone-projection.js';
@@ -42,6 +45,9 @@ export class OwnFolds {
   readonly #all: Definitions;
   /** Why projections have failed since the state was loaded. */
   readonly #failures = new Map<ProjectionDefinition, string>();
+  /** The projections whose copies of rows a release with other fields has written, in or since the loaded state. */
+  #otherCopies: Definitions = [];
+  #hasNewCopies = false;
   #rows: OwnRows | undefined;
 
   constructor(parts: FullParts) {
@@ -50,9 +56,20 @@ export class OwnFolds {
   }
 
   /** Folds the rows for a loaded state. Pass them to `show` in the turn in which it becomes the store's state. */
-  load(source: ReadableLog, state = this.#present()): Promise<OwnRows | undefined> {
+  async load(source: ReadableLog, state = this.#present()): Promise<OwnRows | undefined> {
     this.#failures.clear();
-    return this.#build(source, state, undefined);
+    this.#otherCopies = this.#all.filter((one) => hasOutdatedCopies(one, state.engine));
+    const hasCopies = this.#all.some(({ parameters }) => parameters.copyField !== undefined);
+    const written = hasCopies ? await newestStoredSchema(source) : undefined;
+    if (written !== undefined) this.addWriter(SchemaMapping.of(written, this.#schemaOf(state)));
+    return await this.#build(source, state, undefined);
+  }
+
+  /** Call before the first batch of each schema. */
+  addWriter(schema: SchemaMapping): void {
+    const added = this.#all.filter((one) => !this.#otherCopies.includes(one) && copiesOtherFields(one, schema));
+    this.#otherCopies = [...this.#otherCopies, ...added];
+    this.#hasNewCopies ||= added.length > 0;
   }
 
   show(rows: OwnRows | undefined): void {
@@ -65,7 +82,8 @@ export class OwnFolds {
     const { offset, sequences } = batch;
     const isChange = ({ name }: ProjectionDefinition) =>
       offset === 1 || (sequences && recordsProjection(sequences, name));
-    return this.#all.some(isChange) || !this.#tryFold(batch) ? this.#rebuildFor(source, batch) : undefined;
+    const mayChange = this.#hasNewCopies || this.#all.some(isChange);
+    return mayChange || !this.#tryFold(batch) ? this.#rebuildFor(source, batch) : undefined;
   }
 
   async #rebuildFor(source: ReadableLog, next: AnyBatch): Promise<void> {
@@ -95,6 +113,7 @@ export class OwnFolds {
 
   /** @param next the batch after the state, unless the state was just loaded */
   async #build(source: ReadableLog, state: State, next: AnyBatch | undefined): Promise<OwnRows | undefined> {
+    this.#hasNewCopies = false;
     if (this.#all.length === 0 || (next?.offset ?? state.head) === 0) return undefined;
     const sequences = new Map([...state.sequences, ...Object.entries(next?.sequences ?? {})]);
     const present = next && this.#rows;
@@ -146,7 +165,9 @@ export class OwnFolds {
   ): Record<'shown' | 'members', Definitions> {
     const { projector, settings } = this.#parts;
     const isForeign = (one: ProjectionDefinition): boolean =>
-      !isCurrentIn(sequences, one) || projector!.changeOf(one.name, sequences)?.forbidsUse === true;
+      !isCurrentIn(sequences, one) ||
+      this.#otherCopies.includes(one) ||
+      projector!.changeOf(one.name, sequences)?.forbidsUse === true;
     const foreign = withReaders(this.#all, isForeign);
     const wanted = withReaders(this.#all, (one) => foreign.includes(one) || present.includes(one));
     // Without the first batches, a projection from rows starts from the recorded rows of those that it reads.
@@ -182,15 +203,14 @@ export class OwnFolds {
   }
 
   async *#loggedBatches(source: ReadableLog, state: State, selection: BatchSelection): AsyncGenerator<AnyBatch> {
-    const { settings } = this.#parts;
-    const { engine, head, releases = settings.releases } = state;
     // Fields that only old batches have must not become part of the store's snapshots.
-    const current = {
-      ...currentSchema({ ...settings, releases, definitions: definitionsOf(engine) }),
-      unknownFields: undefined,
-    };
-    const decode = entryDecoder(logReadOptions(settings, source, current));
-    if (head > 0) for await (const entry of source.read(1, head)) yield decode(entry, selection);
+    const current = { ...this.#schemaOf(state), unknownFields: undefined };
+    const decode = entryDecoder(logReadOptions(this.#parts.settings, source, current));
+    if (state.head > 0) for await (const entry of source.read(1, state.head)) yield decode(entry, selection);
+  }
+
+  #schemaOf({ engine, releases = this.#parts.settings.releases }: State) {
+    return currentSchema({ ...this.#parts.settings, releases, definitions: definitionsOf(engine) });
   }
 }
 

@@ -4,7 +4,15 @@ import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
 
 import { topN } from '../../../../src/entries/folds.js';
-import { createStore, openStore, planRelease, readAt, readSnapshot, table } from '../../../../src/entries/index.js';
+import {
+  createStore,
+  openStore,
+  planRelease,
+  readAt,
+  readSnapshot,
+  table,
+  type MemoirError,
+} from '../../../../src/entries/index.js';
 import { fileLog } from '../../../../src/entries/log-file.js';
 import { sharedLog } from '../../../../src/entries/log-shared.js';
 import type { LogPlan } from '../../../../src/log/byte-log.js';
@@ -141,4 +149,43 @@ it('two writers on both sides of a rename do not rebuild in turn', async () => {
   await expect.poll(() => old.read(topIn), { timeout: 10_000 }).toEqual([{ ...ada, points: 6, note: 'call' }]);
   // Two writes, and a rebuild after each of them and after the end of the newer release.
   expect(old.head).toBe(5);
+});
+
+describe("a read-only store with a recomputed past has its source's rows in `topN`", () => {
+  const required = releaseOf(Plain.extend({ note: z.string() }), { note: { default: 'none' } });
+  const follow = (log: LogPlan, release: typeof plain) =>
+    openStore({ ...release, log, readOnly: true, projectionPast: 'recomputed', onError() {} });
+
+  it.each([
+    ['a renamed field', noted, renamed],
+    ['an optional field that the writer lacks', plain, noted],
+    ['a required field that the writer lacks', plain, required],
+  ])('with %s', async (_, writers, own) => {
+    const log = fileLog({ dir: testFolder() });
+    await deploy(log, own === required ? plain : noted, (store) =>
+      store.transact((tx) => tx.cards.put(own === required ? ada : { ...ada, note: 'call' })),
+    );
+    await using early = await follow(log, own);
+    await using writer = await open(log, writers);
+    const { offset } = await raise(writer);
+    await using late = await follow(log, own);
+    for (const reader of [early, late]) {
+      await reader.waitFor(offset);
+      expect(reader.read(topIn)).toEqual(reader.read((db) => [...db.cards.scan()]));
+      expect(Object.keys(reader.read(topIn)[0]!)).toHaveLength(3);
+    }
+  });
+});
+
+it('a process that waits to take over says that `topN` has other fields, and blames no fold', async () => {
+  const log = inDatabase('one');
+  const writer = await open(log, noted);
+  await addNote(writer);
+  const reasons: unknown[] = [];
+  await using next = await open(log, renamed, { onError: ({ reason }: MemoirError) => reasons.push(reason) });
+  expect([reasons, next.stats().scrub]).toMatchObject([['VersionDiffers'], [{ reason: 'Stale' }]]);
+  await writer.close();
+  await whenWriter(next);
+  await expect.poll(() => next.stats().scrub).toMatchObject([{ state: 'verified' }]);
+  expect([reasons, next.read(topIn)]).toEqual([['VersionDiffers'], [{ ...ada, text: 'call' }]]);
 });
