@@ -207,7 +207,11 @@ export class ProjectionGaps {
   /** @throws `ProjectionStale` if the table belongs to a projection that is out of date at this offset */
   check(table: string, offset: number): void {
     if (this.#gaps.size + this.#validFrom.size === 0) return;
-    const projection = this.#projections.find(({ tables }) => tables.has(table))?.name;
+    const owner = this.#projections.find(({ tables }) => tables.has(table));
+    const projection = owner?.name;
+    // Batches lack the changes of a source that cannot be read, so `addBatch` does not see that this input was missed.
+    if (owner !== undefined && this.#missing.includes(owner.name) && offset >= this.#lastMissing.get(owner.name)!)
+      for (const source of owner.sources.keys()) this.check(source, offset);
     const gap = this.#gaps.get(projection!)?.find(({ from, to }) => from <= offset && offset <= to);
     const first = Math.max((gap?.to ?? -1) + 1, this.#validFrom.get(projection!) ?? 0);
     if (offset >= first) return;

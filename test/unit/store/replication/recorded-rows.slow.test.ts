@@ -1,6 +1,10 @@
 import { expect, it } from 'vitest';
+import * as z from 'zod';
 
+import { topN } from '../../../../src/entries/folds.js';
+import { openStore, projection, table } from '../../../../src/entries/index.js';
 import { fileLog } from '../../../../src/entries/log-file.js';
+import type { Row, Store, Tx } from '../../../model/harness/store-types.js';
 import { testFolder } from '../../../support/folders/temporary-folders.js';
 import { IDS, open, type Release } from '../../../support/projections/changed-shapes.js';
 
@@ -23,4 +27,28 @@ it.each<[string, Release, readonly Release[]]>([
   await reader.waitFor(last.head);
   const rows = [...last.now().copy.scan()].map(({ id, n }) => ({ id, n }));
   expect([...reader.now().copy.scan()]).toEqual(rows);
+});
+
+it('a reader with a recorded past refuses a topN if it can read neither its rows nor those of its source', async () => {
+  const log = fileLog({ dir: testFolder(), fsync: 'never' });
+  const events = { Added: z.object({ id: z.int() }) };
+  const openVersion = async (version: 1 | 2, readOnly = false) => {
+    const row = z.object({ id: z.int(), ...(version === 1 && { label: z.string() }) });
+    const tables = { items: table(row, { primaryKey: 'id', indexes: { byId: ['id'] } }) };
+    const Added = (tx: Tx, { data }: { data: Row }) => tx['items']!.put(version === 1 ? { ...data, label: 'a' } : data);
+    const projections = [
+      projection({ name: 'items', version, events, tables, on: { Added } } as never),
+      topN({ name: 'top', of: tables, index: 'byId', n: 2 }),
+    ];
+    return (await openStore({ events, projections, log, readOnly } as never)) as unknown as Store;
+  };
+  await using first = await openVersion(1);
+  await first.transact((tx) => tx.emit('Added', { id: 2 }, {}));
+  await first.close();
+  await using reader = await openVersion(1, true);
+  await using writer = await openVersion(2);
+  await writer.transact((tx) => tx.emit('Added', { id: 1 }, {}));
+  await reader.waitFor(writer.head);
+  expect(() => [...reader.now()['top']!.scan()]).toThrow(expect.objectContaining({ code: 'ProjectionStale' }));
+  expect([...reader.asOf(1)['top']!.scan()]).toEqual([{ rank: 1, row: { id: 2, label: 'a' } }]);
 });
