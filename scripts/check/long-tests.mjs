@@ -12,6 +12,7 @@ const RUNS = new Map([
   ['simulation', { sizes: { MEMOIR_SEEDS: 2000 }, args: '--project structures simulated-cluster' }],
   ['nodes', { sizes: { MEMOIR_SEEDS: 500 }, args: '--project model model/nodes' }],
   ['pasts', { sizes: { MEMOIR_SEEDS: 1000 }, args: '--project model model/pasts' }],
+  ['derived-rows', { sizes: { MEMOIR_SEEDS: 900 }, args: '--project model model/derived-rows' }],
   ['tabs', { sizes: { MEMOIR_SEEDS: 1000 }, args: '--project structures client/tabs' }],
   ['cluster', { sizes: { MEMOIR_SECONDS: 300 }, args: '--project integration store/shared-store' }],
   ['raft', { sizes: { MEMOIR_SECONDS: 600 }, args: '--project cluster faults divergence' }],
