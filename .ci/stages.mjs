@@ -74,33 +74,21 @@ export const DEFAULT = {
   },
   quick: {
     budget: 200,
-    steps: [
-      'on_oldest step npm start',
-      npmTest('test/', 'cli/'),
-      // What depends on the version of Node. The stage `hosts` runs the rest.
-      'on_newest step npm start',
-      'on_newest counted test -s -- test/unit/{platform,codecs/bytes,storage/file,web/server/node}/',
-    ],
+    steps: ['on_oldest step npm start', npmTest('test/', 'cli/')],
   },
   manual: {
     budget: 100,
     covers: ['docs/', 'README.md', 'CHANGELOG.md', 'CONTRIBUTING.md', 'SECURITY.md'],
     steps: [
       'fast_compilers',
-      [
-        slow('test/docs.', 'test/first-programs.', 'test/gate.', 'test/unit/docs/', 'test/unit/examples/recipes.'),
-        types('test/types/'),
-      ],
+      [slow('test/docs.', 'test/first-programs.', 'test/gate.', 'test/unit/examples/recipes.'), types('test/types/')],
     ],
   },
-  crashes: {
-    budget: 100,
-    steps: [structures('test/crashes/')],
-  },
   models: {
-    budget: 220,
+    budget: 400,
     needs: ['compiler'],
-    steps: [modelsWithFewSeeds('test/model/')],
+    // Each has one long file, which would leave a core idle.
+    steps: [[structures('test/crashes/'), modelsWithFewSeeds('test/model/')]],
   },
   deployments: {
     budget: 250,
@@ -119,7 +107,7 @@ export const DEFAULT = {
         'test/integration/storage/file/file-log-kill.',
         'test/integration/store/store-crash.',
       ),
-      cluster('test/cluster/operations.', 'test/cluster/deploys.'),
+      cluster('test/cluster/operations.', 'test/cluster/one-deploy.'),
     ],
   },
 };
@@ -250,7 +238,21 @@ export const SUBJECTS = {
     steps: [
       'pack',
       integration('test/integration/starter-soak.'),
-      cluster('test/cluster/lost-machine.', 'test/cluster/starter.', 'test/cluster/unattended.'),
+      cluster(
+        'test/cluster/deploys.',
+        'test/cluster/lost-machine.',
+        'test/cluster/starter.',
+        'test/cluster/unattended.',
+      ),
+    ],
+  },
+  newest: {
+    budget: 60,
+    covers: ['src/codecs/bytes/', 'src/storage/file/', 'src/web/server/node/'],
+    // What depends on the version of Node. The stage `hosts` runs the rest.
+    steps: [
+      'on_newest step npm start',
+      'on_newest counted test -s -- test/unit/{platform,codecs/bytes,storage/file,web/server/node}/',
     ],
   },
   examples: {
@@ -258,7 +260,7 @@ export const SUBJECTS = {
     covers: ['examples/', 'bench/', 'cli/starter/', 'docs/start/'],
     needs: ['servers', 'chromium'],
     steps: [
-      slow('test/unit/examples/', 'test/unit/bench/'),
+      slow('test/unit/examples/', 'test/unit/bench/', 'test/unit/docs/'),
       integration('test/integration/examples/', 'test/integration/bench/'),
       'on_lts step npm run -s example:helpdesk',
       'on_lts step npm run -s example:raft',
