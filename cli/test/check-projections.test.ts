@@ -38,6 +38,14 @@ it('shows a changed fold, which fails the plan only if a flag requires that', as
   expect(same).toMatchObject({ code: 0, out: expect.stringContaining('equal        the projection a') });
 });
 
+it('fails for a fold that throws only with --require-safe, since no row is proven wrong', async () => {
+  const flags = ['--definitions', join(import.meta.dirname, 'support/throwing-fold.ts'), '--check-projections'];
+  const dir = await folderOf(1);
+  const passed = await memoir('plan', dir, ...flags, '--require-equal-projections');
+  expect(passed).toMatchObject({ code: 0, out: expect.stringContaining('cannot fold') });
+  expect(await memoir('plan', dir, ...flags, '--require-safe')).toMatchObject({ code: 7 });
+});
+
 it('passes another version of a projection with --require-safe only under the supervisor', async () => {
   const dir = await folderOf(1, 'a');
   expect(await plan(dir, '--require-equal-projections')).toMatchObject({ code: 0 });

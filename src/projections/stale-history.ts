@@ -1,5 +1,5 @@
 import { show, type MemoirError } from '../platform/errors.js';
-import { refusalOf } from './past/projection-past.js';
+import { refusalOf } from './past/refusals.js';
 import type { ProjectionParts } from './projections-feature.js';
 import type { AnyBatch } from '../log/batch.js';
 import { projectionStatus } from '../log/system-catalog/projection-versions.js';

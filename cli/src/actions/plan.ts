@@ -37,7 +37,7 @@ export async function runPlan(terminal: Terminal, data: string, options: Options
   warnOfSkipped(terminal, plan.skipped);
   if (plan.problems.length > 0) throw new Failure(exitCode, `this release cannot read all data of ${stored.label}`);
   if (requireSafe) checkVerdicts(plan);
-  if (requireSafe || requireEqualProjections) checkProjections(plan);
+  if (requireSafe || requireEqualProjections) checkProjections(plan, requireSafe);
 }
 
 function checkVerdicts({ goingBack, overlapping }: Planned['plan']): void {
@@ -46,10 +46,13 @@ function checkVerdicts({ goingBack, overlapping }: Planned['plan']): void {
     throw new Failure(EXIT.unsafe, `going back is ${goingBack}, and overlapping is ${overlapping}`);
 }
 
-function checkProjections({ projections = [] }: Planned['plan']): void {
-  const different = projections.filter(({ result }) => result === 'different').map(({ name }) => name);
-  if (different.length > 0)
-    throw new Failure(EXIT.unsafe, `the folds of ${different.join(', ')} do not give the stored rows`);
+/** @param isStrict true to fail also if no row is proven wrong */
+function checkProjections({ projections = [] }: Planned['plan'], isStrict: boolean): void {
+  const different = projections.filter((one) => one.result === 'different' && (isStrict || !one.isInconclusive));
+  if (different.length === 0) return;
+  const names = [...new Set(different.map(({ name }) => name))].join(', ');
+  const advice = 'Raise their `version`. To roll back to a release whose folds differ, deploy it with --skip-plan';
+  throw new Failure(EXIT.unsafe, `the folds of ${names} do not give the stored rows. ${advice}`);
 }
 
 interface Planned {

@@ -8,16 +8,17 @@ export class SetChecks {
 
   get all(): readonly ProjectionCheck[] {
     const entries = [...this.#entries.values()];
+    const differs = (name: string) => entries.some((one) => one.name === name && one.result === 'different');
     // A projection is equal only if it differs in no store.
     return entries
-      .filter(({ name, result }) => result !== 'equal' || !this.#entries.has(`different ${name}`))
-      .map(({ name, result, findings }) => ({ name, result, details: findings.all.map(findingText) }));
+      .filter(({ name, result }) => result !== 'equal' || !differs(name))
+      .map(({ findings, ...entry }) => ({ ...entry, details: findings.all.map(findingText) }));
   }
 
   add(store: string, checks: readonly ProjectionCheck[]): void {
-    for (const { name, result, details } of checks) {
-      const key = `${result} ${name}`;
-      const entry = this.#entries.get(key) ?? { name, result, findings: new Findings() };
+    for (const { details, ...check } of checks) {
+      const key = `${check.isInconclusive ? 'inconclusive' : check.result} ${check.name}`;
+      const entry = this.#entries.get(key) ?? { ...check, findings: new Findings() };
       entry.findings.add(store, details.slice(0, 1));
       this.#entries.set(key, entry);
     }

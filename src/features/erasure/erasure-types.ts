@@ -111,8 +111,9 @@ export interface ErasureReceipt {
    * The names of the projections that could not be recomputed, including those started with `store.project`. Their rows
    * were searched for the erased strings instead, which may have replaced too much or too little.
    *
-   * A projection is searched if the log has lost its first batches, or `skipBackfill` has kept its rows. Its past can
-   * then lack rows without an error. A row whose key contains such a string is removed, also from copies.
+   * A projection is searched if the log has lost its first batches, or it keeps its rows by `skipBackfill` or
+   * `scrub: false`. Its past can then lack rows without an error. A row whose key contains such a string is removed,
+   * also from copies.
    */
   readonly searched: readonly string[];
   /** The uncertain matches of erased strings, ordered by offset; at most 1,000 of each kind. */

@@ -7,7 +7,7 @@ import type { PinnedState } from '../../engine/views/view.js';
 import type { Engine } from '../../engine/tables/engine.js';
 import { applyBatch, revertBatch } from '../../engine/tables/apply-batch.js';
 import { approximateBytes } from '../encoding/stored-batches.js';
-import { checkReplayed } from '../../projections/past/projection-past.js';
+import { checkReplayed } from '../../projections/past/refusals.js';
 
 /** While states are skipped, their row versions are dropped after this many batches. */
 const BATCHES_PER_TRIM = 1024;

@@ -18,6 +18,11 @@ export class ScrubGroup {
     if (this.#results.size > REMEMBERED_MAX) this.#results.delete(oldest!);
   }
 
+  /** The results of the stores that have closed. */
+  remembered(): readonly ScrubStats[] {
+    return [...this.#results.values()].flat();
+  }
+
   /** Returns the results of a store that opens again, and forgets them. */
   take(lineage: string): readonly ScrubStats[] {
     const results = this.#results.get(lineage) ?? [];

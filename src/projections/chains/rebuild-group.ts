@@ -87,8 +87,9 @@ export class RebuildGroup {
   }
 
   /** Why a reader keeps its rows; undefined if it can be rebuilt. */
-  #causeToKeep({ name, from }: ProjectionDefinition): string | undefined {
+  #causeToKeep({ name, from, scrub }: ProjectionDefinition): string | undefined {
     if (name === this.#first.name) return undefined;
+    if (!scrub) return `${name} has \`scrub: false\``;
     if (!this.#hasWholeLog && (from === 'log' || this.#first.from === 'log')) return NO_FIRST_BATCHES;
     return this.#failed.get(name) ?? keptRowsCause(this.#parts.pending.sequences, name);
   }

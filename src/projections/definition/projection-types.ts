@@ -57,7 +57,9 @@ export type ValueFolds<V, S extends Tables, E extends Events> = {
 export interface ScrubOption {
   /**
    * With false, neither the scrub, the plan nor `check()` compares the rows with a new fold. Set it if a change of the
-   * folds is meant only for new batches. A rebuild or an erasure still recomputes the earlier rows. Default: true.
+   * folds is meant only for new batches. The rows are then kept if a projection that it reads is rebuilt. An erasure
+   * only searches them for texts, and reports that. A new `version`, or a migration of its input, still recomputes
+   * them. Default: true.
    */
   readonly scrub?: boolean;
 }

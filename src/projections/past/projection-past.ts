@@ -9,7 +9,6 @@ import type { Listener } from '../../log/memory/feed.js';
 import { missedEntry, projectionStatus, storedVersion } from '../../log/system-catalog/projection-versions.js';
 import type { Sequences } from '../../log/system-catalog/sequences.js';
 import type { Steps } from '../../platform/async/steps.js';
-import { MemoirError } from '../../platform/errors.js';
 import type { Pacer } from '../../platform/scheduling/pacer.js';
 import type { Schemas } from '../building/stored-projections.js';
 import type { ProjectionDefinition } from '../definition/projection.js';
@@ -17,6 +16,7 @@ import type { Projector } from '../projector.js';
 import { Boundaries } from './boundaries.js';
 import { incompleteAt, IncompleteStates, type CheckTable, type IncompleteStatesParts } from './incomplete-states.js';
 import { ProjectionGaps } from './projection-gaps.js';
+import { leftOverError, mismatchError, refusalOf } from './refusals.js';
 import { SeenBatches } from './seen-batches.js';
 import { StaleRanges } from './stale-ranges.js';
 import { TableShape } from './table-shape.js';
@@ -372,41 +372,4 @@ export class ProjectionPast {
     const all = yield* this.discontinuitiesBetween([from, to], pacer, tables);
     return from > to ? all : all.filter(({ allowsForward }) => !allowsForward);
   }
-}
-
-/** @throws `ProjectionStale` if one of the obstacles that the replay to `offset` has crossed concerns the table */
-export function checkReplayed(obstacles: readonly Discontinuity[], table: string, offset: number): void {
-  const found = obstacles.find((one) => one.table === table);
-  if (found === undefined) return;
-  const { projection } = found;
-  const message =
-    `table ${table} cannot be reconstructed at offset ${offset}, because batch ${found.offset} was written with ` +
-    `another table of the projection ${projection}, and the retained log does not determine the rows: ` +
-    'read it at another offset';
-  throw new MemoirError('ProjectionStale', message, { table, projection, offset });
-}
-
-/** The `ProjectionStale` that a check throws, if any. */
-export function refusalOf(check: CheckTable, table: string, offset: number): MemoirError | undefined {
-  try {
-    check(table, offset);
-    return undefined;
-  } catch (error) {
-    if (error instanceof MemoirError && error.code === 'ProjectionStale') return error;
-    throw error;
-  }
-}
-
-function leftOverError(table: string, projection: string, offset: number): MemoirError {
-  const message =
-    `table ${table} is not up to date at offset ${offset}, because a release with an incompatible table has rebuilt ` +
-    `the projection ${projection}: open the log for writing with this projection, which rebuilds it`;
-  return new MemoirError('ProjectionStale', message, { table, projection, offset });
-}
-
-function mismatchError(table: string, projection: string, offset: number): MemoirError {
-  const message =
-    `table ${table} is not up to date at offset ${offset}, because a rebuild of the projection ${projection} was too ` +
-    'large to list all rows, and this process has other ones: reopen the store when the writer has saved a snapshot';
-  return new MemoirError('ProjectionStale', message, { table, projection, offset });
 }

@@ -25,6 +25,11 @@ export interface ProjectionCheck {
   readonly result: 'equal' | 'different' | 'skipped';
   /** In words: the first rows that differ, the error of a fold, or why the check was skipped. */
   readonly details: readonly string[];
+  /**
+   * Set for `different` if no row is proven wrong: a fold has thrown, a pipeline keeps state outside its tables, or
+   * only the deleted first batches could explain the rows of a projection with `from: 'rows'`.
+   */
+  readonly isInconclusive?: true;
 }
 
 /** A stored log as the input of a check, which then holds one batch at a time in memory. */
@@ -56,10 +61,11 @@ export async function checkPlanned(
     if (skipped !== undefined && (differences.length === 0 || !lacksOnlyBatches(skipped))) return skippedCheck(skipped);
     if (differences.length === 0) return { name, result: 'equal', details: [] };
     if (skipped === undefined) warnOfChangedFold(parts, { projection: name, offset: check.last.offset }, differences);
-    return { name, result: 'different', details: differences.map(differenceWithValues) };
+    const details = differences.map(differenceWithValues);
+    return { name, result: 'different', details, ...(skipped && { isInconclusive: true }) };
   } catch (error) {
     if (!(error instanceof MemoirError && (error.reason === 'HiddenState' || isFoldError(error)))) throw error;
-    return { name, result: 'different', details: [error.message] };
+    return { name, result: 'different', details: [error.message], isInconclusive: true };
   }
 }
 

@@ -68,7 +68,8 @@ function buildsToDefer(
   const affected = withReaders(projector?.definitions ?? [], (one) => stale.includes(one));
   // Do not defer if a projection cannot be rebuilt: once it missed a batch, no release could use its rows.
   const keepsRows = (one: ProjectionDefinition): boolean =>
-    !canBuild(parts, older, one) || (!stale.includes(one) && keptRowsCause(pending.sequences, one.name) !== undefined);
+    !canBuild(parts, older, one) ||
+    (!stale.includes(one) && (!one.scrub || keptRowsCause(pending.sequences, one.name) !== undefined));
   return affected.some(keepsRows) ? [] : affected;
 }
 

@@ -45,7 +45,10 @@ export class SummedStores {
     const stores = this.#stores.stats();
     const named = stores.largest.map((one) => ({ ...one, name: this.#names.limited(one.name) }));
     const largest = named.filter((one) => one === named.find(({ name }) => name === one.name));
-    return { ...sumStats(open, this.#closed), stores: { ...stores, largest } };
+    const sum = sumStats(open, this.#closed);
+    // An alert must not end because a store is idle.
+    const scrub = [...sum.scrub!, ...this.#stores[HOSTING].scrubOfClosed()];
+    return { ...sum, scrub, stores: { ...stores, largest } };
   }
 
   #keepCounters(store: HostedStore): void {

@@ -47,11 +47,13 @@ export class ProjectionCorrections {
     this.#parts = parts;
     this.#all = parts.projector?.definitions ?? [];
     this.#hasWholeLog = history.floor === 1;
-    // Do not refold a projection that used `skipBackfill`: that would also change unrelated rows.
+    // Do not refold a projection with `skipBackfill` or `scrub: false`: that would also change unrelated rows.
     this.searched = withReaders(
       this.#all,
-      ({ name, from }) =>
-        failed.has(name) || (from === 'log' && (history.floor > 1 || lacksBackfill(parts.metadata.sequences, name))),
+      ({ name, from, scrub }) =>
+        failed.has(name) ||
+        !scrub ||
+        (from === 'log' && (history.floor > 1 || lacksBackfill(parts.metadata.sequences, name))),
     );
     this.#head = history.head;
     this.#last = { offset: history.head, id: parts.committer.find(history.head)?.id };

@@ -19,7 +19,7 @@ import type { PastTable } from './past-table.js';
 import { Suspension } from './suspension.js';
 import { TableLoader, type WantedTables } from './table-loader.js';
 import { THRESHOLDS } from './thresholds.js';
-import { checkReplayed } from '../../../projections/past/projection-past.js';
+import { checkReplayed } from '../../../projections/past/refusals.js';
 
 /** About how long one unit of the loader's costs takes, in ms. */
 const MS_PER_COST = 0.005;

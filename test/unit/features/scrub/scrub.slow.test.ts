@@ -271,6 +271,7 @@ it('scrubs tenants in the background, one at a time, and once in a process', asy
   // A third store evicts the first.
   await stores.use('c', stateOf, { create: true });
   await expect.poll(() => stores.stats().open).toBe(2);
+  await expect.poll(() => metrics({ stores }).text()).toMatch(/^memoir_scrub_projections.*"verified"\} 3$/m);
   expect(await stores.use('a', (store) => store.stats().scrub)).toMatchObject([{ state: 'verified', offset: 10 }]);
   expect(fold).toHaveBeenCalledTimes(20);
 });

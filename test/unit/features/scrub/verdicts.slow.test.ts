@@ -10,6 +10,7 @@ import {
   deleteHistory,
   events,
   gross,
+  insertOrders,
   net,
   orders,
   revenue,
@@ -42,9 +43,10 @@ const totals = (amount = net, version = 1) =>
   });
 
 /** Counts the changes of the revenue. */
-const moves = (source: ReturnType<typeof revenue>, step = 1) =>
+const moves = (source: ReturnType<typeof revenue>, step = 1, scrub = true) =>
   projection({
     name: 'moves',
+    scrub,
     sources: source.tables,
     tables: { moves: table(z.object({ id: z.int(), n: z.number() }), { primaryKey: 'id' }) },
     on: {
@@ -148,6 +150,38 @@ describe('a reader', () => {
     await open(chain(revenue()));
     await open(chain(revenue(gross, { scrub: false })));
     expect(await open(chain(revenue(gross, { scrub: false })))).toEqual(['Disabled', 'verified']);
+  });
+});
+
+describe('the rows of a projection with scrub: false are kept', () => {
+  async function open(log: ReturnType<typeof fileLog>, projections: readonly Projection[], options = {}) {
+    const reasons: unknown[] = [];
+    const onError = (error: unknown) => void reasons.push((error as MemoirError).reason);
+    const store = await openStore({ tables: { orders }, events, projections, log, onError, ...options });
+    const rowsOf = (name: string) => store.read((db) => [...(Reflect.get(db, name) as typeof db.orders).scan()]);
+    return { store, reasons, rowsOf, [Symbol.asyncDispose]: () => store.close() };
+  }
+
+  async function filled(projections: readonly Projection[]) {
+    const log = fileLog({ dir: testFolder(), fsync: 'never' });
+    await using first = await open(log, projections);
+    await insertOrders(first.store, 3);
+    return log;
+  }
+
+  it('by an erasure, which reports that', async () => {
+    await using next = await open(await filled([revenue()]), [revenue(gross, { scrub: false })]);
+    const receipt = await next.store.erase({ table: 'orders', key: 1 });
+    expect(receipt).toMatchObject({ searched: ['revenue'], isComplete: false });
+    expect(next.rowsOf('revenue')).toMatchObject([{ value: 300 - 120 }]);
+  });
+
+  it.each(['blocking', 'online'])('by a %s rebuild of its source, which warns', async (rebuild) => {
+    const log = await filled([revenue(), moves(revenue())]);
+    const source = revenue(net, { version: 2 });
+    await using next = await open(log, [source, moves(source, 2, false)], { rebuild });
+    await next.store.waitForRebuilds();
+    expect([next.rowsOf('moves'), next.reasons]).toEqual([[{ id: 0, n: 600 }], ['ReaderNotRebuilt']]);
   });
 });
 
