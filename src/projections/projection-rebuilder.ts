@@ -182,7 +182,7 @@ export class ProjectionRebuilder {
     const record = new DependencyRecord(definition, settings);
     const change = record.changeSince(sequences);
     if (change === undefined) return false;
-    if (canBuild(this.#parts, this.#writer, definition)) {
+    if (canBuild(this.#parts, this.#writer, definition) && !record.keepsRows(sequences)) {
       if (change.kind === 'migrations' && change.forbidsUse) projectionPast.addMigration(name);
       if (isCurrentIn(sequences, definition)) this.#changes.set(name, change);
       return true;

@@ -63,7 +63,17 @@ const EDITION_MESSAGE: readonly Difference[] = ['memoir/core', 'memoir'].flatMap
   })),
 );
 
-const SINCE_0_10: readonly Difference[] = [PRIVATE_RECOVERY];
+const SINCE_0_10: readonly Difference[] = [
+  PRIVATE_RECOVERY,
+  { ...NEW_METRICS, name: 'test/unit/examples/grafana.test.ts > docs/reference/metrics.md lists every metric' },
+  {
+    name:
+      'test/unit/features/schema-changes/codec-check.slow.test.ts > a codec that has changed > ' +
+      'is reported for the table of a projection, until its version is raised',
+    reason:
+      'It counts the calls of onError, which also gets FoldChanged for the rows that the new codec reads wrongly.',
+  },
+];
 
 const SINCE_0_9: readonly Difference[] = [
   PRIVATE_RECOVERY,

@@ -1,7 +1,7 @@
 // With `rebuild: 'online'`, the activation of a release marks projections as stale, and the leader of the cluster
 // builds them afterwards. The marks depend only on the state, so all nodes set the same ones. See ADR 099.
 
-import { keptRowsCause } from '../../log/system-catalog/projection-dependencies.js';
+import { causeToKeepRows } from './kept-rows.js';
 import { isCurrentIn, missedEntry, storedVersion } from '../../log/system-catalog/projection-versions.js';
 import type { Sequences } from '../../log/system-catalog/sequences.js';
 import { MemoirError } from '../../platform/errors.js';
@@ -31,7 +31,7 @@ export function deferBuilds(
     !isCurrentIn(sequences, one) || recordOf(one).changeSince(sequences)?.forbidsUse === true;
   const keepsRows = (one: ProjectionDefinition): boolean =>
     isCurrentIn(sequences, one)
-      ? keptRowsCause(sequences, one.name) !== undefined
+      ? causeToKeepRows(sequences, one) !== undefined
       : one.from === 'log' && skipped.includes(one.name) && !isMarked(one);
   // The conversion itself rebuilds projections from rows, but that does not correct all of their readers.
   const outdated = all
@@ -46,7 +46,8 @@ export function deferBuilds(
 
 function keptReaderError(projection: string): MemoirError {
   const message =
-    `the projection ${projection} has rows that \`skipBackfill\` or an erasure keeps, and they would miss batches ` +
-    'while its source is rebuilt. To rebuild it too, raise its `version`, and leave it out of `skipBackfill`';
+    `the projection ${projection} has rows that \`skipBackfill\`, \`scrub\` or an erasure keeps, and they would ` +
+    'miss batches while its source is rebuilt. To rebuild it too, raise its `version`, and leave it out of ' +
+    '`skipBackfill`';
   return new MemoirError('ProjectionStale', message, { projection });
 }

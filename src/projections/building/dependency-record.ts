@@ -8,6 +8,7 @@ import { shapeToJson } from '../../codecs/shapes/shape-json.js';
 import { writeCanonical } from '../../codecs/values/canonical-bytes.js';
 import { getOwn, isPlainObject } from '../../codecs/values/plain-data.js';
 import { DependencyEntries } from '../../log/system-catalog/projection-dependencies.js';
+import { isCurrentIn } from '../../log/system-catalog/projection-versions.js';
 import type { Sequences } from '../../log/system-catalog/sequences.js';
 import { MemoirError } from '../../platform/errors.js';
 import { codeOf, indexText } from '../definition/fold-indexes.js';
@@ -40,6 +41,8 @@ const CAUSES = {
 
 /** What the tables of a projection depend on, as the sequences that record it in a state. See ADR 023. */
 export class DependencyRecord extends DependencyEntries {
+  readonly #projection: ProjectionDefinition;
+
   constructor(projection: ProjectionDefinition, store: DependencySources) {
     const { name, tables, sources, events, parameters } = projection;
     const eventSteps = [...events.keys()].map((type) => store.events.get(type)?.migrations.length ?? 0);
@@ -54,6 +57,13 @@ export class DependencyRecord extends DependencyEntries {
       // Without `definitions`: the source text of callbacks can differ between builds of one release.
       seal: hasBoundary ? digestOf([projection.version, options, migrations, describeOutput(projection)]) : undefined,
     });
+    this.#projection = projection;
+  }
+
+  /** True if a change of the input must not cause a rebuild: with `scrub: false`, only a version or an option does. */
+  keepsRows(stored: Sequences): boolean {
+    const projection = this.#projection;
+    return !projection.scrub && isCurrentIn(stored, projection) && this.changeSince(stored)?.kind !== 'options';
   }
 
   /** Compares with the record in a state. What the state does not record counts as equal. */
@@ -74,7 +84,9 @@ export class DependencyRecord extends DependencyEntries {
   keepOrRefuse(projection: string, stored: Sequences, onError: (error: unknown) => void, option = '`migrate`'): void {
     const change = this.changeSince(stored);
     if (change === undefined || this.isConverted(stored)) return;
-    const problem = `${change.cause}, and it cannot be rebuilt without the first batches of the log`;
+    const problem = this.keepsRows(stored)
+      ? `${change.cause}, and with \`scrub: false\` only a new \`version\` rebuilds it`
+      : `${change.cause}, and it cannot be rebuilt without the first batches of the log`;
     const message = change.forbidsUse
       ? `the projection ${projection} is out of date: ${problem}. Convert one of its tables with a step in ` +
         `${option}, which may return each row as it is, or undo the change`

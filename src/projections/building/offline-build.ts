@@ -42,9 +42,11 @@ export function* rebuildOutdated(
   settings: Settings,
 ): Generator<undefined> {
   const projector = new Projector(definitions, settings);
-  const ofLog = definitions.filter(({ from }) => from === 'log');
-  refuseOutdated(ofLog, loaded.sequences);
-  for (const definition of ofLog) {
+  const kept = definitions.filter(
+    (one) => one.from === 'log' || new DependencyRecord(one, settings).keepsRows(loaded.sequences),
+  );
+  refuseOutdated(kept, loaded.sequences);
+  for (const definition of kept) {
     const record = new DependencyRecord(definition, settings);
     record.keepOrRefuse(definition.name, loaded.sequences, settings.onError);
     loaded.sequences = record.addedTo(loaded.sequences);

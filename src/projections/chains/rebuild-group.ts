@@ -1,4 +1,4 @@
-import { keptRowsCause } from '../../log/system-catalog/projection-dependencies.js';
+import { causeToKeepRows } from '../building/kept-rows.js';
 import type { Sequences } from '../../log/system-catalog/sequences.js';
 import { MemoirError, type ErrorCode } from '../../platform/errors.js';
 import type { Warn } from '../../platform/warnings.js';
@@ -87,11 +87,11 @@ export class RebuildGroup {
   }
 
   /** Why a reader keeps its rows; undefined if it can be rebuilt. */
-  #causeToKeep({ name, from, scrub }: ProjectionDefinition): string | undefined {
+  #causeToKeep(reader: ProjectionDefinition): string | undefined {
+    const { name, from } = reader;
     if (name === this.#first.name) return undefined;
-    if (!scrub) return `${name} has \`scrub: false\``;
     if (!this.#hasWholeLog && (from === 'log' || this.#first.from === 'log')) return NO_FIRST_BATCHES;
-    return this.#failed.get(name) ?? keptRowsCause(this.#parts.pending.sequences, name);
+    return this.#failed.get(name) ?? causeToKeepRows(this.#parts.pending.sequences, reader);
   }
 
   /** The projection and its readers, except those that a later rebuild will replace. */

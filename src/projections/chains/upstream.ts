@@ -6,7 +6,7 @@ import { getOwn } from '../../codecs/values/plain-data.js';
 import type { PinnedState } from '../../engine/views/view.js';
 import { createBatch, type AnyBatch, type AnyChange } from '../../log/batch.js';
 import { erasureOffset } from '../../log/system-catalog/erasures.js';
-import { keptRowsCause } from '../../log/system-catalog/projection-dependencies.js';
+import { causeToKeepRows } from '../building/kept-rows.js';
 import { MemoirError } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
 import { inSlices, SLICE_MS } from '../../platform/scheduling/time-slices.js';
@@ -157,8 +157,9 @@ export async function withUpstream<A>(
   build: (upstream: Upstream | undefined) => Promise<A>,
 ): Promise<A> {
   const causes = new Map<string, string>();
-  const readsLoggedRows = ({ name }: ProjectionDefinition): boolean => {
-    const cause = causes.get(name) ?? keptRowsCause(parts.metadata.sequences, name);
+  const readsLoggedRows = (source: ProjectionDefinition): boolean => {
+    const { name } = source;
+    const cause = causes.get(name) ?? causeToKeepRows(parts.metadata.sequences, source);
     if (cause === undefined) return false;
     const message =
       `the build of ${built[0]!.name} reads the rows of the projection ${name} as past releases have logged them, so ` +

@@ -3,6 +3,7 @@
 import type { Skipped } from '../../log/history/skipped.js';
 import { erasureOffset } from '../../log/system-catalog/erasures.js';
 import { keptRowsCause, lacksBackfill } from '../../log/system-catalog/projection-dependencies.js';
+import { causeToKeepRows } from '../building/kept-rows.js';
 import type { Steps } from '../../platform/async/steps.js';
 import { MemoirError } from '../../platform/errors.js';
 import { isFoldError } from '../building/fold-retry.js';
@@ -124,8 +125,8 @@ function* tryReplay(check: Check): Steps<Refolded | undefined> {
 }
 
 /** True if the logged rows of a projection count, and not those of a new fold. */
-function keepsRows({ metadata }: ProjectionParts, { name, scrub }: ProjectionDefinition): boolean {
-  return !scrub || keptRowsCause(metadata.sequences, name) !== undefined;
+function keepsRows({ metadata }: ProjectionParts, definition: ProjectionDefinition): boolean {
+  return causeToKeepRows(metadata.sequences, definition) !== undefined;
 }
 
 /** True if a replay has folded all projections that the checked one reads, and has got their stored rows. */

@@ -57,9 +57,10 @@ export type ValueFolds<V, S extends Tables, E extends Events> = {
 export interface ScrubOption {
   /**
    * With false, neither the scrub, the plan nor `check()` compares the rows with a new fold. Set it if a change of the
-   * folds is meant only for new batches. The rows are then kept if a projection that it reads is rebuilt. An erasure
-   * only searches them for texts, and reports that. A new `version`, or a migration of its input, still recomputes
-   * them. Default: true.
+   * folds is meant only for new batches. The rows are then kept through a rebuild of a source and a change of the
+   * input, and no other store or past state recomputes them. An erasure only searches them for texts, and reports that.
+   * They are still rebuilt for a new `version` or option, and after a release without the projection has written.
+   * Default: true.
    */
   readonly scrub?: boolean;
 }

@@ -1,5 +1,5 @@
 import type { StoreWriter } from '../../core/store-writer.js';
-import { keptRowsCause } from '../../log/system-catalog/projection-dependencies.js';
+import { causeToKeepRows } from '../../projections/building/kept-rows.js';
 import { isCurrentIn, markMissed } from '../../log/system-catalog/projection-versions.js';
 import { assert } from '../../platform/assert.js';
 import { MemoirError } from '../../platform/errors.js';
@@ -68,8 +68,7 @@ function buildsToDefer(
   const affected = withReaders(projector?.definitions ?? [], (one) => stale.includes(one));
   // Do not defer if a projection cannot be rebuilt: once it missed a batch, no release could use its rows.
   const keepsRows = (one: ProjectionDefinition): boolean =>
-    !canBuild(parts, older, one) ||
-    (!stale.includes(one) && (!one.scrub || keptRowsCause(pending.sequences, one.name) !== undefined));
+    !canBuild(parts, older, one) || (!stale.includes(one) && causeToKeepRows(pending.sequences, one) !== undefined);
   return affected.some(keepsRows) ? [] : affected;
 }
 

@@ -16,7 +16,7 @@ import type { AnyBatch } from '../../log/batch.js';
 import type { BatchSelection } from '../../log/history/batch-selection.js';
 import type { ReadableLog } from '../../log/byte-log.js';
 import { recordsProjection } from '../../log/system-catalog/kinds.js';
-import { keptRowsCause } from '../../log/system-catalog/projection-dependencies.js';
+import { causeToKeepRows } from '../../projections/building/kept-rows.js';
 import { isCurrentIn } from '../../log/system-catalog/projection-versions.js';
 import type { Sequences } from '../../log/system-catalog/sequences.js';
 import { detached } from '../../platform/async/async-context.js';
@@ -193,7 +193,7 @@ export class OwnFolds {
     if (new DependencyRecord(projection, this.#parts.settings).isConverted(sequences))
       return `\`migrate\` converts the stored rows of ${name}`;
     if (!hasBatches && from === 'log') return `${name} needs the first batches, which the log no longer has`;
-    return keptRowsCause(sequences, name) ?? this.#failures.get(projection);
+    return causeToKeepRows(sequences, projection) ?? this.#failures.get(projection);
   }
 
   /** @param affected the projections that fail, unless the error names one */

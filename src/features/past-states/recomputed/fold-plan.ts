@@ -1,5 +1,5 @@
 import type { PinnedState } from '../../../engine/views/view.js';
-import { keptRowsCause } from '../../../log/system-catalog/projection-dependencies.js';
+import { causeToKeepRows } from '../../../projections/building/kept-rows.js';
 import { MemoirError } from '../../../platform/errors.js';
 import { inputTablesOf, upstreamOf, withReaders } from '../../../projections/building/projection-versions.js';
 import { hasSameRows, sortByDependency } from '../../../projections/definition/projection-dependencies.js';
@@ -67,7 +67,7 @@ export class FoldPlan {
     const { retainedFrom } = this.#parts.retained;
     const chain = [...upstreamOf(this.projections, [projection]), projection];
     for (const one of chain) {
-      const cause = keptRowsCause(this.#parts.metadata.sequences, one.name) ?? this.#changedSource(one);
+      const cause = causeToKeepRows(this.#parts.metadata.sequences, one) ?? this.#changedSource(one);
       if (cause !== undefined) throw this.#refusal(projection, offset, cause);
     }
     if (retainedFrom === 1) return chain;

@@ -3,7 +3,14 @@ import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
 
 import { count, groupBy, sum } from '../../../../src/entries/folds.js';
-import { openStore, projection, table, type MemoirError, type Projection } from '../../../../src/entries/index.js';
+import {
+  openStore,
+  projection,
+  readAt,
+  table,
+  type MemoirError,
+  type Projection,
+} from '../../../../src/entries/index.js';
 import { fileLog } from '../../../../src/entries/log-file.js';
 import { testFolder } from '../../../support/folders/temporary-folders.js';
 import {
@@ -15,7 +22,7 @@ import {
   orders,
   revenue,
   scrubbed,
-  type Order,
+  Order,
 } from '../../../support/projections/revenue.js';
 
 const Total = table(z.object({ tax: z.number(), sum: z.number(), at: z.number() }), { primaryKey: 'tax' });
@@ -174,6 +181,27 @@ describe('the rows of a projection with scrub: false are kept', () => {
     const receipt = await next.store.erase({ table: 'orders', key: 1 });
     expect(receipt).toMatchObject({ searched: ['revenue'], isComplete: false });
     expect(next.rowsOf('revenue')).toMatchObject([{ value: 300 - 120 }]);
+  });
+
+  it.each(['blocking', 'online'])('by a new default in its source, with %s rebuilds', async (rebuild) => {
+    const fields = { note: { default: '' } };
+    const source = table(Order.extend({ note: z.string() }), { primaryKey: 'id', fields }) as never;
+    const projections = [revenue(gross, { scrub: false, source })];
+    await using next = await open(await filled([revenue()]), projections, { tables: { orders: source }, rebuild });
+    await next.store.waitForRebuilds();
+    expect([next.rowsOf('revenue'), next.reasons]).toMatchObject([[{ value: 300 }], ['DependencyChanged']]);
+  });
+
+  it('by a read-only store with another reader, and by the past of that reader', async () => {
+    const log = await filled([revenue()]);
+    const source = revenue(gross, { scrub: false });
+    const recomputed = { projectionPast: 'recomputed' };
+    await using reader = await open(log, [source, moves(source)], { ...recomputed, readOnly: true });
+    expect(reader.reasons).toEqual(['VersionDiffers']);
+    await using next = await open(log, [source, moves(source)], recomputed);
+    expect(next.rowsOf('moves')).toEqual([{ id: 0, n: 600 }]);
+    const past = readAt(next.store, 2, (db) => (Reflect.get(db, 'moves') as typeof db.orders).size);
+    await expect(past).rejects.toMatchObject({ reason: 'NotRecomputable' });
   });
 
   it.each(['blocking', 'online'])('by a %s rebuild of its source, which warns', async (rebuild) => {

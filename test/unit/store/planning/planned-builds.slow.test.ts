@@ -23,18 +23,18 @@ const firstOfRows: Copies = { ...ofLog, a: { of: 'orders', from: 'rows' } };
 const allOfRows: Copies = { ...firstOfRows, b: middleOfRows['b']!, c: lastOfRows['c']! };
 
 /** The projections, those whose version rises, and the names that are rebuilt. */
-type Case = [title: string, copies: Copies, changed: string, blocking: string, online: string];
+type Case = [title: string, copies: Copies, changed: string, rebuilt: string];
 
-const LAST_OF_ROWS: Case = ['a last reader of rows', lastOfRows, 'a', 'ab', 'abc'];
+const LAST_OF_ROWS: Case = ['a last reader of rows', lastOfRows, 'a', 'abc'];
 const CASES: Case[] = [
-  ['no change', ofLog, '', '', ''],
-  ['a chain of three', ofLog, 'a', 'abc', 'abc'],
-  ['the middle of a chain', ofLog, 'b', 'bc', 'bc'],
-  ['both ends of a chain', ofLog, 'ac', 'abc', 'abc'],
+  ['no change', ofLog, '', ''],
+  ['a chain of three', ofLog, 'a', 'abc'],
+  ['the middle of a chain', ofLog, 'b', 'bc'],
+  ['both ends of a chain', ofLog, 'ac', 'abc'],
   LAST_OF_ROWS,
-  ['a reader of rows between two others', middleOfRows, 'a', 'abc', 'abc'],
-  ['a source of rows', firstOfRows, 'a', 'abc', 'abc'],
-  ['a chain of rows', allOfRows, 'a', 'a', 'abc'],
+  ['a reader of rows between two others', middleOfRows, 'a', 'abc'],
+  ['a source of rows', firstOfRows, 'a', 'abc'],
+  ['a chain of rows', allOfRows, 'a', 'abc'],
 ];
 
 const shared = (writers: 'one' | 'many') => (): LogPlan => {
@@ -47,8 +47,8 @@ describe.each([
   ['a shared log', shared('one'), [LAST_OF_ROWS]],
   ['a log with many writers', shared('many'), [LAST_OF_ROWS]],
 ])('the plan for %s lists the projections that opening rebuilds', (_, newLog, cases) => {
-  it.each(cases)('for %s', async (_title, copies, changed, blocking, online) => {
-    for (const [rebuild, expected] of Object.entries({ blocking, online })) {
+  it.each(cases)('for %s', async (_title, copies, changed, expected) => {
+    for (const rebuild of ['blocking', 'online']) {
       const log = newLog();
       await writeFirstRelease(log, copies);
       const { planned, rebuilt } = await planAndOpen(log, copiesIn(2, copies, changed), rebuild);
@@ -66,10 +66,10 @@ describe.each(['blocking', 'online'])('with the rebuild %s, the plan', (rebuild)
     expect([plan.warnings, warnings]).toMatchObject([expect.arrayContaining(kept), expect.arrayContaining(kept)]);
   });
 
-  it('lists a reader of rows without history only if it is rebuilt', async () => {
+  it('lists the readers of rows, which need no history', async () => {
     const log = await folderWithoutHistory(allOfRows);
     const { planned, rebuilt } = await planAndOpen(log, copiesIn(2, allOfRows, 'a'), rebuild);
-    const expected = rebuild === 'online' ? ['a', 'b', 'c'] : ['a'];
+    const expected = ['a', 'b', 'c'];
     expect([planned, rebuilt]).toEqual([expected, expected]);
   });
 });
@@ -107,7 +107,12 @@ describe("the plan for a cluster's node lists the projections that the cluster r
     const second = { projections: copiesIn(2, copies, 'a'), ...(rebuild === 'online' && { rebuild }) };
     const { plan, planned, view } = await planAndActivate({ projections: copiesIn(1, copies) }, second);
     expect([planned, builtBy(2, view)]).toEqual([[...expected], [...expected]]);
-    const kept = plan.warnings.map((warning) => /but (\w) could not be rebuilt/.exec(warning)?.[1]);
+    // The second release changes every fold, but only one version.
+    const isOfFold = (warning: string): boolean => warning.includes('differ from what its folds give');
+    expect(plan.warnings.filter(isOfFold)).toContainEqual(expect.stringContaining('the projection other'));
+    const kept = plan.warnings
+      .filter((warning) => !isOfFold(warning))
+      .map((warning) => /but (\w) could not be rebuilt/.exec(warning)?.[1]);
     expect(kept).toEqual(rebuild === 'blocking' ? ['b', 'c'] : []);
   });
 
