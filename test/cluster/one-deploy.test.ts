@@ -11,7 +11,8 @@ it('deploys a release with a new field and a changed projection under load, and 
   onTestFinished(() => machine.stop());
   const { clients } = machine;
   machine.addRelease('first', [projections('points')]);
-  await machine.supervise('first').prints(' serves ');
+  const supervisor = machine.supervise('first');
+  await supervisor.prints(' serves ');
   clients.start();
   await expect.poll(() => clients.completed.length, PATIENCE).toBeGreaterThan(0);
 
@@ -24,4 +25,6 @@ it('deploys a release with a new field and a changed projection under load, and 
   const { result } = await clients.request<{ result: unknown[] }>('/query', { query: { from: 'tasks' } });
   expect(result).toHaveLength(clients.added.length);
   expect(await clients.request('/points')).toEqual({ name: 'points', sum: 2 * clients.completed.length });
+  supervisor.child.kill('SIGTERM');
+  expect(await supervisor.ended).toMatchObject({ code: 0 });
 });
