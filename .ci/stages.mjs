@@ -49,7 +49,7 @@ export const DEFAULT_BUDGET = 1200;
 /** For every change. */
 export const DEFAULT = {
   check: {
-    budget: 170,
+    budget: 200,
     covers: ['.github/', '.oxfmtrc.json', '.oxlintrc.json', 'knip.json'],
     needs: ['nodes', 'use_linters'],
     steps: [
@@ -63,7 +63,7 @@ export const DEFAULT = {
     ],
   },
   package: {
-    budget: 170,
+    budget: 200,
     covers: ['scripts/smoke/', 'test/api-report/'],
     steps: [
       'pack',
@@ -77,7 +77,7 @@ export const DEFAULT = {
     steps: ['on_oldest step npm start', npmTest('test/', 'cli/')],
   },
   manual: {
-    budget: 100,
+    budget: 60,
     covers: ['docs/', 'README.md', 'CHANGELOG.md', 'CONTRIBUTING.md', 'SECURITY.md'],
     steps: [
       'fast_compilers',
@@ -85,13 +85,13 @@ export const DEFAULT = {
     ],
   },
   models: {
-    budget: 400,
+    budget: 390,
     needs: ['compiler'],
     // Each has one long file, which would leave a core idle.
     steps: [[structures('test/crashes/'), modelsWithFewSeeds('test/model/')]],
   },
   deployments: {
-    budget: 250,
+    budget: 240,
     needs: ['compiler', 'postgres', 's3_server', 'chromium', 'debian openssl', 'use_go'],
     steps: [
       'pack',
