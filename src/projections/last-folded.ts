@@ -19,11 +19,11 @@ export function loadLastFolded(
   if (group.length > 1 || upstream !== undefined) return undefined;
   const { projectionPast, retention, reconstruction, allMetadata } = parts;
   const { name, version } = definition;
-  const offset = projectionPast.firstMissed(name) - 1;
+  const offset = projectionPast.atHead.firstMissed(name) - 1;
   const found = storedVersion(allMetadata.at(-1)!.sequences, name);
   if (found !== version || !(offset > 0) || offset < parts.retained.floor - 1) return undefined;
   const past: Pick<PinnedState, 'tables' | 'version' | 'checkTable'> =
-    offset >= retention.oldestInMemory && !projectionPast.isWrongInMemory(offset)
+    projectionPast.sourceOf(offset) === 'memory'
       ? { tables: parts.engine.tables, version: retention.versions.at(offset) }
       : reconstruction.stateAt(offset);
   for (const table of definition.tables.keys()) past.checkTable?.(table);

@@ -58,7 +58,7 @@ export class ProjectionGuard {
 
   /** Recomputes which projections are stale. Clears earlier ranges, so states of an older version stay readable. */
   reset(): void {
-    this.#parts.projectionPast.clearStale();
+    this.#parts.projectionPast.stale.clear();
     this.addState();
   }
 
@@ -83,23 +83,23 @@ export class ProjectionGuard {
   update(offset: number): void {
     if (!this.#isActive) return;
     const stale = withReaders(this.#definitions, (one) => offset > 0 && this.isStale(one));
-    for (const one of this.#definitions) this.#parts.projectionPast.setStale(one, offset, stale.includes(one));
+    for (const one of this.#definitions) this.#parts.projectionPast.stale.set(one, offset, stale.includes(one));
   }
 
   /** True if the projection needs a rebuild, ignoring upstream projections. */
   isStale(definition: ProjectionDefinition): boolean {
     const { name } = definition;
     const { pending, projector, projectionPast } = this.#parts;
-    if (!isCurrentIn(pending.sequences, definition) || projectionPast.hasMissedBatches(name)) return true;
+    if (!isCurrentIn(pending.sequences, definition) || projectionPast.atHead.hasMissedBatches(name)) return true;
     const change = projector!.changeOf(name, pending.sequences);
     return change !== undefined && (change.forbidsUse || this.#diverged.has(name));
   }
 
   #checkRead(tx: OpenTransaction, table: string): void {
     const { projectionPast } = this.#parts;
-    if (!projectionPast.hasStale) return;
+    if (!projectionPast.stale.hasOpenRange) return;
     const owner = this.#staleIn(tx, this.#rebuiltIn(tx)).find(({ tables }) => tables.has(table));
-    if (owner !== undefined) projectionPast.checkNotStale(table, tx.offset - 1);
+    if (owner !== undefined) projectionPast.stale.check(table, tx.offset - 1);
   }
 
   /**

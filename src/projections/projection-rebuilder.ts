@@ -145,7 +145,7 @@ export class ProjectionRebuilder {
     for (const one of projector?.definitions ?? []) {
       if (stale.includes(one)) yield one;
       else if (rebuilds.isDeferred(one.name)) continue;
-      else if (hasOutdatedCopies(one, engine, projectionPast.interruptionsOf(one.name))) yield one;
+      else if (hasOutdatedCopies(one, engine, projectionPast.atHead.interruptionsOf(one.name))) yield one;
     }
   }
 
@@ -164,7 +164,7 @@ export class ProjectionRebuilder {
     const sequences = this.#sequences;
     const changed = projector.definitions.filter((one) => this.#needsRebuildForDependencies(one));
     const isStale = (one: ProjectionDefinition): boolean =>
-      !isCurrentIn(sequences, one) || projectionPast.hasMissedBatches(one.name) || changed.includes(one);
+      !isCurrentIn(sequences, one) || projectionPast.atHead.hasMissedBatches(one.name) || changed.includes(one);
     const stale = projector.definitions.filter(isStale);
     projectionPast.addState(sequences);
     for (const { name } of stale) {
@@ -259,7 +259,8 @@ export class ProjectionRebuilder {
   /** Replaces the tables of a projection with the rebuilt ones, in one batch. If it throws, nothing has changed. */
   #swap(state: StandaloneProjection, accept?: Accept, prepared: Prepared = {}): AnyBatch {
     const { definition, engine } = state;
-    if (!this.#parts.projectionPast.wasInterrupted(definition.name)) return this.#append(state, accept, prepared, {});
+    if (!this.#parts.projectionPast.atHead.wasInterrupted(definition.name))
+      return this.#append(state, accept, prepared, {});
     try {
       return this.#append(state, accept, prepared, { rows: countRows(definition, engine) });
     } catch (error) {
@@ -307,7 +308,7 @@ export class ProjectionRebuilder {
    * a change of dependencies that made no difference, unless the store has accepted writes before the rebuild.
    */
   #invalidatesPast(name: string, changes: readonly AnyChange[]): boolean {
-    if (this.#parts.projectionPast.isMigrating(name) || this.#parts.rebuilds.isDeferred(name)) return true;
+    if (this.#parts.projectionPast.atHead.isMigrating(name) || this.#parts.rebuilds.isDeferred(name)) return true;
     const change = this.#changes.get(name);
     return change !== undefined && (change.forbidsUse || changes.length > 0);
   }

@@ -155,7 +155,7 @@ export class RebuildStatus implements Listener {
   /** The projections that await a rebuild: stale ones, and those whose build has failed, which may be readable. */
   #pendingAt(offset: number): readonly string[] {
     const { projectionPast, projector } = this.#parts;
-    const stale = projectionPast.staleAt(offset);
+    const stale = projectionPast.stale.at(offset);
     if (this.#failures.size === 0) return stale;
     const failed = [...this.#failures.keys()].filter((name) => projector!.isSuspended(name));
     return [...new Set([...stale, ...failed])];

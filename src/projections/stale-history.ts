@@ -1,5 +1,4 @@
 import { show, type MemoirError } from '../platform/errors.js';
-import { refusalOf } from './past/refusals.js';
 import type { ProjectionParts } from './projections-feature.js';
 import type { AnyBatch } from '../log/batch.js';
 import { projectionStatus } from '../log/system-catalog/projection-versions.js';
@@ -97,9 +96,10 @@ class StaleStates {
 
   /** The error of a state known to be stale, without reading the log. Lacking erased rows does not count as stale. */
   known(offset: number): MemoirError | undefined {
-    const { views, projectionPast } = this.parts;
-    if (offset === 0 || projectionPast.isIncomplete(this.projection, offset)) return undefined;
-    return refusalOf(views.tableCheck!(), this.table, offset);
+    const { projectionPast } = this.parts;
+    if (offset === 0 || projectionPast.incomplete.has(this.projection, offset)) return undefined;
+    const source = projectionPast.sourceOf(offset, this.table);
+    return typeof source === 'string' ? undefined : source;
   }
 
   /** The error of the first of some states in which the table was stale, or did not exist. */
@@ -124,11 +124,8 @@ class StaleStates {
 
   /** Describes a batch between two states that follows a readable state, and may lack changes of the table. */
   *discontinuity(from: number, to: number): Steps<{ readonly message: string } | undefined> {
-    const all = yield* this.parts.projectionPast.discontinuitiesBetween(
-      [Math.min(from, to), Math.max(from, to)],
-      this.pacer,
-      [this.table],
-    );
+    const states = [Math.min(from, to), Math.max(from, to)] as const;
+    const all = yield* this.parts.projectionPast.replays.discontinuitiesBetween(states, this.pacer, [this.table]);
     const found = all.find(({ offset }) => this.known(offset - 1) === undefined);
     return found && { message: `batch ${found.offset} may not continue from the earlier rows of ${this.projection}` };
   }

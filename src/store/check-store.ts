@@ -54,7 +54,7 @@ export function checkOwnProjections(parts: FullParts): readonly Skipped[] {
   return (projector?.definitionsAt(log.head) ?? []).flatMap((definition) => {
     const { name } = definition;
     // A store that only reads may have other folds than the one that writes.
-    if (!isCurrentIn(metadata.sequences, definition) || !projectionPast.isUpToDate(name))
+    if (!isCurrentIn(metadata.sequences, definition) || !projectionPast.atHead.isUpToDate(name))
       return skippedProjection(name, 'Stale', 'whose tables were not written by these folds');
     return checkProjection(definition, parts) ?? [];
   });

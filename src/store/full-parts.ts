@@ -10,7 +10,8 @@ import { addEvents, type EventParts } from '../features/events/events-feature.js
 import { StreamIndex } from '../features/events/stream-index.js';
 import { addExpiry, type ExpiryParts } from '../features/expiry/expiry-feature.js';
 import { addMemoryBudget } from '../features/memory-budget/memory-budget-feature.js';
-import { addPastStates, type PastStateParts } from '../features/past-states/past-states-feature.js';
+import { addPastReads } from '../features/past-states/past-reads.js';
+import { addPastStates } from '../features/past-states/past-states-feature.js';
 import { SlicedRead } from '../features/past-states/sliced-read.js';
 import type { ProjectionPast } from '../projections/past/projection-past.js';
 import { addProjections } from '../projections/projections-feature.js';
@@ -25,18 +26,11 @@ import { addStreamGuard } from '../features/subscriptions/hide-erased.js';
 import { Erasures } from '../log/erasure/erasures.js';
 import type { LogOrigin } from '../log/memory/memory-log.js';
 import { RetainedLog } from '../log/history/retained-log.js';
-import { ResultLimit } from '../log/history/result-limit.js';
-import { createStoreParts, type PastChecks, type StorePartsInit } from '../core/store-parts.js';
+import { createStoreParts, type StorePartsInit } from '../core/store-parts.js';
 import { MemoryCommitter, type Committer } from '../txn/commit/committer.js';
 import type { FullSettings } from './full-settings.js';
 import { addImporting } from '../features/importing/importing.js';
 import { addTimers, type TimerParts } from '../features/timers/timers-feature.js';
-import { warnOfStaleDiff, withoutStaleChanges } from '../projections/stale-history.js';
-import { diffWithoutRemovals, historyWithoutRemovals } from '../projections/past/removed-versions.js';
-import { checkSingleRow, migratedDiff } from '../features/past-states/migrated-changes.js';
-import { historyOf } from '../engine/history/row-history.js';
-import { recomputedHistory } from '../features/past-states/recomputed/recomputed-changes.js';
-import { addRecomputedPast } from '../features/past-states/recomputed/recomputed-tables.js';
 import { checkFirstBatches } from '../projections/checks/first-batches.js';
 
 export type CommitterParts = Pick<FullParts, 'log' | 'retained' | 'metadata' | 'feed' | 'retention' | 'written'>;
@@ -109,32 +103,9 @@ export function createFullParts<C extends Committer>(init: FullPartsInit<C>): Fu
     addStreamGuard(full);
     addMemoryBudget(full);
     checkFirstBatches(full);
-    addRecomputedPast(full);
     parts.streams.inSlices = (work) => new SlicedRead(parts, undefined).run(work);
-    return Object.assign(full, { pastChecks: pastChecksOf(full), scrub: new Scrub(full) });
+    return Object.assign(full, { pastChecks: addPastReads(full), scrub: new Scrub(full) });
   });
-}
-
-function pastChecksOf(parts: PastStateParts): PastChecks {
-  return {
-    resultLimit: (kind) => new ResultLimit(kind),
-    *history(row, query, pacer) {
-      const { from, to } = query;
-      const boundary = parts.projectionPast.boundaries.get(row.table.name) ?? 0;
-      const older =
-        from > boundary ? [] : yield* recomputedHistory(parts, row, { ...query, to: Math.min(to, boundary) }, pacer);
-      if (to <= boundary) return older;
-      const range = { ...query, from: Math.max(from, boundary + 1) };
-      const changes = yield* historyOf(parts, row, range, pacer);
-      yield* checkSingleRow(parts, row, range.from, changes, pacer);
-      const current = yield* withoutStaleChanges(parts, row.table.name, range, changes, pacer);
-      return older.concat(historyWithoutRemovals(parts, row.table.name, range, current));
-    },
-    *diff(from, to, pacer) {
-      yield* warnOfStaleDiff(parts, from, to, pacer);
-      return diffWithoutRemovals(parts, [from, to], yield* migratedDiff(parts, from, to, pacer));
-    },
-  };
 }
 
 /** The log in memory of a full store: it encodes its old batches, and finds the events of each stream. */

@@ -34,12 +34,10 @@ export class ViewFactory implements Listener {
   readonly #parts: ViewFactoryParts;
   /** An unused view with its readers and iterators, which keeps their hidden classes: see v8-hidden-classes.ts. */
   shapes: readonly unknown[] = [];
-  /** Extension point: rebuilds a state whose row versions have left memory. If unset, all states stay in memory. */
-  olderState: ((offset: number, pacer: Pacer) => Steps<PinnedState>) | undefined;
-  /** Extension point: true for a state that needs `olderState` although its row versions are in memory. */
-  isWrongInMemory: ((offset: number) => boolean) | undefined;
-  /** Extension point: substitutes tables in the state of `asOf`. It releases that state if it throws. */
-  withSubstitutes: ((state: PinnedState, pacer: Pacer) => Steps<PinnedState>) | undefined;
+  /** Extension point: opens the state of `asOf`. If unset, all states are in memory. */
+  pastState: ((offset: number, label: string, pacer: Pacer) => Steps<PinnedState>) | undefined;
+  /** Extension point: true for a state that must not be read from the row versions in memory. */
+  needsReplay: ((offset: number) => boolean) | undefined;
   /** Extension point: substitutes tables in the newest states. After a change, reset the views and live queries. */
   shownTables: ShownTables | undefined;
   /** Extension point: creates a new view's `checkTable`, which throws if a table is not up to date at an offset. */
@@ -88,9 +86,8 @@ export class ViewFactory implements Listener {
     const { retained, retention } = this.#parts;
     const offset = point instanceof Date ? yield* this.offsetAt(point, pacer) : offsetOf(retained, point);
     retained.checkState(offset, pacer);
-    const isInMemory = offset >= retention.oldestInMemory && this.isWrongInMemory?.(offset) !== true;
-    const state = isInMemory ? retention.pinState(offset, label) : yield* this.olderState!(offset, pacer);
-    return this.on(this.withSubstitutes === undefined ? state : yield* this.withSubstitutes(state, pacer));
+    const { pastState } = this;
+    return this.on(pastState ? yield* pastState(offset, label, pacer) : retention.pinState(offset, label));
   }
 
   /** A view of a state, which it releases when it is closed or garbage-collected. */

@@ -21,9 +21,9 @@ export type PastStateParts = Needed &
   PastStates &
   ProjectionParts & { readonly erasures: Pick<Erasures, 'isRunning' | 'whenIdle'> };
 
-/** Lets views show states whose row versions are no longer in memory. */
+/** Lets a store rebuild states whose row versions have left memory. */
 export function addPastStates(parts: Needed): PastStates {
-  const { settings, views, retention } = parts;
+  const { settings, retention } = parts;
   const { history, codec, onError } = settings;
   const reconstruction = new StateReconstruction({
     ...parts,
@@ -36,8 +36,6 @@ export function addPastStates(parts: Needed): PastStates {
     // Fields that only old checkpoints have must not become part of what the store writes.
     schema: (definitions) => ({ ...currentSchema({ ...settings, definitions }), unknownFields: undefined }),
   });
-  views.olderState = (offset, pacer) => reconstruction.rebuild(offset, pacer);
-  views.isWrongInMemory = (offset) => parts.projectionPast.isWrongInMemory(offset);
   retention.onCompacted = () => reconstruction.trim();
   return { reconstruction };
 }

@@ -187,7 +187,7 @@ export class StateReconstruction implements Listener {
 
   /** Runs the replay of a new range to an offset, and records which tables it gets wrong. */
   *#replay(range: ReplayedRange, offset: number, replay: Steps<void>, pacer: Pacer): Steps<void> {
-    const onTheWay = yield* this.parts.projectionPast.replayObstacles([range.oldest, offset], pacer);
+    const onTheWay = yield* this.parts.projectionPast.replays.obstacles([range.oldest, offset], pacer);
     range.obstacles = [...range.obstacles, ...onTheWay];
     yield* replay;
     if (range.obstacles.length > 0) yield* this.#correct(range, offset, pacer);
@@ -214,7 +214,7 @@ export class StateReconstruction implements Listener {
   }
 
   *#hasDiscontinuity(from: number, to: number, pacer: Pacer): Steps<boolean> {
-    return (yield* this.parts.projectionPast.discontinuitiesBetween([from, to], pacer)).length > 0;
+    return (yield* this.parts.projectionPast.replays.discontinuitiesBetween([from, to], pacer)).length > 0;
   }
 
   #batchReader(pacer: Pacer): BatchReader {
@@ -239,7 +239,7 @@ export class StateReconstruction implements Listener {
     trackDuplicates(engine);
     yield* source.load(engine);
     const range = new ReplayedRange(engine, indexes, start, offset);
-    if (source.isFromMemory === true) range.obstacles = this.parts.projectionPast.obstaclesInMemory(start);
+    if (source.isFromMemory === true) range.obstacles = this.parts.projectionPast.replays.obstaclesInMemory(start);
     return range;
   }
 

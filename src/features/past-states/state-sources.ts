@@ -104,8 +104,8 @@ export function* obstaclesFrom(
   pacer: Pacer,
   tables?: readonly string[],
 ): Steps<readonly Discontinuity[]> {
-  const inSource = isFromMemory === true ? projectionPast.obstaclesInMemory(start) : [];
-  const onTheWay = yield* projectionPast.replayObstacles([start, offset], pacer, tables);
+  const inSource = isFromMemory === true ? projectionPast.replays.obstaclesInMemory(start) : [];
+  const onTheWay = yield* projectionPast.replays.obstacles([start, offset], pacer, tables);
   return [...inSource.filter(({ table }) => tables?.includes(table) !== false), ...onTheWay];
 }
 
@@ -168,7 +168,7 @@ function* readSnapshot(parts: StateSourceParts, offset: number, pacer: Pacer): S
   const { retained, codec, projectionPast, schema, engine } = parts;
   const snapshot = new Checkpoint(offset, yield* retained.archive!.snapshot(offset, pacer), codec);
   const mapping = SchemaMapping.of(snapshot.schema, schema(definitionsOf(engine)));
-  if (!(yield* projectionPast.isLossy(mapping, offset, pacer))) return snapshot;
+  if (!(yield* projectionPast.replays.isLossy(mapping, offset, pacer))) return snapshot;
   const message = `the snapshot at offset ${offset} was saved by a release with another table of a projection`;
   throw new MemoirError('ProjectionStale', message, { offset });
 }

@@ -130,7 +130,7 @@ type SnapshotParts = EncodingParts & { readonly projectionPast: ProjectionPast }
 /** Takes a snapshot of the head. It holds history until it is encoded or closed; `holders()` lists it by its label. */
 export function takeSnapshot(parts: SnapshotParts, label: string, scheduler: Scheduler = platform): Snapshot {
   const captured = parts.metadata.capture();
-  const content = { ...captured, sequences: parts.projectionPast.withMismatchesMarked(captured.sequences) };
+  const content = { ...captured, sequences: parts.projectionPast.atHead.withMismatchesMarked(captured.sequences) };
   const layout = parts.snapshotLayout(content);
   const view = parts.views.open(label);
   return new Snapshot(layout, { view, at: parts.log.lastAt, ...content }, scheduler);

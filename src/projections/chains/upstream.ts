@@ -202,7 +202,7 @@ export function awaitsRebuild({ projector, projectionGuard }: FoldingParts, one:
 function isStaleAt(parts: ProjectionParts, one: ProjectionDefinition, offset: number): boolean {
   const { projector, projectionPast } = parts;
   const isNewer = !projector!.definitionsAt(offset).includes(one);
-  return isNewer || awaitsRebuild(parts, one) || projectionPast.staleAt(offset).includes(one.name);
+  return isNewer || awaitsRebuild(parts, one) || projectionPast.stale.at(offset).includes(one.name);
 }
 
 /** True if a rebuild has replaced one of these projections in the store. */

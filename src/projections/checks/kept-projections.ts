@@ -9,5 +9,5 @@ export function keptProjections({
 }: ProjectionParts): readonly ProjectionDefinition[] {
   if (projector === undefined) return [];
   const stale = projector.stale(metadata.sequences);
-  return projector.definitions.filter((one) => !stale.includes(one) && projectionPast.isUpToDate(one.name));
+  return projector.definitions.filter((one) => !stale.includes(one) && projectionPast.atHead.isUpToDate(one.name));
 }

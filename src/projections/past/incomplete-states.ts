@@ -8,11 +8,8 @@ import {
 import { MemoirError } from '../../platform/errors.js';
 import { groupBy } from '../../platform/collections/maps.js';
 import type { ProjectionDefinition } from '../definition/projection.js';
-import type { OffsetRange } from '../../log/history/archive.js';
 import type { HistoryStamp } from '../../log/history/history-stamp.js';
-
-/** Throws if a table cannot be read at an offset. */
-export type CheckTable = (table: string, offset: number) => void;
+import { ownerOf, type CheckTable } from './refusals.js';
 
 export interface IncompleteStatesParts {
   readonly log: { stamp(): HistoryStamp };
@@ -45,16 +42,25 @@ export class IncompleteStates {
     return this.#check;
   }
 
-  has(projection: string, offset: number): boolean {
-    this.#update();
-    return rangeAt(this.#ranges.get(projection), offset) !== undefined;
-  }
-
-  hasWithin(projection: string, { from, to }: OffsetRange): boolean {
+  /** True if a projection lacks rows in any of the states from one offset to another. */
+  has(projection: string, from: number, to = from): boolean {
     this.#update();
     return this.#ranges.get(projection)?.some((one) => one.from <= to && from <= one.to) === true;
   }
 
+  /** The projections that lack rows at an offset, defined or not, each with its next complete state. */
+  at(offset: number): ReadonlyMap<string, number> {
+    this.#update();
+    const found = new Map<string, number>();
+    if (offset >= (this.#newest ?? 0)) return found;
+    for (const [projection, ranges] of this.#ranges) {
+      const range = rangeAt(ranges, offset);
+      if (range !== undefined) found.set(projection, range.to + 1);
+    }
+    return found;
+  }
+
+  /** True if the deletions from a table in a batch only mark where an erasure has removed versions of rows. */
   hasRemovals(table: string, offset: number): boolean {
     this.#update();
     return this.#removals.some((one) => one.table === table && one.from <= offset && offset <= one.to);
@@ -72,22 +78,11 @@ export class IncompleteStates {
     this.#check = (table, offset) => {
       check(table, offset);
       if (newest === undefined || offset >= newest) return;
-      const projection = projections.find(({ tables }) => tables.has(table))?.name;
+      const projection = ownerOf(projections, table);
       const range = projection === undefined ? undefined : rangeAt(ranges.get(projection), offset);
       if (range !== undefined) throw incompleteError(table, projection!, offset, range);
     };
   }
-}
-
-/** The projections that lack rows at an offset, each with the first offset at which it has them all again. */
-export function incompleteAt(sequences: ReadonlyMap<string, number>, offset: number): ReadonlyMap<string, number> {
-  const found = new Map<string, number>();
-  if (offset >= (newestRangeOffset(sequences) ?? 0)) return found;
-  for (const [projection, ranges] of rangesIn(sequences)) {
-    const range = rangeAt(ranges, offset);
-    if (range !== undefined) found.set(projection, range.to + 1);
-  }
-  return found;
 }
 
 function rangesIn(sequences: ReadonlyMap<string, number>): ReadonlyMap<string, readonly IncompleteRange[]> {

@@ -7,10 +7,10 @@ import { validSince } from '../../log/system-catalog/projection-dependencies.js'
 import { isCurrentIn, projectionStatus } from '../../log/system-catalog/projection-versions.js';
 import type { AnySequences } from '../../log/system-catalog/sequences.js';
 import { getOrInsert } from '../../platform/collections/maps.js';
-import { MemoirError } from '../../platform/errors.js';
 import { hasInput, type ProjectionDefinition } from '../definition/projection.js';
 import { derivedTablesOf } from '../building/projection-versions.js';
 import { hasMigratedInput, type Schemas } from '../building/stored-projections.js';
+import { outdatedError, REBUILD_HINT } from './refusals.js';
 
 interface Gap {
   readonly from: number;
@@ -220,13 +220,7 @@ export class ProjectionGaps {
         ? 'a later release has changed the input or the definition of'
         : 'its batch was written without';
     const where = gap?.mayBeLonger ? 'a later offset, when the projection was built' : `offset ${first} or later`;
-    const hint =
-      first === Infinity ? 'open the log for writing with this projection, which rebuilds it' : `read it at ${where}`;
-    throw new MemoirError(
-      'ProjectionStale',
-      `table ${table} is not up to date at offset ${offset}, because ${cause} the projection ` +
-        `${projection}: ${hint}`,
-      { table, projection: projection!, offset },
-    );
+    const hint = first === Infinity ? REBUILD_HINT : `read it at ${where}`;
+    throw outdatedError(table, projection!, offset, `${cause} the projection ${projection}: ${hint}`);
   }
 }

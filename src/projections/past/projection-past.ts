@@ -3,48 +3,55 @@ import { SchemaMapping } from '../../codecs/evolution/schema-mapping.js';
 import type { CurrentSchema } from '../../codecs/evolution/current-schema.js';
 import type { StoreSchema } from '../../codecs/schema/store-schema.js';
 import type { AnyBatch } from '../../log/batch.js';
-import type { Discontinuity, OffsetRange } from '../../log/history/archive.js';
 import type { RetainedLog } from '../../log/history/retained-log.js';
 import type { Listener } from '../../log/memory/feed.js';
-import { missedEntry, projectionStatus, storedVersion } from '../../log/system-catalog/projection-versions.js';
-import type { Sequences } from '../../log/system-catalog/sequences.js';
-import type { Steps } from '../../platform/async/steps.js';
-import type { Pacer } from '../../platform/scheduling/pacer.js';
+import { projectionStatus } from '../../log/system-catalog/projection-versions.js';
+import type { MemoirError } from '../../platform/errors.js';
 import type { Schemas } from '../building/stored-projections.js';
 import type { ProjectionDefinition } from '../definition/projection.js';
 import type { Projector } from '../projector.js';
 import { Boundaries } from './boundaries.js';
-import { incompleteAt, IncompleteStates, type CheckTable, type IncompleteStatesParts } from './incomplete-states.js';
+import { HeadStatus } from './head-status.js';
+import { IncompleteStates, type IncompleteStatesParts } from './incomplete-states.js';
 import { ProjectionGaps } from './projection-gaps.js';
-import { leftOverError, mismatchError, refusalOf } from './refusals.js';
+import { leftOverError, mismatchError, ownerOf, refusalOf, type CheckTable } from './refusals.js';
+import { Replays } from './replays.js';
 import { SeenBatches } from './seen-batches.js';
 import { StaleRanges } from './stale-ranges.js';
-import { TableShape } from './table-shape.js';
 
 export interface ProjectionPastParts extends Pick<IncompleteStatesParts, 'log' | 'metadata'> {
   readonly retained: RetainedLog;
+  readonly retention: { readonly oldestInMemory: number };
 }
+
+/** The store's row versions, a replay from another state, a new fold, or the `ProjectionStale` that refuses a table. */
+export type Source = 'memory' | 'replay' | 'fold' | MemoirError;
+
+/** Returns the check of a new view, given the check that the view would have otherwise. */
+type Restriction = (check: CheckTable) => CheckTable;
 
 const NO_BOUNDARIES: ReadonlyMap<string, number> = new Map();
 
-/** The offsets of two states. */
-type States = readonly [from: number, to: number];
-
-/**
- * Decides whether a projection's table can be read at an offset, and from which states a replay reaches its rows.
- * Recovery, followers and rebuilds report what they see, and every reader asks here.
- */
+/** Recovery, followers and rebuilds report here what they see of projections, and readers ask `sourceOf`. */
 export class ProjectionPast {
-  readonly #stale = new StaleRanges();
+  /** For writers and rebuilds. */
+  readonly atHead = new HeadStatus(
+    () => this.#gaps,
+    () => this.#seen,
+  );
+  readonly stale = new StaleRanges();
+  /** For readers of changes, in which erased rows look like deletions. */
+  incomplete!: IncompleteStates;
+  /** For the code that carries out a replay. */
+  replays!: Replays;
+  readonly #restrictions: Restriction[] = [];
   readonly #projections: readonly ProjectionDefinition[];
   #gaps: ProjectionGaps;
   #seen: SeenBatches;
   /** The schema and the offset of the newest batch of another process. */
   #foreignSchema: SchemaMapping | undefined;
   #foreignHead = 0;
-  #reloadedAt = 0;
   #parts!: ProjectionPastParts;
-  #incomplete!: IncompleteStates;
   #boundaries: Boundaries | undefined;
 
   constructor(projections: readonly ProjectionDefinition[]) {
@@ -56,14 +63,23 @@ export class ProjectionPast {
   /** Call before any question about the past. Recovery reports facts earlier, when there is no store yet. */
   attach(parts: ProjectionPastParts): void {
     const check: CheckTable = (table, offset) => this.checkUpToDate(table, offset);
+    const projections = this.#projections;
     this.#parts = parts;
-    this.#incomplete = new IncompleteStates({ ...parts, projections: this.#projections, check });
+    this.incomplete = new IncompleteStates({ ...parts, projections, check });
+    this.replays = new Replays({
+      retained: parts.retained,
+      projections,
+      incomplete: this.incomplete,
+      seen: () => this.#seen,
+      boundaries: () => this.#boundaries,
+    });
   }
 
   /** Call for `projectionPast: 'recomputed'`, and add the result to the store's feed. */
   trackBoundaries(projector: Projector): Listener {
     const { retained: log, metadata } = this.#parts;
-    const isReadable = (name: string): boolean => this.isUpToDate(name) && !this.staleAt(log.head).includes(name);
+    const isReadable = (name: string): boolean =>
+      this.atHead.isUpToDate(name) && !this.stale.at(log.head).includes(name);
     this.#boundaries = new Boundaries({ log, metadata, projector, isReadable });
     return this.#boundaries;
   }
@@ -132,7 +148,7 @@ export class ProjectionPast {
   addRestore(sequences: ReadonlyMap<string, number>): void {
     this.#seen = new SeenBatches(this.#projections);
     this.#foreignHead = 0;
-    this.#stale.clear();
+    this.stale.clear();
     this.#gaps.reset();
     this.#gaps.addRebuilds(sequences);
   }
@@ -143,8 +159,8 @@ export class ProjectionPast {
     this.#seen = found.#seen;
     this.#foreignSchema = found.#foreignSchema;
     this.#foreignHead = head;
-    this.#reloadedAt = head;
-    this.#stale.clear();
+    this.replays.reloadedAt = head;
+    this.stale.clear();
   }
 
   /** Records that the batches after `head` were discarded. */
@@ -176,200 +192,58 @@ export class ProjectionPast {
     this.#gaps.addRebuilds(sequences);
   }
 
-  /** Records whether a projection awaits a rebuild with the definitions of this process, from an offset on. */
-  setStale(projection: ProjectionDefinition, offset: number, isStale: boolean): void {
-    this.#stale.set(projection, offset, isStale);
+  // The answer for readers
+
+  /**
+   * Where a reader gets a table at an offset. Without a table: where it gets the recorded rows of the whole state.
+   *
+   * @param boundary for a reader that has fixed its boundaries; default: that of `boundaries`
+   */
+  sourceOf(offset: number): 'memory' | 'replay';
+  sourceOf(offset: number, table: string, boundary?: number): Source;
+  sourceOf(offset: number, table?: string, boundary?: number): Source {
+    if (table !== undefined) {
+      if (offset < (boundary ?? this.boundaries.get(table) ?? 0)) return 'fold';
+      const refusal = refusalOf(this.tableCheck(), table, offset);
+      if (refusal !== undefined) return refusal;
+    }
+    const { retained, retention } = this.#parts;
+    if (offset < retention.oldestInMemory) return 'replay';
+    return offset < retained.head && this.replays.obstaclesInMemory(offset).length > 0 ? 'replay' : 'memory';
   }
 
-  /** Forgets all calls of `setStale`. */
-  clearStale(): void {
-    this.#stale.clear();
-  }
-
-  // Questions about the head
-
-  /** True if a projection has neither missed batches nor unmigrated input. */
-  isUpToDate(projection: string): boolean {
-    return !this.hasMissedBatches(projection) && !this.isMigrating(projection);
-  }
-
-  hasMissedBatches(projection: string): boolean {
-    return this.#gaps.isOpen(projection) || this.#seen.leftOverSince.has(projection);
-  }
-
-  /** The first batch that a projection has missed since it was last up to date; NaN if there is none. */
-  firstMissed(projection: string): number {
-    return this.#seen.leftOverSince.get(projection) ?? this.#gaps.openSince(projection);
-  }
-
-  /** True if other processes of this release may have other rows of a projection, so that its rebuild must be whole. */
-  wasInterrupted(projection: string): boolean {
-    return this.#seen.interruptions.has(projection) || this.#seen.mismatched.has(projection);
-  }
-
-  /** The sequences for a snapshot. It must not present rows as current that differ from those of their writer. */
-  withMismatchesMarked(sequences: Sequences): Sequences {
-    const marks = [...this.#seen.mismatched].flatMap((name) => {
-      const version = storedVersion(sequences, name);
-      return version === undefined ? [] : [missedEntry({ name, version })];
-    });
-    return marks.length === 0 ? sequences : new Map([...sequences, ...marks]);
-  }
-
-  /** The schemas of the releases that have interrupted a projection. */
-  interruptionsOf(projection: string): Iterable<SchemaMapping> {
-    return this.#seen.interruptions.get(projection) ?? [];
-  }
-
-  isMigrating(projection: string): boolean {
-    return this.#gaps.isMigrating(projection);
-  }
-
-  /** True if any projection awaits a rebuild with the definitions of this process. */
-  get hasStale(): boolean {
-    return this.#stale.hasOpenRange;
-  }
-
-  // Questions about a state
-
-  /** By table: the offset before which readers must fold it again. Empty if the past is read as it was recorded. */
+  /** By table: the offset before which its source is a fold. Empty if the past is read as it was recorded. */
   get boundaries(): ReadonlyMap<string, number> {
     return this.#boundaries?.byTable ?? NO_BOUNDARIES;
   }
 
-  /** All checks, for a view that is opened now. Later erasures do not change it: the view keeps what it shows. */
+  /** Throws the refusals of `sourceOf`, for a view that is opened now. Later erasures and restrictions do not count. */
   tableCheck(): CheckTable {
-    return this.#incomplete.tableCheck();
+    let check = this.incomplete.tableCheck();
+    for (const restriction of this.#restrictions) check = restriction(check);
+    return check;
   }
 
-  /** Like `tableCheck`, but accepts a state that lacks erased rows. @throws `ProjectionStale` */
+  /** Makes `sourceOf` and new views refuse more. */
+  restrict(restriction: Restriction): void {
+    this.#restrictions.push(restriction);
+  }
+
+  /** The refusals without restrictions, and without those for erased rows. @throws `ProjectionStale` */
   checkUpToDate(table: string, offset: number): void {
-    if (this.#seen.mismatched.size > 0) this.#checkMatches(table, offset);
-    this.#stale.check(table, offset);
+    const { mismatched, leftOverSince } = this.#seen;
+    const projection = mismatched.size + leftOverSince.size === 0 ? undefined : ownerOf(this.#projections, table);
+    if (projection !== undefined && mismatched.has(projection) && offset >= this.#gaps.openSince(projection))
+      throw mismatchError(table, projection, offset);
+    this.stale.check(table, offset);
     this.#gaps.check(table, offset);
     // Earlier states are reconstructed, but the head is always read from memory.
-    if (this.#seen.leftOverSince.size === 0 || offset < this.#parts.retained.head) return;
-    const projection = this.#ownerOf(table);
-    if (projection !== undefined && this.#seen.leftOverSince.has(projection))
+    if (projection !== undefined && leftOverSince.has(projection) && offset >= this.#parts.retained.head)
       throw leftOverError(table, projection, offset);
-  }
-
-  #checkMatches(table: string, offset: number): void {
-    const projection = this.#ownerOf(table);
-    if (projection === undefined || !this.#seen.mismatched.has(projection)) return;
-    if (offset >= this.#gaps.openSince(projection)) throw mismatchError(table, projection, offset);
-  }
-
-  /** True if views show the recorded rows of a table at an offset, provided that those can be reconstructed. */
-  isRecorded(table: string, offset: number): boolean {
-    return offset >= (this.boundaries.get(table) ?? 0) && refusalOf(this.tableCheck(), table, offset) === undefined;
   }
 
   /** The first offset of each known period in which a projection was missing or stale, in any order. */
   startsOfGaps(projection: string): readonly number[] {
-    return [...this.#gaps.startsOf(projection), ...this.#stale.startsOf(projection)];
-  }
-
-  #ownerOf(table: string): string | undefined {
-    return this.#projections.find(({ tables }) => tables.has(table))?.name;
-  }
-
-  /** @throws `ProjectionStale` if the table belongs to one of the projections of `staleAt` */
-  checkNotStale(table: string, offset: number): void {
-    this.#stale.check(table, offset);
-  }
-
-  /** The projections that awaited a rebuild with the definitions of this process at an offset. */
-  staleAt(offset: number): readonly string[] {
-    return this.#stale.staleAt(offset);
-  }
-
-  /** True if an erasure has removed rows of a projection from the state at an offset. */
-  isIncomplete(projection: string, offset: number): boolean {
-    return this.#incomplete.has(projection, offset);
-  }
-
-  /** Like `isIncomplete`, for a table. It is false for one that belongs to no projection. */
-  lacksRows(table: string, offset: number): boolean {
-    const projection = this.#ownerOf(table);
-    return projection !== undefined && this.isIncomplete(projection, offset);
-  }
-
-  /** The projections that are incomplete at an offset, defined or not, each with its next complete state. */
-  incompleteAt(offset: number): ReadonlyMap<string, number> {
-    return incompleteAt(this.#parts.metadata.sequences, offset);
-  }
-
-  /** Like `isIncomplete`, for any state of a range. */
-  isIncompleteWithin(projection: string, states: OffsetRange): boolean {
-    return this.#incomplete.hasWithin(projection, states);
-  }
-
-  /** True if the deletions from a table in a batch only mark where an erasure has removed versions of rows. */
-  hasRemovals(table: string, offset: number): boolean {
-    return this.#incomplete.hasRemovals(table, offset);
-  }
-
-  // Questions about a replay
-
-  /** The offset of the last reload, or 0. The discontinuities up to there may be unknown. */
-  get reloadedAt(): number {
-    return this.#reloadedAt;
-  }
-
-  /** The schema that a batch was written with; undefined if that is not known. */
-  *schemaAt(offset: number, pacer: Pacer): Steps<SchemaMapping | undefined> {
-    const { archive } = this.#parts.retained;
-    return this.#seen.schemaAt(offset) ?? (archive && (yield* archive.schemaAt(offset, pacer)));
-  }
-
-  /** What makes tables wrong in the state that the store's row versions have for an offset. */
-  obstaclesInMemory(offset: number): readonly Discontinuity[] {
-    // Rows before a boundary are never read, and one definition has written those after it.
-    return this.#boundaries === undefined ? this.#seen.obstaclesInMemory(offset) : [];
-  }
-
-  /** True if a past state must be reconstructed even while its row versions are in memory. */
-  isWrongInMemory(offset: number): boolean {
-    return offset < this.#parts.retained.head && this.obstaclesInMemory(offset).length > 0;
-  }
-
-  /** True if a snapshot lacks recorded rows or values, because another release than the state's writer saved it. */
-  *isLossy(snapshot: SchemaMapping, offset: number, pacer: Pacer): Steps<boolean> {
-    for (const table of this.#projections.flatMap(({ tables }) => [...tables.keys()])) {
-      const saved = TableShape.of(snapshot, table);
-      if (saved === undefined || saved.isCurrent || !this.isRecorded(table, offset)) continue;
-      const schema = yield* this.schemaAt(offset, pacer);
-      const recorded = schema && TableShape.of(schema, table);
-      if (recorded?.isReadable === true && !saved.preserves(recorded)) return true;
-    }
-    return false;
-  }
-
-  /** The discontinuities on the way from one state to another, in any order. @param tables default: all */
-  *discontinuitiesBetween(states: States, pacer: Pacer, tables?: readonly string[]): Steps<readonly Discontinuity[]> {
-    const { archive, memory } = this.#parts.retained;
-    const range = { from: Math.min(...states) + 1, to: Math.max(...states) };
-    if (range.from > range.to) return [];
-    const { boundaries } = this;
-    // After a boundary, one definition has written every batch, so nothing has to be inferred.
-    const isUncertain = (table: string): boolean => range.from <= (boundaries.get(table) ?? Infinity);
-    const older = archive && (yield* archive.discontinuities(range, pacer, tables?.filter(isUncertain)));
-    const inferred = [...(older ?? []), ...this.#seen.discontinuities.all];
-    const found = inferred.filter(({ table }) => isUncertain(table));
-    const all = [...found, ...(this.#boundaries?.discontinuities ?? [])].filter(
-      ({ offset, table }) => range.from <= offset && offset <= range.to && tables?.includes(table) !== false,
-    );
-    // A field that was removed without a rebuild is missing only from the old rows in the changes.
-    if (states[0] < states[1]) return all.filter(({ fields, allowsForward }) => !allowsForward || fields === undefined);
-    // In the batches in memory, `before` is this store's row, which can differ from the writer's.
-    const inOldRows = states[0] >= memory.floor ? this.obstaclesInMemory(states[1]) : [];
-    return [...all, ...inOldRows.filter(({ table }) => tables?.includes(table) !== false)];
-  }
-
-  /** The discontinuities that make a replay from one state to another give wrong rows. @param tables default: all */
-  *replayObstacles([from, to]: States, pacer: Pacer, tables?: readonly string[]): Steps<readonly Discontinuity[]> {
-    const all = yield* this.discontinuitiesBetween([from, to], pacer, tables);
-    return from > to ? all : all.filter(({ allowsForward }) => !allowsForward);
+    return [...this.#gaps.startsOf(projection), ...this.stale.startsOf(projection)];
   }
 }

@@ -6,6 +6,7 @@ import type { AnyChange } from '../../log/batch.js';
 import type { OffsetRange } from '../../log/history/archive.js';
 import { show } from '../../platform/errors.js';
 import type { ProjectionParts } from '../projections-feature.js';
+import { ownerOf } from './refusals.js';
 
 /** True if a logged deletion only marks where an erasure has removed versions of the row. */
 export function isRemoval(
@@ -16,7 +17,7 @@ export function isRemoval(
   // The changes up to a boundary are recomputed, so their deletions are real.
   if (kind !== 'delete' || offset <= (projectionPast.boundaries.get(table) ?? 0)) return false;
   const aliases = engine.tables.get(table)?.definition.aliases ?? [];
-  return [table, ...aliases].some((name) => projectionPast.hasRemovals(name, offset));
+  return [table, ...aliases].some((name) => projectionPast.incomplete.hasRemovals(name, offset));
 }
 
 export function historyWithoutRemovals(
@@ -26,9 +27,9 @@ export function historyWithoutRemovals(
   changes: readonly AnyRowChange[],
 ): readonly AnyRowChange[] {
   const real = changes.filter((change) => !isRemoval(parts, table, change));
-  const projection = parts.settings.projections.find(({ tables }) => tables.has(table))?.name;
-  const states = { from: range.from - 1, to: range.to };
-  const isIncomplete = projection !== undefined && parts.projectionPast.isIncompleteWithin(projection, states);
+  const projection = ownerOf(parts.settings.projections, table);
+  const isIncomplete =
+    projection !== undefined && parts.projectionPast.incomplete.has(projection, range.from - 1, range.to);
   if (isIncomplete || real.length < changes.length) warn(parts, 'history', table, projection);
   return real;
 }
@@ -43,7 +44,7 @@ export function diffWithoutRemovals(
   if (ends[0] === ends[1] || parts.settings.projectionPast === 'recomputed') return changes;
   let certain = changes;
   for (const { name, tables } of parts.settings.projections) {
-    const [atStart, atEnd] = ends.map((offset) => parts.projectionPast.isIncomplete(name, offset));
+    const [atStart, atEnd] = ends.map((offset) => parts.projectionPast.incomplete.has(name, offset));
     if (!atStart && !atEnd) continue;
     const isDoubtful = { insert: atStart, update: false, delete: atEnd };
     certain = certain.filter(({ table, kind }) => !(tables.has(table) && isDoubtful[kind]));

@@ -1,5 +1,6 @@
-import { MemoirError } from '../../platform/errors.js';
+import type { MemoirError } from '../../platform/errors.js';
 import type { ProjectionDefinition } from '../definition/projection.js';
+import { outdatedError } from './refusals.js';
 
 interface Range {
   readonly from: number;
@@ -36,7 +37,8 @@ export class StaleRanges {
     }
   }
 
-  staleAt(offset: number): readonly string[] {
+  /** The projections that awaited a rebuild at an offset. */
+  at(offset: number): readonly string[] {
     return [...this.#byProjection].filter(([, { list }]) => rangeAt(list, offset) !== undefined).map(([name]) => name);
   }
 
@@ -68,8 +70,6 @@ function staleError(table: string, projection: string, offset: number, { to }: R
     to === Infinity
       ? 'try again when a process of this release has rebuilt it; `stats().rebuilds` shows the progress'
       : `read it at offset ${to + 1} or later`;
-  const message =
-    `table ${table} is not up to date at offset ${offset}, because the projection ${projection} was not built ` +
-    `up to that offset with the definitions of this process: ${hint}`;
-  return new MemoirError('ProjectionStale', message, { table, projection, offset });
+  const cause = `the projection ${projection} was not built up to that offset with the definitions of this process`;
+  return outdatedError(table, projection, offset, `${cause}: ${hint}`);
 }

@@ -76,7 +76,7 @@ async function fillGap(
     const target = binarySearch(start + 1, next.offset, (end) => bytesBetween(start, end, sizes) >= distance);
     if (bytesBetween(target, next.offset, sizes) < spacing) return;
     // Such a checkpoint would store wrong rows of a projection.
-    if ((await runSteps(builder.parts.projectionPast.replayObstacles([start, target], pacer))).length > 0) return;
+    if ((await runSteps(builder.parts.projectionPast.replays.obstacles([start, target], pacer))).length > 0) return;
     const bytes = await encodeStateAt(builder, target, pacer);
     const needed = spacingFor(bytes.length, sizes);
     spacing = Math.max(spacing, needed);

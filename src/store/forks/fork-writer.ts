@@ -21,7 +21,7 @@ export class ForkWriter extends MemoryWriter {
     this.#archive = archive;
     this.#lifetime = lifetime;
     lifetime.onEnd = () => {
-      parts.views.tableCheck = () => () => lifetime.check();
+      parts.projectionPast.restrict(() => () => lifetime.check());
       parts.views.reset();
       parts.streams.stop();
       // Defer the discard if the fork is being closed by one of its own transactions or subscribers.

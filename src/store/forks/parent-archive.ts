@@ -21,6 +21,7 @@ import type { Pacer } from '../../platform/scheduling/pacer.js';
 import { TimeSlice } from '../../platform/scheduling/time-slices.js';
 import { platform } from '../../platform/platform.js';
 import { runSteps, type Steps } from '../../platform/async/steps.js';
+import type { CheckTable } from '../../projections/past/refusals.js';
 import { EntryDecoders } from '../archive/entry-decoders.js';
 import { readUpTo, storedSource, type StoredBatches, type StoredCursor } from '../archive/stored-reader.js';
 import type { FullParts } from '../full-parts.js';
@@ -43,7 +44,7 @@ export class ParentArchive implements Archive, StoredBatches {
 
   /** Makes a new fork read older batches from its parent. */
   constructor(parent: FullParts, parts: FullParts, isConverted: boolean) {
-    const { log, feed, retained, streams, views } = parts;
+    const { log, feed, retained, streams, projectionPast } = parts;
     this.#parent = parent;
     this.#parts = parts;
     this.#origin = log.head;
@@ -51,7 +52,7 @@ export class ParentArchive implements Archive, StoredBatches {
     this.#decoders = isConverted ? new EntryDecoders(parts) : undefined;
     retained.archive = this;
     streams.stored = storedSource({ log, feed, stored: this });
-    views.tableCheck = () => this.#tableCheck();
+    projectionPast.restrict((check) => this.#withParentCheck(check));
   }
 
   /** True if the state of the fork was replaced. */
@@ -199,12 +200,12 @@ export class ParentArchive implements Archive, StoredBatches {
   ): Steps<readonly Discontinuity[]> {
     if (from > this.#origin || this.isReplaced) return [];
     // A backward replay meets all discontinuities.
-    return yield* this.#parent.projectionPast.replayObstacles([Math.min(to, this.#origin), from - 1], pacer, tables);
+    return yield* this.#parent.projectionPast.replays.obstacles([Math.min(to, this.#origin), from - 1], pacer, tables);
   }
 
   *schemaAt(offset: number, pacer: Pacer): Steps<SchemaMapping | undefined> {
     if (offset > this.#origin || this.isReplaced || this.#decoders !== undefined) return undefined;
-    return yield* this.#parent.projectionPast.schemaAt(offset, pacer);
+    return yield* this.#parent.projectionPast.replays.schemaAt(offset, pacer);
   }
 
   *storedForm(table: string, offset: number, pacer: Pacer): Steps<StoredForm | undefined> {
@@ -218,10 +219,9 @@ export class ParentArchive implements Archive, StoredBatches {
   }
 
   /** Before the origin, a projection is also out of date wherever it is in the parent. */
-  #tableCheck(): (table: string, offset: number) => void {
-    const own = this.#parts.projectionPast.tableCheck();
+  #withParentCheck(own: CheckTable): CheckTable {
     if (this.isReplaced) return own;
-    const inherited = this.#parent.views.tableCheck!();
+    const inherited = this.#parent.projectionPast.tableCheck();
     return (table, offset) => {
       own(table, offset);
       if (offset < this.#origin) inherited(table, offset);

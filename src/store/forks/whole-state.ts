@@ -9,7 +9,6 @@ import { Snapshot } from '../../features/snapshots/snapshot.js';
 import type { ReadableLog } from '../../log/byte-log.js';
 import { forgetVersion } from '../../log/system-catalog/projection-versions.js';
 import { ResultLimit } from '../../log/history/result-limit.js';
-import { MemoirError } from '../../platform/errors.js';
 import type { Pacer } from '../../platform/scheduling/pacer.js';
 import { platform } from '../../platform/platform.js';
 import { settled, type Steps } from '../../platform/async/steps.js';
@@ -19,6 +18,7 @@ import { trackDuplicates } from '../../engine/tables/duplicates-after-load.js';
 import { definitionsOf } from '../../engine/tables/engine-definitions.js';
 import { Engine } from '../../engine/tables/engine.js';
 import { PinnedView, type PinnedState } from '../../engine/views/view.js';
+import { refusalOf } from '../../projections/past/refusals.js';
 import { LogArchive } from '../archive/log-archive.js';
 import type { FullParts } from '../full-parts.js';
 import { canTakeBack, reachOf } from './near-past.js';
@@ -89,12 +89,11 @@ function* fromPresent(parts: FullParts, offset: number, pacer: Pacer): Steps<Who
 }
 
 function* rowsAt(parts: FullParts, offset: number, pacer: Pacer): Steps<Rows> {
-  const { retention, retained, reconstruction, engine: present } = parts;
-  const distance = retention.oldestInMemory - offset;
-  if (parts.projectionPast.isWrongInMemory(offset)) return { pinned: yield* reconstruction.rebuild(offset, pacer) };
-  if (distance <= 0) return { pinned: retention.pinState(offset, 'fork()') };
-  const isFar = distance > reachOf(parts);
-  if (isFar || (yield* parts.projectionPast.replayObstacles([retention.oldestInMemory, offset], pacer)).length > 0)
+  const { retention, retained, reconstruction, projectionPast, engine: present } = parts;
+  if (projectionPast.sourceOf(offset) === 'memory') return { pinned: retention.pinState(offset, 'fork()') };
+  const { replays } = projectionPast;
+  const isNear = retention.oldestInMemory - offset <= reachOf(parts) && replays.obstaclesInMemory(offset).length === 0;
+  if (!isNear || (yield* replays.obstacles([retention.oldestInMemory, offset], pacer)).length > 0)
     return { pinned: yield* reconstruction.rebuild(offset, pacer) };
   const engine = new Engine(definitionsOf(present, offset), present.filterRows);
   trackDuplicates(engine);
@@ -123,7 +122,7 @@ function* fromStoredLog(parts: FullParts, log: ReadableLog, pacer: Pacer): Steps
   const unknownFields = settings.unknownFields.copy();
   const state = yield* settled(readState({ engine, settings: { ...settings, unknownFields, stateHash: false } }, log));
   const start = Math.max(0, ...(yield* settled(log.shelf.list())));
-  const obstacles = yield* parts.projectionPast.replayObstacles([start, log.head], pacer);
+  const obstacles = yield* parts.projectionPast.replays.obstacles([start, log.head], pacer);
   if (obstacles.length === 0) return { ...state, ...ownRows(state.engine, log.head), unknownFields };
   // Recovery has got the rows of these tables wrong.
   const correct = yield* parts.reconstruction.rebuild(log.head, pacer);
@@ -150,19 +149,13 @@ function* storedLogUpTo({ retained: { archive } }: FullParts, head: number): Ste
 }
 
 /** Removes the versions of stale projections from the sequences, so that a store with this state rebuilds them. */
-function withoutStaleProjections({ settings, views }: FullParts, state: WholeState): WholeState['sequences'] {
+function withoutStaleProjections(parts: FullParts, { pinned, ...state }: WholeState): WholeState['sequences'] {
   const sequences = new Map(state.sequences);
-  const check = views.tableCheck!();
-  for (const { name, tables } of settings.projections) {
-    try {
-      for (const table of tables.keys()) {
-        check(table, state.pinned.offset);
-        state.pinned.checkTable?.(table);
-      }
-    } catch (error) {
-      if (!(error instanceof MemoirError) || error.code !== 'ProjectionStale') throw error;
-      forgetVersion(sequences, name);
-    }
-  }
+  const isRefused = (table: string): boolean =>
+    // The boundary is 0, since the state has the recorded rows.
+    typeof parts.projectionPast.sourceOf(pinned.offset, table, 0) !== 'string' ||
+    refusalOf((name) => pinned.checkTable?.(name), table, pinned.offset) !== undefined;
+  for (const { name, tables } of parts.settings.projections)
+    if ([...tables.keys()].some(isRefused)) forgetVersion(sequences, name);
   return sequences;
 }

@@ -12,13 +12,15 @@ export function inheritedLoss(
   { name: projection, sources, tables }: ProjectionDefinition,
   offset: number,
 ): BatchSequences | undefined {
-  const own = parts.projectionPast;
-  const continues = own.isIncomplete(projection, offset - 1);
-  const incomplete = [...sources.keys()].filter((table) => source.projectionPast.lacksRows(table, offset));
+  const own = parts.projectionPast.incomplete;
+  const continues = own.has(projection, offset - 1);
+  const incomplete = source.settings.projections
+    .filter(({ name }) => source.projectionPast.incomplete.has(name, offset))
+    .flatMap((one) => [...one.tables.keys()].filter((table) => sources.has(table)));
   // A state is refused only once a later batch has recorded a range, so that the head stays readable.
   if (incomplete.length === 0) return continues ? newestRangeEntry(offset) : undefined;
   const rangeFor = (extendsLast: boolean) => ({ from: extendsLast ? offset - 1 : offset, to: offset });
-  const hasRemovals = incomplete.some((table) => source.projectionPast.hasRemovals(table, offset));
+  const hasRemovals = incomplete.some((table) => source.projectionPast.incomplete.hasRemovals(table, offset));
   const removedFrom = hasRemovals ? [...tables.keys()] : [];
   const removals = removedFrom.map((table) => ({ table, ...rangeFor(own.hasRemovals(table, offset - 1)) }));
   const loss = { incomplete: [{ projection, ...rangeFor(continues) }], removals };

@@ -362,7 +362,7 @@ export class ProjectionFollower<S extends Tables>
     if (offset < log.floor) throw compactedError(log, offset);
     if (offset < own.floor) throw notKeptError(own, 'the state of the projection', offset - 1, own.floor);
     const before = Math.min(offset - 1, this.head);
-    if (this.#parts.projectionPast.isIncomplete(definition.name, before)) return this.#rebuild(definition);
+    if (this.#parts.projectionPast.incomplete.has(definition.name, before)) return this.#rebuild(definition);
     const earlier = await earlierState(this.#start, definition, before);
     // Set the definition before the return below, so that a rebuild after a restore of the source uses it.
     this.#hasMixedFolds ||= definition !== this.#definition && before > 0;

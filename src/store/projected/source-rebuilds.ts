@@ -32,7 +32,7 @@ export function rebuiltSource(source: FullParts, reader: ProjectionDefinition, b
 /** True if a batch was committed during an upstream projection's online build. It is folded after that build. */
 export function awaitsSource({ source, older }: ProjectedStart, reader: ProjectionDefinition, offset: number): boolean {
   if (source.settings.rebuild !== 'online' || reader.from === 'rows') return false;
-  const stale = source.projectionPast.staleAt(offset);
+  const stale = source.projectionPast.stale.at(offset);
   if (stale.length === 0) return false;
   return upstreamIn(source, reader).some(({ name }) => stale.includes(name)) && canBuild(source, older, reader);
 }

@@ -1,4 +1,5 @@
 import type { ProjectionDefinition } from '../../projections/definition/projection.js';
+import { refusalOf, type CheckTable } from '../../projections/past/refusals.js';
 import type { FullParts } from '../full-parts.js';
 
 /**
@@ -6,32 +7,20 @@ import type { FullParts } from '../full-parts.js';
  * when another release writes the log. Stale ranges that have ended are ignored, so reads work during a build.
  */
 export function refuseStaleSources(
-  { views }: FullParts,
+  { projectionPast }: FullParts,
   source: FullParts,
   { sources, from }: ProjectionDefinition,
 ): void {
   const derived = [...sources.keys()].filter((name) => source.settings.derivedTables.has(name));
   if (derived.length === 0) return;
-  const checkSources = (offset: number): void => {
+  const checkSources: CheckTable = (_table, offset) => {
     for (const name of derived) source.projectionPast.checkUpToDate(name, offset);
   };
-  const isStaleNow = (): boolean => {
-    try {
-      checkSources(source.log.head);
-      return false;
-    } catch {
-      return true;
-    }
-  };
-  const tableCheck = views.tableCheck!;
-  views.tableCheck = () => {
-    const ownCheck = tableCheck();
-    return (table, offset) => {
-      ownCheck(table, offset);
-      if (isStaleNow()) checkSources(offset);
-      // The projection has skipped the batches of an online build.
-      else if (from === 'log' && source.settings.rebuild === 'online')
-        for (const name of derived) source.projectionPast.checkNotStale(name, offset);
-    };
-  };
+  projectionPast.restrict((ownCheck) => (table, offset) => {
+    ownCheck(table, offset);
+    if (refusalOf(checkSources, table, source.log.head) !== undefined) checkSources(table, offset);
+    // The projection has skipped the batches of an online build.
+    else if (from === 'log' && source.settings.rebuild === 'online')
+      for (const name of derived) source.projectionPast.stale.check(name, offset);
+  });
 }

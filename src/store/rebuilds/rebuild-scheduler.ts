@@ -102,7 +102,7 @@ export class RebuildScheduler implements Listener {
   #mayDiffer(definition: ProjectionDefinition): boolean {
     const { projector, metadata, projectionPast } = this.#parts.parts;
     const { name } = definition;
-    if (hasLostFields(definition, projectionPast.interruptionsOf(name))) return true;
+    if (hasLostFields(definition, projectionPast.atHead.interruptionsOf(name))) return true;
     return projector!.changeOf(name, metadata.sequences) !== undefined;
   }
 

@@ -9,7 +9,7 @@ import type { FullSettings } from '../full-settings.js';
 export interface ReadRestrictions {
   /** The tables to load. Views refuse the others, and batches lack their changes. Default: all. */
   readonly onlyTables?: readonly string[] | undefined;
-  /** Throws if a view must not show a table. @param incomplete see `ProjectionPast.incompleteAt` */
+  /** Throws if a view must not show a table. @param incomplete see `IncompleteStates.at` */
   readonly checkTable?: (table: string, offset: number, incomplete: ReadonlyMap<string, number>) => void;
 }
 
@@ -24,16 +24,12 @@ export function withLoadedTables(settings: FullSettings, plan: object): FullSett
   return { ...settings, loadedTables };
 }
 
-export function restrictViews({ views, settings, projectionPast }: FullParts, plan: object): void {
+export function restrictViews({ settings, projectionPast }: FullParts, plan: object): void {
   const { onlyTables, checkTable } = plan as ReadRestrictions;
   if (onlyTables === undefined && checkTable === undefined) return;
-  const tableCheck = views.tableCheck!;
-  views.tableCheck = () => {
-    const ownCheck = tableCheck();
-    return (table, offset) => {
-      assert(settings.loadedTables?.has(table) !== false, 'a store reads only the tables that it has loaded');
-      ownCheck(table, offset);
-      checkTable?.(table, offset, projectionPast.incompleteAt(offset));
-    };
-  };
+  projectionPast.restrict((ownCheck) => (table, offset) => {
+    assert(settings.loadedTables?.has(table) !== false, 'a store reads only the tables that it has loaded');
+    ownCheck(table, offset);
+    checkTable?.(table, offset, projectionPast.incomplete.at(offset));
+  });
 }

@@ -34,7 +34,7 @@ export type OpenTracked = (reads: ReadSet) => TrackedView;
 /** Opens the views of live queries. */
 export interface LiveViews {
   readonly tableCheck: (() => PinnedView['checkTable']) | undefined;
-  readonly isWrongInMemory: ((offset: number) => boolean) | undefined;
+  readonly needsReplay: ((offset: number) => boolean) | undefined;
   readonly shownTables: ShownTables | undefined;
   pinNewest(label: string): PinnedState;
   openTracked(reads: ReadSet, pinned?: PinnedState): TrackedView;
@@ -142,7 +142,7 @@ export class LiveQueries implements Listener {
         log,
         development,
         viewAt: (offset) => views.unpinnedAt(offset),
-        isWrongInMemory: (offset) => views.isWrongInMemory?.(offset) === true,
+        isWrongInMemory: (offset) => views.needsReplay?.(offset) === true,
         pin: (offset, label) => retention.pinTransaction(offset, label),
         countRun: () => this.runs++,
       });

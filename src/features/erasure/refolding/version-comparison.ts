@@ -144,7 +144,7 @@ export class VersionComparison {
     this.#differing.set(id, version);
     if (offset < this.since) return;
     this.#affected.add(id);
-    if (!parts.projectionPast.isIncomplete(this.definition.name, offset))
+    if (!parts.projectionPast.incomplete.has(this.definition.name, offset))
       scrubber.findings.touchTable(version.table, this.since);
   }
 
@@ -171,6 +171,7 @@ export class VersionComparison {
   #trackDeletion(id: string, { table, after }: AnyChange, offset: number): void {
     const { projectionPast } = this.#parts.parts;
     if (this.#removed.has(id)) getOrInsert(this.#removals, table, () => new OffsetRuns()).add(offset);
-    else if (after === undefined && !projectionPast.hasRemovals(table, offset)) this.#removals.get(table)?.end();
+    else if (after === undefined && !projectionPast.incomplete.hasRemovals(table, offset))
+      this.#removals.get(table)?.end();
   }
 }

@@ -116,7 +116,7 @@ export class PartialState implements PastRows {
     if (offset < retention.oldestInMemory && retained.archive !== undefined)
       yield* retained.archive.inspectState(offset, this.#pacer);
     retained.checkState(offset, this.#pacer);
-    const isInMemory = offset >= retention.oldestInMemory && !projectionPast.isWrongInMemory(offset);
+    const isInMemory = projectionPast.sourceOf(offset) === 'memory';
     if (isInMemory || !this.#stamp.isValid) this.close();
     if (isInMemory) return retention.pinState(offset, this.#label, this.#isMetered);
     // Use `oldestKept` as the base: overlapping readers would keep an older state pinned for ever.
@@ -180,13 +180,9 @@ export class PartialState implements PastRows {
 
   *#move(changes: Iterable<AnyChange>): Steps<void> {
     const { offset } = this.#loader!;
-    const { parts } = this.#reconstruction;
+    const { replays } = this.#reconstruction.parts.projectionPast;
     // The changes do not lead across a discontinuity, so such a table is loaded again.
-    for (const { table } of yield* parts.projectionPast.discontinuitiesBetween(
-      [this.#offset, offset],
-      this.#pacer,
-      this.names,
-    )) {
+    for (const { table } of yield* replays.discontinuitiesBetween([this.#offset, offset], this.#pacer, this.names)) {
       this.#tables.delete(table);
       this.#lookedUp.delete(table);
     }

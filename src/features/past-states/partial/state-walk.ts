@@ -173,18 +173,13 @@ export class StateWalk {
   /** True if rows of the last evaluation may have changed without a change in the batch. */
   *#isDiscontinuous({ offset }: AnyBatch): Steps<boolean> {
     const tables = this.#refusable.map(([table]) => table);
-    return (
-      (yield* this.#parts.projectionPast.discontinuitiesBetween([offset - 1, offset], this.#pacer, tables)).length > 0
-    );
+    const { replays } = this.#parts.projectionPast;
+    return (yield* replays.discontinuitiesBetween([offset - 1, offset], this.#pacer, tables)).length > 0;
   }
 
   #isReadable(table: string): boolean {
-    try {
-      this.#parts.views.tableCheck?.()(table, this.offset);
-      return true;
-    } catch {
-      return false;
-    }
+    const boundary = this.#recomputed.plan.boundaryOf(table);
+    return typeof this.#parts.projectionPast.sourceOf(this.offset, table, boundary) === 'string';
   }
 
   #pass({ offset, changes }: AnyBatch): void {

@@ -292,7 +292,7 @@ export class TableLoader {
   #fromMemory(tables: readonly PastTable[]): readonly PastTable[] {
     const { projectionPast } = this.#reconstruction.parts;
     for (const past of tables)
-      past.obstacles = projectionPast.obstaclesInMemory(past.offset).filter(({ table }) => table === past.name);
+      past.obstacles = projectionPast.replays.obstaclesInMemory(past.offset).filter(({ table }) => table === past.name);
     return tables;
   }
 

@@ -13,17 +13,17 @@ export function runFolds({ transactions }: PastStateParts, folds: () => void): v
 
 /** Fills an empty cursor of projections with `from: 'rows'`, from the rows that their inputs had at its offset. */
 export function* foldRows(parts: PastStateParts, cursor: FoldCursor, pacer: Pacer): Steps<void> {
-  const { retention, retained, reconstruction, views } = parts;
+  const { retention, retained, reconstruction, projectionPast } = parts;
   const { offset, group } = cursor;
   const at = offset < retained.floorFor(pacer) ? 0 : (yield* retained.reader(pacer).at(offset)).at;
   retained.checkState(offset, pacer);
   const state =
-    offset >= retention.oldestInMemory
+    projectionPast.sourceOf(offset) === 'memory'
       ? retention.pinState(offset, 'a recomputed projection')
       : yield* reconstruction.rebuild(offset, pacer);
   try {
     for (const name of group.inputs) {
-      views.tableCheck!()(name, offset);
+      projectionPast.tableCheck()(name, offset);
       state.checkTable?.(name);
       const table = state.tables.get(name)!;
       for (const batch of insertBatches(table, rowsOf(table, state.version), { offset, at })) {

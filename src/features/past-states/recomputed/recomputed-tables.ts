@@ -146,13 +146,8 @@ export class RecomputedTables {
   }
 }
 
-/** Lets `asOf` and `asOfAsync` show recomputed tables. */
-export function addRecomputedPast(parts: PastStateParts): void {
-  if (parts.settings.projectionPast === 'recomputed')
-    parts.views.withSubstitutes = (state, pacer) => withRecomputedTables(parts, state, pacer);
-}
-
-function* withRecomputedTables(parts: PastStateParts, state: PinnedState, pacer: Pacer): Steps<PinnedState> {
+/** The state of `asOf`, with the tables that must be folded for it. If this throws, it releases the state. */
+export function* withRecomputedTables(parts: PastStateParts, state: PinnedState, pacer: Pacer): Steps<PinnedState> {
   if (state.offset >= Math.max(...parts.projectionPast.boundaries.values())) return state;
   const recomputed = new RecomputedTables(parts, pacer);
   const release = (): void => {

@@ -174,7 +174,8 @@ export class Refolder {
     const derived = group.inputs.filter((table) => target.plan.ownerOf(table) !== undefined);
     if (derived.length === 0) return true;
     for (const table of derived) projectionPast.tableCheck()(table, target.offset);
-    return (yield* projectionPast.discontinuitiesBetween([offset, target.offset], this.#pacer, derived)).length === 0;
+    const found = yield* projectionPast.replays.discontinuitiesBetween([offset, target.offset], this.#pacer, derived);
+    return found.length === 0;
   }
 
   *#advance(moving: Map<ProjectionDefinition, FoldCursor>): Steps<void> {

@@ -34,7 +34,7 @@ export function* generationsUpTo(
   const generations: Generation[] = [];
   for (let next = oldestSource(parts, offset, pacer) + 1; next <= head; next++) {
     const { changes } = yield* batches.at(next);
-    const schema = yield* projectionPast.schemaAt(next, pacer);
+    const schema = yield* projectionPast.replays.schemaAt(next, pacer);
     if (schema === undefined) return next > offset ? generations : [];
     const shape = TableShape.of(schema, table);
     if (generations.length === 0 || generations.at(-1)!.shape?.id !== shape?.id) {

@@ -43,10 +43,10 @@ export class RecordedRows {
   /** The rows that the writer of the state had; undefined if the log does not determine them. */
   *find(): Steps<readonly Row[] | undefined> {
     const { table, offset, rows, obstacles } = this.#replayed;
-    const { projectionPast } = this.#parts;
-    if (!projectionPast.isRecorded(table, offset)) return undefined;
+    const { replays } = this.#parts.projectionPast;
+    if (!replays.isRecorded(table, offset)) return undefined;
     try {
-      const schema = yield* projectionPast.schemaAt(offset, this.#pacer);
+      const schema = yield* replays.schemaAt(offset, this.#pacer);
       const shape = schema && TableShape.of(schema, table);
       if (shape?.isReadable !== true) return undefined;
       const { missingFields } = shape;
@@ -98,7 +98,7 @@ export class RecordedRows {
   /** True if the wanted state is that of an upgrade, which runs before its release has rebuilt the table. */
   *#precedesRebuild({ to }: Generation): Steps<boolean> {
     const { table, offset } = this.#replayed;
-    const later = yield* this.#parts.projectionPast.discontinuitiesBetween([offset, to], this.#pacer, [table]);
+    const later = yield* this.#parts.projectionPast.replays.discontinuitiesBetween([offset, to], this.#pacer, [table]);
     return later.some(({ fields }) => fields === undefined);
   }
 

@@ -3,7 +3,7 @@ import { describe, expect, it, vi } from 'vitest';
 import { openStore, readAt, type MemoirError } from '../../../../src/entries/index.js';
 import { fileLog } from '../../../../src/entries/log-file.js';
 import type { LogPlan } from '../../../../src/log/byte-log.js';
-import { ProjectionPast } from '../../../../src/projections/past/projection-past.js';
+import { HeadStatus } from '../../../../src/projections/past/head-status.js';
 import { sharedLog } from '../../../../src/storage/blocks/shared-log.js';
 import { testFolder } from '../../../support/folders/temporary-folders.js';
 import { BlockMedium } from '../../../support/logs/memory-block-store.js';
@@ -103,7 +103,7 @@ describe.each([
     const releases = ['newField', 'first', third, 'first'] as const;
     const ends: number[] = [];
     for (const [id, release] of releases.entries()) {
-      using isWhole = vi.spyOn(ProjectionPast.prototype, 'wasInterrupted');
+      using isWhole = vi.spyOn(HeadStatus.prototype, 'wasInterrupted');
       if (id === 2 && rows === 'changed') isWhole.mockReturnValue(false);
       await using store = await open(log, release);
       ends.push((await store.transact((tx) => tx.items.put({ id, n: 1 }))).offset);
