@@ -3,7 +3,7 @@ import type { UnknownTable } from '../../codecs/evolution/unknown-table.js';
 import { forgottenStreams } from '../../log/events/forgotten-streams.js';
 import { NO_EVENTS } from '../../log/format/batch-coder.js';
 import { omittedFrom } from '../../log/format/event-coder.js';
-import { tableLabel, type StateHash } from '../../codecs/values/state-hash.js';
+import { StateHash, tableLabel } from '../../codecs/values/state-hash.js';
 import type { AnyBatch, Meta, RememberedId } from '../../log/batch.js';
 import { hashedSequences } from '../../log/format/dependency-sequences.js';
 import { currentProjections } from '../../log/system-catalog/projection-versions.js';
@@ -116,11 +116,22 @@ export class StoredMetadata extends StoreMetadata {
     this.#sequencesCaptured = false;
     this.heads.reset(streams);
     if (this.hash === undefined || rows === undefined) return;
-    this.hash.reset(rows);
-    for (const sequence of hashedSequences(sequences)) this.hash.replace('sequence', undefined, sequence);
-    for (const stream of streams) this.hash.replace('stream', undefined, stream);
-    for (const id of this.ids.capture()) this.hash.replace('id', undefined, hashedId(id));
-    this.hash.finishReset(head);
+    const whole = this.#hashWithoutRows();
+    whole.addAll(rows);
+    this.hash.reset(whole, head);
+  }
+
+  /** The part of the state hash that covers the rows; undefined if state hashes are not kept. */
+  rowsHash(): StateHash | undefined {
+    return this.hash && this.#hashWithoutRows().complementIn(this.hash.digest());
+  }
+
+  #hashWithoutRows(): StateHash {
+    const hash = new StateHash();
+    for (const sequence of hashedSequences(this.lastValues)) hash.add('sequence', sequence);
+    for (const stream of this.streams) hash.add('stream', stream);
+    for (const id of this.ids.capture()) hash.add('id', hashedId(id));
+    return hash;
   }
 
   /** Starts the metadata of pending batches. It avoids `capture`, after which the next event copies all heads. */

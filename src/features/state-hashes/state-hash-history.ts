@@ -29,20 +29,16 @@ export class StateHashHistory {
     return this.#words.byteLength;
   }
 
-  /** Starts over with the hash of a state's rows. Add the rest of the state, then call `finishReset`. */
-  reset(rows: StateHash): void {
-    this.#current = rows;
-  }
-
-  /** @param offset the batch that the new state is the result of */
-  finishReset(offset: number): void {
+  /** Starts over with the hash of the state at an offset. */
+  reset(hash: StateHash, offset: number): void {
+    this.#current = hash;
     this.#base = this.#head = offset;
     this.#store();
   }
 
   /** Drops the hashes of earlier states, against which a guess of an erased value could be tested. */
   forgetPast(): void {
-    this.finishReset(this.#head);
+    this.reset(this.#current, this.#head);
   }
 
   /** Replaces a value of the state by another; undefined stands for none. */
@@ -58,6 +54,11 @@ export class StateHashHistory {
     const floor = Math.min((this.log?.floor ?? Infinity) - 1, offset);
     if ((offset - this.#base + 1) * WORDS > this.#words.length) this.#dropBefore(Math.max(floor, this.#base));
     this.#store();
+  }
+
+  /** The hash at the head. */
+  digest(): Uint8Array {
+    return this.#current.digest();
   }
 
   /** The first 32 bits of the hash at the head. */

@@ -16,14 +16,8 @@ import {
   type UpgradedTable,
 } from '../../log/system-catalog/upgrade-facts.js';
 import { getOrInsert } from '../../platform/collections/maps.js';
+import type { RecoveredSchema } from '../snapshots/stored-schemas.js';
 import type { UpgradeParts } from './upgrades-feature.js';
-
-/** The schema of a snapshot that recovery has loaded, or of the batches that it has read from an offset on. */
-export interface RecoveredSchema {
-  readonly schema: StoreSchema;
-  readonly offset: number;
-  readonly isSnapshot: boolean;
-}
 
 /** Finds and reports the batches in which older releases have changed what the upgrades of a store have read. */
 export class LateWrites {

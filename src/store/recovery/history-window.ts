@@ -1,12 +1,12 @@
 import type { NamedConsumers } from '../../features/consumers/named-consumers.js';
 import type { StoredMetadata } from '../../features/encoding/stored-metadata.js';
+import type { RecoveredState } from '../../features/snapshots/recovered-state.js';
 import { DEFAULT_KEEP } from '../../log/retention/retention-options.js';
 import { platform } from '../../platform/platform.js';
 import type { ArchivedLog } from '../archive/log-archive.js';
 import { retentionOf, type LogDefaults } from '../archive/retention-limit.js';
 import type { FullParts } from '../full-parts.js';
 import type { FullSettings } from '../full-settings.js';
-import type { RecoveredState } from './recovered-state.js';
 
 /** The most replayed batches that recovery keeps in the default window. Skipping the history of the rest is faster. */
 const RECOVERED_MAX = 4096;

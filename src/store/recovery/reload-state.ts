@@ -1,14 +1,14 @@
-import { currentSchema } from '../../codecs/evolution/current-schema.js';
-import type { StoreSchema } from '../../codecs/schema/store-schema.js';
-import { definitionsOf } from '../../engine/tables/engine-definitions.js';
+// An open store reads its log again. Both ways must give the rows and sequences that opening the log gives.
+
 import { loadHistory } from '../../features/encoding/log-history.js';
-import { readState, type ReplacementState } from '../../features/snapshots/read-state.js';
-import { settleVersions } from '../../projections/building/projection-versions.js';
-import { ProjectionPast } from '../../projections/past/projection-past.js';
+import { logReadOptions, readBatches } from '../../features/encoding/stored-batches.js';
+import { endReading, recoverHead, replacementOf, type ReplacementState } from '../../features/snapshots/read-state.js';
+import type { AnyBatch } from '../../log/batch.js';
+import type { ReadableLog } from '../../log/byte-log.js';
+import type { ProjectionPast } from '../../projections/past/projection-past.js';
 import type { ArchivedLog } from '../archive/log-archive.js';
-import { addOlderGaps } from '../archive/older-gaps.js';
 import type { FullParts } from '../full-parts.js';
-import { readsOnDemand } from './history-window.js';
+import { loadState } from './load-state.js';
 
 export interface ReloadedState extends ReplacementState {
   /** What a store that opens the log now would know of its projections. */
@@ -20,26 +20,39 @@ export async function reloadState(parts: FullParts, log: ArchivedLog): Promise<R
   const { engine, projector } = parts;
   const releases = parts.settings.releases?.fork();
   await loadHistory(releases, log);
-  const settings = { ...parts.settings, releases };
-  const current = currentSchema({ ...settings, definitions: definitionsOf(engine) });
-  const projections = projector?.definitions ?? [];
-  const projectionPast = new ProjectionPast(projections);
-  let written: StoreSchema | undefined;
-  const state = await readState({ settings, engine }, log, {
-    onSchema(schema, from) {
-      written = schema;
-      if (from > 0) projectionPast.addSchema(schema, current, from);
-    },
-    async onStart(snapshot) {
-      if (snapshot === undefined) return;
-      settleVersions(snapshot, projections);
-      if (readsOnDemand(settings, log))
-        await addOlderGaps({ projectionPast, engine, settings }, log, snapshot.head + 1);
-      if (snapshot.head > 0 && snapshot.head < log.head) projectionPast.addSnapshot(snapshot.sequences, snapshot.head);
-    },
-    onBatch: (batch, loading) => projectionPast.addBatch(batch, loading),
-  });
-  if (written !== undefined && state.head > 0)
-    projectionPast.addRecoveredState({ written, current }, state.sequences, state.head);
-  return { ...state, releases, projectionPast };
+  const options = { history: { firstOffset: () => log.head + 1 }, replaced: { engine, projector } };
+  const { state, window } = await loadState({ ...parts.settings, releases }, log, options);
+  await endReading(window);
+  state.markChangedProjections();
+  return { ...replacementOf(state), releases, projectionPast: state.projectionPast };
+}
+
+/**
+ * Reads the state of a store, and the batches that it has, again from a log: values were erased there.
+ *
+ * @returns undefined if the log no longer has them, so that only a newer state can be read
+ */
+export async function readHistory(
+  parts: FullParts,
+  source: ReadableLog,
+): Promise<{ readonly state: ReplacementState; readonly history: readonly AnyBatch[] } | undefined> {
+  const { head, floor } = parts.log;
+  if (source.head < head || source.floor > head + 1) return undefined;
+  const { lineage, shelf } = source;
+  const upToHead: ReadableLog = {
+    lineage,
+    shelf,
+    head,
+    floor: source.floor,
+    read: (from, to = head) => source.read(from, Math.min(to, head)),
+  };
+  const offsets = await shelf.list();
+  if (source.floor > 1 && !offsets.some((offset) => offset <= head && offset >= source.floor - 1)) return undefined;
+  const recovered = await recoverHead(parts, upToHead);
+  recovered.markChangedProjections();
+  const state = replacementOf(recovered);
+  const history: AnyBatch[] = [];
+  const options = logReadOptions(parts.settings, upToHead, recovered.schemas.current);
+  for await (const batch of readBatches(options, Math.max(floor, source.floor))) history.push(batch);
+  return { state, history };
 }

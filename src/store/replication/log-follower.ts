@@ -12,9 +12,8 @@ import { BatchApplier } from './batch-applier.js';
 import type { OwnFolds } from './own-folds.js';
 import { decodeBatches, logReadOptions } from '../../features/encoding/stored-batches.js';
 import type { RecoveredStore } from '../recovery/recover-store.js';
-import { reloadState } from '../recovery/reload-state.js';
+import { readHistory, reloadState } from '../recovery/reload-state.js';
 import { replaceHistory, replaceState } from '../restore.js';
-import { readHistory } from '../../features/snapshots/read-state.js';
 import { catchUpBeforeReads } from '../../features/past-states/past-states-feature.js';
 import { OffsetWaiters } from '../../log/streams/offset-waiters.js';
 

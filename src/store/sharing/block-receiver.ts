@@ -21,10 +21,9 @@ import { FOREIGN_ERASURE } from '../../features/erasure/targets/erasure-plan.js'
 import { entryDecoder, logReadOptions } from '../../features/encoding/stored-batches.js';
 import { LateWrites } from '../../features/upgrades/late-writes.js';
 import { commitToMemory, type FullParts } from '../full-parts.js';
-import { reloadState } from '../recovery/reload-state.js';
+import { readHistory, reloadState } from '../recovery/reload-state.js';
 import { replaceHistory, replaceState } from '../restore.js';
 import { BatchApplier } from '../replication/batch-applier.js';
-import { readHistory } from '../../features/snapshots/read-state.js';
 import type { SnapshotSchedule } from '../writers/snapshot-schedule.js';
 import type { WriterElection } from './writer-election.js';
 import { schemaInNotes } from '../../log/format/schema-notes.js';

@@ -10,7 +10,7 @@ import { checkDefinitions } from '../opening/phases.js';
 import { checkRebuilds } from '../rebuilds/rebuild-or-defer.js';
 import { defaultWindow } from '../recovery/history-window.js';
 import { recoverStore } from '../recovery/recover-store.js';
-import type { RecoveredState } from '../recovery/recovered-state.js';
+import type { RecoveredState } from '../../features/snapshots/recovered-state.js';
 
 export interface Trial {
   readonly state: RecoveredState;

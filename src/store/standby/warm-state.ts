@@ -4,7 +4,7 @@ import { checkUniqueKeys } from '../../features/snapshots/read-state.js';
 import type { ByteLog, LogPlan, StandbyLog } from '../../log/byte-log.js';
 import { MemoirError } from '../../platform/errors.js';
 import type { FullSettings } from '../full-settings.js';
-import type { RecoveredState } from '../recovery/recovered-state.js';
+import type { RecoveredState } from '../../features/snapshots/recovered-state.js';
 import { recoverOnTrial, type Trial, type TrialControl } from './trial-recovery.js';
 
 /** Old row versions are dropped after this many batches. */

@@ -20,6 +20,7 @@ const REQUIRED = [
   'decide',
   'decide without some events',
   'save a snapshot',
+  'reload the log',
   'go back',
   'go forward',
   'redefine an empty table',

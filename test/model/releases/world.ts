@@ -1,8 +1,9 @@
 // The processes of one run of a life, beside the model.
-import { openStore, type MemoirError, type SharedStore } from '../../../src/entries/index.js';
+import { openStore, type LogPlan, type MemoirError, type SharedStore } from '../../../src/entries/index.js';
 import { expectMatch, expectTrue, Mismatch, show } from '../harness/match.js';
 import { attemptAsync, until, type Outcome } from '../harness/outcome.js';
 import type { Store, Tables } from '../harness/store-types.js';
+import { loadedStates } from '../../support/stores/loaded-states.js';
 import { firstRelease, type Release } from './definitions.js';
 import { afterOpening, emptyHistory, hasLost, hasNewDefault, Undecided, type Bound } from './history.js';
 import { Model } from './model.js';
@@ -133,6 +134,16 @@ export class World {
       clock: () => this.now,
       onError: (error: MemoirError) => (isOfSubscriber(error) ? warnings : errors).push(error),
     };
+  }
+
+  /** Checks that a release gets the same state by opening the log, by a reload, and by a reload after an erasure. */
+  async checkReloads(process: Process): Promise<void> {
+    if (this.model.head === 0 || this.mayStop(process)) return;
+    const { log, ...options } = this.#optionsOf(process.release, [], []) as { log: LogPlan };
+    const { opened, reloaded, erased } = await loadedStates(options, log);
+    expectMatch('the state after a reload', reloaded, opened);
+    expectMatch('the state after a reload for an erasure', erased, opened);
+    this.effects.push('reload the log');
   }
 
   async close(process: Process): Promise<void> {

@@ -50,7 +50,7 @@ const spending = groupBy({
   measures: { orders: count(), cents: sum('cents') },
 });
 
-const definitions = {
+export const definitions = {
   tables: { orders, parts },
   events,
   projections: [paid, revenue, spending],

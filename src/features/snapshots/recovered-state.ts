@@ -1,29 +1,41 @@
 import { currentSchema } from '../../codecs/evolution/current-schema.js';
 import type { StoreSchema } from '../../codecs/schema/store-schema.js';
-import { applyBatch, type loadBatch, withReplacedRows } from '../../engine/tables/apply-batch.js';
+import { applyBatch, loadBatch, withReplacedRows } from '../../engine/tables/apply-batch.js';
 import { trackDuplicates } from '../../engine/tables/duplicates-after-load.js';
+import { definitionsOf } from '../../engine/tables/engine-definitions.js';
 import { Engine } from '../../engine/tables/engine.js';
-import {
-  entryReader,
-  logReadOptions,
-  type LogReadOptions,
-  type StoredBatch,
-} from '../../features/encoding/stored-batches.js';
-import { StoredMetadata } from '../../features/encoding/stored-metadata.js';
-import type { LoadedTables } from '../../features/snapshots/loaded-tables.js';
-import { loadNewestSnapshot } from '../../features/snapshots/newest-snapshot.js';
+import { entryReader, logReadOptions, type LogReadOptions, type StoredBatch } from '../encoding/stored-batches.js';
+import { StoredMetadata } from '../encoding/stored-metadata.js';
+import type { LoadedTables } from './loaded-tables.js';
+import { loadNewestSnapshot } from './newest-snapshot.js';
 import type { AnyBatch } from '../../log/batch.js';
 import type { LogEntry, ReadableLog } from '../../log/byte-log.js';
 import { ProjectionPast } from '../../projections/past/projection-past.js';
 import { settleVersions } from '../../projections/building/projection-versions.js';
 import { withLeftOverRows } from '../../projections/building/whole-rebuild.js';
-import type { FullSettings } from '../full-settings.js';
+import { knownChanges } from '../../projections/building/stored-projections.js';
+import type { ProjectionDefinition } from '../../projections/definition/projection.js';
+import { assert } from '../../platform/assert.js';
+import type { EncodingParts } from '../encoding/encoding-feature.js';
 import { StoredSchemas } from './stored-schemas.js';
 
 /** Overrides for loading a snapshot: the scheduler for its time slices, and the error handler for a damaged one. */
 export type SnapshotReading = Partial<Pick<LogReadOptions, 'scheduler' | 'onError'>>;
 
-/** The rows and the metadata of a log at an offset, without a store around them. */
+type Projections = readonly ProjectionDefinition[];
+
+/** The definitions under which a log is loaded. A running store passes its parts, which may have changed them. */
+export interface RecoveryParts {
+  readonly settings: EncodingParts['settings'] & { readonly projections: Projections };
+  /** Has the tables and indexes to load, and the newest version that is in use. */
+  readonly engine?: Engine | undefined;
+  readonly projector?: { readonly definitions: Projections } | undefined;
+}
+
+/**
+ * The rows and the metadata of a log at an offset, without a store around them. Every whole state that comes from a
+ * stored log is loaded by this class: call `loadSnapshot`, then `skipTo`, then `apply` for each later batch.
+ */
 export class RecoveredState {
   /** Set by `loadSnapshot`. */
   engine!: Engine;
@@ -37,18 +49,22 @@ export class RecoveredState {
   snapshot: { readonly head: number; readonly bytes: number } | undefined;
   /** Prepares to decode an entry under the current definitions. */
   readonly read: (entry: LogEntry) => StoredBatch;
-  readonly #settings: FullSettings;
+  readonly #projections: Projections;
+  readonly #createEngine: () => Engine;
   readonly #reading: LogReadOptions;
   /** The newest batch that `projectionPast` and `schemas` know. */
   #noted = 0;
   #entries = 0;
   #entryBytes = 0;
 
-  constructor(settings: FullSettings, log: ReadableLog) {
-    const current = currentSchema(settings);
-    this.#settings = settings;
+  constructor({ settings, engine, projector }: RecoveryParts, log: ReadableLog) {
+    const definitions = engine === undefined ? settings.definitions : definitionsOf(engine);
+    const version = engine?.version;
+    const current = currentSchema({ ...settings, definitions });
+    this.#projections = projector?.definitions ?? settings.projections;
+    this.#createEngine = () => new Engine(definitions, settings.filterRows, version);
     this.metadata = new StoredMetadata(settings.idWindow, settings.stateHash);
-    this.projectionPast = new ProjectionPast(settings.projections);
+    this.projectionPast = new ProjectionPast(this.#projections);
     this.schemas = new StoredSchemas(current);
     this.#reading = logReadOptions(settings, log, current, this.metadata);
     const read = entryReader({
@@ -68,20 +84,41 @@ export class RecoveredState {
     return this.#entryBytes / Math.max(1, this.#entries);
   }
 
-  /** Loads the newest snapshot, if there is one. Call it first. @param tables its rows, if they are still in memory */
+  /** Loads the newest snapshot, if there is one. @param tables its rows, if they are still in memory */
   async loadSnapshot(tables?: LoadedTables, reading?: SnapshotReading): Promise<void> {
     const options = { ...this.#reading, ...reading, onSchema: (written: StoreSchema) => this.schemas.add(written, 0) };
-    const emptyEngine = (): Engine => new Engine(this.#settings.definitions, this.#settings.filterRows);
-    const loaded = await loadNewestSnapshot(options, emptyEngine, tables);
-    this.engine = loaded?.engine ?? emptyEngine();
+    const loaded = await loadNewestSnapshot(options, this.#createEngine, tables);
+    this.engine = loaded?.engine ?? this.#createEngine();
     if (loaded !== undefined) {
-      settleVersions(loaded, this.#settings.projections);
+      settleVersions(loaded, this.#projections);
       this.metadata.reset(loaded);
       this.head = loaded.head;
       this.at = loaded.at;
       this.snapshot = { head: loaded.head, bytes: loaded.snapshotBytes };
     }
     trackDuplicates(this.engine);
+  }
+
+  /**
+   * Applies the batches up to `last` without row versions, and leaves the later ones in the iterator.
+   *
+   * @param entries begin after `head`
+   * @param read wraps `this.read`
+   */
+  async skipTo(last: number, entries: AsyncIterator<LogEntry>, read = this.read): Promise<void> {
+    const logHead = this.#reading.durableLog.head;
+    try {
+      while (this.head < last) {
+        const next = await entries.next();
+        assert(next.done !== true, 'the log has every entry up to its head');
+        this.apply(read(next.value).decode(), logHead, loadBatch);
+      }
+      this.engine.endTransaction();
+    } catch (error) {
+      // Closes the file that is being read.
+      await entries.return?.();
+      throw error;
+    }
   }
 
   /**
@@ -98,6 +135,18 @@ export class RecoveredState {
     this.noteBatch(batch, this.engine);
     this.head = batch.offset;
     this.at = batch.at;
+  }
+
+  /** Marks projections as stale if the state was written with other definitions of them. Call it after the last batch. */
+  markChangedProjections(): void {
+    const { metadata, schemas, head } = this;
+    const written = schemas.newest(head > (this.snapshot?.head ?? 0));
+    const { current } = schemas;
+    // Before the first batch, there is nothing to rebuild.
+    if (written === undefined || head === 0) return;
+    this.projectionPast.addRecoveredState({ written, current }, metadata.sequences, head);
+    for (const [sequence, value] of knownChanges(this.#projections, metadata.sequences, { written, current }))
+      metadata.setSequence(sequence, value);
   }
 
   /** Records which projections a batch was written without. @param engine given if the batch was applied to it */

@@ -1,8 +1,14 @@
 import type { CurrentSchema } from '../../codecs/evolution/current-schema.js';
 import { SchemaMapping } from '../../codecs/evolution/schema-mapping.js';
 import type { StoreSchema } from '../../codecs/schema/store-schema.js';
-import type { RecoveredSchema } from '../../features/upgrades/late-writes.js';
 import { MemoirError } from '../../platform/errors.js';
+
+/** The schema of a snapshot that recovery has loaded, or of the batches that it has read from an offset on. */
+export interface RecoveredSchema {
+  readonly schema: StoreSchema;
+  readonly offset: number;
+  readonly isSnapshot: boolean;
+}
 
 /** The schemas that the data of a log were written with. */
 export class StoredSchemas {
