@@ -1,4 +1,3 @@
-import { generate } from '../../platform/runtime/generated-code.js';
 import { ASCII_MAX, readAscii } from '../bytes/ascii.js';
 
 /** A cache of recently read short strings, so that rows share frequent values such as states and categories. */
@@ -11,9 +10,6 @@ const SHARED_MAX = 12;
 const recentBytes = new Uint8Array(recent.length * SHARED_MAX);
 const recentLengths = new Uint8Array(recent.length);
 
-/** By length: a function that works like `readAscii`. */
-const asciiReaders: (typeof readAscii | undefined)[] = Array.from({ length: ASCII_MAX + 1 }, () => undefined);
-
 /**
  * Reads a short string at `at`. Its encoding takes `length + 1` bytes. Returns undefined if the string is too long, is
  * not ASCII, or extends past `end`.
@@ -24,13 +20,13 @@ export function readShortText(bytes: Uint8Array, at: number, end: number): strin
   const doubled = bytes[at]!;
   const length = doubled >> 1;
   if (length > ASCII_MAX || (doubled & 1) !== 0 || at + 1 + length > end) return undefined;
-  return length > SHARED_MAX ? readText(bytes, at + 1, length) : readShared(bytes, at + 1, length);
+  return length > SHARED_MAX ? readAscii(bytes, at + 1, length) : readShared(bytes, at + 1, length);
 }
 
 function readShared(bytes: Uint8Array, from: number, length: number): string | undefined {
   const slot = slotOf(bytes, from, length);
   if (isCached(slot, bytes, from, length)) return recent[slot];
-  const text = readText(bytes, from, length);
+  const text = readAscii(bytes, from, length);
   if (text === undefined) return undefined;
   recent[slot] = text;
   recentLengths[slot] = length;
@@ -49,18 +45,4 @@ function isCached(slot: number, bytes: Uint8Array, from: number, length: number)
   if (recentLengths[slot] !== length) return false;
   for (let i = 0; i < length; i++) if (recentBytes[slot * SHARED_MAX + i] !== bytes[from + i]) return false;
   return true;
-}
-
-function readText(bytes: Uint8Array, from: number, length: number): string | undefined {
-  return (asciiReaders[length] ??= asciiReader(length))(bytes, from, length);
-}
-
-/** Generates a function that passes each byte as an argument, which is faster than `apply` with a list. */
-function asciiReader(length: number): typeof readAscii {
-  const names = Array.from({ length }, (_, i) => `b${i}`);
-  const code = `(bytes, at) => {
-    ${names.map((name, i) => `const ${name} = bytes[at + ${i}];`).join(' ')}
-    return (${[0, ...names].join(' | ')}) < 0x80 ? fromCharCode(${names.join(', ')}) : undefined;
-  }`;
-  return generate<typeof readAscii>(code, { fromCharCode: String.fromCharCode }) ?? readAscii;
 }

@@ -114,7 +114,7 @@ export class EventDecoder {
   read(from: ByteReader, origin: EventOrigin): readonly AnyEvent[] {
     const events: AnyEvent[] = [];
     for (let count = from.count(); count > 0; count = from.count()) {
-      for (let i = 0; i < count; i++) this.readEvent(from, origin, events);
+      for (let i = 0; i < count; i++) this.#addEvent(from, origin, events);
     }
     return events;
   }
@@ -128,24 +128,31 @@ export class EventDecoder {
     const events: AnyEvent[] = [];
     for (let count = from.count(); count > 0; count = from.count()) {
       for (let i = 0; i < count; i++) {
-        this.readEvent(from, origin, events);
+        this.#addEvent(from, origin, events);
         if (i % size === size - 1) yield undefined;
       }
     }
     return events;
   }
 
-  /** Adds the next event to a list. @param branch its type's index, if the caller has read that already */
-  readEvent(from: ByteReader, origin: EventOrigin, events: AnyEvent[], branch?: number): void {
-    const { type, unknownId, read } = this.#readings[branch ?? readBranch(from, this.#readings.length)]!;
+  #addEvent(from: ByteReader, origin: EventOrigin, events: AnyEvent[]): void {
+    const branch = readBranch(from, this.#readings.length);
+    const { type, unknownId } = this.#readings[branch]!;
+    const event = this.readEvent(from, origin, branch);
+    if (type !== undefined) events.push(event);
+    else this.#omit(events, unknownId, event.stream, event.position);
+  }
+
+  /** Reads an event after the index of its type. An event of an unknown type has no `type`. */
+  readEvent(from: ByteReader, origin: EventOrigin, branch: number): AnyEvent {
+    const { type, read } = this.#readings[branch]!;
     const data = read(from, origin) as AnyEvent['data'];
     const isInStream = readBranch(from, 2) === 1;
     const stream = isInStream ? from.string() : undefined;
     const position = isInStream ? from.long() : undefined;
     if (position !== undefined && position < 1)
       throw new ValueError('Damaged', `has an event at position ${position} of a stream, before byte ${from.at}`);
-    if (type !== undefined) events.push({ type, data, stream, position });
-    else this.#omit(events, unknownId, stream, position);
+    return { type: type!, data, stream, position };
   }
 
   #omit(events: readonly AnyEvent[], id: string | undefined, stream?: string, position?: number): void {

@@ -9,6 +9,8 @@ import { ValueError } from '../../codecs/bytes/value-error.js';
 // offset of the entry as an Avro long.
 
 const LENGTH_BYTES = 4;
+/** The position of the body in a frame. */
+export const BODY_AT = LENGTH_BYTES;
 const CRC_BYTES = 4;
 export const DIGEST_BYTES = 16;
 /** The size of a frame without its body and seal. */
@@ -63,17 +65,33 @@ export function writeFrame(to: ByteWriter, body: Uint8Array, previous: Uint8Arra
   writeUint32(to, crc32c(to.bytes, at, to.at));
 }
 
-/**
- * Reads the frame at a position.
- *
- * @param view a view of the same bytes, with which many frames are verified faster
- * @throws a `ValueError` `Damaged` if it is incomplete or its checksum is wrong
- */
-export function readFrame(bytes: Uint8Array, at: number, end: number, view?: DataView): Frame {
+/** Reads the frame at a position. @throws a `ValueError` `Damaged` if it is incomplete or its checksum is wrong */
+export function readFrame(bytes: Uint8Array, at: number, end: number): Frame {
   const length = frameLength(bytes, at, end);
   const crcAt = at + length - CRC_BYTES;
-  const crc = view === undefined ? crc32c(bytes, at, crcAt) : crc32cInView(view, at, crcAt);
-  if (crc !== uint32At(bytes, crcAt)) throw new ValueError('Damaged', 'has an entry with a wrong checksum');
+  if (crc32c(bytes, at, crcAt) !== uint32At(bytes, crcAt)) throw wrongChecksum();
+  return frameAt(bytes, at, length);
+}
+
+/**
+ * Verifies the frame at a position, and returns where its body ends. For many frames, this is faster than `readFrame`.
+ *
+ * @param length from `frameLength`
+ * @throws a `ValueError` `Damaged` if its checksum is wrong
+ */
+export function verifiedBodyEnd(view: DataView, at: number, length: number): number {
+  const crcAt = at + length - CRC_BYTES;
+  if ((crc32cInView(view, at, crcAt) | 0) !== view.getInt32(crcAt, true)) throw wrongChecksum();
+  const hasSeal = (view.getInt32(at, true) & HAS_SEAL) !== 0;
+  return crcAt - DIGEST_BYTES - (hasSeal ? DIGEST_BYTES : 0);
+}
+
+function wrongChecksum(): ValueError {
+  return new ValueError('Damaged', 'has an entry with a wrong checksum');
+}
+
+/** The frame at a position, which the caller has verified. */
+export function frameAt(bytes: Uint8Array, at: number, length: number): Frame {
   const previousAt = at + length - DIGEST_BYTES - CRC_BYTES;
   const flags = uint32At(bytes, at);
   const sealAt = previousAt - (flags >= HAS_SEAL ? DIGEST_BYTES : 0);

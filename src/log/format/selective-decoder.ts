@@ -8,7 +8,15 @@ import { NO_META, type AnyBatch, type AnyChange, type AnyEvent } from '../batch.
 import type { WrittenSchema } from '../byte-log.js';
 import type { BatchSelection, UpdateFilter } from '../history/batch-selection.js';
 import { isReserved } from '../system-catalog/sequences.js';
-import { changeOf, NO_EVENTS, readBatchHead, withContent, type BatchDecoder, type BatchHead } from './batch-coder.js';
+import {
+  changeOf,
+  NO_EVENTS,
+  readRestOfHead,
+  SHARED_FROM_BYTES,
+  withContent,
+  type BatchDecoder,
+  type BatchHead,
+} from './batch-coder.js';
 import { rekeyChanges, type DecodedChange } from './primary-key-migration.js';
 
 /** The codecs whose bytes are known to match the Avro schema that they declare. */
@@ -35,15 +43,14 @@ export class SelectiveDecoder {
 
   /** Returns undefined if the batch has to be decoded whole. */
   decode(body: Uint8Array, selection: BatchSelection): AnyBatch | undefined {
+    return this.readerFor(selection)?.read(body, 0, body.length);
+  }
+
+  /** Undefined if all batches have to be decoded whole. */
+  readerFor(selection: BatchSelection): SelectionReader | undefined {
     const skippers = (this.#skippers ??= skippersOf(this.#schema));
     if (skippers === NO_SKIPPERS) return undefined;
-    const reader = getOrInsert(this.#readers, selection, () => new SelectionReader(this.#whole, skippers, selection));
-    try {
-      return reader.read(new ByteReader(body));
-    } catch {
-      // If the batch has a fault, decoding it whole describes that.
-      return undefined;
-    }
+    return getOrInsert(this.#readers, selection, () => new SelectionReader(this.#whole, skippers, selection));
   }
 }
 
@@ -102,34 +109,56 @@ class SelectionReader {
     this.#needsMeta = selection.withoutMeta !== true || convertsEvents;
   }
 
-  read(from: ByteReader): AnyBatch | undefined {
+  /** Decodes the body between two positions. Returns undefined if the batch has to be decoded whole. */
+  read(bytes: Uint8Array, start: number, end: number): AnyBatch | undefined {
+    // `BatchDecoder` recognises a large batch by the reader's position.
+    if (start > 0 && end > SHARED_FROM_BYTES) return this.read(bytes.subarray(start, end), 0, end - start);
+    try {
+      return this.#read(new ByteReader(bytes, start, end));
+    } catch {
+      // If the batch has a fault, decoding it whole describes that.
+      return undefined;
+    }
+  }
+
+  #read(from: ByteReader): AnyBatch | undefined {
     const offset = from.long();
     const at = from.long();
-    // The id and `meta`. They are decoded only once a selected part is found.
+    // The id, `meta` and sequences are decoded only once a selected part is found.
+    const restAt = from.at;
     if (readBranch(from, 3) !== 0) skipString(from);
     skipString(from);
     if (!skipProgramSequences(from)) return undefined;
     const changes = this.#readChanges(from, offset);
-    let head = changes.length === 0 ? undefined : this.#readHead(from, offset, at);
+    let head = changes.length === 0 ? undefined : this.#readHead(from, restAt, offset, at);
     const { eventDecoder, readers } = this.#whole;
-    const events: AnyEvent[] = [];
+    let events: AnyEvent[] | undefined;
     for (let count = eventDecoder === undefined ? 0 : from.count(); count > 0; count = from.count()) {
       for (let i = 0; i < count; i++) {
         const branch = readBranch(from, this.#eventSkippers.length);
         if (readers.events![branch]!.type === undefined) return undefined;
         const skip = this.#eventSkippers[branch];
         if (skip !== undefined) skip(from);
-        else eventDecoder!.readEvent(from, (head ??= this.#readHead(from, offset, at)), events, branch);
+        else {
+          head ??= this.#readHead(from, restAt, offset, at);
+          events = appended(events, eventDecoder!.readEvent(from, head, branch));
+        }
       }
     }
     if (from.at !== from.end) return undefined;
-    if (head === undefined) return { offset, at, id: undefined, meta: NO_META, changes, events };
-    return withContent(head, changes, eventDecoder === undefined ? NO_EVENTS : events);
+    if (head === undefined) return { offset, at, id: undefined, meta: NO_META, changes, events: [] };
+    return withContent(head, changes, eventDecoder === undefined ? NO_EVENTS : (events ?? []));
   }
 
-  #readHead({ bytes }: ByteReader, offset: number, at: number): BatchHead {
-    if (this.#needsMeta) return readBatchHead(new ByteReader(bytes));
-    return { offset, at, id: undefined, hasGeneratedId: false, meta: NO_META, sequences: undefined };
+  /** Decodes the part of the head that was skipped at `restAt`, and leaves the reader where it is. */
+  #readHead(from: ByteReader, restAt: number, offset: number, at: number): BatchHead {
+    if (!this.#needsMeta)
+      return { offset, at, id: undefined, hasGeneratedId: false, meta: NO_META, sequences: undefined };
+    const position = from.at;
+    from.at = restAt;
+    const head = readRestOfHead(from, offset, at);
+    from.at = position;
+    return head;
   }
 
   #readChanges(from: ByteReader, offset: number): readonly AnyChange[] {
@@ -145,6 +174,13 @@ class SelectionReader {
     if (decoded.length === 0) return [];
     return this.#mayChangeKeys ? rekeyChanges(decoded, offset) : decoded.map(changeOf);
   }
+}
+
+/** Begins with a literal, since V8 gives an empty array room for 17 elements at its first `push`. */
+function appended(events: AnyEvent[] | undefined, event: AnyEvent): AnyEvent[] {
+  if (events === undefined) return [event];
+  events.push(event);
+  return events;
 }
 
 function planTable(

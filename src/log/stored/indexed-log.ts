@@ -1,6 +1,7 @@
 import type { Pacer } from '../../platform/scheduling/pacer.js';
 import type { Steps } from '../../platform/async/steps.js';
 import type { LogEntry, WrittenSchema } from '../byte-log.js';
+import type { EntryRun } from './entry-run.js';
 
 /** Computes the keys under which an index lists entries. A key is a 32-bit hash. */
 export interface KeySource {
@@ -49,6 +50,8 @@ export interface IndexedLog {
   readonly erasure: number;
   /** The entries from an offset on: at least one, and none after `to`. @throws `OffsetCompacted`, `Damaged` */
   entries(from: number, to: number): readonly LogEntry[];
+  /** Like `entries`, without an object for each. */
+  run(from: number, to: number): EntryRun;
   /**
    * The ascending offsets of the entries that have one of the keys. Keys are hashes, so false positives are possible.
    * Unindexed entries are indexed first. If an index lacks this kind of key, all its entries are returned.

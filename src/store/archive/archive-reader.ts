@@ -5,11 +5,18 @@ import type { BatchReader } from '../../log/history/archive.js';
 import type { BatchSelection } from '../../log/history/batch-selection.js';
 import type { Steps } from '../../platform/async/steps.js';
 import type { Pacer } from '../../platform/scheduling/pacer.js';
-import { EntryCursor, type EntrySource } from './entry-cursor.js';
+import { EntryCursor } from './entry-cursor.js';
+import { RunCursor, type RunSource } from './run-cursor.js';
 
-interface BatchSource extends EntrySource {
-  /** The cursors of readers with a selection. The source owns them, so that an erasure drops those of idle readers. */
-  readonly replays: WeakMap<ArchiveReader, EntryCursor>;
+/** What a reader has read ahead. Only a reader with a selection has runs. */
+export interface ReadAhead {
+  readonly entries: EntryCursor;
+  readonly runs: RunCursor | undefined;
+}
+
+interface BatchSource extends RunSource {
+  /** For the readers with a selection. The source owns these, so that an erasure drops those of idle readers. */
+  readonly replays: WeakMap<ArchiveReader, ReadAhead>;
   decode(entry: LogEntry, selection?: BatchSelection): AnyBatch;
 }
 
@@ -18,38 +25,47 @@ export class ArchiveReader implements BatchReader {
   readonly #source: BatchSource;
   readonly #pacer: Pacer;
   readonly #selection: BatchSelection | undefined;
-  readonly #ownCursor: EntryCursor | undefined;
+  readonly #own: ReadAhead | undefined;
 
   constructor(source: BatchSource, pacer: Pacer, selection?: BatchSelection) {
     this.#source = source;
     this.#pacer = pacer;
     this.#selection = selection;
-    this.#ownCursor = selection === undefined ? new EntryCursor(source, pacer) : undefined;
+    this.#own = selection === undefined ? { entries: new EntryCursor(source, pacer), runs: undefined } : undefined;
   }
 
   find(offset: number): AnyBatch | undefined {
-    const entry = this.#cursor.find(offset);
+    const { entries, runs } = this.#readAhead;
+    const batch = runs?.find(offset);
+    if (batch !== undefined) return batch;
+    const entry = entries.find(offset);
     return entry && this.#source.decode(entry, this.#selection);
   }
 
   *at(offset: number): Steps<AnyBatch> {
-    return this.find(offset) ?? this.#source.decode(yield* this.#cursor.at(offset), this.#selection);
+    const found = this.find(offset);
+    if (found !== undefined) return found;
+    const { entries, runs } = this.#readAhead;
+    if (offset === runs?.end || offset === entries.end) runs?.read(offset);
+    else runs?.clear();
+    return runs?.find(offset) ?? this.#source.decode(yield* entries.at(offset), this.#selection);
   }
 
   /** Reads a batch's time from its header, which is the same in every schema, so the batch need not be convertible. */
   *timeOf(offset: number): Steps<number> {
-    const from = new ByteReader((yield* this.#cursor.at(offset)).body);
+    const from = new ByteReader((yield* this.#readAhead.entries.at(offset)).body);
     from.long();
     return from.long();
   }
 
-  get #cursor(): EntryCursor {
-    return this.#ownCursor ?? this.#source.replays.get(this) ?? this.#beginReplay();
+  get #readAhead(): ReadAhead {
+    return this.#own ?? this.#source.replays.get(this) ?? this.#beginReplay();
   }
 
-  #beginReplay(): EntryCursor {
-    const cursor = new EntryCursor(this.#source, this.#pacer, { readsRuns: true });
-    this.#source.replays.set(this, cursor);
-    return cursor;
+  #beginReplay(): ReadAhead {
+    const source = this.#source;
+    const readAhead = { entries: new EntryCursor(source, this.#pacer), runs: new RunCursor(source, this.#selection!) };
+    source.replays.set(this, readAhead);
+    return readAhead;
   }
 }

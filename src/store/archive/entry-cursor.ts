@@ -6,14 +6,12 @@ import type { Pacer } from '../../platform/scheduling/pacer.js';
 import { settled, type Steps } from '../../platform/async/steps.js';
 
 /** The most entries that are read ahead, and the bytes after which no more are added. */
-const ENTRIES_MAX = 2 ** 13;
+export const ENTRIES_MAX = 2 ** 13;
 const BYTES_MAX = 2 ** 20;
 /** The factor by which the read-ahead grows with each read, while entries are requested in order. */
-const GROWTH = 8;
+export const GROWTH = 8;
 /** Up to this many entries are read synchronously: an async read opens the file, and reads a whole block or more. */
 const SYNC_ENTRIES_MAX = 2 ** 6;
-/** The approximate size of a run, which is read and verified without a pause. */
-const RUN_BYTES = 2 ** 18;
 
 /** The log that entries come from. `log` and `indexed` can be replaced at any time. */
 export interface EntrySource {
@@ -27,16 +25,18 @@ export interface EntrySource {
 export class EntryCursor {
   readonly #source: EntrySource;
   readonly #pacer: Pacer;
-  readonly #readsRuns: boolean;
   /** The read-ahead buffer: entries with consecutive offsets. */
   #entries: readonly LogEntry[] = [];
   #version = -1;
 
-  /** @param readsRuns true to read a folder synchronously with any pacer, which avoids a promise for each entry */
-  constructor(source: EntrySource, pacer: Pacer, { readsRuns = false } = {}) {
-    this.#readsRuns = readsRuns;
+  constructor(source: EntrySource, pacer: Pacer) {
     this.#source = source;
     this.#pacer = pacer;
+  }
+
+  /** The offset after the entries of the last read; NaN before the first. */
+  get end(): number {
+    return (this.#entries[0]?.offset ?? NaN) + this.#entries.length;
   }
 
   /** An entry, if it was read ahead. */
@@ -51,8 +51,7 @@ export class EntryCursor {
       const { version, indexed } = this.#source;
       const [from, to] = this.#rangeAround(offset);
       const isSync = this.#pacer.isSync || (indexed !== undefined && to - from < SYNC_ENTRIES_MAX);
-      const run = this.#readsRuns && from === offset && from < to ? this.#readRun(from, to) : undefined;
-      this.#entries = run ?? (isSync ? indexed!.entries(from, to) : yield* settled(this.#read(from, to)));
+      this.#entries = isSync ? indexed!.entries(from, to) : yield* settled(this.#read(from, to));
       this.#version = version;
       assert(this.#entries[0]?.offset === from, 'the log has every entry up to its head');
     }
@@ -63,8 +62,7 @@ export class EntryCursor {
     const { length } = this.#entries;
     const first = this.#entries[0]?.offset ?? NaN;
     const count = Math.min(ENTRIES_MAX, length * GROWTH);
-    if (offset === first + length)
-      return [offset, Math.max(offset, Math.min(this.#source.log.head, offset + count - 1))];
+    if (offset === this.end) return [offset, Math.max(offset, Math.min(this.#source.log.head, offset + count - 1))];
     if (offset !== first - 1) return [offset, offset];
     const fitting = Math.min(count, this.#countIn(BYTES_MAX / 2));
     return [Math.max(Math.min(offset, this.#source.log.floor), offset + 1 - fitting), offset];
@@ -74,15 +72,6 @@ export class EntryCursor {
   #countIn(bytes: number): number {
     const read = this.#entries.reduce((sum, { body }) => sum + body.length, 0);
     return Math.ceil((this.#entries.length * bytes) / read);
-  }
-
-  /** Undefined if the log cannot be read synchronously, and after any fault, which the usual read then handles. */
-  #readRun(from: number, to: number): readonly LogEntry[] | undefined {
-    try {
-      return this.#source.indexed?.entries(from, Math.min(to, from + this.#countIn(RUN_BYTES) - 1));
-    } catch {
-      return undefined;
-    }
   }
 
   async #read(from: number, to: number): Promise<readonly LogEntry[]> {

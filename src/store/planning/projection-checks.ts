@@ -1,21 +1,21 @@
 // Finds folds that a release has changed without raising their `version`.
 
-import { forEachInSlices } from '../../features/erasure/storage/history.js';
 import type { AnyBatch } from '../../log/batch.js';
 import type { LogEntry, ReadableLog } from '../../log/byte-log.js';
 import type { BatchSelection } from '../../log/history/batch-selection.js';
 import type { Skipped } from '../../log/history/skipped.js';
-import { runSteps, settled } from '../../platform/async/steps.js';
+import { runSteps } from '../../platform/async/steps.js';
 import { MemoirError } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
 import { TimeSlice } from '../../platform/scheduling/time-slices.js';
 import { isFoldError } from '../../projections/building/fold-retry.js';
-import { checkOfHead, type CheckedLog } from '../../projections/checks/check-input.js';
+import { checkOfHead, inputOfLog, type CheckedLog } from '../../projections/checks/check-input.js';
 import { compareProjection } from '../../projections/checks/compare-projection.js';
 import { warnOfChangedFold } from '../../projections/checks/fold-changed.js';
 import { lacksOnlyBatches, skippedProjection } from '../../projections/checks/skipped-projections.js';
 import type { ProjectionDefinition } from '../../projections/definition/projection.js';
 import { differenceWithValues } from '../../projections/row-differences.js';
+import { logReader } from '../archive/log-reader.js';
 import type { FullParts } from '../full-parts.js';
 
 /** Whether the folds of a release give the stored rows of a projection. */
@@ -32,7 +32,7 @@ export interface ProjectionCheck {
   readonly isInconclusive?: true;
 }
 
-/** A stored log as the input of a check, which then holds one batch at a time in memory. */
+/** A stored log as the input of a check, which then holds only the entries that it has read ahead. */
 export function checkedLogOf(
   log: ReadableLog,
   decode: (entry: LogEntry, selection: BatchSelection) => AnyBatch,
@@ -40,8 +40,10 @@ export function checkedLogOf(
   return {
     floor: log.floor,
     retainedFrom: log.floor,
-    read: (last, selection) => (fold) =>
-      settled(forEachInSlices(log.read(1, last), (entry) => fold([decode(entry, selection)]))),
+    read: (last, selection) => {
+      const reader = logReader(log, new TimeSlice(platform), (entry) => decode(entry, selection));
+      return inputOfLog(reader, last);
+    },
   };
 }
 

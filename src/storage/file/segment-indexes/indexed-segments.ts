@@ -2,13 +2,14 @@ import { ValueError } from '../../../codecs/bytes/value-error.js';
 import type { Pacer } from '../../../platform/scheduling/pacer.js';
 import { settled, type Steps } from '../../../platform/async/steps.js';
 import type { LogEntry } from '../../../log/byte-log.js';
+import { entriesIn, type EntryRun } from '../../../log/stored/entry-run.js';
 import type { IndexedLog, Indexer, KeySearch, KeySource } from '../../../log/stored/indexed-log.js';
 import { compactedError } from '../../../log/position.js';
 import { damagedError, unreadableError } from '../files/file-errors.js';
 import { indexName, snapshotName, snapshotsIn } from '../files/file-names.js';
 import { hasCode, type SyncDisk } from '../host/disk.js';
 import type { Host } from '../host/host.js';
-import { framesIn } from '../segments/entry-positions.js';
+import { bodiesIn } from '../segments/entry-positions.js';
 import type { SegmentList } from '../segments/segment-list.js';
 import type { Segment } from '../segments/segment.js';
 import { missingSnapshotError } from '../snapshots/file-snapshot-store.js';
@@ -75,11 +76,15 @@ export class IndexedSegments implements IndexedLog {
   }
 
   entries(from: number, to: number): readonly LogEntry[] {
+    return entriesIn(this.run(from, to));
+  }
+
+  run(from: number, to: number): EntryRun {
     const { list } = this.#parts;
     // A reset removes entries before the store knows of it.
     if (from < list.floor || from > list.head) throw compactedError(list, from);
     const segment = list.segmentOf(from);
-    const read = (indexed: IndexedSegment): readonly LogEntry[] => this.#read(indexed, from, to);
+    const read = (indexed: IndexedSegment): EntryRun => this.#read(indexed, from, to);
     try {
       return read(this.of(segment));
     } catch (error) {
@@ -166,14 +171,14 @@ export class IndexedSegments implements IndexedLog {
     return indexed;
   }
 
-  #read({ segment, written }: IndexedSegment, from: number, to: number): readonly LogEntry[] {
+  #read({ segment, written }: IndexedSegment, from: number, to: number): EntryRun {
     const { schema, syncMarker } = segment.header;
     if (this.#loadedBytes > CACHED_BYTES_MAX) this.releaseMemory();
     const { fileCacheBytes } = written;
     const span = written.spanOf(from, to) ?? segment.spanOf(from, to);
     this.#loadedBytes += written.fileCacheBytes - fileCacheBytes;
-    const frames = framesIn(this.files.read(segment.name, span.from, span.to), span, syncMarker, from, to);
-    return frames.map(({ offset, body }) => ({ offset, body, schema }));
+    const bytes = this.files.read(segment.name, span.from, span.to);
+    return { first: from, schema, bytes, bounds: bodiesIn(bytes, span, syncMarker, from, to) };
   }
 
   *#search(listed: Segment, offset: number, search: (indexed: IndexedSegment) => Steps<number[]>): Steps<number[]> {

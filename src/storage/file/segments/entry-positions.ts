@@ -1,7 +1,7 @@
 import { ByteReader } from '../../../codecs/bytes/byte-reader.js';
 import { ValueError } from '../../../codecs/bytes/value-error.js';
 import { binarySearch } from '../../../platform/collections/binary-search.js';
-import { frameLength, readFrame, type Frame } from '../../../log/format/frame.js';
+import { BODY_AT, frameAt, frameLength, verifiedBodyEnd, type Frame } from '../../../log/format/frame.js';
 import { SegmentError } from './segment-reader.js';
 
 /** A sparse index of a segment: the offset of an entry, its position, a later offset, its position … */
@@ -39,33 +39,44 @@ export function spanOf(positions: Positions, first: number, last: number, end: n
 /**
  * Finds and verifies the entries between two offsets in the bytes of a span. Others are skipped by their length.
  *
- * @returns at least the entry `first`
+ * @returns where each body begins and ends, at least for the entry `first`
  * @throws SegmentError
  */
-export function framesIn(bytes: Uint8Array, span: EntrySpan, sync: Uint8Array, first: number, last: number): Frame[] {
-  const frames: Frame[] = [];
+export function bodiesIn(bytes: Uint8Array, span: EntrySpan, sync: Uint8Array, first: number, last: number): number[] {
+  const bounds: number[] = [];
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   let at = 0;
   try {
     for (let { offset } = span; offset <= last; offset++) {
       at = skipToFrame(bytes, at, sync);
       if (at >= bytes.length) break;
-      if (offset >= first) frames.push(frameOf(bytes, view, at, offset));
-      at += frameLength(bytes, at, bytes.length);
+      const length = frameLength(bytes, at, bytes.length);
+      if (offset >= first) {
+        const end = verifiedBodyEnd(view, at, length);
+        const found = new ByteReader(bytes, at + BODY_AT, end).long();
+        if (found !== offset) throw new ValueError('Damaged', `has entry ${found} instead of ${offset}`);
+        bounds.push(at + BODY_AT, end);
+      }
+      at += length;
     }
   } catch (error) {
     if (error instanceof ValueError) throw new SegmentError(error.message, span.from + at);
     throw error;
   }
-  if (frames.length === 0 || bytes.length < span.to - span.from)
-    throw new SegmentError(`ends before entry ${first + frames.length}`, span.from + bytes.length);
-  return frames;
+  if (bounds.length === 0 || bytes.length < span.to - span.from)
+    throw new SegmentError(`ends before entry ${first + bounds.length / 2}`, span.from + bytes.length);
+  return bounds;
 }
 
-function frameOf(bytes: Uint8Array, view: DataView, at: number, offset: number): Frame {
-  const frame = readFrame(bytes, at, bytes.length, view);
-  if (frame.offset === offset) return frame;
-  throw new ValueError('Damaged', `has entry ${frame.offset} instead of ${offset}`);
+/** Like `bodiesIn`, but returns whole frames. */
+export function framesIn(bytes: Uint8Array, span: EntrySpan, sync: Uint8Array, first: number, last: number): Frame[] {
+  const bounds = bodiesIn(bytes, span, sync, first, last);
+  const frames: Frame[] = [];
+  for (let i = 0; i < bounds.length; i += 2) {
+    const at = bounds[i]! - BODY_AT;
+    frames.push(frameAt(bytes, at, frameLength(bytes, at, bytes.length)));
+  }
+  return frames;
 }
 
 /** At the end of a block, skips its sync marker, and the count and size of the next one. */
