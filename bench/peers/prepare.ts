@@ -25,9 +25,26 @@ export function prepareSqlite(): Readonly<Record<string, string>> {
   // Version 13 declares Node 22 in `engines`, and segfaults on 20.
   if (Number.parseInt(process.versions.node, 10) < 22)
     throw new Error(`${SQLITE} needs Node 22 or later, but this is ${process.version}`);
-  const manifest = join(HERE, 'node_modules', SQLITE, 'package.json');
+  return { [SQLITE]: installedVersion(SQLITE) };
+}
+
+/** Installs SQLite and Emmett, and returns their versions. The first call compiles Emmett's driver. */
+export function prepareReplayPeers(): Readonly<Record<string, string>> {
+  const versions = {
+    ...prepareSqlite(),
+    'emmett-sqlite': installedVersion('@event-driven-io/emmett-sqlite'),
+    sqlite3: installedVersion('sqlite3'),
+  };
+  const driver = join(HERE, 'node_modules/sqlite3');
+  if (!existsSync(join(driver, 'build/Release/node_sqlite3.node'))) run('npm', ['run', 'rebuild'], driver);
+  return versions;
+}
+
+/** Installs the peers if this package is missing. */
+function installedVersion(name: string): string {
+  const manifest = join(HERE, 'node_modules', name, 'package.json');
   if (!existsSync(manifest)) run('npm', ['ci', '--no-audit', '--no-fund', '--ignore-scripts'], HERE);
-  return { [SQLITE]: (JSON.parse(readFileSync(manifest, 'utf8')) as { version: string }).version };
+  return (JSON.parse(readFileSync(manifest, 'utf8')) as { version: string }).version;
 }
 
 /** The file with the rows to load and to insert. It is generated if it does not exist. */

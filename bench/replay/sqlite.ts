@@ -1,5 +1,20 @@
 import { openSqlite } from '../peers/adapters/better-sqlite3.js';
+import type { ReadModel } from '../peers/read-model.js';
 import { transactionOf, withPayment, type Payment, type Replayed, type Revenue } from './shop.js';
+
+/** The table and indexes of memoir's projection. */
+export const REVENUE: ReadModel<Payment> = {
+  table: 'revenue',
+  schema: [
+    'create table revenue(customer text primary key, net real not null, count int not null) without rowid',
+    'create index byNet on revenue(net)',
+  ],
+  types: ['Paid', 'Refunded'],
+  upsert:
+    'insert into revenue values(?, ?, 1) ' +
+    'on conflict(customer) do update set net = net + excluded.net, count = count + 1',
+  valuesOf: ({ type, data }) => [data.customer, type === 'Paid' ? data.amount : -data.amount],
+};
 
 export function writeSqlite(path: string, transactions: number): void {
   const database = openSqlite(path);

@@ -3,7 +3,7 @@ import type { Order } from '../harness/launch.js';
 /** The parts that open rows, with their titles. Each has a folder of its name. */
 export const OPENINGS = { snapshot: 'from a snapshot', killed: 'after a kill' };
 
-/** The ways in which memoir replays events, with their titles. SQLite has one way: the part `scan`. */
+/** The ways in which memoir replays events, with their titles. Each other peer has one way: the part `scan`. */
 export const REPLAYS = {
   projection: 'build a projection',
   pipeline: 'build a pipeline',

@@ -7,19 +7,20 @@ import type { Group } from '../harness/group.js';
 import { driverCommand, ROOT, rotated, runCommand, type Sample } from '../harness/launch.js';
 import { TIMEOUT } from '../harness/lockstep.js';
 import { count, digits, table } from '../harness/markdown.js';
-import { MEMOIRS, peerTitle, SQLITE } from '../harness/peer-titles.js';
-import { prepareSqlite } from '../peers/prepare.js';
+import { EMMETT, MEMOIRS, peerTitle, REPLAY_PEERS, SQLITE } from '../harness/peer-titles.js';
+import { prepareReplayPeers } from '../peers/prepare.js';
 import { FULL, JSON_LINES, OPENINGS, REPLAYS, SMOKE, type RestartOrder, type Result, type Sizes } from './cases.js';
 import { pathOf, readLines } from './data.js';
 
 /** About Node's default on a large machine, in MiB. */
 const HEAP = 4096;
 const PEERS = [...MEMOIRS, SQLITE];
+const REPLAYERS = [...MEMOIRS, ...REPLAY_PEERS];
 
 type OrderResult = Result & { readonly order: RestartOrder };
 
 export const restart: Group = {
-  prepare: prepareSqlite,
+  prepare: prepareReplayPeers,
   measure: (round, smoke) => measureRestarts(smoke ? SMOKE : FULL, round),
   report(figures) {
     const { rows, events } = figures.sizes as RestartOrder;
@@ -29,20 +30,20 @@ export const restart: Group = {
     ]);
     const replays = Object.entries(REPLAYS).map(([part, title]) => [
       title,
-      ...PEERS.map((peer) => digits(replayRate(figures, part, peer))),
+      ...REPLAYERS.map((peer) => digits(replayRate(figures, part, peer))),
     ]);
     return [
       table([`ms to open ${count(rows)} rows`, ...PEERS.map(peerTitle)], openings),
       ratioTable(figures, MEMOIRS[0]!),
       `The kill comes ${digits(figures.median('updates'))} updates after the snapshot.`,
-      table([`events per second, of ${count(events)}`, ...PEERS.map(peerTitle)], replays),
+      table([`events per second, of ${count(events)}`, ...REPLAYERS.map(peerTitle)], replays),
     ].join('\n\n');
   },
 };
 
 /** Events per second. */
 function replayRate(figures: Figures, part: string, peer: string): number {
-  return figures.median('perSecond', { part: peer === SQLITE ? 'scan' : part, peer });
+  return figures.median('perSecond', { part: MEMOIRS.includes(peer) ? part : 'scan', peer });
 }
 
 /** Compares the opening of memoir in one mode with JSON lines. */
@@ -58,10 +59,10 @@ function ratioTable(figures: Figures, peer: string): string {
 
 /** Measures one round. The first one writes the folders for all. */
 function measureRestarts(sizes: Sizes, round: number): readonly Sample[] {
-  if (round === 1) for (const peer of ['memoir', SQLITE]) write(sizes, peer);
+  if (round === 1) for (const peer of ['memoir', SQLITE, EMMETT]) write(sizes, peer);
   const openings = measureOpenings(sizes, round);
   const orders = [
-    orderOf('scan', sizes, SQLITE),
+    ...REPLAY_PEERS.map((peer) => orderOf('scan', sizes, peer)),
     ...Object.keys(REPLAYS).flatMap((part) => MEMOIRS.map((peer) => orderOf(part, sizes, peer))),
   ];
   const replays = runAll(orders, round).map(({ order, ms }) => {
@@ -112,12 +113,18 @@ function write(sizes: Sizes, peer: string): void {
 /** Opening recovers a folder, and a build saves its result, so each process with a store gets a new copy. */
 function run(order: RestartOrder): Result {
   const { part, peer } = order;
-  const folder = `${peer === SQLITE ? 'sqlite' : 'memoir'}-${part in OPENINGS ? part : 'events'}`;
+  const folder = `${writerOf(peer)}-${part in OPENINGS ? part : 'events'}`;
   if (peer !== JSON_LINES) copyAndSync(pathOf(folder), pathOf('copy'));
   const result = runCommand(driverCommand('restart', order), TIMEOUT) as Result;
   rmSync(pathOf('copy'), { recursive: true, force: true });
   console.error(`${part}, ${peer}: ${result.ms.toFixed(0)} ms`);
   return result;
+}
+
+/** The prefix of a peer's folders. */
+function writerOf(peer: string): string {
+  if (MEMOIRS.includes(peer)) return 'memoir';
+  return peer === EMMETT ? 'emmett' : 'sqlite';
 }
 
 /** Without the sync, a store that syncs a file as it opens would wait for all of its copied bytes. */
