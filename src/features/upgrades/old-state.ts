@@ -6,17 +6,17 @@ import type { ReadableLog } from '../../log/byte-log.js';
 import { MemoirError } from '../../platform/errors.js';
 import { PinnedView, type ViewFacade } from '../../engine/views/view.js';
 import { FacadeClasses } from '../../txn/facade-classes.js';
-import type { EncodingParts } from '../encoding/encoding-feature.js';
 import { loadHistory } from '../encoding/log-history.js';
 import { logReadOptions, readBatches } from '../encoding/stored-batches.js';
 import { LoadedState } from '../snapshots/snapshot-loader.js';
 import type { VerifiedSnapshotFile } from '../snapshots/verified-snapshot.js';
 import { Engine } from '../../engine/tables/engine.js';
 import { readState } from '../snapshots/read-state.js';
+import type { RecoveryParts } from '../snapshots/recovered-state.js';
 import type { UpgradeDefinition } from './upgrade.js';
 import type { UpgradeSettings } from './upgrades-feature.js';
 
-type Settings = EncodingParts['settings'] & UpgradeSettings;
+type Settings = RecoveryParts['settings'] & UpgradeSettings;
 
 /** A view of an old state, for the user as `facade`. */
 export interface OldView {
