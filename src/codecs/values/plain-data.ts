@@ -180,6 +180,6 @@ export function isImmutable(value: unknown): boolean {
   if (!Object.isFrozen(value) || value instanceof Uint8Array) return false;
   if (Array.isArray(value)) return value.every(isImmutable);
   const fields = value as Readonly<Record<string, unknown>>;
-  for (const name in fields) if (typeof fields[name] === 'object' && !isImmutable(fields[name])) return false;
+  for (const name in fields) if (!isImmutable(fields[name])) return false;
   return true;
 }
