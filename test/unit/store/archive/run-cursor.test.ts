@@ -129,7 +129,8 @@ it('a replay drops the rest of its run at an erasure', async () => {
   const folder = releaseFolder(true);
   const rows = Array.from({ length: 70 }, (_, i) => put('a', { id: `row ${i + 1}`, text: 'secret' }));
   await folder.run(release, ...rows);
-  await using store = await openRelease(release, folder.log);
+  // Within `keep`, a stream keeps its reader of the folder through an erasure.
+  await using store = await openRelease({ ...release, keep: { batches: 1000 } }, folder.log);
   const items = store.follow({ from: 1, tables: ['a'], erasures: 'handled' });
   for (let i = 0; i < 20; i++) await items.next();
   await store.erase({ table: 'a', key: 'row 60' }, { fields: { text: 'erased' } });
