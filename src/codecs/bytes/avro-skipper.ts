@@ -16,7 +16,7 @@ export interface ComplexType {
 /** Moves a reader past a value. On malformed bytes, it may throw, or stop anywhere, even beyond the reader's end. */
 export type Skipper = (from: ByteReader) => void;
 
-// The code follows "Binary Encoding" in the Avro specification. It contains no text from the schema.
+// The code follows "Binary Encoding" in the Avro specification. Its only text from the schema is quoted names.
 
 /** Reads a length or a count into `n`. Most take one byte. */
 const COUNT =
@@ -43,6 +43,45 @@ export function avroSkipper(type: AvroType): Skipper | undefined {
     return (from) => { const { bytes } = from; let { at } = from, n = 0; ${body} from.at = at; };
   })()`;
   return generateShared<Skipper>(code, { invalidBranch });
+}
+
+/** Like a `Skipper` of a record, and returns an object with only its key fields. */
+export type KeyReader = (from: ByteReader) => Readonly<Record<string, unknown>>;
+
+/** The code that reads a key field, by the kind of its shape. */
+const KEY_CODE = new Map([
+  ['string', 'from.string()'],
+  ['number', 'from.double()'],
+  ['int', 'from.long()'],
+]);
+
+/**
+ * Compiles a key reader. Returns undefined as `avroSkipper` does, and for other keys than strings and numbers.
+ *
+ * @param keys for each field of the record: its name and the kind of its shape, if it belongs to the key
+ */
+export function avroKeyReader(
+  { fields }: ComplexType,
+  keys: readonly ({ readonly name: string; readonly kind: string } | undefined)[],
+): KeyReader | undefined {
+  if (keys.some((key) => key !== undefined && !KEY_CODE.has(key.kind))) return undefined;
+  const builder = new SkipCode();
+  const steps = keys.map((key, i) =>
+    key === undefined
+      ? builder.of(fields![i]!.type)
+      : `from.at = at; const key${i} = ${KEY_CODE.get(key.kind)}; at = from.at;`,
+  );
+  // In an object literal, this name would set the prototype.
+  if (!builder.isSupported || keys.some((key) => key?.name === '__proto__')) return undefined;
+  const properties = keys.flatMap((key, i) => (key === undefined ? [] : `${JSON.stringify(key.name)}: key${i}`));
+  const code = `(() => {
+    ${builder.functions.join('\n')}
+    return (from) => {
+      const { bytes } = from; let { at } = from, n = 0; ${steps.join('\n')} from.at = at;
+      return { ${properties.join(', ')} };
+    };
+  })()`;
+  return generateShared<KeyReader>(code, { invalidBranch });
 }
 
 /** Builds statements that move `at` past a value. */

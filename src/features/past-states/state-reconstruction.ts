@@ -1,3 +1,4 @@
+import { toMemoirError } from '../../codecs/bytes/value-error.js';
 import type { BatchReader } from '../../log/history/archive.js';
 import type { Feed, Listener } from '../../log/memory/feed.js';
 import { groupBy } from '../../platform/collections/maps.js';
@@ -12,8 +13,10 @@ import { trackDuplicates } from '../../engine/tables/duplicates-after-load.js';
 import { definitionsOf } from '../../engine/tables/engine-definitions.js';
 import { Engine } from '../../engine/tables/engine.js';
 import { checkEngine } from '../consistency/check-engine.js';
+import { MERGE_THRESHOLD } from '../snapshots/merge/net-rows.js';
 import { Checkpoints, type CheckpointParts } from './checkpoints.js';
 import { LoadedRows } from './loaded-rows.js';
+import { netChanges } from './net-changes.js';
 import { FoldCache } from './recomputed/fold-cache.js';
 import { ReplayedRange } from './replayed-range.js';
 import type { HistorySettings } from '../../engine/history/retention.js';
@@ -21,10 +24,12 @@ import { TableCache } from './partial/table-cache.js';
 import { TableLoader } from './partial/table-loader.js';
 import {
   fromFirstUsable,
+  isUnreadable,
   oldestSource,
   paced,
   preferContinuous,
   stateSources,
+  type ChangesAfter,
   type StateSource,
   type StateSourceParts,
 } from './state-sources.js';
@@ -177,10 +182,17 @@ export class StateReconstruction implements Listener {
       (source) => source.offset >= offset || this.#indexesAt(source.offset).length >= indexes.length,
     );
     const batches = this.#batchReader(pacer);
+    // A merge leaves out most states on its way. A reader who returns to the same region gets a range with all of them.
+    const isNewRegion = this.#ranges.every(
+      ({ oldest, newest }) => offset < oldest - length || offset > newest + length,
+    );
     return yield* fromFirstUsable(
       yield* preferContinuous(this.parts, sources, offset, pacer),
       offset,
-      (source) => this.#load(source, indexes, offset),
+      (source) =>
+        isNewRegion && Math.abs(offset - source.offset) > MERGE_THRESHOLD.batches
+          ? this.#loadMerged(source, indexes, offset, Math.min(length, MERGE_THRESHOLD.batches), pacer)
+          : this.#load(source, indexes, offset),
       (range) => this.#replay(range, offset, range.skipTo(offset, length, batches), pacer),
     );
   }
@@ -231,15 +243,57 @@ export class StateReconstruction implements Listener {
   /** A range with the state of a source, and the indexes that a view at an offset can read. */
   *#load(source: StateSource, indexes: readonly TableIndex[], offset: number): Steps<ReplayedRange> {
     const start = source.offset;
+    const engine = this.#emptyEngine(offset);
+    yield* source.load(engine);
+    return this.#withObstacles(new ReplayedRange(engine, indexes, start, offset), source, start);
+  }
+
+  /**
+   * Like `#load`, but merges the source with the batches towards the offset. It falls back to `#load` if that fails.
+   *
+   * @param left the number of batches that remain to be applied
+   */
+  *#loadMerged(
+    source: StateSource,
+    indexes: readonly TableIndex[],
+    offset: number,
+    left: number,
+    pacer: Pacer,
+  ): Steps<ReplayedRange> {
+    const { parts } = this;
+    const engine = this.#emptyEngine(offset);
+    const hasDiscontinuity = (from: number): Steps<boolean> => this.#hasDiscontinuity(from, offset, pacer);
+    const start = source.offset;
+    const merge = { hasBegun: false, reached: start };
+    const changesAfter: ChangesAfter = function* (from) {
+      if (yield* hasDiscontinuity(from)) return undefined;
+      merge.hasBegun = true;
+      const changes = yield* netChanges(parts, engine, [from, offset - Math.sign(offset - from) * left], pacer);
+      merge.reached = changes.offset;
+      return changes.net;
+    };
+    try {
+      yield* source.load(engine, changesAfter);
+    } catch (error) {
+      if (!merge.hasBegun || !isUnreadable(toMemoirError(error, 'a row'))) throw error;
+      return yield* this.#load(source, indexes, offset);
+    }
+    return this.#withObstacles(new ReplayedRange(engine, indexes, merge.reached, offset), source, start);
+  }
+
+  #emptyEngine(offset: number): Engine {
     const { engine: current } = this.parts;
     const engine = new Engine(definitionsOf(current, offset), current.filterRows);
     engine.warn = current.warn;
     for (const [name, { registry }] of engine.tables) delegate(registry, current.tables.get(name)!.registry, offset);
     // An index may have become unique after this offset, so rows that share a key are allowed.
     trackDuplicates(engine);
-    yield* source.load(engine);
-    const range = new ReplayedRange(engine, indexes, start, offset);
-    if (source.isFromMemory === true) range.obstacles = this.parts.projectionPast.replays.obstaclesInMemory(start);
+    return engine;
+  }
+
+  /** @param start the offset that the source had when it was loaded */
+  #withObstacles(range: ReplayedRange, { isFromMemory }: StateSource, start: number): ReplayedRange {
+    if (isFromMemory === true) range.obstacles = this.parts.projectionPast.replays.obstaclesInMemory(start);
     return range;
   }
 

@@ -4,20 +4,22 @@ import { SchemaMapping } from '../../codecs/evolution/schema-mapping.js';
 import { toMemoirError } from '../../codecs/bytes/value-error.js';
 import type { CurrentSchema } from '../../codecs/evolution/current-schema.js';
 import type { ByteCodec } from '../../codecs/schema/byte-codec.js';
-import type { SnapshotSink } from '../../log/format/snapshot-decoder.js';
 import { rebuildsIn } from '../../log/system-catalog/projection-dependencies.js';
 import { MemoirError } from '../../platform/errors.js';
 import type { Pacer } from '../../platform/scheduling/pacer.js';
 import { settled, type Steps } from '../../platform/async/steps.js';
 import { definitionsOf, type EngineDefinitions } from '../../engine/tables/engine-definitions.js';
-import { LoadedState, type EncodedState } from '../snapshots/snapshot-loader.js';
+import { mergedRows } from '../snapshots/merge/merged-rows.js';
+import type { NetRows } from '../snapshots/merge/net-rows.js';
+import { decodedRows, rowsInMemory, type RowSource } from '../snapshots/row-sources.js';
+import { LoadedState } from '../snapshots/snapshot-loader.js';
 import type { Engine } from '../../engine/tables/engine.js';
 import { Checkpoint } from './checkpoints.js';
 import { LoadedRows } from './loaded-rows.js';
 import type { ReplayedRange } from './replayed-range.js';
 import type { Retention } from '../../engine/history/retention.js';
 import { copyRowsInSteps } from '../../engine/tables/copy-rows.js';
-import { noStreams } from '../../log/format/snapshot-streams.js';
+import type { PinnedState } from '../../engine/views/view.js';
 import type { RetainedLog } from '../../log/history/retained-log.js';
 import type { ProjectionPast } from '../../projections/past/projection-past.js';
 
@@ -40,9 +42,19 @@ export interface StateSource {
   readonly isStored?: boolean;
   /** True if its rows come from the row versions of the store's own tables. */
   readonly isFromMemory?: boolean;
-  /** Writes the rows of the state into an empty engine. */
-  readonly load: (engine: Engine) => Steps<void>;
+  /** Writes the rows of the state into an empty engine, merged with the changes that `changesAfter` returns. */
+  readonly load: (engine: Engine, changesAfter?: ChangesAfter) => Steps<void>;
 }
+
+/** Collects changes that begin at the state of a source. Called once that state is pinned or read. */
+export type ChangesAfter = (offset: number) => Steps<NetRows | undefined>;
+
+type TablesAt = Pick<PinnedState, 'tables' | 'version' | 'offset'>;
+
+const EMPTY: TablesAt = { tables: new Map(), version: 0, offset: 0 };
+
+/** For rows that are in memory, and so are guarded already. */
+const NO_GUARDS: RowGuards = { freezeRows: false, readOnlyDates: false };
 
 /** What is in memory besides the store's own tables. */
 export interface CachedStates {
@@ -62,21 +74,18 @@ export function* stateSources(
   const oldest = oldestSource(parts, offset, pacer);
   // Sources that load faster come first, which breaks ties in distance.
   const sources: StateSource[] = [
-    { offset: 0, load: (to) => paced(copyRowsInSteps(new Map(), 0, to), pacer) },
+    { offset: 0, load: (to, changes) => copy(parts, EMPTY, to, changes, pacer) },
     oldestInMemory(parts, pacer),
     ...ranges
       .filter(({ obstacles }) => obstacles.length === 0)
       .map((range): StateSource => {
         const at = Math.max(range.oldest, Math.min(range.newest, offset));
-        return {
-          offset: at,
-          load: (to) => paced(copyRowsInSteps(range.engine.tables, range.versionOf(at), to), pacer),
-        };
+        return { offset: at, load: (to, changes) => copy(parts, range.stateAt(at), to, changes, pacer) };
       }),
     ...encoded.map((state): StateSource => ({
       ...state,
-      *load(to) {
-        yield* decode(parts, yield* state.read(), to, pacer);
+      *load(to, changes) {
+        yield* decode(parts, yield* state.read(), to, changes, pacer);
       },
     })),
   ];
@@ -173,17 +182,18 @@ function* readSnapshot(parts: StateSourceParts, offset: number, pacer: Pacer): S
   throw new MemoirError('ProjectionStale', message, { offset });
 }
 
-function oldestInMemory({ retention }: StateSourceParts, pacer: Pacer): StateSource {
+function oldestInMemory(parts: StateSourceParts, pacer: Pacer): StateSource {
+  const { retention } = parts;
   return {
     isFromMemory: true,
     // A getter, because the oldest offset advances while other sources are tried.
     get offset(): number {
       return retention.oldestInMemory;
     },
-    *load(to) {
+    *load(to, changes) {
       const state = retention.pinState(retention.oldestInMemory, 'the rebuild of a past state');
       try {
-        yield* paced(copyRowsInSteps(state.tables, state.version, to), pacer);
+        yield* copy(parts, state, to, changes, pacer);
       } finally {
         state.release();
       }
@@ -191,17 +201,40 @@ function oldestInMemory({ retention }: StateSourceParts, pacer: Pacer): StateSou
   };
 }
 
-function decode(parts: StateSourceParts, from: Checkpoint, to: Engine, pacer: Pacer): Steps<void> {
+function* copy(
+  parts: StateSourceParts,
+  from: TablesAt,
+  to: Engine,
+  changes: ChangesAfter | undefined,
+  pacer: Pacer,
+): Steps<void> {
+  const net = changes && (yield* changes(from.offset));
+  if (net === undefined) return yield* paced(copyRowsInSteps(from.tables, from.version, to), pacer);
+  const options = {
+    current: parts.schema(definitionsOf(to)),
+    guards: NO_GUARDS,
+    stateHash: false,
+    allowsDuplicates: true,
+  };
+  const saved = rowsInMemory(from.tables, from.version, [...to.tables.keys()]);
+  yield* paced(LoadedState.ofRows(mergedRows(saved, net), to, options), pacer);
+}
+
+function* decode(
+  parts: StateSourceParts,
+  from: Checkpoint,
+  to: Engine,
+  changes: ChangesAfter | undefined,
+  pacer: Pacer,
+): Steps<void> {
   const { schema, guards, engine } = parts;
-  const options = { current: schema(definitionsOf(to)), guards, stateHash: false, allowsDuplicates: true };
+  const net = changes && (yield* changes(from.offset));
+  const current = schema(definitionsOf(to));
   const rows = new LoadedRows(engine);
-  const sharing = (sink: SnapshotSink): SnapshotSink => ({
-    state: (state) => sink.state({ ...state, streams: noStreams() }),
-    row: (row, of) => sink.row(rows.row(of.table, row), of),
-    rememberedId: () => undefined,
-  });
-  const state: EncodedState = { offset: from.offset, decode: (current, sink) => from.decode(current, sharing(sink)) };
-  return paced(LoadedState.load(state, to, options), pacer);
+  const saved: RowSource = (put) =>
+    decodedRows(from, current)((table, row, isMigrated) => put(table, rows.row(table, row), isMigrated));
+  const options = { current, guards, stateHash: false, allowsDuplicates: true };
+  yield* paced(LoadedState.ofRows(net === undefined ? saved : mergedRows(saved, net), to, options), pacer);
 }
 
 /** After this many snapshots that cannot be loaded, a state is rebuilt without one. */

@@ -5,7 +5,15 @@ import { SLICE_MS } from '../../platform/scheduling/time-slices.js';
 import type { Engine } from '../../engine/tables/engine.js';
 import type { LogReadOptions } from '../encoding/stored-batches.js';
 import type { LoadedTables } from './loaded-tables.js';
+import { MERGE_THRESHOLD } from './merge/net-rows.js';
 import { LoadedState } from './snapshot-loader.js';
+
+export interface SnapshotChoice {
+  /** Used in place of the rows of the snapshot at their offset. */
+  readonly tables?: LoadedTables | undefined;
+  /** True if the caller can merge `savedRows` with the later batches. */
+  readonly canMerge?: boolean;
+}
 
 /** Snapshots kept for recovery: if the newest is damaged, the one before it is used. */
 export const SNAPSHOTS_KEPT = 2;
@@ -24,14 +32,13 @@ export async function dropSnapshotsAfterHead({ shelf, head }: ByteLog): Promise<
  * count as fallbacks.
  *
  * @param createEngine returns an empty engine to load into
- * @param tables used in place of the rows of the snapshot at their offset
  * @returns undefined if there is none and the log has all batches
  * @throws `Damaged` if there is none and the log lacks its first batches
  */
 export async function loadNewestSnapshot(
   parts: LogReadOptions,
   createEngine: () => Engine,
-  tables?: LoadedTables,
+  { tables, canMerge = false }: SnapshotChoice = {},
 ): Promise<LoadedState | undefined> {
   const { durableLog, codec, onError } = parts;
   const damaged: number[] = [];
@@ -42,7 +49,9 @@ export async function loadNewestSnapshot(
     let bytes: Uint8Array | undefined;
     try {
       bytes = await durableLog.shelf.open(offset);
-      const options = { ...parts, guards: parts, sliceMs: SLICE_MS, isOwn: true };
+      // After a failure, the rows must prove to be intact before a newer snapshot is set aside.
+      const defersRows = canMerge && last === undefined && durableLog.head - offset > MERGE_THRESHOLD.batches;
+      const options = { ...parts, guards: parts, sliceMs: SLICE_MS, isOwn: true, defersRows };
       const reading = { codec, sliceMs: SLICE_MS };
       const { snapshot, loaded } = await (tables?.offset === offset
         ? LoadedState.around(tables, bytes, reading, createEngine(), options)

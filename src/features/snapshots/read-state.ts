@@ -21,13 +21,14 @@ export async function readState(parts: RecoveryParts, log: ReadableLog): Promise
 }
 
 /** Recovers the state at the head of a log, without any history. */
-export async function recoverHead(parts: RecoveryParts, log: ReadableLog): Promise<RecoveredState> {
-  const state = new RecoveredState(parts, log);
-  await state.loadSnapshot();
-  const entries = entriesFrom(log, state.head + 1);
-  await state.skipTo(log.head, entries);
-  await endReading(entries);
-  return state;
+export function recoverHead(parts: RecoveryParts, log: ReadableLog): Promise<RecoveredState> {
+  return RecoveredState.load(parts, log, async (state) => {
+    await state.loadSnapshot();
+    const entries = entriesFrom(log, state.head + 1);
+    await state.skipTo(log.head, entries);
+    await endReading(entries);
+    return state;
+  });
 }
 
 /** Lets a reader that has returned its last entry finish: it closes its file, and may still report a failure. */

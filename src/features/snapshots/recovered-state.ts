@@ -17,6 +17,8 @@ import { knownChanges } from '../../projections/building/stored-projections.js';
 import type { ProjectionDefinition } from '../../projections/definition/projection.js';
 import { assert } from '../../platform/assert.js';
 import type { EncodingParts } from '../encoding/encoding-feature.js';
+import { LogTail, MergeFailed } from './merge/log-tail.js';
+import { MERGE_THRESHOLD } from './merge/net-rows.js';
 import { StoredSchemas } from './stored-schemas.js';
 
 /** Overrides for loading a snapshot: the scheduler for its time slices, and the error handler for a damaged one. */
@@ -37,7 +39,7 @@ export interface RecoveryParts {
  * stored log is loaded by this class: call `loadSnapshot`, then `skipTo`, then `apply` for each later batch.
  */
 export class RecoveredState {
-  /** Set by `loadSnapshot`. */
+  /** Set by `loadSnapshot`. It may be empty, and be replaced, until `skipTo` has ended. */
   engine!: Engine;
   readonly metadata: StoredMetadata;
   readonly projectionPast: ProjectionPast;
@@ -56,8 +58,29 @@ export class RecoveredState {
   #noted = 0;
   #entries = 0;
   #entryBytes = 0;
+  readonly #canMerge: boolean;
+  /** Set while the rows are not loaded. */
+  #tail: LogTail | undefined;
 
-  constructor({ settings, engine, projector }: RecoveryParts, log: ReadableLog) {
+  /**
+   * Calls `work` to load a new state. If a merge of the snapshot with the later batches fails, it calls `work` again,
+   * with a state that applies the batches one by one.
+   */
+  static async load<A>(
+    parts: RecoveryParts,
+    log: ReadableLog,
+    work: (state: RecoveredState) => Promise<A>,
+  ): Promise<A> {
+    try {
+      return await work(new RecoveredState(parts, log, true));
+    } catch (error) {
+      if (!(error instanceof MergeFailed)) throw error;
+    }
+    return await work(new RecoveredState(parts, log, false));
+  }
+
+  private constructor({ settings, engine, projector }: RecoveryParts, log: ReadableLog, canMerge: boolean) {
+    this.#canMerge = canMerge;
     const definitions = engine === undefined ? settings.definitions : definitionsOf(engine);
     const version = engine?.version;
     const current = currentSchema({ ...settings, definitions });
@@ -87,7 +110,7 @@ export class RecoveredState {
   /** Loads the newest snapshot, if there is one. @param tables its rows, if they are still in memory */
   async loadSnapshot(tables?: LoadedTables, reading?: SnapshotReading): Promise<void> {
     const options = { ...this.#reading, ...reading, onSchema: (written: StoreSchema) => this.schemas.add(written, 0) };
-    const loaded = await loadNewestSnapshot(options, this.#createEngine, tables);
+    const loaded = await loadNewestSnapshot(options, this.#createEngine, { tables, canMerge: this.#canMerge });
     this.engine = loaded?.engine ?? this.#createEngine();
     if (loaded !== undefined) {
       settleVersions(loaded, this.#projections);
@@ -97,10 +120,13 @@ export class RecoveredState {
       this.snapshot = { head: loaded.head, bytes: loaded.snapshotBytes };
     }
     trackDuplicates(this.engine);
+    const mergesWholeLog = loaded === undefined && this.#canMerge && options.durableLog.head > MERGE_THRESHOLD.batches;
+    const saved = mergesWholeLog ? () => [] : loaded?.savedRows;
+    this.#tail = saved && new LogTail(saved, this.engine, options);
   }
 
   /**
-   * Applies the batches up to `last` without row versions, and leaves the later ones in the iterator.
+   * Merges or applies the batches up to `last` without row versions, and leaves the later ones in the iterator.
    *
    * @param entries begin after `head`
    * @param read wraps `this.read`
@@ -111,14 +137,32 @@ export class RecoveredState {
       while (this.head < last) {
         const next = await entries.next();
         assert(next.done !== true, 'the log has every entry up to its head');
-        this.apply(read(next.value).decode(), logHead, loadBatch);
+        const stored = read(next.value);
+        if (this.#tail?.accepts(stored) === false) await this.#loadRows();
+        // The last batch is decoded whole, since the metadata keeps it.
+        const withoutChanges = stored.offset < last ? this.#tail?.addKeys(stored) : undefined;
+        const batch = withoutChanges ?? stored.decode();
+        if (withoutChanges === undefined && this.#tail?.add(batch) === false) await this.#loadRows();
+        if (this.#tail === undefined) this.apply(batch, logHead, loadBatch);
+        else this.#record(batch, logHead);
       }
+      await this.#loadRows();
       this.engine.endTransaction();
     } catch (error) {
       // Closes the file that is being read.
       await entries.return?.();
       throw error;
     }
+  }
+
+  /** Ends the merge, if there is one. */
+  async #loadRows(): Promise<void> {
+    const tail = this.#tail;
+    if (tail === undefined) return;
+    this.#tail = undefined;
+    this.engine = this.#createEngine();
+    await tail.load(this.engine, this.metadata.rowsHash());
+    trackDuplicates(this.engine);
   }
 
   /**
@@ -131,6 +175,10 @@ export class RecoveredState {
     const applied = withLeftOverRows(this.engine, batch);
     const hashed = this.metadata.hash && withReplacedRows(this.engine, applied);
     write(this.engine, applied);
+    this.#record(batch, logHead, hashed);
+  }
+
+  #record(batch: AnyBatch, logHead: number, hashed?: AnyBatch): void {
     this.metadata.recover(batch, logHead, hashed);
     this.noteBatch(batch, this.engine);
     this.head = batch.offset;

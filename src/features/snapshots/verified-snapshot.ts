@@ -42,17 +42,19 @@ export interface VerifiedSnapshot {
 /** A verified snapshot, with the bytes that it is decoded from. */
 export class VerifiedSnapshotFile implements VerifiedSnapshot {
   readonly #file: SnapshotFile;
+  readonly #stateHash: Uint8Array;
   readonly offset: number;
   readonly lineage: string;
   readonly rows: number;
   readonly stateHash: string;
 
   /** @param file must have been verified */
-  constructor(file: SnapshotFile, rows: number, stateHash: string) {
+  constructor(file: SnapshotFile, rows: number, stateHash: Uint8Array) {
     this.#file = file;
     ({ offset: this.offset, lineage: this.lineage } = file);
     this.rows = rows;
-    this.stateHash = stateHash;
+    this.#stateHash = stateHash;
+    this.stateHash = toHex(stateHash);
   }
 
   /** The schema that the snapshot was written with. */
@@ -71,9 +73,9 @@ export class VerifiedSnapshotFile implements VerifiedSnapshot {
     return decodeSnapshot(this.#file, migratingReaders(codec, schema, current, 'the snapshot'), sink);
   }
 
-  /** Passes everything but the rows to a sink, unconverted. */
-  decodeWithoutRows(sink: VerifyingSink): Generator<undefined> {
-    return decodeWithoutRows(this.#file, sink);
+  /** Passes everything but the rows to a sink, unconverted. @param wantsHash true to pass the hash of the rows, too */
+  decodeWithoutRows(sink: VerifyingSink, wantsHash: boolean): Generator<undefined> {
+    return decodeWithoutRows(this.#file, sink, wantsHash ? this.#stateHash : undefined);
   }
 }
 
@@ -119,5 +121,5 @@ function* verify(
   trustsChecksum: boolean,
 ): Generator<VerifiedSnapshotFile | undefined> {
   const { rows, stateHash } = yield* verifySnapshotBytes(file, sink, trustsChecksum);
-  yield new VerifiedSnapshotFile(file, rows, toHex(stateHash));
+  yield new VerifiedSnapshotFile(file, rows, stateHash);
 }

@@ -16,7 +16,7 @@ export function readStateHash(
     throw new MemoirError('OptionInvalid', 'the store keeps no state hash: create it with { stateHash: true }');
   const offset = point === undefined ? log.head : runStepsNow(offsetUntil(parts, point, SYNC));
   if (offset > log.head) throw inFutureError(log, offset);
-  const floor = retention.floorBeforeEviction;
+  const floor = Math.min(retention.floorBeforeEviction, Math.max(metadata.hash.keptFloor, retention.compactedBefore));
   const hash = offset < floor - 1 ? undefined : metadata.hash.at(offset);
   if (hash === undefined) throw notKeptError(log, 'the state hash', offset, floor);
   return hash;

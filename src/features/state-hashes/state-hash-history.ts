@@ -13,13 +13,14 @@ const CAPACITY_MIN = 64;
  * hashed twice. A transaction id is hashed when it is added and when it is forgotten. Each offset takes 16 bytes.
  */
 export class StateHashHistory {
-  /** Hashes below the floor of this log are dropped. Until it is set, all hashes are kept. */
+  /** Hashes below the floor of this log are dropped, unless `keepFrom` covers them. */
   log: Pick<Log, 'floor'> | undefined;
   #current = new StateHash();
   /** The hash at each offset from `#base` on. */
   #words = new Uint32Array(WORDS * CAPACITY_MIN);
   #base = 0;
   #head = 0;
+  #kept: { readonly from: number; readonly batches: number } | undefined;
 
   constructor() {
     this.#store();
@@ -32,8 +33,19 @@ export class StateHashHistory {
   /** Starts over with the hash of the state at an offset. */
   reset(hash: StateHash, offset: number): void {
     this.#current = hash;
+    this.#kept = undefined;
     this.#base = this.#head = offset;
     this.#store();
+  }
+
+  /** Keeps the hashes around the batches from an offset on, while they are among the newest `batches`. */
+  keepFrom(from: number, batches: number): void {
+    this.#kept = { from, batches };
+  }
+
+  /** The oldest batch that `keepFrom` covers; Infinity if there is none. */
+  get keptFloor(): number {
+    return this.#kept === undefined ? Infinity : Math.max(this.#kept.from, this.#head + 1 - this.#kept.batches);
   }
 
   /** Drops the hashes of earlier states, against which a guess of an erased value could be tested. */
@@ -51,7 +63,7 @@ export class StateHashHistory {
   apply({ offset, changes }: AnyBatch): void {
     for (const { table, before, after } of changes) this.replace(tableLabel(table), before, after);
     this.#head = offset;
-    const floor = Math.min((this.log?.floor ?? Infinity) - 1, offset);
+    const floor = Math.min((this.log?.floor ?? Infinity) - 1, this.keptFloor - 1, offset);
     if ((offset - this.#base + 1) * WORDS > this.#words.length) this.#dropBefore(Math.max(floor, this.#base));
     this.#store();
   }

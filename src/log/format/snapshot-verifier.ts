@@ -49,12 +49,27 @@ export function* verifySnapshotState(
   also?.verified(hashing.rows);
 }
 
-/** For a sink that has the rows already: verifies the checksum, and derives their hash from the footer. */
-export function* decodeWithoutRows(file: SnapshotFile, sink: VerifyingSink): Generator<undefined> {
-  const { stateHash } = yield* verifyChecksum(file);
-  const hashing = Object.assign(new HashingSink(file, sink), { wants: () => false });
-  yield* decodeSnapshot(file, unconvertedReaders(file.codec, file.schema), hashing);
-  sink.verified(hashing.rest.complementIn(stateHash));
+/**
+ * Passes on everything but the rows of a snapshot whose checksum is verified.
+ *
+ * @param stateHash that of the footer, if the sink needs the hash of the rows, which is derived from it
+ */
+export function* decodeWithoutRows(
+  file: SnapshotFile,
+  sink: VerifyingSink,
+  stateHash: Uint8Array | undefined,
+): Generator<undefined> {
+  const hashing = stateHash && new HashingSink(file, sink);
+  const next = hashing ?? sink;
+  yield* decodeSnapshot(file, unconvertedReaders(file.codec, file.schema), {
+    wants: () => false,
+    state: (state) => next.state(state),
+    row: () => undefined,
+    newestBatch: (batch) => next.newestBatch?.(batch),
+    currentRow: sink.currentRow,
+    rememberedId: (id) => next.rememberedId(id),
+  });
+  if (hashing !== undefined) sink.verified(hashing.rest.complementIn(stateHash!));
 }
 
 /** Hashes the content, and passes it on. */

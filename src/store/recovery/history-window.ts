@@ -40,13 +40,11 @@ export function defaultWindow(settings: FullSettings, log: ArchivedLog): History
   // Cap the batch count if the log has its own retention: it may far exceed the age or size limit of `keep`.
   const full = fullWindow(settings, log, settings.retain === 'window' ? Infinity : DEFAULT_KEEP.batches);
   if (!readsOnDemand(settings, log)) return full;
-  // With `stateHash`, history cannot be skipped, because the hashes of past states exist only in memory.
-  const canSkipHistory = settings.hasDefaultKeep && !settings.stateHash;
   return {
     firstOffset(snapshot, metadata) {
       const first = full.firstOffset(snapshot, metadata);
       if (snapshot === undefined) return first;
-      if (canSkipHistory && log.head - snapshot.head > RECOVERED_MAX) return log.head + 1 - RECOVERED_MAX;
+      if (settings.hasDefaultKeep && log.head - snapshot.head > RECOVERED_MAX) return log.head + 1 - RECOVERED_MAX;
       // If a wrong clock has dated the newest batch in the future, loading it corrects its time.
       return Math.max(first, snapshot.at > platform.clock() ? snapshot.head : snapshot.head + 1);
     },
@@ -54,6 +52,13 @@ export function defaultWindow(settings: FullSettings, log: ArchivedLog): History
       retention.isLogReadable = true;
     },
   };
+}
+
+/** Keeps the state hashes of the batches that the default window skips, since the log does not store them. */
+export function keepSkippedHashes(settings: FullSettings, log: ArchivedLog, { metadata, head }: RecoveredState): void {
+  const { keep, hasDefaultKeep } = settings;
+  if (keep === 'all' || !hasDefaultKeep || !readsOnDemand(settings, log)) return;
+  metadata.hash?.keepFrom(head + 1, keep.batches ?? DEFAULT_KEEP.batches);
 }
 
 /** The default window, and the batches that named consumers still need, unless the log can always supply them. */

@@ -8,7 +8,7 @@ import type { ArchivedLog } from '../archive/log-archive.js';
 import { addOlderGaps } from '../archive/older-gaps.js';
 import type { FullSettings } from '../full-settings.js';
 import type { SnapshotSchedule } from '../writers/snapshot-schedule.js';
-import { needsDecoded, readsOnDemand, type HistoryWindow } from './history-window.js';
+import { keepSkippedHashes, needsDecoded, readsOnDemand, type HistoryWindow } from './history-window.js';
 
 export interface LoadOptions {
   readonly history: HistoryWindow;
@@ -35,17 +35,24 @@ export interface LoadedLog {
   readonly read: (entry: LogEntry) => StoredBatch;
 }
 
-/** Loads the newest snapshot, and applies the batches between it and the history window without row versions. */
+/** Loads the newest snapshot, and the batches between it and the history window, without their row versions. */
 export async function loadState(settings: FullSettings, log: ArchivedLog, options: LoadOptions): Promise<LoadedLog> {
-  const { history, schedule } = options;
-  const state = options.state ?? new RecoveredState({ ...options.replaced, settings }, log);
-  const firstToKeep = (loaded?: RecoveredState) => Math.max(log.floor, history.firstOffset(loaded, state.metadata));
-  if (options.state !== undefined) {
-    const firstKept = firstToKeep(state);
-    state.stopNotingPast();
-    return { state, firstKept, window: entriesFrom(log, firstKept), read: state.read };
-  }
+  const { state, history, replaced } = options;
+  if (state === undefined)
+    return await RecoveredState.load({ ...replaced, settings }, log, (empty) => fill(empty, settings, log, options));
+  const firstKept = Math.max(log.floor, history.firstOffset(state, state.metadata));
+  state.stopNotingPast();
+  return { state, firstKept, window: entriesFrom(log, firstKept), read: state.read };
+}
 
+async function fill(
+  state: RecoveredState,
+  settings: FullSettings,
+  log: ArchivedLog,
+  options: LoadOptions,
+): Promise<LoadedLog> {
+  const { history, schedule } = options;
+  const firstToKeep = (loaded?: RecoveredState) => Math.max(log.floor, history.firstOffset(loaded, state.metadata));
   await checkChangedTables(log, state.schemas.current, settings.codec);
   const prefetches = !readsOnDemand(settings, log) && !needsDecoded(settings);
   const prefetched = prefetches ? await readBeforeSnapshot(log, firstToKeep()) : [];
@@ -56,6 +63,7 @@ export async function loadState(settings: FullSettings, log: ArchivedLog, option
     await addOlderGaps({ projectionPast: state.projectionPast, engine: state.engine, settings }, log, firstRead);
   if (state.head > 0 && state.head < firstRead && state.head < log.head)
     state.projectionPast.addSnapshot(state.metadata.sequences, state.head);
+  if (firstKept > state.head + 1) keepSkippedHashes(settings, log, state);
   const count = schedule?.startAfter(state.head, state.snapshot?.bytes ?? 0);
   const read = (entry: LogEntry): StoredBatch => {
     options.beforeEntry?.();

@@ -70,6 +70,7 @@ export class SnapshotSchedule {
 
   /** Starts with a snapshot at an offset, and returns a function that counts the entries of the log after it. */
   startAfter(snapshotOffset: number, snapshotBytes: number): (entry: LogEntry) => void {
+    this.startOver();
     this.#snapshotBytes = snapshotBytes;
     return ({ offset, body }) => {
       if (offset > snapshotOffset) this.count(1, body.length);

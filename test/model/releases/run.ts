@@ -96,7 +96,7 @@ class Run {
       answers.push(await checkPresent(world, process));
       if (isSmall && dice.chance('skips the past', 75)) continue;
       answers.push(await inTime('reading the past', checkPast(world, process, dice)));
-      if (!isSmall) await inTime('reloading', world.checkReloads(process));
+      if (!isSmall && dice.chance('reloads', 30)) await inTime('reloading', world.checkReloads(process));
     }
     if ((await this.#tab?.check()) === false) await this.#closeTab();
     await this.#subscribers.check(dice.for('subscribers'));

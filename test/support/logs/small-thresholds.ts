@@ -1,10 +1,20 @@
 import { onTestFinished } from 'vitest';
 
 import { THRESHOLDS } from '../../../src/features/past-states/partial/thresholds.js';
+import { MERGE_THRESHOLD } from '../../../src/features/snapshots/merge/net-rows.js';
 
-/** Makes reads of a short past use snapshots, cached tables and the index of the log, until the test ends. */
+/** Makes reads of a short past use snapshots, cached tables, merges and the index of the log, until the test ends. */
 export function useSmallThresholds(): void {
   const usual = { ...THRESHOLDS };
   Object.assign(THRESHOLDS, { cheap: 1, sample: 2, scannedMax: 1, searchedMax: 6 });
   onTestFinished(() => void Object.assign(THRESHOLDS, usual));
+  mergeAbove(1);
 }
+
+/** Makes loads merge if they have more than this many batches, until the next call or the end of the test. */
+export function mergeAbove(batches: number): void {
+  MERGE_THRESHOLD.batches = batches;
+  onTestFinished(() => void (MERGE_THRESHOLD.batches = USUAL_BATCHES));
+}
+
+const USUAL_BATCHES = MERGE_THRESHOLD.batches;

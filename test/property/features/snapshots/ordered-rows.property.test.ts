@@ -11,7 +11,8 @@ import { Engine } from '../../../../src/engine/tables/engine.js';
 import { checkEngine } from '../../../../src/features/consistency/check-engine.js';
 import { treeEntries } from '../../../../src/features/consistency/check-tree.js';
 import { OrderedRows } from '../../../../src/features/snapshots/ordered-rows.js';
-import { LoadedState, type EncodedState } from '../../../../src/features/snapshots/snapshot-loader.js';
+import type { EncodedState } from '../../../../src/features/snapshots/row-sources.js';
+import { LoadedState } from '../../../../src/features/snapshots/snapshot-loader.js';
 import { generate } from '../../../../src/platform/runtime/generated-code.js';
 import { runs } from '../../../support/setup/runs.js';
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 
-import { fill, LedgerFolder } from '../../../support/stores/ledger.js';
+import { fill, LedgerFolder, type Ledger } from '../../../support/stores/ledger.js';
 
 const HEAD = 5000;
 const NO_SNAPSHOTS = { snapshotEvery: { batches: 10 * HEAD }, segmentBytes: 2 ** 17 };
@@ -31,7 +31,23 @@ describe('a folder with many batches after its snapshot', () => {
     const whole = await opened({ keep: 'all' });
     expect([quick.batches, whole.batches]).toEqual([4096, HEAD - 100]);
     expect(quick.answers).toEqual(whole.answers);
-    const hashed = await folder.open({ stateHash: true }, NO_SNAPSHOTS);
-    expect(hashed.stateHash(200)).toMatch(/^[\da-f]{32}$/);
+  });
+
+  it('keeps the state hashes of all those batches, also after further ones', async () => {
+    const folder = await new LedgerFolder().write(100);
+    const writer = await folder.open({ stateHash: true }, NO_SNAPSHOTS);
+    const first = writer.head;
+    await fill(writer, HEAD);
+    const hashesOf = (store: Ledger) => Array.from({ length: HEAD + 1 - first }, (_, i) => store.stateHash(first + i));
+    const written = hashesOf(writer);
+    await writer.close();
+    const store = await folder.open({ stateHash: true }, NO_SNAPSHOTS);
+    expect(store.stats().log.batches).toBe(4096);
+    expect(hashesOf(store)).toEqual(written);
+    expect(() => store.stateHash(first - 1)).toThrow(expect.objectContaining({ code: 'OffsetCompacted' }));
+    // The list of hashes is trimmed when it is full.
+    await fill(store, 2 * HEAD - 1500);
+    expect(hashesOf(store)).toEqual(written);
+    expect(folder.errors).toEqual([]);
   });
 });

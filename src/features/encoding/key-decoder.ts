@@ -1,0 +1,145 @@
+import { avroKeyReader, avroSkipper } from '../../codecs/bytes/avro-skipper.js';
+import type { AvroType, ComplexType, KeyReader, Skipper } from '../../codecs/bytes/avro-skipper.js';
+import { ByteReader, readBranch } from '../../codecs/bytes/byte-reader.js';
+import type { Row } from '../../codecs/definitions/index-definition.js';
+import type { TableReader } from '../../codecs/evolution/schema-readers.js';
+import type { RowReader } from '../../codecs/schema/byte-codec.js';
+import type { StoreSchema, TableSchema } from '../../codecs/schema/store-schema.js';
+import type { AnyBatch, AnyChange } from '../../log/batch.js';
+import type { WrittenSchema } from '../../log/byte-log.js';
+import { changeOf, NO_EVENTS, readBatchHead, withContent, type BatchDecoder } from '../../log/format/batch-coder.js';
+import type { DecodedChange } from '../../log/format/primary-key-migration.js';
+import { isCounter } from '../../log/system-catalog/timers.js';
+
+/** A buffer of the log, and the reader of one table's rows in it. */
+export interface EncodedRows {
+  readonly from: ByteReader;
+  readonly read: RowReader;
+}
+
+/** Receives changes in the order of the log. A `key` is an object with only the fields of the primary key. */
+export interface ChangeSink {
+  add(change: AnyChange): void;
+  addEncoded(table: string, key: Row, isInsert: boolean, rows: EncodedRows, position: number): void;
+  addDeletion(table: string, key: Row): void;
+}
+
+interface TablePlan {
+  readonly name: string;
+  readonly skip: Skipper;
+  readonly readKey: KeyReader;
+  readonly read: RowReader;
+  /** For the buffer of the last change. Consecutive entries mostly share one. */
+  rows?: EncodedRows;
+}
+
+const NO_CHANGES: readonly AnyChange[] = [];
+
+/** Reads only the keys of the changes in batches that need no conversion, and tells where their new rows are. */
+export class KeyDecoder {
+  readonly #whole: BatchDecoder;
+  /** Undefined for a table whose rows have to be decoded. */
+  readonly #tables: readonly (TablePlan | undefined)[];
+  #memory: ArrayBufferLike | undefined;
+  #buffer = new ByteReader(new Uint8Array(0));
+
+  constructor(whole: BatchDecoder, schema: WrittenSchema, { tables }: StoreSchema) {
+    const types = rowTypesOf(schema);
+    this.#whole = whole;
+    this.#tables = tables.map((table, i) => planTable(table, types[i], whole.readers.tables[i]!));
+  }
+
+  /**
+   * Passes the changes to a sink, and returns the batch without them. Returns undefined if the batch has to be decoded
+   * whole: it writes the system catalog, or it has a fault. After a fault, the sink may have some of its changes.
+   */
+  decode(body: Uint8Array, sink: ChangeSink): AnyBatch | undefined {
+    try {
+      return this.#read(body, sink);
+    } catch {
+      return undefined;
+    }
+  }
+
+  #read(body: Uint8Array, sink: ChangeSink): AnyBatch | undefined {
+    const from = new ByteReader(body);
+    const head = readBatchHead(from);
+    if (head.sequences !== undefined && !Object.keys(head.sequences).every(isCounter)) return undefined;
+    for (let count = from.count(); count > 0; count = from.count()) {
+      for (let i = 0; i < count; i++) {
+        const branch = readBranch(from, this.#tables.length);
+        const plan = this.#tables[branch];
+        if (plan === undefined) this.#decodeChange(from, branch, head.offset, sink);
+        else if (!this.#readKey(from, plan, sink)) return undefined;
+      }
+    }
+    const events = this.#whole.eventDecoder?.read(from, head) ?? NO_EVENTS;
+    return from.at === from.end ? withContent(head, NO_CHANGES, events) : undefined;
+  }
+
+  #decodeChange(from: ByteReader, branch: number, offset: number, sink: ChangeSink): void {
+    const decoded: DecodedChange[] = [];
+    this.#whole.readChange(from, decoded, offset, branch);
+    for (const change of decoded) sink.add(changeOf(change));
+  }
+
+  /** Returns false for a change without rows. */
+  #readKey(from: ByteReader, plan: TablePlan, sink: ChangeSink): boolean {
+    const isInsert = readBranch(from, 2) === 0;
+    const beforeAt = from.at;
+    if (!isInsert) plan.skip(from);
+    const isDeletion = readBranch(from, 2) === 0;
+    const afterAt = from.at;
+    if (isInsert && isDeletion) return false;
+    if (isDeletion) {
+      from.at = beforeAt;
+      sink.addDeletion(plan.name, plan.readKey(from));
+      from.at = afterAt;
+    } else {
+      const { bytes } = from;
+      sink.addEncoded(plan.name, plan.readKey(from), isInsert, this.#rowsIn(bytes, plan), bytes.byteOffset + afterAt);
+    }
+    return true;
+  }
+
+  /** Refers to the whole buffer of a body, so that a row needs no object of its own. */
+  #rowsIn({ buffer }: Uint8Array, plan: TablePlan): EncodedRows {
+    if (buffer !== this.#memory) {
+      this.#memory = buffer;
+      this.#buffer = new ByteReader(new Uint8Array(buffer));
+    }
+    if (plan.rows?.from !== this.#buffer) plan.rows = { from: this.#buffer, read: plan.read };
+    return plan.rows;
+  }
+}
+
+/** The Avro type of each table's rows, in a schema that has the fields of `BatchEncoder`. */
+function rowTypesOf({ avro, notes }: WrittenSchema): readonly (ComplexType | undefined)[] {
+  if (notes['memoir.codec'] !== 'avro') return [];
+  try {
+    const changes = (JSON.parse(avro) as ComplexType).fields!.find(({ name }) => name === 'changes')!;
+    return ((changes.type as ComplexType).items as ComplexType[]).map((change) => {
+      // The first field of a change is a union of null and a record, whose only field is the row.
+      const wrapper = (change.fields![0]!.type as AvroType[])[1] as ComplexType;
+      return wrapper.fields![0]!.type as ComplexType;
+    });
+  } catch {
+    // A custom log may not keep the Avro schema, which `BatchDecoder` does not need.
+    return [];
+  }
+}
+
+function planTable(
+  { row, primaryKey }: TableSchema,
+  type: ComplexType | undefined,
+  { table: name, read, isMigrated }: TableReader,
+): TablePlan | undefined {
+  if (name === undefined || isMigrated || row.kind !== 'record' || type?.fields?.length !== row.fields.length)
+    return undefined;
+  const keyFields = row.fields.map((field) =>
+    primaryKey.includes(field.name) ? { name: field.name, kind: field.shape.kind } : undefined,
+  );
+  const skip = avroSkipper(type);
+  const readKey = avroKeyReader(type, keyFields);
+  return skip && readKey && { name, skip, readKey, read };
+}

@@ -1,0 +1,105 @@
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import * as z from 'zod';
+
+import { openStore, table } from '../../../../src/entries/index.js';
+import { LogTail } from '../../../../src/features/snapshots/merge/log-tail.js';
+import { NetRows } from '../../../../src/features/snapshots/merge/net-rows.js';
+import { mergeAbove } from '../../../support/logs/small-thresholds.js';
+import { LedgerFolder } from '../../../support/stores/ledger.js';
+import { doc, LIMIT, save, tables, useSmallHeap } from '../../../support/stores/small-heap.js';
+
+const NO_SNAPSHOTS = { snapshotEvery: { batches: 1e6 }, segmentBytes: 2 ** 20 };
+const SHORT_WINDOW = { keep: { batches: 1 }, retain: 'all' } as const;
+
+function spyOn<A extends object>(target: A, method: keyof A) {
+  const spy = vi.spyOn(target as Record<string, () => unknown>, method as string);
+  onTestFinished(() => spy.mockRestore());
+  return spy;
+}
+
+/** A folder with a snapshot of 3 large rows, and then 60 updates of them. */
+async function docsFolder() {
+  const folder = new LedgerFolder();
+  const open = () => openStore({ tables, log: folder.plan(NO_SNAPSHOTS), ...SHORT_WINDOW });
+  await using store = await open();
+  await save(store, 3, 3);
+  await store.saveSnapshot();
+  await save(store, 60, 3);
+  return open;
+}
+
+describe('a merge', () => {
+  it('ends when it has collected its share of the heap, and the other batches are applied', async () => {
+    const open = await docsFolder();
+    mergeAbove(1);
+    useSmallHeap();
+    const added = spyOn(NetRows.prototype, 'addEncoded');
+    await using store = await open();
+    // An update has two rows of 10 kB.
+    expect(added).toHaveBeenCalledTimes(Math.ceil(LIMIT / 16 / 20_000));
+    expect([...store.now().docs.scan()]).toEqual([doc(0, 61), doc(1, 62), doc(2, 63)]);
+  });
+
+  it('for a past state is refused if its rows do not fit into the heap', async () => {
+    const open = await docsFolder();
+    await using store = await open();
+    mergeAbove(1);
+    const heap = useSmallHeap();
+    const added = spyOn(NetRows.prototype, 'add');
+    heap.exhaust();
+    expect(() => store.asOf(30)).toThrow(expect.objectContaining({ code: 'HistoryFull', reason: 'PastTooLarge' }));
+    expect(added).not.toHaveBeenCalled();
+    heap.free();
+    expect([...store.asOf(30).docs.scan()]).toEqual([doc(0, 28), doc(1, 29), doc(2, 30)]);
+    expect(added).toHaveBeenCalled();
+  });
+
+  it('falls back to the refusal of a snapshot whose rows violate a new unique index', async () => {
+    const folder = new LedgerFolder();
+    const open = (unique: boolean) => {
+      const items = table(z.object({ id: z.int(), code: z.int() }), {
+        primaryKey: 'id',
+        indexes: { byCode: { on: ['code'], unique } },
+      });
+      return openStore({ tables: { items }, log: folder.plan(NO_SNAPSHOTS), ...SHORT_WINDOW });
+    };
+    const store = await open(false);
+    for (let id = 0; id < 8; id++) {
+      await store.transact((tx) => tx.items.insert({ id, code: id >> 1 }));
+      if (id === 2) await store.saveSnapshot();
+    }
+    await store.close();
+    mergeAbove(1);
+    const load = spyOn(LogTail.prototype, 'load');
+    await expect(open(true)).rejects.toThrow('the snapshot has two rows of items with byCode 0');
+    expect(load).toHaveBeenCalledOnce();
+  });
+
+  it.each([
+    ['a row of the snapshot', 0],
+    ['a row of an earlier batch', 2],
+  ])('does not hide that a migration gives an inserted row the key of %s', async (_, first) => {
+    const folder = new LedgerFolder();
+    const names = table(z.object({ name: z.string() }), { primaryKey: 'name' });
+    const options = { tables: { names }, log: folder.plan(NO_SNAPSHOTS), ...SHORT_WINDOW };
+    const store = await openStore(options);
+    const inserted = ['a', 'b', 'c', 'd', 'e', 'f', 'g', 'h'].with(first, 'X').with(3, 'x');
+    for (const name of inserted) {
+      await store.transact((tx) => tx.names.insert({ name }));
+      if (store.head === 1) await store.saveSnapshot();
+    }
+    await store.transact((tx) => tx.names.delete('X'));
+    for (let i = 0; i < 20; i++) await store.transact((tx) => tx.names.insert({ name: `later ${i}` }));
+    await store.saveSnapshot();
+    await store.close();
+    const migrate = { names: { 2: ({ name }: { name: string }) => ({ name: name.toLowerCase() }) } };
+    async function pastWith(threshold: number) {
+      mergeAbove(threshold);
+      await using migrated = await openStore({ ...options, migrate });
+      return await migrated.asOfAsync(7).then((view) => [...view.names.scan()], String);
+    }
+    const applied = await pastWith(Infinity);
+    expect(applied).toContain('keys must be unique');
+    expect(await pastWith(1)).toEqual(applied);
+  });
+});
