@@ -41,7 +41,8 @@ export abstract class CoreReader<S extends Tables, E extends Events> implements 
   }
 
   get head(): number {
-    return this.#parts.log.head;
+    const { bodyReads, committer, log } = this.#parts;
+    return bodyReads.seesPending() ? committer.head : log.head;
   }
 
   get floor(): number {
@@ -51,30 +52,45 @@ export abstract class CoreReader<S extends Tables, E extends Events> implements 
   now(options: Labelled = {}): View<S> {
     this.#parts.liveQueries.refuseUntrackedRead();
     checkOptions('now', options, ['label']);
-    return this.#parts.views.now(options.label) as View<S>;
+    const { bodyReads, views } = this.#parts;
+    bodyReads.beforeRead?.('now');
+    return (bodyReads.seesPending() ? bodyReads.now(options.label ?? 'now()') : views.now(options.label)) as View<S>;
   }
 
   asOf(point: number | Date | Position, options: Labelled = {}): View<S> {
     this.#parts.liveQueries.refuseUntrackedRead();
     checkOptions('asOf', options, ['label']);
-    return runStepsNow(this.#parts.views.asOf(point, options.label ?? 'asOf()', SYNC)) as View<S>;
+    const { bodyReads, views } = this.#parts;
+    const label = options.label ?? 'asOf()';
+    const pending = bodyReads.seesPending() ? bodyReads.asOf(point, label) : undefined;
+    return (pending ?? runStepsNow(views.asOf(point, label, SYNC))) as View<S>;
   }
 
   read<A>(query: (view: View<S>) => A): A {
     checkFunction(query);
     this.#parts.liveQueries.refuseUntrackedRead();
-    return this.#parts.views.read(query as (view: ViewFacade) => A);
+    const { bodyReads, views } = this.#parts;
+    bodyReads.beforeRead?.('read');
+    const untyped = query as (view: ViewFacade) => A;
+    return bodyReads.seesPending() ? bodyReads.read(untyped) : views.read(untyped);
   }
 
   diff(from: Bound, to: Bound): readonly Change<S>[] {
     this.#parts.liveQueries.refuseUntrackedRead();
-    return runStepsNow(readDiff(this.#parts, from, to, SYNC)) as readonly Change<S>[];
+    const { bodyReads } = this.#parts;
+    const committed = (first: Bound, last: Bound) => runStepsNow(readDiff(this.#parts, first, last, SYNC));
+    const changes = bodyReads.seesPending() ? bodyReads.diff(from, to, committed) : committed(from, to);
+    return changes as readonly Change<S>[];
   }
 
   history<R>(table: string, key: unknown, range: HistoryRange<Date> = {}): readonly RowChange<R>[] {
     this.#parts.liveQueries.refuseUntrackedRead();
     checkOptions('history', range, ['from', 'to']);
-    return runStepsNow(readRowHistory(this.#parts, { table, key }, range, SYNC)) as readonly RowChange<R>[];
+    const { bodyReads } = this.#parts;
+    const row = { table, key };
+    const committed = (part: HistoryRange<Date>) => runStepsNow(readRowHistory(this.#parts, row, part, SYNC));
+    const changes = bodyReads.seesPending() ? bodyReads.history(row, range, committed) : committed(range);
+    return changes as readonly RowChange<R>[];
   }
 
   live<A>(query: (view: View<S>) => unknown, options: LiveOptions = {}): Observable<A> {
@@ -85,18 +101,25 @@ export abstract class CoreReader<S extends Tables, E extends Events> implements 
     return this.#parts.liveQueries.observe(query, options) as Observable<A>;
   }
 
-  batch(offset: number | Position): Batch<S, E> {
+  batch(point: number | Position): Batch<S, E> {
     this.#parts.liveQueries.refuseUntrackedRead();
-    return this.#forCaller(this.#parts.retained.at(offsetOf(this.#parts.log, offset)))!;
+    const { bodyReads, committer, log, retained } = this.#parts;
+    const offset = offsetOf(log, point);
+    const pending = bodyReads.seesPending() ? committer.find(offset) : undefined;
+    return this.#forCaller(pending ?? retained.at(offset))!;
   }
 
   batchOf(id: string): Batch<S, E> | undefined {
     this.#parts.liveQueries.refuseUntrackedRead();
-    return this.#forCaller(findBatch(id, this.#parts.metadata, this.#parts.retained));
+    const { bodyReads, committer, metadata, pending, retained } = this.#parts;
+    const batch = bodyReads.seesPending() ? findBatch(id, pending, committer) : findBatch(id, metadata, retained);
+    return this.#forCaller(batch);
   }
 
   lastBatch(): Batch<S, E> | undefined {
-    return this.#forCaller(storedLastBatch(this.#parts));
+    const { bodyReads, committer } = this.#parts;
+    const committed = storedLastBatch(this.#parts);
+    return this.#forCaller(bodyReads.seesPending() ? committer.find(committer.head) : committed);
   }
 
   [INSPECT](): object {
@@ -121,9 +144,14 @@ export abstract class CoreReader<S extends Tables, E extends Events> implements 
     return this.#parts.streams.follow(options) as AsyncIterableIterator<Item>;
   }
 
+  /** Also inside a transaction, it reads the head of the log, since streams see only commits. */
   snapshotThenFollow<A>(query: (view: View<S>) => A): { readonly value: A; readonly next: Position } {
-    const { head, lineage } = this.#parts.log;
-    return { value: this.read(query), next: { lineage, offset: head + 1 } };
+    checkFunction(query);
+    const { bodyReads, liveQueries, log, views } = this.#parts;
+    liveQueries.refuseUntrackedRead();
+    bodyReads.count++;
+    const { head, lineage } = log;
+    return { value: views.read(query as (view: ViewFacade) => A), next: { lineage, offset: head + 1 } };
   }
 
   holders(): readonly Holder[] {

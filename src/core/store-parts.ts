@@ -18,6 +18,7 @@ import type { TrackReads } from '../txn/expectation.js';
 import { FacadeClasses } from '../txn/facade-classes.js';
 import type { StoreMetadata } from '../txn/metadata/store-metadata.js';
 import { TransactionRunner } from '../txn/transaction-runner.js';
+import { BodyReads } from './body-reads.js';
 import { offsetSince } from './read-bounds.js';
 import type { StoreSettings } from './store-settings.js';
 import type { OffsetRange } from '../log/history/archive.js';
@@ -66,6 +67,7 @@ export interface StoreParts {
   readonly committer: Committer;
   readonly feed: Feed;
   readonly views: ViewFactory;
+  readonly bodyReads: BodyReads;
   readonly liveQueries: LiveQueries;
   readonly streams: Streams;
   readonly subscribers: Subscribers;
@@ -95,12 +97,8 @@ export function createStoreParts<C extends Committer, P>(
   const subscribers = new Subscribers();
   const feed = new Feed(log, subscribers, onError);
   const retention = new Retention(engine, log, { ...settings, steadyClock });
-  const trimming = new BackgroundTrim({
-    retention,
-    trim: () => retention.onCompacted?.(),
-    idle,
-    isClosed: () => feed.closed,
-  });
+  const trim = (): void => retention.onCompacted?.();
+  const trimming = new BackgroundTrim({ retention, trim, idle, isClosed: () => feed.closed });
   retention.onMaintenanceNeeded = () => trimming.start();
   const tables = new Set(engine.tables.keys());
   const classes = new FacadeClasses(tables, [...settings.derivedTables], development, settings.unlistedTables);
@@ -129,7 +127,8 @@ export function createStoreParts<C extends Committer, P>(
     classes.add(name);
     views.reset();
   };
-  const reading = { feed, views, liveQueries, streams, subscribers };
+  const bodyReads = new BodyReads({ ...shared, transactions, views });
+  const reading = { feed, views, bodyReads, liveQueries, streams, subscribers };
   feed.add(views);
   const parts = addFeatures({
     ...shared,

@@ -32,6 +32,11 @@ export interface HistoryRange<Time = never> {
 /**
  * The read methods that every store has: its current state, recent states, and changes.
  *
+ * Inside the body of `transact`, `head`, `now`, `read`, `asOf`, `history`, `diff`, `stream` and the lookups of batches
+ * show the state at which that body began. It includes earlier transactions that still wait for the log, and lacks the
+ * body's own writes. If one of those transactions fails, a view or stream of that state throws `ViewClosed`, with the
+ * reason `StateRefused`. All other reads, such as `changes`, `live`, `steps` and `firstWhere`, see only commits.
+ *
  * @typeParam Time `Date` if a Date can bound a read wherever an offset does, as in all stores of memoir
  */
 export interface CoreReadableStore<S extends Tables, E extends Events = NoEvents, Time = never> {

@@ -173,7 +173,7 @@ export type { EffectStats } from '../features/effects/outbox-reader.js';
 export type { FirstState, ReadOptions, Step, StepsRange } from '../features/past-states/past-types.js';
 export { readAt, timeline, type TablesWith, type WithProjections } from '../store/past-functions.js';
 export type { TimelineOptions, TimelinePoint } from '../features/past-states/timeline/timeline-types.js';
-export type { UndoOptions, UndoRange, Undone } from '../features/undo/undo-types.js';
+export type { UndoableResult, UndoOptions, UndoRange, Undone } from '../features/undo/undo-types.js';
 export type {
   MergeConflict,
   MergeOptions,

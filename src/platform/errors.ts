@@ -39,13 +39,13 @@ export type WarningReason =
   // reading
   | 'ScanSerialized'
   // writing
-  | 'DefaultRestored' | 'IdNotRecorded' | 'ImpureCommand' | 'StoredValueModified'
+  | 'DefaultRestored' | 'IdNotRecorded' | 'ImpureCommand' | 'StoredValueModified' | 'CallOutsideTransaction'
   // serving
   | 'HiddenFieldReturned' | 'ChildTableOpen' | 'CommandUnguarded' | 'SecretRecorded'
   | 'RecordIgnored' | 'LogoutUnseen'
   | 'RuleMissing'
   // history
-  | 'StreamsNotRetained' | 'RetentionUnstated' | 'HistoryIncomplete' | 'MomentNotReached'
+  | 'StreamsNotRetained' | 'RetentionUnstated' | 'HistoryIncomplete' | 'MomentNotReached' | 'TableSplit'
   // clients
   | 'CommandsHeld' | 'UndefinedDropped'
   // releases
@@ -102,6 +102,7 @@ export interface ErrorFields {
     | 'TimeOutOfOrder'
     | 'ImportingNeeded'
     | 'AsyncReadNeeded'
+    | 'StateRefused'
     | 'PastTooLarge'
     | 'HistoryErased'
     | 'DiskFilling'

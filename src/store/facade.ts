@@ -32,7 +32,7 @@ export { MachineSetup } from '../features/state-machines/machine-setup.js';
 export { MACHINE, type MachineSettings } from '../features/state-machines/machine-settings.js';
 export type { IndexStats, StoreStats, TableStats } from '../features/statistics/stats.js';
 export type { CommandStacks, StackTop, UndoStep } from '../features/undo/command-stacks.js';
-export type { UndoOptions, UndoRange } from '../features/undo/undo-types.js';
+export type { UndoableResult, UndoOptions, UndoRange } from '../features/undo/undo-types.js';
 export { projectionsIn } from '../log/system-catalog/projection-versions.js';
 export { createStore } from './create-store.js';
 export { timeline, workOnPast } from './past-functions.js';

@@ -21,6 +21,7 @@ import { addReferences } from '../features/references/references-feature.js';
 import { addReleaseOrder } from '../features/release-order/release-order-feature.js';
 import { Scrub } from '../features/scrub/scrub.js';
 import { WriteMetrics } from '../features/statistics/write-metrics.js';
+import { warnOfSplitTables } from '../features/upgrades/split-tables.js';
 import { addUpgrades } from '../features/upgrades/upgrades-feature.js';
 import { addStreamGuard } from '../features/subscriptions/hide-erased.js';
 import { Erasures } from '../log/erasure/erasures.js';
@@ -104,7 +105,8 @@ export function createFullParts<C extends Committer>(init: FullPartsInit<C>): Fu
     addMemoryBudget(full);
     checkFirstBatches(full);
     parts.streams.inSlices = (work) => new SlicedRead(parts, undefined).run(work);
-    return Object.assign(full, { pastChecks: addPastReads(full), scrub: new Scrub(full) });
+    const pastChecks = warnOfSplitTables(full, addPastReads(full));
+    return Object.assign(full, { pastChecks, scrub: new Scrub(full) });
   });
 }
 

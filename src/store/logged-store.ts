@@ -3,12 +3,12 @@ import type { Tables } from '../codecs/definitions/table-types.js';
 import type { NamedConsumerMethods } from '../features/consumers/consumer-types.js';
 import type { AnyConsumeOptions } from '../features/consumers/consumers.js';
 import type { FirstState } from '../features/past-states/past-types.js';
-import type { UndoRange } from '../features/undo/undo-types.js';
+import type { UndoTarget } from '../features/undo/undo-types.js';
 import type { Abort } from '../platform/async/abort.js';
 import { checkOptions, MemoirError } from '../platform/errors.js';
 import type { ConsumerPosition } from '../log/byte-log.js';
 import type { AnyHandler, Consumption } from '../features/consumers/consumer.js';
-import type { Bound, Position } from '../log/position.js';
+import type { Bound } from '../log/position.js';
 import {
   followRequest,
   type ConsumerRegistry,
@@ -71,7 +71,7 @@ export class LoggedStore<S extends Tables, E extends Events, IsAsync extends boo
   }
 
   /** Reports errors by rejecting instead of throwing, unless this store's transactions are synchronous. */
-  override undo(target: number | Position | UndoRange, options?: object): never {
+  override undo(target: UndoTarget, options?: object): never {
     const run = () => super.undo(target, options);
     return this.#parts.isSync === true ? run() : (promiseOf(run) as ReturnType<typeof run>);
   }

@@ -7,7 +7,7 @@ import { traceName } from '../codecs/schema-history/trace-name.js';
 import { environmentMismatch, requireEnvironmentFor } from '../features/effects/environment.js';
 import type { AnyConsumeOptions } from '../features/consumers/consumers.js';
 import { withSources } from '../features/erasure/refolding/followers.js';
-import { openStream, scanStream } from '../features/events/stream-methods.js';
+import { newestStream, scanStream } from '../features/events/stream-methods.js';
 import { foldPastStream } from '../features/events/past-stream.js';
 import type { FirstState, ReadOptions, Step, StepsRange } from '../features/past-states/past-types.js';
 import type { Projection } from '../projections/definition/projection-types.js';
@@ -234,7 +234,7 @@ export class StoreReader<S extends Tables, E extends Events>
   }
 
   stream(name: string): EventStream<E> {
-    return openStream(this.#parts, name).stream as EventStream<E>;
+    return newestStream(this.#parts, name) as EventStream<E>;
   }
 
   async streamAsync(name: string, options: ReadOptions = {}): Promise<EventStream<E>> {

@@ -4,7 +4,7 @@ import { copyGraph } from '../codecs/values/copy-graph.js';
 import type { AsyncBody } from '../features/async-transactions/async-types.js';
 import type { ErasureReceipt } from '../features/erasure/erasure-types.js';
 import type { Projection } from '../projections/definition/projection-types.js';
-import type { UndoMethod, UndoRange } from '../features/undo/undo-types.js';
+import type { UndoMethod, UndoTarget } from '../features/undo/undo-types.js';
 import { mergeFork } from '../features/merge/merge-fork.js';
 import { undo } from '../features/undo/undo.js';
 import { type Position } from '../log/position.js';
@@ -94,6 +94,7 @@ export class WritableStore<S extends Tables, E extends Events, IsAsync extends b
   }
 
   transact<A>(body: Body<S, A, E>, options: AnyTransactOptions = NO_OPTIONS): Outcome<IsAsync, Appended<S, A, E>> {
+    this.#asyncTransactions?.outsideCalls?.check('transact');
     if (this.#parts.settings.importing && !hasTime(options))
       return this.#writer.transact(refuseUndated, NO_OPTIONS) as never;
     const result = this.#writer.transact(body as unknown as AnyBody, options);
@@ -102,6 +103,7 @@ export class WritableStore<S extends Tables, E extends Events, IsAsync extends b
 
   async transactAsync<A>(body: AsyncBody<S, A, E>, options: unknown = NO_OPTIONS): Promise<Appended<S, A, E>> {
     this.#asyncTransactions ??= new AsyncTransactionRunner(this.#parts, this.#writer);
+    this.#asyncTransactions.outsideCalls?.check('transactAsync');
     try {
       if (this.#parts.settings.importing && !hasTime(options)) refuseUndated();
       const result = this.#asyncTransactions.run(body as unknown as AnyAsyncBody, options);
@@ -113,12 +115,14 @@ export class WritableStore<S extends Tables, E extends Events, IsAsync extends b
   }
 
   /** The type of the result depends on the options: see `UndoMethod`. */
-  undo(target: number | Position | UndoRange, options: object = {}): never {
+  undo(target: UndoTarget, options: object = {}): never {
+    this.#asyncTransactions?.outsideCalls?.check('undo');
     return undo(this.#parts, this.#writer, target, options) as never;
   }
 
   /** The type of the result depends on the options: see `MergeMethod`. */
   async merge(fork: { readonly origin: Position }, options: object = {}): Promise<never> {
+    this.#asyncTransactions?.outsideCalls?.check('merge');
     return mergeFork(this.#parts, this.#writer, fork, options) as Promise<never>;
   }
 

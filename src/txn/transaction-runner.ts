@@ -87,6 +87,8 @@ export class TransactionRunner {
   readonly #parts: TransactionRunnerParts;
   readonly #expectations: ExpectationParts;
   #running = false;
+  /** True while a transaction runs. Unlike `isRunning`, it is false during `forbidDuring`. */
+  isOpen = false;
   /** Keeps the last `tx` alive, so that V8 does not discard its hidden class. See `retainHiddenClass`. */
   lastFacade: PublicTransaction | undefined;
 
@@ -277,14 +279,14 @@ export class TransactionRunner {
       id,
       meta,
     });
-    this.#running = true;
+    this.#running = this.isOpen = true;
     try {
       return work(tx);
     } catch (error) {
       engine.rollback(0);
       throw tx.abortReason ?? error;
     } finally {
-      this.#running = false;
+      this.#running = this.isOpen = false;
       tx.end();
       engine.endTransaction();
     }

@@ -1,6 +1,7 @@
 import { addedTables } from './features/added-tables.js';
 import { asyncTransactions } from './features/async-transactions.js';
 import { backups } from './features/backups.js';
+import { bodyReads } from './features/body-reads.js';
 import { clock } from './features/clock.js';
 import { compaction } from './features/compaction.js';
 import { consumers, namedConsumers } from './features/consumers.js';
@@ -67,6 +68,7 @@ export const features = [
   ids,
   expectations,
   pending,
+  bodyReads,
   asyncTransactions,
   undo,
   merges,

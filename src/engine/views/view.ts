@@ -24,7 +24,17 @@ export interface PinnedState {
   readonly View?: typeof ViewFacade;
   /** Throws for a table whose rows could not be reconstructed. */
   readonly checkTable?: ((table: string) => void) | undefined;
+  /** Set before its view is closed, if the state includes a pending batch that has failed. */
+  isRefused?: boolean;
   release(): void;
+}
+
+/** The error of a view or a stream that a body has opened on a pending batch, after that batch has failed. */
+export function refusedStateError(offset: number): MemoirError {
+  const message =
+    `the state at ${offset} was read inside a transaction, and includes an earlier one that has failed since: ` +
+    'read the store again';
+  return new MemoirError('ViewClosed', message, { reason: 'StateRefused', offset });
 }
 
 /** Tables that the program's views and live queries show in place of the stored ones. */
@@ -74,6 +84,7 @@ export class PinnedView implements ReadContext {
     // oxlint-disable-next-line typescript/no-unnecessary-boolean-literal-compare
     if (this.isOpen === true) return;
     const { offset } = this;
+    if (this.state.isRefused === true) throw refusedStateError(offset);
     throw new MemoirError('ViewClosed', `the view at ${offset} is closed. Open one with now() or asOf()`, { offset });
   }
 

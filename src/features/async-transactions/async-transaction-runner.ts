@@ -18,6 +18,7 @@ import { resolveOptions, type AsyncOptions } from './async-options.js';
 import { erasedReads } from './erased-reads.js';
 import { OpenAsyncTransaction, type OpenAsyncParts } from './open-async-transaction.js';
 import { abortedError, OpenTransactions } from './open-transactions.js';
+import { OutsideCalls } from './outside-calls.js';
 import type { ReadCheck } from './read-check.js';
 import type { ReadConflict } from './read-conflict.js';
 
@@ -55,6 +56,8 @@ const CHECK_SLICE_MS = 5;
  * checked again, so the body runs again only if the missing batches have changed what it read.
  */
 export class AsyncTransactionRunner {
+  /** Undefined in production. */
+  readonly outsideCalls: OutsideCalls | undefined;
   readonly #parts: AsyncTransactionParts;
   readonly #writer: StoreWriter;
   readonly #open: OpenTransactions;
@@ -63,6 +66,9 @@ export class AsyncTransactionRunner {
     this.#writer = writer;
     this.#parts = parts;
     this.#open = new OpenTransactions(parts);
+    if (!parts.settings.development) return;
+    this.outsideCalls = new OutsideCalls(parts.settings.warn);
+    parts.bodyReads.beforeRead = this.outsideCalls.check;
   }
 
   /** Implements `transactAsync`. */
@@ -144,7 +150,8 @@ export class AsyncTransactionRunner {
     const received = call.confirmation?.isDone === false ? this.#receivedBatches() : undefined;
     const stopWatching = this.#open.add(tx, call.options);
     try {
-      const result = await tx.run(() => call.body(new (classes.subclassOf(AsyncFacade))(tx)));
+      const body = (): unknown => call.body(new (classes.subclassOf(AsyncFacade))(tx));
+      const result = await tx.run(() => this.outsideCalls?.watch(body) ?? body());
       return await this.#commit(call, tx, labels, result);
     } catch (error) {
       if (tx.conflict !== undefined) return { conflict: tx.conflict };

@@ -63,7 +63,8 @@ export interface AsyncTransactMethod<S extends Tables, E extends Events> {
    * positions of event streams, and the tables of projections.
    *
    * Because the body can run several times, its side effects should be safe to repeat. Reads and writes that use the
-   * store directly, instead of `tx`, are not part of the transaction.
+   * store directly, instead of `tx`, are not part of the transaction. In development, they cause the warning
+   * `CallOutsideTransaction` if the runtime has `AsyncLocalStorage`.
    *
    * @param body reads and writes through `tx`; if it throws, nothing is written, and the promise rejects with the error
    * @param options those of `transact`, and `retry`, `signal`, `pinnedBytesMax`; see {@link AsyncTransactOptions}

@@ -43,6 +43,8 @@ export class LoggedStream {
   #indexed: ArchivedStream | undefined;
   /** The scan for those events, if the log has no index. */
   #scan: StreamScan | undefined;
+  /** Throws if the pending batches that have the events of `#tail` have failed. */
+  #checkTail: (() => void) | undefined;
 
   constructor({ log, name, head, tail, scrubbed = (batch) => batch }: StreamSource) {
     this.#scrubbed = scrubbed;
@@ -56,6 +58,11 @@ export class LoggedStream {
   /** Gives a stream the result of a scan. Static, so that users do not see the method on their stream objects. */
   static useScan(stream: LoggedStream, scan: StreamScan): void {
     stream.#scan = scan;
+  }
+
+  /** Makes each read of a stream call `check` first. Static, like `useScan`. */
+  static checkTail(stream: LoggedStream, check: () => void): void {
+    stream.#checkTail = check;
   }
 
   get floor(): number {
@@ -99,6 +106,7 @@ export class LoggedStream {
   #assertAvailable(position: number): void {
     const { head, name } = this;
     const log = this.#log;
+    this.#checkTail?.();
     if (log.lineage !== this.#lineage) throw lineageChangedError(log, this.#lineage);
     if (log.floor === 1 || position >= this.#firstInMemory) return;
     const archived = this.#archived();

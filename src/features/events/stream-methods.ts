@@ -1,4 +1,5 @@
 import type { Events } from '../../codecs/definitions/event-types.js';
+import { refusedStateError } from '../../engine/views/view.js';
 import type { EventStream } from '../../log/events/event-stream-types.js';
 import { unlessAborted, type Abort } from '../../platform/async/abort.js';
 import type { ReadOptions } from '../past-states/past-types.js';
@@ -6,7 +7,8 @@ import { readAbortedError, SlicedRead } from '../past-states/sliced-read.js';
 import { checkStream } from './emitted-events.js';
 import { LoggedStream } from './event-stream.js';
 import type { EventParts } from './events-feature.js';
-import { visibleRows } from './stream-state/stream-tables.js';
+import type { AnyStream } from './stream-state/state-stream.js';
+import { visibleRows, type ReadRow } from './stream-state/stream-tables.js';
 
 export interface StreamMethods<E extends Events> {
   /** The events of a stream whose batches are still in the log. @throws `OptionInvalid` */
@@ -18,7 +20,34 @@ export interface StreamMethods<E extends Events> {
   streamAsync(name: string, options?: ReadOptions): Promise<EventStream<E>>;
 }
 
-/** Implements `store.stream`. The returned `stream` reads events that are not in the state from `logged`. */
+/** Implements `store.stream`. */
+export function newestStream(parts: EventParts, name: unknown): AnyStream {
+  const { bodyReads } = parts;
+  bodyReads.beforeRead?.('stream');
+  return bodyReads.seesPending() ? openPendingStream(parts, name) : openStream(parts, name).stream;
+}
+
+/** Opens a stream as it was when the running transaction began, with the events of the pending batches. */
+function openPendingStream(parts: EventParts, name: unknown): AnyStream {
+  parts.liveQueries.refuseUntrackedRead();
+  checkStream(name);
+  const newest = parts.committer.pending.at(-1)!;
+  let isRefused = false;
+  void parts.bodyReads.watch(newest, () => (isRefused = true));
+  const check = (): void => {
+    if (isRefused) throw refusedStateError(newest.batch.offset);
+  };
+  const logged = parts.openStream(name, parts.pending.heads.get(name) ?? 0, []);
+  LoggedStream.checkTail(logged, check);
+  const visible = visibleRows(parts, newest.version);
+  const rows: ReadRow = (table, key) => {
+    check();
+    return visible(table, key);
+  };
+  return parts.streamState.open(logged, rows);
+}
+
+/** Opens a stream at the head of the log. `stream` reads the events that are not in the state from `logged`. */
 export function openStream(parts: EventParts, name: unknown) {
   parts.liveQueries.refuseUntrackedRead();
   checkStream(name);

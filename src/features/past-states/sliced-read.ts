@@ -22,6 +22,8 @@ export class SlicedRead {
   readonly #signal: Abort | undefined;
   readonly #lineage: string;
   readonly #start: HistoryStamp;
+  /** Set if a body has started the read, which may then ask for a batch that is still pending. */
+  readonly #earlierCommits: Promise<void> | undefined;
 
   constructor(parts: StoreParts, signal: Abort | undefined) {
     if (signal !== undefined && typeof (signal as Partial<Abort> | null)?.aborted !== 'boolean')
@@ -32,6 +34,7 @@ export class SlicedRead {
     this.#signal = signal;
     this.#lineage = parts.log.lineage;
     this.#start = parts.log.stamp();
+    this.#earlierCommits = parts.bodyReads.whenSettled();
   }
 
   /**
@@ -47,6 +50,7 @@ export class SlicedRead {
   /** The work as steps, for a caller that runs them itself. */
   *steps<A>(work: (pacer: Pacer) => Steps<A>): Steps<A> {
     const { retained, streams } = this.#parts;
+    if (this.#earlierCommits !== undefined) yield this.#earlierCommits;
     for (;;) {
       if (streams.progress?.isOutdated === true) yield streams.progress.whenRebuilt(this.#signal);
       this.#check();

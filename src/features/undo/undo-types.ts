@@ -3,7 +3,7 @@ import type { Tables } from '../../codecs/definitions/table-types.js';
 import type { Batch } from '../../log/batch.js';
 import type { Position } from '../../log/position.js';
 import type { Outcome } from '../../core/store-types.js';
-import type { Appended, Repeated, TransactOptions, Transaction } from '../../txn/transaction-types.js';
+import type { Appended, Repeated, TransactOptions, Transaction, Unchanged } from '../../txn/transaction-types.js';
 import type { MergePreview, ResolveConflict } from '../merge/merge-types.js';
 
 /**
@@ -18,6 +18,17 @@ export interface UndoRange {
   /** The `meta.actor` of the batches. A number and its text are the same actor. */
   readonly actor: string | number;
 }
+
+/** What `undo` needs of the result of a transaction. A batch fits, too. */
+export interface UndoableResult {
+  readonly offset: number;
+  readonly changes: readonly unknown[];
+  readonly appended?: false | undefined;
+  /** An object with a lineage is a `Position`. */
+  readonly lineage?: undefined;
+}
+
+export type UndoTarget = UndoableResult | number | Position | UndoRange;
 
 /** Options of `undo`. */
 export interface UndoOptions<S extends Tables, E extends Events = NoEvents, A = undefined> extends Pick<
@@ -44,7 +55,7 @@ export type Undone<S extends Tables, E extends Events = NoEvents, A = undefined>
 export interface UndoMethod<S extends Tables, E extends Events, IsAsync extends boolean> {
   /** Shows what an undo would do, and commits nothing. */
   undo<A = undefined>(
-    target: number | Position | UndoRange,
+    target: UndoTarget,
     options: UndoOptions<S, E, A> & { readonly dryRun: true },
   ): Outcome<IsAsync, MergePreview<S, E>>;
   /**
@@ -58,17 +69,27 @@ export interface UndoMethod<S extends Tables, E extends Events, IsAsync extends 
     range: UndoRange,
     options: UndoOptions<S, E, A> & { readonly merge: true },
   ): Outcome<IsAsync, Undone<S, E, A>>;
+  /** Undoes the batch at an offset. Prefer a transaction's result: if it changed nothing, its `offset` is another's. */
+  undo<A = undefined>(batch: number | Position, options?: UndoOptions<S, E, A>): Outcome<IsAsync, Undone<S, E, A>>;
   /**
-   * Undoes a batch by committing a new batch that restores the previous values of its rows. To redo, undo the new
+   * Undoes a transaction by committing a new batch that restores the previous values of its rows. To redo, undo the new
    * batch. Projections are updated by their folds, as in any transaction. Sequences are not rolled back, and the
    * transaction id of the undone batch stays in use.
    *
-   * @param batch the offset of the batch to undo
+   * If the transaction has changed nothing, the undo does nothing either, and its result has `appended: false`.
+   *
+   * @param result what `transact`, `transactAsync` or `undo` has returned, or a batch of this store
    * @param options `meta`, `id` and `expect` as for `transact`, and `compensate`; see {@link UndoOptions}
    * @returns the new batch, whose `meta.undoes` is the offset of the undone batch; a promise if `transact` returns one
    * @throws `Conflict` with the `rows` that have changed since, or if an upgrade wrote or has since read them;
    *   `UniqueViolation` if a key has been taken since; `OffsetCompacted`, `OffsetInFuture`; `OptionInvalid` if the
    *   batch has events and `compensate` is missing; and the errors of `transact`
    */
+  undo<A = undefined>(
+    result: UndoableResult,
+    options?: UndoOptions<S, E, A>,
+  ): Outcome<IsAsync, Undone<S, E, A> | Unchanged<undefined>>;
+  // The offset form is listed twice: an argument of type `any` selects the first overload, and `ReturnType` the last.
+  /** Undoes the batch at an offset. */
   undo<A = undefined>(batch: number | Position, options?: UndoOptions<S, E, A>): Outcome<IsAsync, Undone<S, E, A>>;
 }

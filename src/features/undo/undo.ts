@@ -17,7 +17,7 @@ import { joinChanges } from './join-changes.js';
 import { refuseChangedRows } from './changed-rows.js';
 import { checkRange, isRange, readRange } from './undo-range.js';
 import { ChosenBatch, readBatch, undoableBatch, type Compensate, type UndoParts } from './undo-transaction.js';
-import type { UndoRange } from './undo-types.js';
+import type { UndoableResult, UndoRange, UndoTarget } from './undo-types.js';
 
 interface AnyUndoOptions extends Pick<AnyTransactOptions, 'meta' | 'id' | 'expect'> {
   readonly compensate?: Compensate;
@@ -35,19 +35,29 @@ interface Target {
 }
 
 /** Implements `undo`. */
-export function undo(
-  parts: UndoParts,
-  writer: StoreWriter,
-  point: number | Position | UndoRange | ChosenBatch,
-  given: object,
-): unknown {
-  const options = checkUndoOptions(given, isRange(point));
+export function undo(parts: UndoParts, writer: StoreWriter, subject: UndoTarget | ChosenBatch, given: object): unknown {
+  const options = checkUndoOptions(given, isRange(subject));
+  if (isResult(subject) && subject.appended === false) return undoNothing(parts, options);
+  const point = isResult(subject) ? subject.offset : subject;
   const run = (target: Target): unknown => {
     const merge = undoAsMerge(parts, target, options);
     return options.dryRun === true ? previewMerge(parts, writer, merge) : commitMerge(parts, writer, merge);
   };
   const target = isRange(point) ? rangeTarget(parts, point, writer.isAsync === true) : batchTarget(parts, point);
   return target instanceof Promise ? target.then(run) : run(target);
+}
+
+function isResult(target: unknown): target is UndoableResult {
+  if (typeof target !== 'object' || target === null) return false;
+  return 'changes' in target && (target as Partial<Position>).lineage === undefined;
+}
+
+/** The undo of a transaction that has changed nothing. Its `offset` is that of an earlier batch, which must stay. */
+function undoNothing({ transactions, streams, log }: UndoParts, { dryRun }: AnyUndoOptions): unknown {
+  streams.checkOpen();
+  transactions.checkNotNested();
+  if (dryRun === true) return { changes: [], events: [], conflicts: [], resolved: [], violations: [] };
+  return { appended: false, offset: log.head, changes: [], events: [], result: undefined };
 }
 
 function checkUndoOptions(options: AnyUndoOptions, hasRange: boolean): AnyUndoOptions {

@@ -1,5 +1,5 @@
-import type { Appended, EventSchemas, Position, Tables } from '../../core/facade.js';
-import type { MergeOptions, MergePreview, UndoOptions, UndoRange } from '../../store/facade.js';
+import type { Appended, EventSchemas, Position, Tables, Unchanged } from '../../core/facade.js';
+import type { MergeOptions, MergePreview, UndoableResult, UndoOptions, UndoRange } from '../../store/facade.js';
 import type { WaitOptions } from '../types.js';
 
 /** The options of a store's method, without `id`: the id of a node's batch is its index. */
@@ -22,7 +22,7 @@ type OnNode<O> = Omit<O, 'id' | 'signal'> &
 export interface CorrectionMethods<S extends Tables, E extends EventSchemas> {
   /** Shows what an undo would do, on any node. */
   undo<A = undefined>(
-    target: number | Position | UndoRange,
+    target: UndoableResult | number | Position | UndoRange,
     options: OnNode<UndoOptions<S, E, A>> & { readonly dryRun: true },
   ): Promise<MergePreview<S, E>>;
   /**
@@ -34,6 +34,17 @@ export interface CorrectionMethods<S extends Tables, E extends EventSchemas> {
    * @param target the `offset` of the batch, which is not the `index` of its entry; or a range, with `merge: true`
    * @throws (rejects) the errors of `store.undo`; `LogRefused` on another node, naming the leader; `OutcomeUnknown`
    */
+  undo<A = undefined>(
+    target: number | Position | UndoRange,
+    options?: OnNode<UndoOptions<S, E, A>>,
+  ): Promise<Appended<S, A, E>>;
+  /** Undoes a batch of `node.store`, or an earlier correction by its result. Does nothing for an unchanged result. */
+  undo<A = undefined>(
+    result: UndoableResult,
+    options?: OnNode<UndoOptions<S, E, A>>,
+  ): Promise<Appended<S, A, E> | Unchanged<undefined>>;
+  // Listed twice, as in `UndoMethod`.
+  /** Undoes the batch at an offset, or a range. */
   undo<A = undefined>(
     target: number | Position | UndoRange,
     options?: OnNode<UndoOptions<S, E, A>>,

@@ -32,6 +32,11 @@ export function upgradeRelease(sequences: Sequences, upgrade: string, kind: keyo
   return sequences.get(fact(kind, upgrade));
 }
 
+/** The offset of an upgrade's last batch; undefined unless it has read the table. */
+export function upgradeOffset(sequences: Sequences, upgrade: string, table: string): number | undefined {
+  return sequences.get(tableFact('read', upgrade, table));
+}
+
 /** Each table that upgrades have read, with the last upgrade that read it. */
 export function upgradedTables(sequences: Sequences): UpgradedTable[] {
   const byTable = new Map<string, UpgradedTable>();

@@ -6,10 +6,20 @@ interface AsyncResource {
   runInAsyncScope<A>(work: () => A): A;
 }
 
+/** The class from `node:async_hooks`. */
+interface AsyncLocalStorage<T> {
+  run<A>(value: T, work: () => A): A;
+  getStore(): T | undefined;
+  disable(): void;
+}
+
+interface AsyncHooks {
+  readonly AsyncResource?: new (type: string) => AsyncResource;
+  readonly AsyncLocalStorage?: new <T>() => AsyncLocalStorage<T>;
+}
+
 interface Host {
-  readonly process?: {
-    getBuiltinModule?(name: string): { readonly AsyncResource?: new (type: string) => AsyncResource } | undefined;
-  };
+  readonly process?: { getBuiltinModule?(name: string): AsyncHooks | undefined };
 }
 
 /**
@@ -41,6 +51,42 @@ function emptyScopes(): (() => AsyncResource) | undefined {
     return () => root.runInAsyncScope(create);
   } catch {
     // Edge runtimes have stubs of Node's functions, which throw.
+    return undefined;
+  }
+}
+
+/** Tells whether the caller was started by work that `run` is still waiting for. Never true without async contexts. */
+export class AsyncScope {
+  readonly #storage = createStorage<{ isRunning: boolean }>();
+  #running = 0;
+
+  get isInside(): boolean {
+    return this.#running > 0 && this.#storage?.getStore()?.isRunning === true;
+  }
+
+  async run(work: () => unknown): Promise<unknown> {
+    if (this.#storage === undefined) return work();
+    const call = { isRunning: true };
+    this.#running++;
+    try {
+      return await this.#storage.run(call, work);
+    } finally {
+      call.isRunning = false;
+      // Up to Node 22, an enabled storage slows down every promise, and is never garbage-collected. `run` enables it
+      // again: see `asyncLocalStorage.disable()` in Node's docs.
+      if (--this.#running === 0) this.#storage.disable();
+    }
+  }
+}
+
+function createStorage<T>(): AsyncLocalStorage<T> | undefined {
+  try {
+    const Storage = (globalThis as Host).process?.getBuiltinModule?.('node:async_hooks')?.AsyncLocalStorage;
+    const storage = Storage && new Storage<T>();
+    // Try this method now, since an edge runtime may have only a stub of it, which throws.
+    storage?.disable();
+    return storage;
+  } catch {
     return undefined;
   }
 }

@@ -3,11 +3,9 @@ import type { Observable } from 'rxjs';
 import type { Events } from '../../codecs/definitions/event-types.js';
 import type { Tables } from '../../codecs/definitions/table-types.js';
 import { copyGraph } from '../../codecs/values/copy-graph.js';
-import type { View } from '../../engine/views/view-types.js';
 import type { FiredTimers } from '../../features/timers/timer-types.js';
 import { isRange } from '../../features/undo/undo-range.js';
-import type { UndoRange } from '../../features/undo/undo-types.js';
-import type { EventStream } from '../../log/events/event-stream-types.js';
+import type { UndoTarget } from '../../features/undo/undo-types.js';
 import type { Position } from '../../log/position.js';
 import type { AnyBody, AnyTransactOptions } from '../../txn/transaction-runner.js';
 import type { Appended, Body } from '../../txn/transaction-types.js';
@@ -47,21 +45,6 @@ export class SharedLogStore<S extends Tables, E extends Events>
     return this.#parts.election.current.role;
   }
 
-  override now(options?: { readonly label?: string }): View<S> {
-    this.#parts.writer.viewsOpened++;
-    return super.now(options);
-  }
-
-  override read<A>(query: (view: View<S>) => A): A {
-    this.#parts.writer.viewsOpened++;
-    return super.read(query);
-  }
-
-  override stream(name: string): EventStream<E> {
-    this.#parts.writer.viewsOpened++;
-    return super.stream(name);
-  }
-
   /** Copies the options, since the caller may change them before the body runs, or runs again. */
   override transact<A>(body: Body<S, A, E>, options?: AnyTransactOptions): Promise<Appended<S, A, E>> {
     return super.transact(body, copyGraph(options));
@@ -73,7 +56,7 @@ export class SharedLogStore<S extends Tables, E extends Events>
   }
 
   /** Syncs before a range undo (which reads early) or a dry run, since no conflict would reveal their stale state. */
-  override undo(target: number | Position | UndoRange, options?: object): never {
+  override undo(target: UndoTarget, options?: object): never {
     const run = () => super.undo(target, options);
     return isRange(target) || isDryRun(options) ? (this.#afterSync(run) as never) : run();
   }

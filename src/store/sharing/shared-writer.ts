@@ -49,8 +49,6 @@ export class SharedWriter implements FullWriter {
   #nextMarker: Promise<void> | undefined;
   /** Resolves when the current exclusive call ends. Other calls wait for it. */
   #exclusiveCall: Promise<unknown> | undefined;
-  /** Counts the views and event streams that the store has given out. A body can read these instead of its `tx`. */
-  viewsOpened = 0;
   #upgradeFailure: { readonly error: unknown } | undefined;
 
   constructor(shared: SharedWriterParts) {
@@ -201,11 +199,11 @@ export class SharedWriter implements FullWriter {
     const { parts, writer } = this.#parts;
     if (confirmation === undefined || confirmation.isDone) return writer.transactPending(body, options);
     const earlierTx = parts.transactions.lastFacade;
-    const { viewsOpened } = this;
+    const storeReads = parts.bodyReads.count;
     const request: StaleReadCheck['request'] = () => {
       const tx = parts.transactions.lastFacade;
       // If the body has not run, a check of the options has failed, and that may depend on the state.
-      const hasRead = tx === earlierTx || PublicTransaction.hasUsedState(tx!) || this.viewsOpened !== viewsOpened;
+      const hasRead = tx === earlierTx || PublicTransaction.hasUsedState(tx!) || parts.bodyReads.count !== storeReads;
       if (!hasRead && options.id === undefined && options.expect === undefined) return undefined;
       void confirmation.request();
       return confirmation;

@@ -31,7 +31,7 @@ export interface Committer {
   /** The batches that are not in the log yet, oldest first. */
   readonly pendingBatches: Iterable<AnyBatch>;
   /** The pending batches as a list that changes in place. An entry keeps its identity while it is pending. */
-  readonly pending: readonly { readonly batch: AnyBatch }[];
+  readonly pending: readonly { readonly batch: AnyBatch; readonly version: number }[];
   /** How often pending batches were reverted. Only happens if other processes write to the log, too. */
   readonly reverts: number;
   readonly counts: CommitCounts;

@@ -11,8 +11,8 @@ export interface StaleReads {
  * throws with `requireFreshProjections`. Other tables include the transaction's writes, as always.
  *
  * A refused read throws `OptionInvalid`, with the reason `ReadAfterWrite`. A scan that was created before the first
- * write stays usable. The rule covers reads through `tx`. `store.now()` shows the committed state of every table, also
- * inside a body, so pass `tx` to the functions that a body calls. A client runs no folds and does not check this rule.
+ * write stays usable. The rule covers reads through `tx`. Inside a body, `store.now()` shows every table as it was when
+ * the body began, so pass `tx` to the functions that a body calls. A client runs no folds and does not check this rule.
  * It shows such a command's writes until the server refuses it.
  *
  * @param tx the transaction, also of `transactAsync` or of a command

@@ -8,7 +8,7 @@ import { expect, vi } from 'vitest';
 import * as z from 'zod';
 
 import { commandsWithFee, contacts, Customer, ordered, points, shop, statements } from './shop.js';
-import type { Site } from './site.js';
+import type { ShopStore, Site } from './site.js';
 
 const ada = (amount: number) => ({ customer: 'ada', amount });
 
@@ -88,6 +88,26 @@ export const SCENARIOS = {
     expect(String(logged.mock.calls)).toContain('reads ordered after it has written to orders');
     await site.run('order', ada(1));
     expect(store.now().orders.size).toBe(1);
+  },
+
+  async 'read through the store in concurrent transactions'(site) {
+    let stores: readonly ShopStore[] = [];
+    // The nodes of a cluster share this handler. It finds the store of its own node by the requests applied so far.
+    const storeAfter = (requests: number) =>
+      stores.find((store) => store.read((db) => db.customers.size) === requests) ?? stores[0]!;
+    const order = commandOn(shop.tables)(
+      z.object({ customer: z.string(), amount: z.int() }),
+      (tx, { customer, amount }) => {
+        const isFirst = storeAfter(tx.customers.size).read((db) => db.orders.size === 0);
+        if (isFirst) tx.orders.insert({ id: tx.nextId('orders'), customer, total: amount });
+        tx.customers.insert({ id: `request ${amount}`, email: '' });
+      },
+      { allow: true, personal: [], deterministic: false },
+    );
+    await site.deploy({ ...shop, commands: { ...shop.commands, order } });
+    stores = site.stores();
+    await Promise.all([1, 2, 3, 4].map((amount) => site.run('order', ada(amount))));
+    for (const store of site.stores()) expect(store.now().orders.size).toBe(1);
   },
 
   async 'add and change a projection of rows'(site) {
@@ -210,14 +230,14 @@ export const SCENARIOS = {
 
   async 'undo and redo'(site) {
     const store = await site.deploy({ ...shop, projections: [ordered()] });
-    const mistake = await site.run('order', ada(4000));
+    const mistake = store.batch(await site.run('order', ada(4000)));
     for (const amount of [1, 20, 300]) await site.run('order', ada(amount));
 
     const undone = await store.undo(mistake);
     expect(store.now().orders.has(1)).toBe(false);
     expect(store.now().ordered.get('ada')).toMatchObject(ada(321));
 
-    await store.undo(undone.offset);
+    await store.undo(undone);
     expect(store.now().ordered.get('ada')).toMatchObject(ada(4321));
   },
 

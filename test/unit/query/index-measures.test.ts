@@ -9,6 +9,10 @@ import { ALWAYS } from '../../../src/query/checked-query.js';
 import { compileCount } from '../../../src/query/engine/index-measures.js';
 import { Run } from '../../../src/query/engine/run.js';
 import { issue, query, tracker } from '../../support/queries/tracker.js';
+import { allowWarnings } from '../../support/assertions/warnings.js';
+
+// Bodies use the store on purpose, in place of a concurrent caller.
+allowWarnings('CallOutsideTransaction');
 
 const count = { n: 'count' } as const;
 const open = query('issues', { where: { status: 'open' }, measures: count });

@@ -5,6 +5,10 @@ import { param, queryOn, type Where } from 'memoir/query';
 import { describe, expect, it } from 'vitest';
 
 import { issue, query, tables, tracker } from '../../support/queries/tracker.js';
+import { allowWarnings } from '../../support/assertions/warnings.js';
+
+// Bodies use the store on purpose, in place of a concurrent caller.
+allowWarnings('CallOutsideTransaction');
 
 const ids = (rows: readonly { id: number }[]) => rows.map(({ id }) => id);
 const failure = (fields: object) => expect.objectContaining(fields);

@@ -46,17 +46,20 @@ export function rowsOf(engine: Engine): ReadRow {
   return (name, key) => engine.tables.get(name)!.rowByKey(key);
 }
 
-/** Reads the rows at the head of a log. A read throws `LineageChanged` once the log has another lineage. */
-export function visibleRows(parts: {
-  readonly engine: Engine;
-  readonly log: Log;
-  readonly retention: Retention;
-}): ReadRow {
+/**
+ * Reads the rows at the head of a log. A read throws `LineageChanged` once the log has another lineage.
+ *
+ * @param versionMin the version of a pending batch, which is read until the head has reached it
+ */
+export function visibleRows(
+  parts: { readonly engine: Engine; readonly log: Log; readonly retention: Retention },
+  versionMin = 0,
+): ReadRow {
   const { engine, log, retention } = parts;
   const { lineage } = log;
   return (name, key) => {
     if (log.lineage !== lineage) throw lineageChangedError(log, lineage);
-    return engine.tables.get(name)!.rowByKey(key, retention.versions.at(log.head));
+    return engine.tables.get(name)!.rowByKey(key, Math.max(versionMin, retention.versions.at(log.head)));
   };
 }
 

@@ -8,6 +8,10 @@ import { commandOn } from '../../../../src/entries/commands.js';
 import { createFsm } from '../../../../src/entries/fsm.js';
 import { createStore, date, openReplica, openStore, table } from '../../../../src/entries/index.js';
 import { MemoryMedium } from '../../../support/logs/memory-byte-log.js';
+import { allowWarnings } from '../../../support/assertions/warnings.js';
+
+// Bodies use the store on purpose, in place of a concurrent caller.
+allowWarnings('CallOutsideTransaction');
 
 const tasks = table(t.strict({ id: t.number }), { primaryKey: 'id', indexes: { down: { by: ({ id }) => [-id] } } });
 // In development, a table with Dates is behind a proxy.

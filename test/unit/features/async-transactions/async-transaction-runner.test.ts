@@ -12,6 +12,10 @@ import { commandOn } from '../../../../src/entries/commands.js';
 import { createFsm } from '../../../../src/entries/fsm.js';
 import { errors } from '../../../support/stores/durable-items.js';
 import { MemoryMedium } from '../../../support/logs/memory-byte-log.js';
+import { allowWarnings } from '../../../support/assertions/warnings.js';
+
+// Bodies use the store on purpose, in place of a concurrent caller.
+allowWarnings('CallOutsideTransaction');
 
 const items = table(t.strict({ id: t.string, n: t.Int }), { primaryKey: 'id' });
 const tables = { items };

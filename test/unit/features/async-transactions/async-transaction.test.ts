@@ -10,6 +10,10 @@ import {
   type FactOf,
   type StoreOptions,
 } from '../../../../src/entries/index.js';
+import { allowWarnings } from '../../../support/assertions/warnings.js';
+
+// Bodies use the store on purpose, in place of a concurrent caller.
+allowWarnings('CallOutsideTransaction');
 
 const User = t.strict({ id: t.string, email: t.string, age: t.Int, tags: t.array(t.string) });
 const users = table(User, {

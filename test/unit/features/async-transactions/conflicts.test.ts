@@ -2,6 +2,10 @@ import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
 import { createStore, table, type AsyncTransactOptions, type StoreOptions } from '../../../../src/entries/index.js';
+import { allowWarnings } from '../../../support/assertions/warnings.js';
+
+// Bodies use the store on purpose, in place of a concurrent caller.
+allowWarnings('CallOutsideTransaction');
 
 const items = table(t.strict({ id: t.string, n: t.Int, code: t.string }), {
   primaryKey: 'id',

@@ -2,6 +2,10 @@ import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
 import { createStore, MemoirError, table, type AsyncTransaction } from '../../../../src/entries/index.js';
+import { allowWarnings } from '../../../support/assertions/warnings.js';
+
+// Bodies use the store on purpose, in place of a concurrent caller.
+allowWarnings('CallOutsideTransaction');
 
 const maybe = t.union([t.string, t.null]);
 const customers = table(t.strict({ id: t.string }), { primaryKey: 'id' });

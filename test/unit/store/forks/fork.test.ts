@@ -74,10 +74,13 @@ it('rehearses a release with a migration, an upgrade and a new projection', asyn
   });
   const migrate = { accounts: { 2: ({ id, cents }: { id: string; cents: number }) => ({ id, mills: 10 * cents }) } };
   const release = { ...bank, tables, migrate, upgrades: [moveOwners] };
-  const fork = await threePayments().fork({ at: 2, ...release, projections: [turnover] });
+  const warnings: unknown[] = [];
+  const onError = (warning: unknown) => warnings.push(warning);
+  const fork = await threePayments().fork({ at: 2, ...release, projections: [turnover], onError });
   expect(fork.history('accounts', 'ada').map(({ after }) => after?.mills)).toEqual([10, 30]);
   expect([fork.now().owners.size, fork.now().sums.get('all')?.cents]).toEqual([1, 3]);
   expect(() => fork.asOf(1).sums.size).toThrow('not up to date');
+  await expect.poll(() => warnings).toMatchObject([{ reason: 'TableSplit', table: 'accounts' }]);
 });
 
 type Parent = ReturnType<typeof threePayments>;

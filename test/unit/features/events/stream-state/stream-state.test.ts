@@ -19,7 +19,7 @@ import { account, events, tables } from '../../../../support/state-machines/payi
 import { errorOf, rejectionOf } from '../../../../support/assertions/thrown-errors.js';
 import { allowWarnings } from '../../../../support/assertions/warnings.js';
 
-allowWarnings('LikelyRename', 'QuotaNearlyReached', 'QuotaReached');
+allowWarnings('CallOutsideTransaction', 'LikelyRename', 'QuotaNearlyReached', 'QuotaReached');
 
 const base = { tables, events, stateHash: true };
 const on = { ...base, streamsAsState: true };

@@ -1,0 +1,173 @@
+// A transaction begins at the newest batch, which may still wait for the log. The store's own reads must show the same
+// state while the transaction runs, or a check in a helper function would miss concurrent requests. See ADR 123.
+
+import type { Retention } from '../engine/history/retention.js';
+import { changeIn, rowChangeOf, type AnyRowChange } from '../engine/history/row-history.js';
+import { invertChange } from '../engine/tables/diff.js';
+import type { Engine } from '../engine/tables/engine.js';
+import type { ViewFactory } from '../engine/views/view-factory.js';
+import type { PinnedState, ViewFacade } from '../engine/views/view.js';
+import type { AnyBatch, AnyChange } from '../log/batch.js';
+import { changesForCaller, historyForCaller } from '../log/batches/defensive-copies.js';
+import type { Log } from '../log/log.js';
+import { offsetOf, timeOfBound, type Bound } from '../log/position.js';
+import { NetChanges } from '../log/streams/net-changes.js';
+import type { Committer } from '../txn/commit/committer.js';
+import type { HistoryRange } from './store-types.js';
+
+interface Parts {
+  readonly settings: { readonly development: boolean };
+  readonly engine: Engine;
+  readonly log: Log;
+  readonly retention: Retention;
+  readonly committer: Committer;
+  readonly transactions: { readonly isOpen: boolean };
+  readonly views: ViewFactory;
+  readonly classes: { readonly View: typeof ViewFacade };
+}
+
+type Pending = Committer['pending'][number];
+
+/** Extends the reads of a store to the pending batches, while a transaction runs. */
+export class BodyReads {
+  /** The number of reads that bodies have made through the store. The outcome of such a body depends on the state. */
+  count = 0;
+  /** Extension point: called before `now`, `read` and `stream`, also outside a transaction. */
+  beforeRead: ((method: string) => void) | undefined;
+  readonly #parts: Parts;
+  /** The view of `now`, until it is closed or its batch is no longer pending. Only bodies get it. */
+  #now: { readonly state: PinnedState; readonly pending: Pending; readonly view: ViewFacade } | undefined;
+
+  constructor(parts: Parts) {
+    this.#parts = parts;
+  }
+
+  /** Call for each read. Returns true if a transaction runs, and has begun at a pending batch. */
+  seesPending(): boolean {
+    if (!this.#parts.transactions.isOpen) return false;
+    this.count++;
+    return this.#parts.committer.pending.length > 0;
+  }
+
+  /** For an asynchronous read that a body starts: resolves when the batches before the body are no longer pending. */
+  whenSettled(): Promise<void> | undefined {
+    const { transactions, committer } = this.#parts;
+    if (!transactions.isOpen || committer.pending.length === 0) return undefined;
+    // The callers of those transactions get the error.
+    return committer.waitForPending(false).catch(() => undefined);
+  }
+
+  // The methods below require that `seesPending` has returned true.
+
+  now(label: string): ViewFacade {
+    const pending = this.#parts.committer.pending.at(-1)!;
+    // A table that has been added since changes the class of views.
+    if (this.#now?.pending !== pending || this.#now.view.constructor !== this.#parts.classes.View)
+      this.#now = { pending, ...this.#open(pending, label) };
+    return this.#now.view;
+  }
+
+  read<A>(query: (view: ViewFacade) => A): A {
+    const { committer, views } = this.#parts;
+    const { view, facade } = views.trackedOn(this.#pin(committer.pending.at(-1)!, 'read()'));
+    try {
+      return query(facade);
+    } finally {
+      view.close();
+    }
+  }
+
+  /** Returns undefined unless the point selects a pending state. */
+  asOf(point: Bound, label: string): ViewFacade | undefined {
+    const pending = this.#pendingUntil(point).at(-1);
+    return pending && this.#open(pending, label).view;
+  }
+
+  /** @param committed implements `diff` for the batches in the log */
+  diff(from: Bound, to: Bound, committed: (from: Bound, to: Bound) => readonly AnyChange[]): readonly AnyChange[] {
+    const { log, settings } = this.#parts;
+    const undone = this.#pendingUntil(from);
+    const done = this.#pendingUntil(to);
+    if (undone.length + done.length === 0) return committed(from, to);
+    const net = new NetChanges();
+    for (const { batch } of undone.toReversed()) net.add(batch.changes.map(invertChange).reverse());
+    net.add(committed(undone.length > 0 ? log.head : from, done.length > 0 ? log.head : to));
+    for (const { batch } of done) net.add(batch.changes);
+    return changesForCaller(net.list(), settings.development);
+  }
+
+  /** @param committed implements `history` for the batches in the log, and checks the table and the key */
+  history(
+    row: { readonly table: string; readonly key: unknown },
+    { from, to }: HistoryRange<Date>,
+    committed: (range: HistoryRange<Date>) => readonly AnyRowChange[],
+  ): readonly AnyRowChange[] {
+    const { engine, log, committer, settings } = this.#parts;
+    const pending = to === undefined ? committer.pending : this.#pendingUntil(to);
+    const first = from === undefined || from instanceof Date ? 0 : offsetOf(log, from);
+    const startsInPending = first > log.head && first <= committer.head + 1;
+    const older = committed({
+      ...(from !== undefined && { from: startsInPending ? log.head + 1 : from }),
+      ...(to !== undefined && pending.length === 0 && { to }),
+    });
+    const table = engine.tables.get(row.table)!;
+    const key = table.toPrimaryKey(row.key);
+    const isInRange = ({ offset, at }: AnyBatch) => (from instanceof Date ? at >= from.getTime() : offset >= first);
+    const newer = pending.flatMap(({ batch }) => {
+      const change = isInRange(batch) ? changeIn(batch, table, key) : undefined;
+      return change === undefined ? [] : rowChangeOf(batch, change.before, change.after);
+    });
+    return older.concat(historyForCaller(newer, settings.development));
+  }
+
+  /** Calls `refuse` if the state after a pending batch is not committed, before the body's caller learns that. */
+  async watch({ batch, version }: Pending, refuse: () => void): Promise<void> {
+    const { engine, log, retention, committer } = this.#parts;
+    const { tables } = engine;
+    try {
+      await committer.waitForPending(false);
+    } catch {
+      // Only a later batch may have failed. The version identifies the state, since versions are never reused.
+      const isInLog = log.head >= batch.offset && retention.versions.at(batch.offset) === version;
+      if (!isInLog || engine.tables !== tables) refuse();
+    }
+  }
+
+  /** The pending batches that the state at a point includes. Empty for a point after all of them, which is an error. */
+  #pendingUntil(point: Bound): readonly Pending[] {
+    const { log, committer } = this.#parts;
+    if (point instanceof Date) {
+      const time = timeOfBound(point);
+      return committer.pending.slice(0, committer.pending.findLastIndex(({ batch }) => batch.at <= time) + 1);
+    }
+    const offset = offsetOf(log, point);
+    return offset > log.head && offset <= committer.head ? committer.pending.slice(0, offset - log.head) : [];
+  }
+
+  #open(pending: Pending, label: string): { readonly state: PinnedState; readonly view: ViewFacade } {
+    const state = this.#pin(pending, label);
+    const view = this.#parts.views.on(state);
+    const refuse = (): void => {
+      state.isRefused = true;
+      view.close();
+    };
+    void this.watch(pending, refuse).then(() => this.#forget(state));
+    return { state, view };
+  }
+
+  /** Pins the head of the log, which also keeps the row versions of all later states. */
+  #pin({ batch: { offset }, version }: Pending, label: string): PinnedState {
+    const { log, retention } = this.#parts;
+    const head = retention.pinState(log.head, label);
+    const release = (): void => {
+      head.release();
+      this.#forget(state);
+    };
+    const state: PinnedState = { version, offset, tables: head.tables, release };
+    return state;
+  }
+
+  #forget(state: PinnedState): void {
+    if (this.#now?.state === state) this.#now = undefined;
+  }
+}

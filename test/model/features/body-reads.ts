@@ -1,0 +1,54 @@
+// A body reads through the store, directly after another write. It sees the state before its own batch.
+import { feature } from '../harness/feature.js';
+import { WRITABLE } from '../harness/kinds.js';
+import { expectMatch } from '../harness/match.js';
+import { rowsOf, type Draft } from '../harness/model.js';
+import { step } from '../harness/part.js';
+import type { Db, Store, Tx } from '../harness/store-types.js';
+import { drawScript, drawTable } from './rows.js';
+
+function readThrough(store: Store, table: string) {
+  const scan = (db: unknown) => structuredClone([...(db as Db)[table]!.scan()]);
+  using own = store.asOf(store.head);
+  return { head: store.head, read: store.read(scan), now: scan(store.now()), asOf: scan(own) };
+}
+
+export const bodyReads = feature({
+  name: 'reads through the store',
+  kinds: WRITABLE,
+  start: (world, tookEffect) => ({
+    steps: {
+      'read through the store in a body': step({
+        weight: 3,
+        overlaps: true,
+        draw: (random) => ({
+          earlier: drawScript(random, world),
+          calls: world.transactions.drawCalls(random),
+          table: drawTable(random),
+        }),
+        run({ earlier, calls, table }) {
+          const { model, transactions, writer, time: now } = world;
+          let seen: unknown;
+          const body = (tx: Tx): unknown => {
+            const results = transactions.runCalls(tx, { calls });
+            seen = readThrough(writer, table);
+            return results;
+          };
+          const inModel = (draft: Draft): unknown => transactions.runCalls(draft.tx, { calls });
+          transactions.send(earlier);
+          transactions.track(
+            () => writer.transact(body, { evenEmpty: true }),
+            (outcome) => {
+              transactions.expectCommit(outcome, { now, body: inModel });
+              if (outcome.value === undefined) return;
+              const head = outcome.value.offset - 1;
+              const rows = rowsOf(model.stateAt(head), table);
+              expectMatch('the reads of a body', seen, { head, read: rows, now: rows, asOf: rows });
+              tookEffect();
+            },
+          );
+        },
+      }),
+    },
+  }),
+});

@@ -1,0 +1,196 @@
+import * as t from 'io-ts';
+import { describe, expect, it, onTestFinished } from 'vitest';
+
+import { createStore, openStore, readAt, table, type DurableStore } from '../../../src/entries/index.js';
+import { sharedLog } from '../../../src/entries/log-shared.js';
+import { BlockMedium } from '../../support/logs/memory-block-store.js';
+import { MemoryMedium } from '../../support/logs/memory-byte-log.js';
+import { LaggingConnection } from '../../support/sharing/lagging-connection.js';
+
+const tables = { rooms: table(t.strict({ id: t.string, guest: t.string }), { primaryKey: 'id' }) };
+const events = { Booked: t.strict({ guest: t.string }) };
+const definitions = { tables, events, streamsAsState: ['state'], onError: () => undefined };
+type Store = DurableStore<typeof tables, typeof events>;
+const REFUSED = expect.objectContaining({ code: 'ViewClosed', reason: 'StateRefused' });
+
+async function open(options: object = {}) {
+  const medium = new MemoryMedium();
+  const store: Store = await openStore({ ...definitions, ...options, log: medium.plan() });
+  onTestFinished(() => store.close());
+  return { store, medium };
+}
+
+const book = (store: Store, id: string, guest: string) =>
+  store.transact(
+    (tx) => {
+      tx.rooms.put({ id, guest });
+      for (const stream of ['state', 'logged']) tx.emit('Booked', { guest }, { stream });
+    },
+    { id: guest },
+  );
+
+/** Reads in a body that has written something itself. */
+async function inBody<A>(store: Store, read: () => A): Promise<A> {
+  let value: A;
+  await store.transact((tx) => {
+    tx.rooms.put({ id: 'blue', guest: 'own' });
+    tx.emit('Booked', { guest: 'own' }, { stream: 'state' });
+    value = read();
+  });
+  return value!;
+}
+
+const guestsIn = (db: ReturnType<Store['now']>) => [...db.rooms.scan()].map(({ guest }) => guest);
+const ofRooms = (changes: ReturnType<Store['diff']>) =>
+  changes.filter((change) => (change.table as string) === 'rooms');
+const bounds = [0, 1, 2, 3, 4];
+const READS: Record<string, (store: Store) => unknown> = {
+  head: (store) => store.head,
+  now: (store) => [store.now().offset, guestsIn(store.now())],
+  read: (store) => store.read(guestsIn),
+  asOf: (store) => bounds.map((offset) => guestsIn(store.asOf(offset))),
+  'asOf a date': (store) => bounds.map((offset) => store.asOf(new Date(offset * 1000 + 1)).offset),
+  stream: (store) => ['state', 'logged'].map((name) => [...store.stream(name).read()].map(({ data }) => data)),
+  batch: (store) => [store.batch(1).id, store.batch(3).id, store.lastBatch()?.id],
+  batchOf: (store) => ['ada', 'cy', 'eve'].map((id) => store.batchOf(id)?.offset),
+  history: (store) =>
+    [{}, { to: 1 }, { to: 3 }, { from: 3 }, { from: 5 }, { from: new Date(2500) }, { to: new Date(2500) }].map(
+      (range) => store.history('rooms', 'blue', range).map(({ offset, before, after }) => [offset, before, after]),
+    ),
+  diff: (store) => bounds.flatMap((from) => bounds.map((to) => new Set(ofRooms(store.diff(from, to))))),
+};
+
+describe('a read through the store inside a body', () => {
+  it.each(Object.entries(READS))('gives the same %s as in memory, while batches are pending', async (_, read) => {
+    let time = 0;
+    const clock = () => time;
+    async function run(store: Store): Promise<unknown> {
+      time = 1000;
+      await book(store, 'blue', 'ada');
+      const later = [
+        ['blue', 'bo'],
+        ['red', 'cy'],
+        ['blue', 'di'],
+      ] as const;
+      for (const [id, guest] of later) {
+        time += 1000;
+        void book(store, id, guest);
+      }
+      return inBody(store, () => read(store));
+    }
+    const inMemory = await run(createStore({ ...definitions, clock }) as unknown as Store);
+    expect(await run((await open({ clock })).store)).toEqual(inMemory);
+  });
+
+  it('refuses an offset after the pending batches', async () => {
+    const { store } = await open();
+    void book(store, 'blue', 'ada');
+    await expect(inBody(store, () => store.asOf(2))).rejects.toMatchObject({ code: 'OffsetInFuture' });
+  });
+
+  it('shares one view among bodies, but never with callers outside', async () => {
+    const { store } = await open();
+    const before = store.now();
+    void book(store, 'blue', 'ada');
+    const [first, second] = [1, 2].map(() => store.with(() => store.now()).result!);
+    expect(second).toBe(first);
+    expect(store.now()).toBe(before);
+    expect([store.head, store.read(guestsIn), store.stream('logged').head]).toEqual([0, [], 0]);
+    first!.close();
+    expect(store.with(() => guestsIn(store.now())).result).toEqual(['ada']);
+  });
+
+  it('keeps its state while later batches are committed, and releases it when closed', async () => {
+    const { store } = await open({ keep: { batches: 1 } });
+    void book(store, 'blue', 'ada');
+    const view = await inBody(store, () => store.now());
+    for (const guest of ['bo', 'cy']) await book(store, 'blue', guest);
+    expect(guestsIn(view)).toEqual(['ada']);
+    view.close();
+    expect(store.holders()).toEqual([]);
+  });
+
+  it('shows only commits to streams and live queries that the body starts', async () => {
+    const { store } = await open();
+    void book(store, 'blue', 'ada');
+    const seen: unknown[] = [];
+    await inBody(store, () => {
+      store
+        .live(guestsIn)
+        .subscribe((guests) => seen.push(guests))
+        .unsubscribe();
+      seen.push(store.snapshotThenFollow(guestsIn));
+    });
+    expect(seen).toMatchObject([[], { value: [], next: { offset: 1 } }]);
+  });
+
+  it('lets an asynchronous read of the head wait for its commit', async () => {
+    const { store } = await open();
+    void book(store, 'blue', 'ada');
+    const { guests } = await inBody(store, () => ({ guests: readAt(store, store.head, guestsIn) }));
+    expect(await guests).toEqual(['ada']);
+  });
+
+  it('fails the outcome, the view and the streams if the log refuses an earlier batch', async () => {
+    const { store, medium } = await open();
+    medium.fault = 'refused';
+    const earlier = book(store, 'blue', 'ada');
+    const kept: (() => unknown)[] = [];
+    const outcome = store.transact(() => {
+      for (const view of [store.now(), store.asOf(store.head)]) kept.push(() => guestsIn(view));
+      for (const stream of [store.stream('state'), store.stream('logged')]) kept.push(() => [...stream.read()]);
+    });
+    await expect(earlier).rejects.toMatchObject({ code: 'LogRefused' });
+    await expect(outcome).rejects.toMatchObject({ code: 'Aborted' });
+    expect(kept).toHaveLength(4);
+    for (const read of kept) expect(read).toThrow(REFUSED);
+    expect(store.read(guestsIn)).toEqual([]);
+  });
+
+  it('keeps a view whose state is committed, if only a later batch is refused', async () => {
+    const { store, medium } = await open();
+    const unblock = medium.blockWrites();
+    const first = book(store, 'blue', 'ada');
+    await expect.poll(() => store.stats().writes.pendingBytes).toBeGreaterThan(0);
+    store.changes().subscribe(() => void (medium.fault = 'refused'));
+    const second = book(store, 'blue', 'bo');
+    const view = store.with(() => store.asOf(1)).result!;
+    unblock();
+    await Promise.allSettled([first, second]);
+    expect([store.head, guestsIn(view)]).toEqual([1, ['ada']]);
+  });
+});
+
+describe('with many writers', () => {
+  async function openPair() {
+    const medium = new BlockMedium();
+    const connection = new LaggingConnection(medium.open());
+    const connect = async (blocks = medium.open()): Promise<Store> => {
+      const log = sharedLog(() => Promise.resolve(blocks), { name: 'test', writers: 'many' });
+      const store = await openStore({ ...definitions, log });
+      onTestFinished(() => store.close());
+      return store;
+    };
+    const pair = [await connect(), await connect(connection.blocks)] as const;
+    await connection.startLagging();
+    return pair;
+  }
+
+  it('runs a body again, and closes the view of its first run', async () => {
+    const [first, late] = await openPair();
+    await book(first, 'red', 'ada');
+    void book(late, 'blue', 'bo');
+    const views: ReturnType<Store['now']>[] = [];
+    await late.transact(() => void views.push(late.now()));
+    expect(() => guestsIn(views[0]!)).toThrow(REFUSED);
+    expect(guestsIn(views.at(-1)!)).toEqual(['bo', 'ada']);
+  });
+
+  it.each(['head', 'batchOf', 'history'])('confirms an outcome that rests only on %s', async (name) => {
+    const [first, late] = await openPair();
+    await book(first, 'blue', 'ada');
+    const read = name === 'history' ? (store: Store) => store.history('rooms', 'blue') : READS[name]!;
+    const { result } = await late.transact(() => ({ seen: read(late) }));
+    expect(result.seen).toEqual(read(first));
+  });
+});

@@ -1,0 +1,60 @@
+import * as t from 'io-ts';
+import { describe, expect, expectTypeOf, it } from 'vitest';
+
+import { createStore, openStore, table, type DurableStore, type Undone } from '../../../../src/entries/index.js';
+import { MemoryMedium } from '../../../support/logs/memory-byte-log.js';
+
+const tables = { notes: table(t.strict({ id: t.string, text: t.string }), { primaryKey: 'id' }) };
+
+describe.each([
+  ['in memory', () => Promise.resolve(createStore({ tables }))],
+  ['on a stored log', () => openStore({ tables, log: new MemoryMedium().plan() })],
+])('undo of a result %s', (_, open) => {
+  async function start() {
+    const store = (await open()) as DurableStore<typeof tables>;
+    const save = (id: string, text: string, options = {}) =>
+      store.transact((tx) => tx.notes.put({ id, text }), options);
+    return { store, save, ids: () => [...store.now().notes.scan()].map(({ id }) => id) };
+  }
+
+  it('takes back that transaction, and redoes it by the result of the undo', async () => {
+    const { store, save, ids } = await start();
+    const saved = await save('ada', 'late');
+    await save('bo', '');
+    const undone = await store.undo(saved);
+    expect([undone, ids()]).toMatchObject([{ meta: { undoes: 1 } }, ['bo']]);
+    await store.undo(undone);
+    expect(ids()).toEqual(['ada', 'bo']);
+  });
+
+  it('takes back the first batch of a repeated transaction, or a batch of the store', async () => {
+    const { store, save, ids } = await start();
+    await save('ada', 'late', { id: 'request' });
+    await save('bo', '');
+    await store.undo(await save('ada', 'late', { id: 'request' }));
+    expect(ids()).toEqual(['bo']);
+    await store.undo(store.batch(2));
+    expect(ids()).toEqual([]);
+  });
+
+  it('does nothing for a transaction that has changed nothing', async () => {
+    const { store, save, ids } = await start();
+    await save('ada', 'late');
+    await save('bo', '');
+    const unchanged = await save('ada', 'late');
+    const nothing = { changes: [], events: [] };
+    expect(await store.undo(unchanged)).toEqual({ ...nothing, appended: false, offset: 2, result: undefined });
+    const preview = await store.undo(unchanged, { dryRun: true });
+    expect(preview).toEqual({ ...nothing, conflicts: [], resolved: [], violations: [] });
+    expect([store.head, ids()]).toEqual([2, ['ada', 'bo']]);
+  });
+});
+
+it('keeps the types of the other forms', () => {
+  const store = createStore({ tables });
+  const { offset } = store.transact((tx) => tx.notes.put({ id: 'ada', text: '' }));
+  expectTypeOf(store.undo(JSON.parse(`${offset}`))).toEqualTypeOf<Undone<typeof tables>>();
+  expectTypeOf(store.undo({ ...store.batch(2), lineage: store.lineage })).toEqualTypeOf<Undone<typeof tables>>();
+  expectTypeOf<Parameters<typeof store.undo>[0]>().toExtend<number | { readonly lineage: string }>();
+  expect(store.now().notes.size).toBe(1);
+});
