@@ -1,4 +1,4 @@
-import type fastCheck from 'fast-check';
+import type * as fastCheck from 'fast-check';
 import type { Arbitrary, ArrayConstraints, Parameters } from 'fast-check';
 import type { Commands, InputOf } from '../../commands/command-types.js';
 import { COMMAND_NAMES } from '../../fsm/replicated-fsm.js';
@@ -46,7 +46,7 @@ export interface Check {
  * same answers and states at any time, in batches, with repeated entries, with gaps, from snapshots, and without
  * history. A snapshot must have the state of its index, and a restore must replace everything. Invalid bytes must do no
  * harm. Each log begins with the machine's `setupEntries()`, and states are compared by their hashes. It needs
- * fast-check, but no test runner: each check is a name and a function.
+ * fast-check 4 or 5, but no test runner: each check is a name and a function.
  *
  * A bare machine takes no edition, so it accepts `undefined` in a patch, which your nodes refuse. A failure names the
  * seed, the shortest failing log that was found, and the first entry that differs.
@@ -57,7 +57,7 @@ export interface Check {
  *
  * @example
  * ```ts
- * import fc from 'fast-check';
+ * import * as fc from 'fast-check';
  * import * as t from 'io-ts';
  * import { table } from 'memoir';
  * import { commandOn } from 'memoir/commands';
@@ -89,7 +89,8 @@ export function fsmContract<S extends Tables, C extends Commands<S, E>, E extend
     name,
     ...skipped,
     run: async () => {
-      const { default: fc } = await import('fast-check');
+      // fast-check 5 has no default export. It keeps `asyncProperty`, which version 4 needs, as an alias.
+      const fc = await import('fast-check');
       const { commands, entriesMax = 30 } = options as unknown as AnyOptions;
       const logs = logsOf(fc, commands, { minLength: isSlow ? entriesMax : 1, maxLength: entriesMax });
       const property = fc.asyncProperty(logs, async (log) => holds(checks.withSetup(log)));
