@@ -31,7 +31,7 @@ interface Fault {
 }
 
 /** A field of `accounts` can return after a release has removed it. */
-const EXPECTED_WARNINGS: readonly unknown[] = ['NameSuspicious'];
+const EXPECTED_WARNINGS: readonly unknown[] = ['NameSuspicious', 'ProjectionNotRetained'];
 
 /** Compares the stores of one life with the oracle. It collects faults, so that a report shows all of one step. */
 export class Checks {
