@@ -85,7 +85,7 @@ export interface CoreOptions<S extends Tables> extends Partial<Limits> {
    * its parent only if it has its own `tables`. Default: false; with the edition 2027.1, true.
    *
    * On Node 20, `assert.deepStrictEqual` finds a stored Date unequal to an ordinary one. Compare
-   * `structuredClone(row)`.
+   * `structuredClone(row)`. Pass such a copy to seroval and Cap'n Web, too, which refuse to serialize a stored Date.
    */
   readonly readOnlyDates?: boolean;
   /**

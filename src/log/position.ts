@@ -83,6 +83,16 @@ export function isCompacted(error: unknown): boolean {
 export function inFutureError(log: Bounds, requested: number, needed = requested): MemoirError {
   const { floor, head } = log;
   const message = `batch ${requested} does not exist yet; the newest is ${head}`;
-  const hint = log.isPending?.(needed) === true ? `Batch ${needed} is pending: await its transaction first` : undefined;
+  const hint =
+    log.isPending?.(needed) === true ? `Batch ${needed} is pending: await its transaction first` : timeHint(requested);
   return errorWithHint('OffsetInFuture', message, { requested, floor, head }, hint);
+}
+
+/** September 2001 in ms since 1970. A log that gets 10,000 batches per second needs three years for that offset. */
+const TIME_MIN = 1e12;
+
+/** The hint for an offset after the head that has the size of `Date.now()`. */
+function timeHint(offset: number): string | undefined {
+  if (offset < TIME_MIN) return undefined;
+  return 'That looks like a time in milliseconds, but a number is an offset: to read at a time, pass a Date';
 }

@@ -1,6 +1,7 @@
 import { messageOf } from '../../platform/error-message.js';
 import { recognizeAcrossCopies } from '../../platform/runtime/copies.js';
 import { MemoirError, show, type ErrorCode } from '../../platform/errors.js';
+import { errorWithHint } from '../../platform/hints.js';
 
 /**
  * A problem within a value. Each level that it passes through adds its field or index to `path`. The caller that knows
@@ -12,6 +13,8 @@ export class ValueError extends Error {
   }
 
   readonly path: (string | number)[] = [];
+  /** Advice that is not part of a stored message. See `errorWithHint`. */
+  hint: string | undefined;
 
   constructor(
     readonly code: ErrorCode,
@@ -37,10 +40,7 @@ export function atPath(error: unknown, segment: string | number, code: ErrorCode
 export function toMemoirError(error: unknown, subject: string, fields: { readonly table?: string } = {}): unknown {
   if (!(error instanceof ValueError)) return error;
   const path = error.path.length > 12 ? [...error.path.slice(0, 8), '…'].join('.') : error.path.join('.');
-  const { cause } = error;
-  return new MemoirError(error.code, `${subject}: ${path === '' ? 'it' : path} ${error.message}`, {
-    ...fields,
-    path,
-    ...(cause !== undefined && { cause }),
-  });
+  const { code, cause, hint } = error;
+  const message = `${subject}: ${path === '' ? 'it' : path} ${error.message}`;
+  return errorWithHint(code, message, { ...fields, path, ...(cause !== undefined && { cause }) }, hint);
 }

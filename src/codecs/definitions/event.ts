@@ -53,14 +53,17 @@ export interface EventDefinition extends EventSchema {
 
 type AnyEventOptions = Omit<EventOptions<unknown>, 'personal'> & { readonly personal?: unknown };
 
-const eventOptions = new OwnDefinitions<{ readonly schema: ReadSchema; readonly options: AnyEventOptions }>('event');
+const eventOptions = /* @__PURE__ */ new OwnDefinitions<{
+  readonly schema: ReadSchema;
+  readonly options: AnyEventOptions;
+}>('event');
 
 /** Caches compiled event definitions by their codec or schema. All stores share the cache. */
 const compiled = new WeakMap<object, EventDefinition>();
 
 /**
  * Defines an event type with options for reading older logs, or with personal fields. If it needs neither, pass its
- * codec alone to `events` instead.
+ * codec alone to `events` instead. In definitions that a page shares, import it from `memoir/core`, as `table`.
  *
  * @param codec an io-ts codec or a Standard Schema of an object, as for the rows of a table
  * @param options former names, defaults for older data, migration steps and personal fields; see {@link EventOptions}
@@ -135,12 +138,13 @@ function schemaOf(path: string, value: unknown): ReadSchema {
   throw invalid(path, `must be an io-ts codec or a Standard Schema of an object, got ${show(value)}`);
 }
 
-function compile({ codec, validate }: ReadSchema, options: AnyEventOptions = {}): EventDefinition {
+function compile({ codec, schema, validate }: ReadSchema, options: AnyEventOptions = {}): EventDefinition {
   const { aliases = [], fields, migrate, personal } = options;
   const known = dataFields(codec, 't.strict, t.type or t.partial');
   try {
     return {
       codec,
+      schema,
       normalize: normalizer(codec),
       validate: validate ?? normalizer(codec),
       shape: withFieldOptions(shapeOf(codec), fields, known),

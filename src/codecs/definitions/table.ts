@@ -12,6 +12,7 @@ import { normalizerOf, type Normalize } from '../values/validate-and-copy.js';
 import { checkField, checkKeyField, isImmutable, rowFields, type RowFields } from './row-fields.js';
 import { shapeOf } from '../shapes/shape-from-codec.js';
 import { readSchema, type ReadSchema } from '../standard-schema/read-schema.js';
+import type { StandardSchema } from '../standard-schema/standard-schema.js';
 import type { Schema } from '../standard-schema/standard-types.js';
 import { hasMutableValues, isFlatRecord, type Shape } from '../shapes/shape.js';
 import type { ReferenceDefinition } from './reference-types.js';
@@ -32,6 +33,8 @@ export interface TableDefinition extends TableConstraints {
   readonly normalize: Normalize;
   /** Validates and copies a row for a write. The same as `normalize`, unless a Standard Schema has to run. */
   readonly validate: Normalize;
+  /** Undefined for an io-ts codec. */
+  readonly schema?: StandardSchema | undefined;
   readonly shape: Shape;
   /** Former names of the table. */
   readonly aliases: readonly string[];
@@ -80,6 +83,7 @@ export function defineTable({ codec, schema, validate }: ReadSchema, options: An
     codec,
     normalize,
     validate: validate ?? normalize,
+    schema,
     shape: withFieldOptions(shape, options.fields, fields),
     aliases: options.aliases === undefined ? [] : checkAliases('aliases', options.aliases),
     primaryKey,

@@ -1,3 +1,4 @@
+import type { StandardSchema } from '../standard-schema/standard-schema.js';
 import { invalidDefinition as invalid, show } from '../../platform/errors.js';
 import type { Shape } from '../shapes/shape.js';
 import { isObject } from '../values/codec.js';
@@ -35,6 +36,8 @@ export interface CurrentRowSchema extends RowSchema {
   /** The steps to versions 2, 3 …, in order. */
   readonly upcasts: readonly MigrationStep[];
   readonly normalize: Normalize;
+  /** Undefined for an io-ts codec. */
+  readonly schema?: StandardSchema | undefined;
 }
 
 export interface CurrentTableSchema extends TableSchema, CurrentRowSchema {
@@ -72,6 +75,8 @@ export interface EventSchema {
   /** Validates and copies the data of an already stored event. */
   readonly normalize: Normalize;
   readonly shape: Shape;
+  /** Undefined for an io-ts codec. */
+  readonly schema?: StandardSchema | undefined;
   /** Former names of the type. */
   readonly aliases: readonly string[];
   /** The steps to versions 2, 3 …, in order. */
@@ -106,10 +111,11 @@ export function currentSchema({
   if (!isObject(migrate)) throw invalid('migrate', `must be { table: { 2: (row) => … } }, got ${show(migrate)}`);
   const strange = Object.keys(migrate).find((name) => !definitions.has(name));
   if (strange !== undefined) throw invalid(`migrate.${strange}`, 'is not a table of the store');
-  const tables = [...definitions].map(([name, { primaryKey, bare, shape, aliases, normalize }]): CurrentTableSchema => {
+  const tables = [...definitions].map(([name, definition]): CurrentTableSchema => {
+    const { primaryKey, bare, shape: row, aliases, normalize, schema } = definition;
     const upcasts = checkMigrationSteps(`migrate.${name}`, (migrate as Readonly<Record<string, unknown>>)[name]);
     const isDerived = projections.some((projection) => projection.tables.has(name));
-    return { name, primaryKey, bare, version: upcasts.length + 1, row: shape, aliases, upcasts, normalize, isDerived };
+    return { name, primaryKey, bare, version: upcasts.length + 1, row, aliases, upcasts, normalize, schema, isDerived };
   });
   const types = eventsToday(events);
   for (const { name, row } of tables) notesOf(row, `tables.${name}`);
@@ -130,8 +136,8 @@ export function currentSchema({
 function eventsToday(events: StoreDefinitions['events']): readonly CurrentRowSchema[] | undefined {
   if (events === undefined || events.size === 0) return undefined;
   return [...events]
-    .map(([name, { shape: row, aliases, migrations, normalize }]): CurrentRowSchema => {
-      return { name, version: migrations.length + 1, row, aliases, upcasts: migrations, normalize };
+    .map(([name, { shape: row, aliases, migrations, normalize, schema }]): CurrentRowSchema => {
+      return { name, version: migrations.length + 1, row, aliases, upcasts: migrations, normalize, schema };
     })
     .sort(byName);
 }

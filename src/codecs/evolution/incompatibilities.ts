@@ -7,6 +7,8 @@ import type { CurrentRowSchema, CurrentTableSchema } from './current-schema.js';
 import { SchemaMapping } from './schema-mapping.js';
 import { fieldIncompatibilities, shapeIncompatibilities, type FieldMatcher } from './schema-resolution.js';
 import { hasUnknownField } from './unknown-fields.js';
+import { defaultSource } from '../standard-schema/schema-defaults.js';
+import type { StandardSchema } from '../standard-schema/standard-schema.js';
 import { equalPlain } from '../values/equality.js';
 
 type IsIgnored = (table: TableSchema) => boolean;
@@ -115,7 +117,7 @@ function rowFaults(mapping: SchemaMapping, written: RowSchema, now: CurrentRowSc
   if (isCheckedByRow && !isDerived) return [];
   // Compare even equal shapes if a projection redefines a dropped field, because its old rows lack the value.
   const compare = isDerived && !equalPlain(writer.ids, reader.ids) ? fieldIncompatibilities : shapeIncompatibilities;
-  const faults = typeFaults({ writer, reader }, 'primaryKey' in now ? 'row' : 'data', compare);
+  const faults = typeFaults({ writer, reader, schema: now.schema }, 'primaryKey' in now ? 'row' : 'data', compare);
   if (faults.length === 0 || isDerived) return faults;
   // Type mismatches reject only a new definition. If the log has already accepted it, rows are checked one by one.
   const isAccepted = reader.release < (releasesOf(mapping)?.storedCount ?? -1);
@@ -159,7 +161,10 @@ function fits(from: Side, to: Side, compare?: typeof fieldIncompatibilities): bo
   return hasSameKey && typeFaults(sides, '', compare).length === 0;
 }
 
-type Sides = Readonly<Record<'writer' | 'reader', ResolvedDefinition>>;
+interface Sides extends Readonly<Record<'writer' | 'reader', ResolvedDefinition>> {
+  /** The reader's schema, whose defaults the messages name. */
+  readonly schema?: StandardSchema | undefined;
+}
 
 /** Why values of the writer's types may not fit the reader's. @param what the first part of the paths */
 export function typeFaults(
@@ -181,7 +186,7 @@ export function isSameKey({ writer, reader }: Sides, stored: readonly string[], 
 
 /** Matches fields by their identities. */
 function matcherAt(sides: Sides, outer: FieldNode, own: FieldNode): FieldMatcher {
-  const { writer, reader } = sides;
+  const { writer, reader, schema } = sides;
   return (field, from, to) => {
     const stored = outer.ownerOf(from).fields;
     const node = own.ownerOf(to).fields.get(field.name)!;
@@ -190,6 +195,7 @@ function matcherAt(sides: Sides, outer: FieldNode, own: FieldNode): FieldMatcher
     return {
       written,
       hasDefault: reader.defaultAt(node)?.value !== undefined,
+      schemaDefault: schema && ((path) => defaultSource(schema, path.split('.').slice(1))),
       inner: written === undefined ? undefined : matcherAt(sides, stored.get(written.name)!, node),
     };
   };

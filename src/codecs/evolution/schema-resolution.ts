@@ -27,6 +27,8 @@ export type FieldMatcher = (
 ) => {
   readonly written: FieldShape | undefined;
   readonly hasDefault: boolean;
+  /** If the field's schema has a default for writes: its source text, or `…`. It gets the field's path in messages. */
+  readonly schemaDefault?: ((path: string) => string | undefined) | undefined;
   /** The matcher for the fields nested in these two fields. */
   readonly inner: FieldMatcher | undefined;
 };
@@ -107,16 +109,16 @@ class SchemaResolution {
     const removed = from.fields.filter((field) => !matched.has(field));
     return to.fields.flatMap((field, i) => {
       const at = `${path}.${field.name}`;
-      const { written, hasDefault, inner = byName } = matches[i]!;
+      const { written, hasDefault, schemaDefault, inner = byName } = matches[i]!;
       const isSpared = field.optional || hasDefault;
-      const advice = `give it a default in the option \`fields\`: { ${pathInOptions(at)}: { default: … } }`;
+      const advice = (alternative = ''): string => defaultAdvice(at, schemaDefault?.(at), alternative);
       if (written === undefined) {
         if (isSpared) return [];
         const first = aliasAdvice(at, removed);
-        return [`${at}: is required but missing in the stored rows: ${first}make it optional, or ${advice}`];
+        return [`${at}: is required but missing in the stored rows: ${first}${advice('make it optional, or ')}`];
       }
       const may =
-        written.optional && !isSpared ? [`${at}: is required but may be missing in the stored rows: ${advice}`] : [];
+        written.optional && !isSpared ? [`${at}: is required but may be missing in the stored rows: ${advice()}`] : [];
       return [...may, ...this.faults(written.shape, field.shape, at, inner)];
     });
   }
@@ -133,6 +135,14 @@ class SchemaResolution {
     const lost = from.values.map(fromEnumValue).filter((value) => !matchesShape(to, value, this.readers));
     return lost.length === 0 ? [] : [`${path}: may be ${lost.join(', ')}, which the current definition does not allow`];
   }
+}
+
+/** @param inSchema the default that the field's schema has @param alternative what else the program can do */
+function defaultAdvice(path: string, inSchema: string | undefined, alternative: string): string {
+  const option = `{ ${pathInOptions(path)}: { default: ${inSchema ?? '…'} } }`;
+  return inSchema === undefined
+    ? `${alternative}give it a default in the option \`fields\`: ${option}`
+    : `the default in its schema applies only to writes, so add the option \`fields: ${option}\``;
 }
 
 /** Suggests `aliases`. This advice comes first, because a default would hide all stored values of a renamed field. */

@@ -5,7 +5,7 @@ import { intersection, list, literals, map, object, scalar, tuple, union, withou
 import type { Structure } from './structural-codecs.js';
 
 /** A schema or action of Valibot 1, as its type declarations describe it. Each type has only its own properties. */
-interface ValibotNode extends Readonly<Record<'wrapped' | 'item' | 'value', ValibotNode>> {
+export interface ValibotNode extends Readonly<Record<'wrapped' | 'item' | 'value', ValibotNode>> {
   readonly kind: string;
   readonly type: string;
   /** The first schema, then the actions and further schemas. */

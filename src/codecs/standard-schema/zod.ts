@@ -45,6 +45,8 @@ interface ZodDefinition extends Readonly<Record<ZodChild, ZodNode>> {
   readonly minimum: number;
   readonly maximum: number;
   readonly fn?: unknown;
+  /** A getter, which calls the default if that is a function. */
+  readonly defaultValue?: unknown;
 }
 
 type ZodChild = 'innerType' | 'element' | 'keyType' | 'valueType' | 'left' | 'right' | 'in' | 'out';

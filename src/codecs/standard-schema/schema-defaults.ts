@@ -1,0 +1,117 @@
+// A default in a schema applies to writes, and never to stored rows. memoir looks it up only to explain a refusal.
+
+import { MemoirError } from '../../platform/errors.js';
+import { errorWithHint } from '../../platform/hints.js';
+import { ValueError } from '../bytes/value-error.js';
+import { isObject } from '../values/codec.js';
+import { equalPlain } from '../values/equality.js';
+import { getOwn } from '../values/plain-data.js';
+import type { StandardSchema } from './standard-schema.js';
+import type { ValibotNode } from './valibot.js';
+import type { ZodNode } from './zod.js';
+
+/** Computes a default, which may call a function of the program. */
+type Default = () => unknown;
+
+/** What a node of a schema says about defaults. */
+interface Described<N> {
+  readonly default?: Default | undefined;
+  /** The nodes that it wraps or combines, which describe the same value. */
+  readonly inner?: readonly (N | undefined)[];
+  /** The node of a field or an item. */
+  readonly part?: (name: string) => N | undefined;
+}
+
+/**
+ * The default of a field in a schema of Zod or Valibot. In a union, each member with that field must have one.
+ *
+ * @param path names of fields; any name stands for the items of a list or a map
+ */
+function schemaDefaultAt(schema: StandardSchema, path: readonly string[]): Default | undefined {
+  if ('_zod' in schema) return defaultAt(describeZod, schema as unknown as ZodNode, path);
+  return schema['~standard'].vendor === 'valibot' ? defaultAt(describeValibot, schema as never, path) : undefined;
+}
+
+function defaultAt<N>(describe: (node: N) => Described<N>, root: N, path: readonly string[]): Default | undefined {
+  const unwrap = (node: N): Described<N>[] => {
+    const own = describe(node);
+    return [own, ...(own.inner ?? []).flatMap((inner) => (inner === undefined ? [] : unwrap(inner)))];
+  };
+  let nodes = [root];
+  for (const name of path) nodes = nodes.flatMap(unwrap).flatMap(({ part }) => part?.(name) ?? []);
+  const defaults = nodes.map((node) => unwrap(node).find((one) => one.default !== undefined)?.default);
+  return defaults.includes(undefined) ? undefined : defaults[0];
+}
+
+function describeZod({ _zod: { def } }: ZodNode): Described<ZodNode> {
+  switch (def.type) {
+    case 'default':
+    case 'prefault':
+      return { default: () => def.defaultValue, inner: [def.innerType] };
+    case 'object':
+      return { part: (name) => getOwn(def.shape, name) as ZodNode | undefined };
+    case 'array':
+      return { part: () => def.element };
+    case 'record':
+      return { part: () => def.valueType };
+    case 'union':
+      return { inner: def.options };
+    case 'lazy':
+      return { inner: [def.getter()] };
+    default:
+      return { inner: [def.innerType, def.in, def.left, def.right] };
+  }
+}
+
+function describeValibot(node: ValibotNode): Described<ValibotNode> {
+  const { type, default: given } = node;
+  if (type.endsWith('object')) return { part: (name) => getOwn(node.entries, name) as ValibotNode | undefined };
+  if (type === 'array') return { part: () => node.item };
+  if (type === 'record') return { part: () => node.value };
+  if (['union', 'variant', 'intersect'].includes(type)) return { inner: node.options };
+  // The default of `nullable` replaces null, not an absent value.
+  if (given === undefined || type === 'nullable') return { inner: [node.wrapped] };
+  return { default: typeof given === 'function' ? (given as Default) : () => given, inner: [node.wrapped] };
+}
+
+/** The default of a field as source text, or `…` if it varies or is not JSON. Undefined if the field has none. */
+export function defaultSource(schema: StandardSchema, path: readonly string[]): string | undefined {
+  const compute = schemaDefaultAt(schema, path);
+  if (compute === undefined) return undefined;
+  try {
+    const text = JSON.stringify(compute());
+    return equalPlain(JSON.parse(text), compute()) ? text : '…';
+  } catch {
+    return '…';
+  }
+}
+
+/**
+ * Adds a hint to the error of a write if the refused value is not in the input, and so is a default. It does not
+ * compute the default: in a state machine, that could change the outcome of an entry.
+ */
+export function blameDefault(error: unknown, schema: StandardSchema | undefined, input: unknown): unknown {
+  // With `requireStableRows`, the error of the second validation is the cause of another.
+  const refusal = error instanceof MemoirError ? error.cause : error;
+  if (schema === undefined || !(refusal instanceof ValueError) || refusal.code !== 'RowInvalid') return error;
+  const absent = absentPart(input, refusal.path.join('.').split('.'));
+  if (absent === undefined || schemaDefaultAt(schema, absent) === undefined) return error;
+  refusal.hint = `No ${absent.join('.')} was given, so the schema has refused its own default: correct that default`;
+  if (!(error instanceof MemoirError)) return error;
+  const { code, message, name: _, ...fields } = error;
+  return errorWithHint(code, message, { ...fields, cause: refusal }, refusal.hint);
+}
+
+/** The shortest beginning of a path at which the input has no value. */
+function absentPart(input: unknown, path: readonly string[]): readonly string[] | undefined {
+  let value = input;
+  for (const [i, name] of path.entries()) {
+    if (!isObject(value)) return undefined;
+    // A getter is not called again, because it could throw.
+    const property = Object.getOwnPropertyDescriptor(value, name);
+    if (property?.get !== undefined) return undefined;
+    value = property?.value;
+    if (value === undefined) return path.slice(0, i + 1);
+  }
+  return undefined;
+}
