@@ -76,7 +76,7 @@ export {
 export { guardRow, type RowGuards } from '../codecs/values/row-guards.js';
 export { plainToJson } from '../codecs/values/plain-json.js';
 export type { NameTrace } from '../codecs/schema-history/trace-name.js';
-export type { AnyBatch, AnyChange, Batch, Change, ChangeKind, Meta } from '../log/batch.js';
+export type { AnyBatch, AnyChange, AnyEvent, Batch, Change, ChangeKind, Meta } from '../log/batch.js';
 export { skippedField, type Skipped } from '../log/history/skipped.js';
 export type { ByteLog, LogEntry, LogPlan, WrittenSchema } from '../log/byte-log.js';
 export { RECORDING, withoutRecording } from '../log/batches/command-record.js';

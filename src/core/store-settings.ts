@@ -1,3 +1,4 @@
+import { withoutUndefined } from '../platform/collections/without-undefined.js';
 import { checkTableName } from '../codecs/definitions/check-table-name.js';
 import type { Tables } from '../codecs/definitions/table-types.js';
 import { definitionOf, type TableDefinition } from '../codecs/definitions/table.js';
@@ -50,16 +51,21 @@ export const CORE_OPTIONS = [
   'pinnedBytesMax',
 ];
 
-/** @param advice says what to do about an unknown option @throws `DefinitionInvalid` */
+/**
+ * Refuses unknown options, unless they are undefined: programs pass one object of options to several kinds of store.
+ *
+ * @param advice says what to do about an unknown option
+ * @throws `DefinitionInvalid`
+ */
 export function checkOptionNames(options: unknown, known: readonly string[], advice = ''): void {
   if (typeof options !== 'object' || options === null)
     throw invalid('options', `must be an object such as { tables }, got ${show(options)}`);
-  refuseUnknownOptions('', options, known, `unknown option: use ${known.join(', ')}${advice}`);
+  refuseUnknownOptions('', withoutUndefined(options), known, `unknown option: use ${known.join(', ')}${advice}`);
 }
 
 /** @throws `DefinitionInvalid` if `createStore` was given the option `log` */
 export function refuseLog(options: unknown): void {
-  if (Object.keys(options ?? {}).includes('log'))
+  if ((options as { readonly log?: unknown } | undefined)?.log !== undefined)
     throw invalid('log', "unknown option of a store in memory: use `await openStore({ tables, log })` from 'memoir'");
 }
 

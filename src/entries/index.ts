@@ -119,6 +119,7 @@ export { undoStacks, type UndoStacks } from '../features/undo/undo-stacks.js';
 export { checkCompatibility, describeSchema, type SchemaSource } from '../features/schema-changes/compatibility.js';
 export { createStore } from '../store/create-store.js';
 export type { CloseOptions } from '../store/close-options.js';
+export type { StoreWith } from '../store/types/store-with.js';
 export type { AnyStore, DurableStore, Fork, ForkMethod, Store, SyncStore } from '../store/types/writable-store.js';
 export type { SharedStore, WriterInfo } from '../store/types/shared-store.js';
 export type {

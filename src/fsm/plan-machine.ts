@@ -162,7 +162,9 @@ function checkOptions(options: AnyFsmOptions, isHosted: boolean): void {
   if (typeof commands !== 'object' || (commands as unknown) === null || Object.keys(commands).length === 0)
     throw invalid('commands must be an object with at least one command');
   if (!['halt', 'skip'].includes(onInvalid)) throw invalid(`onInvalid must be 'halt' or 'skip', got ${onInvalid}`);
-  const refused = Object.keys(REFUSED).find((name) => name in options && isRefusedOption(name, isHosted));
+  const refused = Object.keys(REFUSED).find(
+    (name) => Reflect.get(options, name) !== undefined && isRefusedOption(name, isHosted),
+  );
   if (refused !== undefined) throw invalid(`a state machine has no ${REFUSED[refused]}`);
   if (![undefined, 'online'].includes(options.rebuild))
     throw invalid(`rebuild must be 'online' or left out in a cluster, got ${show(options.rebuild)}`);

@@ -214,7 +214,7 @@ export const WRITE_OPTIONS = [
 async function openToRead(options: FollowingOptions<Tables>): Promise<ReadableStore<Tables, Events>> {
   const { log: plan, readOnly: _, ...rest } = options;
   checkPlan(plan);
-  const ignored = WRITE_OPTIONS.find((name) => name in rest);
+  const ignored = WRITE_OPTIONS.find((name) => Reflect.get(rest, name) !== undefined);
   if (ignored !== undefined) throw invalid(ignored, 'is not an option of a read-only store: leave it out');
   const settings = withLoadedTables(settingsWith(plan, rest, true), plan);
   if (typeof plan.follow !== 'function')

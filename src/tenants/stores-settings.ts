@@ -1,3 +1,4 @@
+import { withoutUndefined } from '../platform/collections/without-undefined.js';
 import type { Events } from '../codecs/definitions/event-types.js';
 import type { Tables } from '../codecs/definitions/table-types.js';
 import { copyGraph } from '../codecs/values/copy-graph.js';
@@ -46,7 +47,8 @@ const OF_ONE_LOG = ['log', 'snapshot', 'lineage', 'waitForLock', 'standby', 'syn
 export function storesSettings(options: AnyStoresOptions): CheckedOptions {
   if (typeof options !== 'object' || (options as unknown) === null)
     throw invalid('options', `must be an object such as { tables, logs }, got ${show(options)}`);
-  const { logs, idleMs, memoryBytesMax, openMax, readOnly = false, wake = true, onError = logError, ...rest } = options;
+  const { logs, idleMs, memoryBytesMax, openMax, readOnly = false, wake = true, onError = logError, ...all } = options;
+  const rest = withoutUndefined(all);
   if (typeof (logs as Partial<StoreLogs> | undefined)?.isShared !== 'boolean')
     throw invalid('logs', `must be the result of \`fileLogs\` or \`postgresLogs\`, got ${show(logs)}`);
   const single = OF_ONE_LOG.find((name) => name in rest);

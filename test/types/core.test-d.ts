@@ -1,7 +1,7 @@
 import * as t from 'io-ts';
 import { expectTypeOf, it } from 'vitest';
 
-import { createStore, table, type CoreStore, type View, type ViewOf } from '../../src/entries/core.js';
+import { createStore, event, table, type CoreStore, type View, type ViewOf } from '../../src/entries/core.js';
 import { createStore as createFullStore } from '../../src/entries/index.js';
 
 const tables = { tasks: table(t.strict({ id: t.string }), { primaryKey: 'id' }) };
@@ -18,4 +18,10 @@ it('memoir/core has neither the options nor the methods of features', () => {
   // @ts-expect-error only the full store has projections
   createStore({ tables, projections: [] });
   expectTypeOf(createStore({ tables })).not.toHaveProperty('undo');
+});
+
+it('memoir/core defines events for a full store', () => {
+  const Done = event(t.strict({ id: t.string }), { aliases: ['Finished'] });
+  const store = createFullStore({ tables, events: { Done } });
+  expectTypeOf(store.transact((tx) => tx.emit('Done', { id: 't1' }).data.id).result).toEqualTypeOf<string>();
 });

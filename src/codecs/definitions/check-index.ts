@@ -22,7 +22,7 @@ export function checkIndex(name: string, value: unknown, fields: RowFields): Che
   const forms = FORMS.filter((form) => options[form] !== undefined);
   const kind = forms[0];
   if (kind === undefined || forms.length > 1) throw invalid(path, `needs exactly one of ${FORMS.join(', ')}`);
-  refuseUnknownOptions(`${path}.`, options, [kind, ...OPTIONS], 'is not an option of an index');
+  refuseUnknownOptions(`${path}.`, options, [...FORMS, ...OPTIONS], 'is not an option of an index');
   const names = kind === 'by' ? [] : checkIndexFields(path, kind, options[kind], fields);
   return {
     kind,

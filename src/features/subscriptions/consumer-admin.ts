@@ -69,7 +69,7 @@ function checkChange(change: ConsumerChange): void {
   if (!ACTIONS.includes(change.action))
     throw invalid(`action must be one of ${ACTIONS.join(', ')}, got ${show(change.action)}`);
   if (change.action !== 'seek') {
-    if ('after' in change) throw invalid(`${change.action} does not take \`after\``);
+    if (Reflect.get(change, 'after') !== undefined) throw invalid(`${change.action} does not take \`after\``);
   } else if (!Number.isSafeInteger(change.after) || change.after < 0)
     throw invalid(`after must be a whole number from 0, got ${show(change.after)}`);
 }

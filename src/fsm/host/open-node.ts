@@ -174,12 +174,14 @@ function isLocal(name: string): boolean {
 
 /** Drops the node's options from a release, because `previous` may be the old program's entire options object. */
 function releaseOptions(given: AnyRelease, local: object): ReleaseOptions {
-  const own = Object.entries(given).filter(([name]) => !NODE_OPTIONS.includes(name) && !isLocal(name));
+  const isKnown = (name: string): boolean => [...RELEASE_OPTIONS, ...STORE_OPTIONS].includes(name);
+  // An undefined `idWindow` or `drop` replaces the default of a machine, and all members must agree on that.
+  const own = Object.entries(given)
+    .filter(([name]) => !NODE_OPTIONS.includes(name) && !isLocal(name))
+    .filter(([name, value]) => value !== undefined || (isKnown(name) && !FIXED_OPTIONS.includes(name)));
   const fixed = own.find(([name]) => FIXED_OPTIONS.includes(name));
   if (fixed !== undefined) throw invalid(fixed[0], 'left out for a node', fixed[1]);
-  const unknown = own.find(
-    ([name]) => ![...RELEASE_OPTIONS, ...STORE_OPTIONS].includes(name) && !isRefusedOption(name, true),
-  )?.[0];
+  const unknown = own.find(([name]) => !isKnown(name) && !isRefusedOption(name, true))?.[0];
   if (unknown !== undefined) throw unknownOption(unknown);
   return { ...Object.fromEntries(own), ...local } as unknown as ReleaseOptions;
 }

@@ -1,3 +1,4 @@
+import { withoutUndefined } from '../../platform/collections/without-undefined.js';
 import { show } from '../../platform/errors.js';
 
 /**
@@ -18,7 +19,7 @@ export function keepOptionError(
   if (keep === 'all') return undefined;
   if (typeof keep !== 'object' || keep === null)
     return { path: option, says: `must be 'all' or { batches, ageMs, bytes }, got ${show(keep)}` };
-  const entries = Object.entries(keep) as readonly [string, unknown][];
+  const entries = Object.entries(withoutUndefined(keep)) as readonly [string, unknown][];
   if (entries.length === 0) return { path: option, says: "must have a limit; use 'all' to keep everything" };
   for (const [name, value] of entries) {
     const path = `${option}.${name}`;
@@ -40,7 +41,7 @@ export function isNarrower(one: Keep, other: Keep): boolean {
 /** Combines two settings, taking the stricter value of each limit. */
 export function narrower(one: Keep, other: Keep): Keep {
   if (one === 'all' || other === 'all') return one === 'all' ? other : one;
-  const limits = LIMITS.filter((name) => name in one || name in other).map(
+  const limits = LIMITS.filter((name) => (one[name] ?? other[name]) !== undefined).map(
     (name) => [name, Math.min(one[name] ?? Infinity, other[name] ?? Infinity)] as const,
   );
   return Object.fromEntries(limits);

@@ -301,7 +301,8 @@ function isObject(value: unknown, method?: string): boolean {
 function checkEvery(every: SnapshotEvery): void {
   checkOptions('snapshotEvery', every, ['batches', 'bytes']);
   for (const [name, count] of Object.entries(every) as readonly [string, unknown][]) {
-    if (!isPositive(count)) throw invalid(`snapshotEvery.${name}`, count, 'must be a number above 0');
+    if (count !== undefined && !isPositive(count))
+      throw invalid(`snapshotEvery.${name}`, count, 'must be a number above 0');
   }
 }
 

@@ -21,7 +21,8 @@ const DEFINITIONS = ['events', 'projections', 'effects', 'migrate', 'upgrades', 
 export function forkSettings(parent: FullParts, given: GivenOptions, clock: () => number): FullSettings {
   const { settings, engine, projector, log } = parent;
   checkGiven(given);
-  if (given.freezeRows === true && !settings.freezeRows)
+  // A fork with `tables` decodes rows of its own.
+  if (given.freezeRows === true && !settings.freezeRows && given.tables === undefined)
     throw invalid('freezeRows', 'must be set on the parent too, because a fork shares its rows');
   const own = resolveStoreOptions({
     ...inheritedOptions(settings, given.tables !== undefined),

@@ -80,7 +80,7 @@ class AppliedReplica<S extends Tables, E extends Events> implements Replica<S, E
   #isFollowing = false;
 
   constructor(options: ReplicaOptions<Tables, Events>) {
-    if ('upgrades' in options)
+    if (Reflect.get(options, 'upgrades') !== undefined)
       throw invalidDefinition('upgrades', 'is not an option of a replica, which gets upgraded rows: leave it out');
     const { snapshot } = options;
     // The lineage is empty until the replica follows a log.

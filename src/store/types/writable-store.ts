@@ -83,7 +83,10 @@ export interface AnyStore<S extends Tables, E extends Events = NoEvents>
   restore(snapshot: Uint8Array | VerifiedSnapshot, options?: RestoreOptions): Promise<void>;
 }
 
-/** A store in memory: transactions are synchronous. */
+/**
+ * A store in memory: transactions are synchronous. `S` has all its tables, also those of projections. A function that
+ * needs only some of them takes a `StoreWith`.
+ */
 export interface Store<S extends Tables, E extends Events = NoEvents>
   extends AnyStore<S, E>, CoreStore<S, E>, UndoMethod<S, E, false>, MergeMethod<S, E>, SchemaMethods<S, E, 'memory'> {
   changes: CheckableStore<S, E>['changes'];

@@ -1,3 +1,4 @@
+import { withoutUndefined } from '../../platform/collections/without-undefined.js';
 import { resolve } from 'node:path';
 import { fileLog, type FileLogOptions } from '../../storage/file/file-log.js';
 import { checkOptions } from '../../platform/errors.js';
@@ -45,7 +46,7 @@ export interface FileLogsOptions extends Omit<FileLogOptions, 'takeOver' | 'onRe
  */
 export function fileLogs(options: FileLogsOptions): StoreLogs<false> {
   checkOptions('fileLogs', options, OPTIONS);
-  const ofLog = { blockingWrites: false, ...options };
+  const ofLog = { blockingWrites: false, ...withoutUndefined(options) };
   // `fileLog` checks the values.
   const { dir: given, keep } = fileLog(ofLog);
   const root = resolve(given);

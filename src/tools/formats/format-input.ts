@@ -4,12 +4,29 @@ import {
   MemoirError,
   show,
   type AnyBatch,
+  type AnyChange,
+  type AnyEvent,
   type EventSchemas,
   type Tables,
 } from '../../core/facade.js';
 
+/** A row or the data of an event. With `unknown` values, it would exclude rows whose type is an interface. */
+// oxlint-disable-next-line typescript/no-explicit-any -- see above
+type Data = Readonly<Record<string, any>>;
+
+interface GivenChange extends AnyChange {
+  readonly before: Data | undefined;
+  readonly after: Data | undefined;
+}
+
+interface GivenEvent extends AnyEvent {
+  readonly data: Data;
+}
+
 /** A batch, or a message of a subscription. */
-export interface BatchOrMessage extends Pick<AnyBatch, 'offset' | 'at' | 'changes' | 'events' | 'idLineage'> {
+export interface BatchOrMessage extends Pick<AnyBatch, 'offset' | 'at' | 'idLineage'> {
+  readonly changes: readonly GivenChange[];
+  readonly events: readonly GivenEvent[];
   readonly lineage?: string | undefined;
   readonly marker?: string | undefined;
   /** With a reset: the tables that are loaded again. */

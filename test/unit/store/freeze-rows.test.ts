@@ -207,8 +207,8 @@ describe('the option is refused', () => {
     expect(error).toMatchObject({ code: 'DefinitionInvalid', path: 'freezeRows' });
   });
 
-  it('for a fork whose parent has unfrozen rows', async () => {
-    const fork = createStore(unfrozen).fork(options);
+  it('for a fork that shares the unfrozen rows of its parent', async () => {
+    const fork = createStore(unfrozen).fork({ freezeRows: true } as object);
     await expect(fork).rejects.toMatchObject({ code: 'DefinitionInvalid', path: 'freezeRows' });
   });
 });

@@ -230,7 +230,7 @@ export class Node {
   activate(options: RequestOptions = {}): Promise<void> {
     const { client, releases, state } = this.#host;
     const { number } = releases.newest;
-    return this.#request({ timeoutMs: LONG_TIMEOUT_MS, ...options }, async (deadline) => {
+    return this.#request(withLongTimeout(options), async (deadline) => {
       await client.activate(number, deadline, options.timeoutMs ?? MEMBERS_MS);
       const isConverted = await state
         .until(() => state.isSettled && this.#fsm.setup.hosted.release.number >= number, deadline)
@@ -247,7 +247,7 @@ export class Node {
   async deleteHistory(before: number, options: DeleteHistoryOptions = {}): Promise<void> {
     checkOptions('the call', options, ['timeoutMs', 'signal', 'waitForSubscribers']);
     const waits = checkFlag('waitForSubscribers', options.waitForSubscribers);
-    using deadline = this.#deadlines.start({ timeoutMs: LONG_TIMEOUT_MS, ...options });
+    using deadline = this.#deadlines.start(withLongTimeout(options));
     await deleteHistory(this.#host, before, waits, deadline);
   }
 
@@ -255,7 +255,7 @@ export class Node {
     checkOptions('the call', options, ['timeoutMs', 'signal', 'keepHistory', 'force']);
     const keepHistory = checkFlag('keepHistory', options.keepHistory);
     const force = checkFlag('force', options.force);
-    using deadline = this.#deadlines.start({ timeoutMs: LONG_TIMEOUT_MS, ...options });
+    using deadline = this.#deadlines.start(withLongTimeout(options));
     await restoreBackup(this.#host, backup, { keepHistory, force }, deadline);
   }
 
@@ -294,4 +294,8 @@ function committed(answer: Answer<unknown>): Committed<unknown> {
   if (answer.status !== 'rejected')
     throw new MemoirError('RowInvalid', 'message' in answer ? answer.message : answer.status);
   throw new Rejection(answer.code, answer.message, answer.data, { userMessage: answer.userMessage });
+}
+
+function withLongTimeout(options: { readonly timeoutMs?: number } | undefined) {
+  return { ...options, timeoutMs: options?.timeoutMs ?? LONG_TIMEOUT_MS };
 }

@@ -133,6 +133,7 @@ describe.each<[string, (options?: object) => Promise<Store>]>([
     [{ action: 'reset' }, 'action must be'],
     [{ action: 'reload', dryRun: true }, 'has loaded no rows'],
     [{ action: 'remove', name: 'nobody' }, 'there is no consumer'],
+    [{ action: 'remove', after: undefined, name: 'nobody' }, 'there is no consumer'],
     [{ action: 'seek', after: 0, name: 'own' }, 'its `after` returns'],
   ])('refuses %o', async (change, message) => {
     const store = await open();
