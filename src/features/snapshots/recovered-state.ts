@@ -185,7 +185,7 @@ export class RecoveredState {
     this.at = batch.at;
   }
 
-  /** Marks projections as stale if the state was written with other definitions of them. Call it after the last batch. */
+  /** Call after the last batch. Marks projections as stale if the state was written with other definitions of them. */
   markChangedProjections(): void {
     const { metadata, schemas, head } = this;
     const written = schemas.newest(head > (this.snapshot?.head ?? 0));

@@ -31,7 +31,7 @@ export class LogTail {
     return stored.isCurrent && !this.#net.isFull;
   }
 
-  /** Takes the changes of a batch by their keys, and returns the batch without them; undefined if `add` must take it. */
+  /** Takes a batch's changes by their keys, and returns the batch without them; undefined if `add` must take it. */
   addKeys(stored: StoredBatch): AnyBatch | undefined {
     // The state hash needs both rows of each change.
     const batch = this.#reading.stateHash ? undefined : stored.decodeKeys(this.#net);

@@ -67,7 +67,7 @@ class TableMerge {
   /** The number of entries that are passed on, and the row of the last one. */
   #passed = 0;
   #previous: Row | undefined;
-  /** The rows of the current group. Decoded here, they lie near their neighbours in memory, which indexes profit from. */
+  /** The rows of the current group. Decoding them here puts them near their neighbours in memory, for the indexes. */
   #group: readonly Row[];
 
   constructor(net: NetTable, order: Int32Array, put: PutRow) {

@@ -68,7 +68,7 @@ export class NetRows implements ChangeSink {
   }
 }
 
-/** The changed rows of one table. Each key has an entry, and entries are numbered in the order of their first change. */
+/** The changed rows of one table. Each key has an entry. Entries are numbered in the order of their first change. */
 export class NetTable implements KeyMatcher {
   readonly name: string;
   readonly #definition: TableDefinition;
