@@ -41,7 +41,7 @@ export type WarningReason =
   // writing
   | 'DefaultRestored' | 'IdNotRecorded' | 'ImpureCommand' | 'StoredValueModified' | 'CallOutsideTransaction'
   // serving
-  | 'HiddenFieldReturned' | 'ChildTableOpen' | 'CommandUnguarded' | 'SecretRecorded'
+  | 'HiddenFieldReturned' | 'HiddenFieldCopied' | 'ChildTableOpen' | 'CommandUnguarded' | 'SecretRecorded'
   | 'RecordIgnored' | 'LogoutUnseen'
   | 'RuleMissing'
   // history

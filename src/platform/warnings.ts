@@ -15,6 +15,7 @@ const CODES: Readonly<Record<WarningReason, ErrorCode>> = {
   StoredValueModified: 'RowInvalid',
   CallOutsideTransaction: 'OptionInvalid',
   HiddenFieldReturned: 'DefinitionInvalid',
+  HiddenFieldCopied: 'DefinitionInvalid',
   ChildTableOpen: 'DefinitionInvalid',
   RuleMissing: 'DefinitionInvalid',
   CommandUnguarded: 'DefinitionInvalid',

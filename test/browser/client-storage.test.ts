@@ -236,6 +236,7 @@ it('shows the rows that memoir 0.3 has stored, and then fetches them again', asy
   await database.transact('readwrite', async ({ state, rows }) => {
     const {
       tables: _,
+      digests: ____,
       isChecked: __,
       stream: ___,
       ...old

@@ -56,6 +56,19 @@ export interface TableDefinition extends TableConstraints {
   readonly history?: () => TableHistory;
   /** True for the table of a projection. Set only by a store that converts older data. */
   readonly isDerived?: boolean;
+  /** Set for the table of `topN`. */
+  readonly nests?: NestedRows;
+}
+
+/** The whole rows of another table that a table's rows contain. */
+export interface NestedRows {
+  /** The field that has such a row. */
+  readonly field: string;
+  /** The fields of that row which are repeated beside it, under the same names. */
+  readonly repeated: readonly string[];
+  /** The name of the other table in the store. */
+  readonly table: string;
+  readonly definition: TableDefinition;
 }
 
 const definitions = new OwnDefinitions<TableDefinition>('table');

@@ -2,7 +2,7 @@ import * as t from 'io-ts';
 
 import { invalidDefinition as invalid, show } from '../../platform/errors.js';
 import { rowFields } from '../../codecs/definitions/row-fields.js';
-import { plainTable, type TableDefinition } from '../../codecs/definitions/table.js';
+import { definitionOf, plainTable, withDefinition, type TableDefinition } from '../../codecs/definitions/table.js';
 import type { IndexesOf, Input, PrimaryField, RowOf, Table, Tables } from '../../codecs/definitions/table-types.js';
 import { readyMadeProjection } from '../definition/projection.js';
 import type { Projection, ScrubOption } from '../definition/projection-types.js';
@@ -45,6 +45,8 @@ export interface TopNOptions<N extends string, S extends Tables, P> extends Scru
  *
  * If a renamed field, or a release with other fields, has left its rows different from the table's, a writer rebuilds
  * it. In a cluster, raise its `version` for that.
+ *
+ * On a server, its table does not inherit the access rule of the source. Hide a field with `hide: ['row.cost']`.
  *
  * @param options the table, the index that ranks its rows, and the number of rows; see {@link TopNOptions}
  * @returns the projection, whose table has the same name
@@ -94,7 +96,8 @@ class Ranking {
   readonly options: Required<AnyTopN>;
   readonly #source: string;
 
-  constructor(source: string, { codec, indexes }: TableDefinition, options: AnyTopN) {
+  constructor(source: string, definition: TableDefinition, options: AnyTopN) {
+    const { codec, indexes } = definition;
     const { name, index, n, by = [], reverse = false } = options;
     const plan = indexes.find((candidate) => candidate.name === index);
     if (plan === undefined) throw invalid('index', `${source} has no index ${show(index)}`);
@@ -107,7 +110,9 @@ class Ranking {
     this.#source = source;
     this.options = { name, index, n, by: [...(by as readonly string[])], reverse };
     const row = t.strict({ ...fieldCodecs('by', by, rowFields(codec)), rank: t.number, row: codec as t.Mixed });
-    this.table = plainTable(row, { primaryKey: by.length === 0 ? 'rank' : [...by, 'rank'] });
+    const table = plainTable(row, { primaryKey: by.length === 0 ? 'rank' : [...by, 'rank'] });
+    const nests = { field: 'row', repeated: this.options.by, table: source, definition };
+    this.table = withDefinition(table, { ...definitionOf(name, table), nests });
   }
 
   changed(tx: FoldTables, { before, after }: FoldedChange): void {

@@ -150,12 +150,21 @@ export interface ClientStatus {
    * - the server lacks a field that the client requires, or has a different primary key;
    * - a table that it queries was dropped, or has a new `migrate` step;
    * - it would get a value that its own type lacks, such as a new enum value;
-   * - the server does not know its command, or has no upcast for it.
+   * - the server does not know its command, or has no upcast for it;
+   * - the server has refused a request as too new for ten minutes, as after a rollback.
    *
    * Ask the user before you reload: during a deploy, even a fresh page can reach an old server. The `relations` of a
    * server are not translated, so a query fails if it follows a renamed one.
    */
   readonly needs: 'login' | 'reload' | undefined;
+  /**
+   * Present if a server with many stores has said that the user's store does not exist (`missing`), or that `storeOf`
+   * gives the user none (`forbidden`). An answer of a proxy does not count.
+   *
+   * The client has then deleted its rows, also those in `storage`, and its queries and histories are loading. It keeps
+   * the waiting commands, and keeps trying. The member is gone when the server sends rows again.
+   */
+  readonly noStore?: 'missing' | 'forbidden' | undefined;
 }
 
 /**

@@ -139,7 +139,7 @@ export class Subscriptions {
       if (this.#entries.get(live.query.key)?.live !== live) continue;
       const last = live.results.value;
       // An update that was on its way can drop the rows of a query that has just got a new subscriber.
-      live.hasLoaded ||= !last.isLoading;
+      live.hasLoaded = state !== undefined && (live.hasLoaded === true || !last.isLoading);
       const isDropped = live.hasLoaded && !this.#indexes.has(live.query.key) && !this.#groupsOf(live.query);
       const next = this.#resultOf(live.query, () => (isDropped ? last.value : live.value));
       const value = equalPlain(last.value, next.value) ? last.value : next.value;

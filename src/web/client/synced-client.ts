@@ -16,7 +16,7 @@ import { checkQuery } from './check-options.js';
 import { ClientCommands } from './queue/client-commands.js';
 import { ClientDefinitions } from './network/client-definitions.js';
 import type { ClientStatus, ConnectOptions, ServerQueryOptions, Synced, SyncedHistory } from './client-types.js';
-import { CommandQueue, describe } from './queue/command-queue.js';
+import { CommandQueue } from './queue/command-queue.js';
 import { Confirmer } from './queue/confirmer.js';
 import { CurrentStore } from './current-store.js';
 import { warnOfDroppedFields } from './queue/dropped-fields.js';
@@ -34,8 +34,10 @@ import { ServerReads } from './network/server-reads.js';
 import type { ServerState } from './local/server-state.js';
 import { ClientStorage } from './storage/storage.js';
 import { warnOfStranded } from './storage/stranded-commands.js';
+import { usablePart } from './storage/usable-part.js';
+import { statusOf } from './status.js';
 import { Subscriptions } from './subscriptions.js';
-import { isRelativeOnServer, needOf, poster, ServerError, URL_INVALID, type Post } from './network/transport.js';
+import { isRelativeOnServer, noStoreOf, poster, ServerError, URL_INVALID, type Post } from './network/transport.js';
 
 type AnyOptions = ConnectOptions<Tables, Readonly<Record<string, object>>>;
 
@@ -244,8 +246,11 @@ export class SyncedClient {
       position: () => this.#replica.state?.position,
       onAnswer: (position, isRewound) => this.#onAnswer(position, isRewound),
       onProblem: () => {
+        const { problem } = this.#sender.loop;
         // Report an invalid URL, or commands would wait for ever without explanation.
-        if (this.#sender.loop.problem === URL_INVALID) this.#onError(new ServerError(URL_INVALID));
+        if (problem === URL_INVALID) this.#onError(new ServerError(URL_INVALID));
+        // An open stream learns only later that its user has lost the store.
+        if (noStoreOf(problem) !== undefined && this.#connection === 'online') this.#receiver.restart();
         this.#publish();
       },
     });
@@ -297,24 +302,27 @@ export class SyncedClient {
     });
   }
 
-  #restore(state: ServerState, rows: ServerRows): void {
+  #restore(stored: ServerState, storedRows: ServerRows): void {
     if (this.#closed !== undefined) return;
-    this.#current.restore(state);
-    // Ignore the stored state if one from the server has already arrived.
-    if (this.#replica.state !== undefined) return;
+    this.#current.restore(stored);
+    // Ignore the stored state if the server has already sent one, or has refused the store.
+    if ((this.#replica.state ?? this.#receiver.noStore) !== undefined) return;
+    const subscriptions = this.#subscriptions;
     try {
-      this.#definitions.checkStored(state, rows);
+      const { state, rows } = usablePart(stored, storedRows, this.#definitions, (one) =>
+        subscriptions.selectionOf(one),
+      );
       this.#replica.advance(state, rows, true);
+      this.#reads.see(state.position);
+      subscriptions.keep(state.subscriptions.filter((_, i) => state.served[i] !== 'failed'));
     } catch {
-      // A release with other tables or indexes has stored the rows.
-      return;
+      // A release with other indexes has stored the rows.
     }
-    this.#reads.see(state.position);
-    this.#subscriptions.keep(state.subscriptions.filter((_, i) => state.served[i] !== 'failed'));
   }
 
   #onReceived(isOnline: boolean): void {
-    if (isOnline) this.#reads.see(this.#replica.state!.position);
+    // A store that was refused may come back from an older copy.
+    if (isOnline) this.#reads.see(this.#replica.state!.position, this.status.noStore !== undefined);
     if (isOnline && this.#connection !== 'online') this.#sender.loop.hurry();
     this.#connection = isOnline ? 'online' : 'offline';
     if (isOnline) this.#current.noteState();
@@ -330,7 +338,7 @@ export class SyncedClient {
 
   #nameTargets(): boolean {
     const { all, client } = this.#queue;
-    const commands = all.filter(({ madeIn }) => !isForeign(madeIn, this.#replica.state));
+    const commands = all.filter(({ madeIn }) => !isForeign(madeIn, this.#replica.place));
     return nameTargets(commands, client, (name) => this.#commands.isUndoable(name));
   }
 
@@ -372,25 +380,8 @@ export class SyncedClient {
   }
 
   #currentStatus(): ClientStatus {
-    const queue = this.#queue;
-    const replica = this.#replica;
-    const problem = this.#sender.loop.problem ?? this.#receiver.loop.problem;
-    const commands = queue.all.slice();
-    let waiting: ClientStatus['waiting'] | undefined;
-    return {
-      connection: this.#connection,
-      position: replica.state?.position,
-      // The list is built on demand, since thousands of commands may wait.
-      get waiting() {
-        return (waiting ??= Object.freeze(
-          commands
-            .filter((command) => queue.isUnanswered(command))
-            .map((command) => describe(command, replica.needsServer(command))),
-        ));
-      },
-      problem,
-      needs: needOf(problem),
-    };
+    const parts = { queue: this.#queue, replica: this.#replica, sender: this.#sender, receiver: this.#receiver };
+    return statusOf(this.#connection, parts);
   }
 }
 

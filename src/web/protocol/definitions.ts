@@ -5,6 +5,7 @@ import { toHex } from '../../codecs/bytes/hex.js';
 import { sha256 } from '../../codecs/bytes/sha256.js';
 import type { Table } from '../../codecs/definitions/table-types.js';
 import { definitionOf, type TableDefinition } from '../../codecs/definitions/table.js';
+import type { FieldShape, Shape } from '../../codecs/shapes/shape.js';
 import { shapeOf } from '../../codecs/shapes/shape-from-codec.js';
 import type { Codec } from '../../codecs/values/codec.js';
 
@@ -42,12 +43,35 @@ export function digestOfTable({ primaryKey, references, shape }: Described): str
 /** Describes a client's table for a request, without the `version`, which only a server can supply. */
 export function describeTable(name: string, table: Table): WireTable {
   const definition = definitionOf(name, table);
-  const { primaryKey, references, shape, aliases } = definition;
+  const { primaryKey, references, aliases } = definition;
+  const shape = withNestedAliases(definition);
   return {
     digest: digestOfTable(definition),
     aliases: aliases.length === 0 ? undefined : aliases,
     description: JSON.stringify({ primaryKey, references, shape }, [...PROPERTIES, 'aliases', 'nested']),
   };
+}
+
+/** A table's shape, in which the fields that `topN` copies have the aliases of the source's fields. */
+function withNestedAliases({ shape, nests }: TableDefinition): Shape {
+  if (nests === undefined || shape.kind !== 'record') return shape;
+  const ofSource = aliasesIn(nests.definition.shape);
+  if (ofSource.length === 0) return shape;
+  const adopt = (field: FieldShape): FieldShape => {
+    if (field.name === nests.field)
+      return { ...field, nested: ofSource.map(([path, options]) => [`${field.name}.${path}`, options]) };
+    const options = nests.repeated.includes(field.name) ? ofSource.find(([path]) => path === field.name) : undefined;
+    return { ...field, ...options?.[1] };
+  };
+  return { ...shape, fields: shape.fields.map(adopt) };
+}
+
+/** The aliases of a row's fields, by their paths. */
+function aliasesIn(shape: Shape): NonNullable<FieldShape['nested']> {
+  if (shape.kind === 'union') return shape.branches.flatMap(aliasesIn);
+  return (shape.kind === 'record' ? shape.fields : [])
+    .flatMap((field) => [[field.name, field] as const, ...(field.nested ?? [])])
+    .flatMap(([path, { aliases }]) => (aliases === undefined ? [] : [[path, { aliases }] as const]));
 }
 
 /** A digest of the fields and types of a command's input. */

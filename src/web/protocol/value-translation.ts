@@ -71,6 +71,14 @@ export class ValueTranslation {
     return this.#fieldNames().ofClient.get(name);
   }
 
+  /** The client's names for a path of the server; undefined if it lacks the field. */
+  clientPathOf([step, ...rest]: Path): Path | undefined {
+    if (step === undefined) return [];
+    const name = this.clientNameOf(step);
+    const inner = name === undefined ? undefined : this.#field(name).clientPathOf(rest);
+    return inner && [name!, ...inner];
+  }
+
   /** The server's name for a field of the client; undefined if it lacks the field. */
   serverNameOf(name: string): string | undefined {
     return this.#fieldNames().ofServer.get(name);
@@ -111,10 +119,10 @@ export class ValueTranslation {
   /**
    * Returns a value with the client's names, and without the fields that the client lacks.
    *
-   * @param mayLack tells which of the client's required fields are left out on purpose
+   * @param mayLack tells by its path whether a required field of the client is left out on purpose
    * @throws if the client's type does not have the value
    */
-  translate(value: unknown, mayLack: (name: string) => boolean = () => false): unknown {
+  translate(value: unknown, mayLack: (path: Path) => boolean = () => false): unknown {
     if (this.#kinds.has('plain') || value === undefined) return value;
     if (Array.isArray(value)) return this.#translateList(value);
     if (typeOf(value) === 'object') return this.#translateObject(value as Fields, mayLack);
@@ -133,18 +141,18 @@ export class ValueTranslation {
     return list.map((item, i) => this.element(i).translate(item));
   }
 
-  #translateObject(object: Fields, mayLack: (name: string) => boolean): unknown {
+  #translateObject(object: Fields, mayLack: (path: Path) => boolean): unknown {
     const isMap = this.#kinds.has('map');
     const result: Record<string, unknown> = {};
     for (const [key, value] of Object.entries(object)) {
       if (value === undefined) continue;
       const name = this.clientNameOf(key);
-      if (name !== undefined) setOwn(result, name, this.#field(name).translate(value));
+      if (name !== undefined) setOwn(result, name, this.#field(name).translate(value, mayLack));
       else if (isMap) setOwn(result, key, this.#entry().translate(value));
     }
     const fits = ({ name, shape, optional }: FieldShape): boolean => {
       const value = getOwn(result, name);
-      if (value === undefined) return optional || mayLack(name);
+      if (value === undefined) return optional || mayLack([...this.#client.path, name]);
       return this.#records.length === 1 || allowsTag(shape, value, this.#client);
     };
     if (isMap || this.#records.some(({ fields }) => fields.every(fits))) return result;

@@ -41,7 +41,8 @@ export function useHistory<S extends Tables, C, N extends keyof S & string>(
     if (key === undefined) return new ResultSnapshots(source, rowReuser());
     const live = () =>
       client.history(table, key, options).pipe(
-        filter(({ isLoading }) => !isLoading),
+        // A history that is loading again has lost its store, and must not show its changes.
+        filter(({ isLoading }, i) => !isLoading || i > 0),
         tap((result) => (row.result = result)),
       );
     return new ResultSnapshots({ ...source, isSynced: true, live }, rowReuser());

@@ -1,4 +1,4 @@
-import { ignoreRejection, isThenable } from '../../../core/facade.js';
+import { ignoreRejection, isPlainObject, isThenable } from '../../../core/facade.js';
 import type { MirrorTable, Row } from '../../protocol/mirror-table.js';
 import { compileOrder } from '../../../query/facade.js';
 import type { Coverage, Range } from './coverage.js';
@@ -165,15 +165,20 @@ class GuardedTable {
     return this.#giveUp(`it reads rows of ${this.#table.name} that are not synced`);
   }
 
-  /** Copies a row, with getters that abort the local run if a hidden field is read. Spreading skips them. */
   readonly #guard = (row: unknown): unknown => {
     const { name, hidden } = this.#table;
     if (row === undefined || hidden.length === 0) return row;
-    const copy = { ...row };
-    for (const field of hidden) {
-      const get = (): never => this.#giveUp(`it reads the hidden field ${name}.${field}`);
-      Object.defineProperty(copy, field, { get, enumerable: false });
-    }
-    return copy;
+    return withTraps(row as Row, hidden, (field) => this.#giveUp(`it reads the hidden field ${name}.${field}`));
   };
+}
+
+/** Copies a row, with getters that call `onRead` for its hidden fields. Spreading skips them. */
+function withTraps(row: Row, hidden: readonly string[], onRead: (field: string) => never): Row {
+  const copy = { ...row };
+  for (const field of hidden) Object.defineProperty(copy, field, { get: () => onRead(field), enumerable: false });
+  // A `topN` nests the rows of its source.
+  const nested = hidden.flatMap((field) => (field.startsWith('row.') ? field.slice('row.'.length) : []));
+  if (nested.length > 0 && isPlainObject(row['row']))
+    copy['row'] = withTraps(row['row'], nested, (field) => onRead(`row.${field}`));
+  return copy;
 }

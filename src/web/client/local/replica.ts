@@ -11,7 +11,7 @@ import { Rejection } from '../../../commands/rejection.js';
 import { HAS_ROWS } from '../../protocol/sync.js';
 import type { ClientCommands } from '../queue/client-commands.js';
 import type { CommandQueue, QueuedCommand } from '../queue/command-queue.js';
-import { isForeign, whyHeld } from '../queue/origin.js';
+import { isForeign, whyHeld, type Place } from '../queue/origin.js';
 import { LocalStore, type ServerRows, type SyncedQueries } from './local-store.js';
 import { NeedsServer } from './local-transaction.js';
 import { includes, type ServerState, type Subscribed } from './server-state.js';
@@ -37,6 +37,8 @@ export class ClientReplica {
   /** Why the last run of a command has had no effect. */
   readonly #reasons = new WeakMap<QueuedCommand, string>();
   #blank: LocalStore | undefined;
+  /** The store of the last state that `deleteRows` has deleted. */
+  #lastPlace: Place | undefined;
   readonly #tracked = new Set<ServerRows>();
 
   constructor(parts: ReplicaParts) {
@@ -49,13 +51,18 @@ export class ClientReplica {
     return (this.#blank ??= new LocalStore(this.#parts.options, {}));
   }
 
+  /** The store whose commands are shown. */
+  get place(): Place | undefined {
+    return this.state ?? this.#lastPlace;
+  }
+
   serverRows(): ServerRows {
     return this.local.serverRows();
   }
 
   /** Why a command takes effect only when the server has run it, if that is so. */
   needsServer(command: QueuedCommand): string | undefined {
-    return isForeign(command.madeIn, this.state) ? whyHeld(command.madeIn!) : this.#reasons.get(command);
+    return isForeign(command.madeIn, this.place) ? whyHeld(command.madeIn!) : this.#reasons.get(command);
   }
 
   /** Returns a map that gets the present version of each row that the server changes from now on. */
@@ -97,6 +104,20 @@ export class ClientReplica {
     });
   }
 
+  /** Deletes the server's state with its rows. The commands that have no outcome stay. */
+  deleteRows(): void {
+    // No state that includes the accepted commands may ever arrive.
+    this.#parts.queue.settle(() => true);
+    if (this.state !== undefined) {
+      this.#lastPlace = { store: this.state.store, position: this.state.position };
+      this.state = undefined;
+      this.local.rewind(new Map());
+      this.local = new LocalStore(this.#parts.options, this.local.hidden);
+      this.#shown = [];
+    }
+    this.showCommands();
+  }
+
   /** Applies the most recently queued command optimistically. */
   showNew(command: QueuedCommand): void {
     this.#shown.push(command);
@@ -134,8 +155,8 @@ export class ClientReplica {
   /** True if a command is for the current store. One without an origin, from another open tab, may not be. */
   #belongsHere(command: QueuedCommand): boolean {
     const { queue } = this.#parts;
-    if (command.madeIn !== undefined) return !isForeign(command.madeIn, this.state);
-    return this.state?.store === undefined || queue.isOwn(command) || queue.inherited.has(command);
+    if (command.madeIn !== undefined) return !isForeign(command.madeIn, this.place);
+    return this.place?.store === undefined || queue.isOwn(command) || queue.inherited.has(command);
   }
 
   /** If a command fails here, it has no effect, and is still sent: only the server refuses commands. */

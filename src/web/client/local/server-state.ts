@@ -14,6 +14,8 @@ export interface ServerState extends SyncStart {
   readonly subscriptions: readonly Subscribed[];
   /** The digest of the table definitions of the client that received this state. */
   readonly tables?: string;
+  /** The digest of each of those tables. Memoir 0.10 stores none. */
+  readonly digests?: Readonly<Record<string, string>>;
   /** The name of its store, if the server has chosen that among many. */
   readonly store?: string | undefined;
   readonly token: string;

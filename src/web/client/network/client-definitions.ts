@@ -1,4 +1,4 @@
-import type { Tables } from '../../../core/facade.js';
+import { getOwn, type Tables } from '../../../core/facade.js';
 import { describeTable, digestOfText, type WireTable } from '../../protocol/definitions.js';
 import { rowCheck, type CheckRow } from '../../protocol/row-check.js';
 import type { SyncUpdate } from '../../protocol/sync.js';
@@ -11,6 +11,8 @@ import { ServerError, type Post } from './transport.js';
 export class ClientDefinitions {
   /** One digest of all table definitions. */
   readonly digest: string;
+  /** The digest of each table. */
+  readonly digests: Readonly<Record<string, string>>;
   readonly #tables: ReadonlyMap<string, WireTable>;
   readonly #checks: ReadonlyMap<string, CheckRow>;
   readonly #post: Post;
@@ -23,6 +25,7 @@ export class ClientDefinitions {
     this.#tables = new Map(entries.map(([name, table]) => [name, describeTable(name, table)]));
     this.#checks = new Map(entries.map(([name, table]) => [name, rowCheck(name, table)]));
     this.digest = digestOfText(JSON.stringify([...this.#tables]));
+    this.digests = Object.fromEntries(Array.from(this.#tables, ([name, { digest }]) => [name, digest]));
     this.#post = post;
   }
 
@@ -54,10 +57,14 @@ export class ClientDefinitions {
     for (const [i, result] of Object.entries(results)) this.checkResult(subscriptions[Number(i)]!.data, result);
   }
 
-  /** @throws unless stored rows fit the client's tables. Memoir 0.3 stores no digest, so its rows are checked. */
-  checkStored({ tables, hidden }: ServerState, rows: ServerRows): void {
-    if (tables === undefined) for (const { table, row } of rows.values()) this.#checkRow(table, row, hidden);
-    else if (tables !== this.digest) throw rowsDoNotFit();
+  /** The client's tables whose stored rows it can use. Without a digest of each table, the rows are checked. */
+  unchangedTables({ tables, digests, hidden }: ServerState, rows: ServerRows): ReadonlySet<string> {
+    const names = [...this.#tables.keys()];
+    if (tables === this.digest) return new Set(names);
+    if (digests !== undefined) return new Set(names.filter((name) => getOwn(digests, name) === this.digests[name]));
+    const fitting = new Set(names);
+    for (const { table, row } of rows.values()) if (!this.#fits(table, row, hidden)) fitting.delete(table);
+    return fitting;
   }
 
   /** Checks the fields that the rows in a result have, without their related rows. */
@@ -69,11 +76,15 @@ export class ClientDefinitions {
     }
   }
 
-  /** @param hidden the fields that rows may lack; undefined for all */
   #checkRow(table: string, row: unknown, hidden: ServerState['hidden'] | undefined): void {
+    if (!this.#fits(table, row, hidden)) throw rowsDoNotFit();
+  }
+
+  /** @param hidden the fields that rows may lack; undefined for all */
+  #fits(table: string, row: unknown, hidden: ServerState['hidden'] | undefined): boolean {
     const mayLack = (name: string): boolean =>
       !hidden || (Object.hasOwn(hidden, table) && hidden[table]!.includes(name));
-    if (this.#checks.get(table)?.(row, mayLack) === false) throw rowsDoNotFit();
+    return this.#checks.get(table)?.(row, mayLack) !== false;
   }
 }
 

@@ -5,7 +5,7 @@ import type { HistoryResponse } from '../../protocol/history.js';
 import type { ClientStatus, SyncedHistory } from '../client-types.js';
 import { RetryLoop } from './retry-loop.js';
 import { hasReached } from '../local/server-state.js';
-import { needOf, ServerError } from './transport.js';
+import { needOf, noStoreOf, ServerError } from './transport.js';
 
 export interface HistoryParts {
   /** Keeps the row synced while it has a subscriber. */
@@ -46,8 +46,13 @@ export function liveHistory(parts: HistoryParts): Observable<SyncedHistory<unkno
       }
       return false;
     });
-    sink.next({ value: [], isLoading: true, hasMore: false });
-    const subscription = parts.statuses.subscribe(({ connection, position }) => {
+    const showLoading = (): void => sink.next({ value: [], isLoading: true, hasMore: false });
+    showLoading();
+    const subscription = parts.statuses.subscribe(({ connection, position, noStore }) => {
+      if (noStore !== undefined && last !== undefined) {
+        last = undefined;
+        showLoading();
+      }
       const before = seen;
       seen = connection === 'online' ? { epoch: parts.epoch(), version: parts.version() } : undefined;
       if (equalPlain(seen, before)) return;
@@ -68,6 +73,7 @@ export function liveHistory(parts: HistoryParts): Observable<SyncedHistory<unkno
 
 /** False if the same request may pass later, for example after a login. */
 function isFinal(error: unknown): boolean {
-  if (!(error instanceof ServerError) || needOf(error.problem) !== undefined) return false;
+  if (!(error instanceof ServerError) || (needOf(error.problem) ?? noStoreOf(error.problem)) !== undefined)
+    return false;
   return error.problem.status < 500 && error.problem.status !== 429;
 }

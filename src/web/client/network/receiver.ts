@@ -6,10 +6,12 @@
 // - The client never shows a state that is older than one that it has shown of the same store and lineage.
 // - A state tells which of the stored commands it includes. So a stream reports on the tabs that have commands in the
 //   queue, and on any other tab of the user whose commands have run lately or run while it is open.
+// - Only an answer to `sync` deletes the rows of a store that is refused, so a late answer cannot delete newer ones.
 
 import { backoffMs, type Backoff, type Tables } from '../../../core/facade.js';
 import { ANY_CLIENT, CLIENTS_MAX, type SyncRequest } from '../../protocol/sync.js';
 import { rowsDoNotFit, type ClientDefinitions } from './client-definitions.js';
+import type { ClientStatus } from '../client-types.js';
 import type { CommandQueue } from '../queue/command-queue.js';
 import type { ClientReplica } from '../local/replica.js';
 import { RetryLoop, type Attempt } from './retry-loop.js';
@@ -18,7 +20,7 @@ import type { ClientStorage } from '../storage/storage.js';
 import { StreamPermit } from './stream-permit.js';
 import type { Subscriptions } from '../subscriptions.js';
 import { SyncStream, type Update } from './sync-stream.js';
-import { isUnreadable, serverIsBehind, ServerError } from './transport.js';
+import { isUnreadable, noStoreOf, serverIsBehind, ServerError } from './transport.js';
 
 /** The pauses between requests for a query whose projection is being rebuilt. */
 const STALE_BACKOFF: Backoff = { firstMs: 250, maxMs: 5000, jitter: 'equal' };
@@ -38,6 +40,8 @@ export interface ReceiverParts {
 
 export class Receiver {
   readonly loop: RetryLoop;
+  /** Set from a refusal of the store until the next state. */
+  noStore: ClientStatus['noStore'];
   readonly #parts: ReceiverParts;
   readonly #permit: StreamPermit;
   #stream: SyncStream | undefined;
@@ -62,7 +66,7 @@ export class Receiver {
     this.#permit = new StreamPermit(parts.url);
     this.loop = new RetryLoop(
       (attempt) => this.#request(attempt),
-      () => parts.onChange((this.#isOnline &&= this.#stream !== undefined)),
+      () => this.#onProblem(),
     );
   }
 
@@ -94,6 +98,19 @@ export class Receiver {
     this.#histories.push(table);
     this.loop.wake();
     return () => void this.#histories.splice(this.#histories.indexOf(table), 1);
+  }
+
+  #onProblem(): void {
+    const { replica, storage, onChange } = this.#parts;
+    const noStore = noStoreOf(this.loop.problem);
+    if (noStore !== undefined) {
+      this.noStore = noStore;
+      this.#closeStream();
+      replica.deleteRows();
+      // Repeat this for each refusal: a tab of memoir 0.10 may have stored its rows again.
+      storage?.deleteRows();
+    }
+    onChange((this.#isOnline &&= this.#stream !== undefined));
   }
 
   /** Sends a sync request, unless the open stream is up to date. Returns true if another is needed at once. */
@@ -218,6 +235,7 @@ export class Receiver {
       throw rowsDoNotFit();
     }
     this.#isRewound = false;
+    this.noStore = undefined;
     storage?.saveState(update.isWhole ? undefined : update.rows, isRewound);
     succeeded?.();
     this.#handleFailures(update);

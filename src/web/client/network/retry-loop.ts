@@ -1,12 +1,16 @@
 import { backoffMs, detached, type Backoff } from '../../../core/facade.js';
 import { HEARTBEAT_MS } from '../../protocol/sync.js';
 import type { Problem } from '../../protocol/problem.js';
-import { ServerError, URL_INVALID } from './transport.js';
+import type { ClientStatus } from '../client-types.js';
+import { needOf, ServerError, URL_INVALID } from './transport.js';
 
 const BACKOFF: Backoff = { firstMs: 100, maxMs: 10_000, jitter: 'equal' };
 
 /** A connection that is silent for this long counts as lost: after a sleep, nothing else reports that. */
 export const SILENCE_MS_MAX = 2.5 * HEARTBEAT_MS;
+
+/** How long a request that is too new for the server waits for a deploy, in ms. */
+export const DEPLOY_MS = 600_000;
 
 /** One attempt at a request. */
 export interface Attempt {
@@ -23,6 +27,8 @@ export class RetryLoop {
   problem: Problem | undefined;
   #failures = 0;
   #refusedLogins = 0;
+  /** When the server first refused a request as too new since the last success. */
+  #tooNewSince: number | undefined;
   readonly #request: (attempt: Attempt) => Promise<boolean>;
   readonly #onProblem: () => void;
   #controller: AbortController | undefined;
@@ -37,6 +43,12 @@ export class RetryLoop {
   constructor(request: (attempt: Attempt) => Promise<boolean>, onProblem = (): void => {}) {
     this.#request = request;
     this.#onProblem = onProblem;
+  }
+
+  /** What the user has to do about `problem`. */
+  get needs(): ClientStatus['needs'] {
+    const isRolledBack = this.problem?.reason === 'ClientTooNew' && Date.now() - this.#tooNewSince! >= DEPLOY_MS;
+    return isRolledBack ? 'reload' : needOf(this.problem);
   }
 
   /** Gives up the present attempt or wait, and makes a new attempt. */
@@ -71,6 +83,7 @@ export class RetryLoop {
     this.stop();
     this.#phase = 'waiting';
     this.problem = problem;
+    if (problem?.reason === 'ClientTooNew') this.#tooNewSince ??= Date.now();
     const ms = backoffMs(BACKOFF, this.#failures++);
     if (problem !== URL_INVALID) this.#after(Math.max(ms, 1000 * (problem?.retryAfter ?? 0)), () => this.restart());
     this.#onProblem();
@@ -84,7 +97,7 @@ export class RetryLoop {
     const heard = (): void => void (isCurrent() && this.#after(SILENCE_MS_MAX, () => this.fail(undefined)));
     const succeeded = (): void => {
       this.#failures = this.#refusedLogins = 0;
-      this.problem = undefined;
+      this.problem = this.#tooNewSince = undefined;
     };
     try {
       // Wait one microtask, so that calls in the same tick share a request.

@@ -108,6 +108,7 @@ export class SyncStream {
     collectRows(update.rows, message, this.#tables);
     for (const [index, problem] of this.#errors) update.failures.set(state.subscriptions[index]!.key, problem);
     this.#errors = new Map();
-    this.state = { ...state, tables: this.#definitions.digest, store: this.#store };
+    const { digest: tables, digests } = this.#definitions;
+    this.state = { ...state, tables, digests, store: this.#store };
   }
 }

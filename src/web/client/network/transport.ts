@@ -41,6 +41,12 @@ export function needOf(problem: Problem | undefined): ClientStatus['needs'] {
     : undefined;
 }
 
+/** Why the user has no store, if that is the problem. A query of a hidden field is `Forbidden` with another path. */
+export function noStoreOf(problem: Problem | undefined): ClientStatus['noStore'] {
+  if (problem?.reason === 'StoreNotFound') return 'missing';
+  return problem?.reason === 'Forbidden' && problem.path === 'store' ? 'forbidden' : undefined;
+}
+
 /** True during server-side rendering with a relative `url`, which `fetch` cannot resolve there. */
 export function isRelativeOnServer({ url, fetch: send }: ConnectOptions<Tables, unknown>): boolean {
   return send === undefined && !('location' in globalThis) && !/^[a-z][\w+.-]*:/i.test(String(url));

@@ -16,7 +16,7 @@ import type { ClientCommands } from './client-commands.js';
 import { describe, type CommandQueue, type Origin, type QueuedCommand } from './command-queue.js';
 import type { Confirmer } from './confirmer.js';
 import { targetOf } from './undo-targets.js';
-import { RetryLoop, type Attempt } from '../network/retry-loop.js';
+import { DEPLOY_MS, RetryLoop, type Attempt } from '../network/retry-loop.js';
 import type { ClientStorage } from '../storage/storage.js';
 import { isUnreadable, needOf, ServerError, type Post } from '../network/transport.js';
 
@@ -25,9 +25,6 @@ const REQUEST_COMMANDS_MAX = 256;
 
 /** How long another open tab has to send its commands itself, in ms. */
 const HEAD_START_MS = 1000;
-
-/** How long a command that is too new for both the server and this release waits for a deploy, in ms. */
-const DEPLOY_MS = 600_000;
 
 const NOTHING_TO_UNDO: Refusal = { code: 'UndoUnavailable', message: 'the command to take back has had no effect' };
 

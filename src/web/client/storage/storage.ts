@@ -12,8 +12,8 @@ import { idOfRow, type ServerRows } from '../local/local-store.js';
 import { RepeatedJob } from './repeated-job.js';
 import { includes, type ServerState } from '../local/server-state.js';
 import { SharedQueue } from './shared-queue.js';
-import { databaseName, lockOfTab, NAMES, STATE, type StoredContent } from './stored-content.js';
-import { StoredRows, type RowSource } from './stored-rows.js';
+import { databaseName, isDeleted, lockOfTab, NAMES, STATE, type StoredContent } from './stored-content.js';
+import { deleteStoredRows, StoredRows, type RowSource } from './stored-rows.js';
 import { heldLocks, LockHolder } from '../browser/web-locks.js';
 
 export interface StorageParts {
@@ -48,6 +48,7 @@ export class ClientStorage {
   readonly #added: QueuedCommand[] = [];
   #heldLocks: ReadonlySet<string> = new Set();
   #pollTimer: ReturnType<typeof setTimeout> | undefined;
+  #isDeletionDue = false;
   #isFailing = false;
   #isStalled = false;
   #isClosed = false;
@@ -83,6 +84,13 @@ export class ClientStorage {
   /** Call after each update. @param changed undefined if all rows were replaced */
   saveState(changed: ServerRows | undefined, isRewound: boolean): void {
     this.#rows?.note(changed, isRewound, this.#parts.queue.client);
+    void this.#rowsJob.run();
+  }
+
+  /** Deletes the stored rows of all tabs, and keeps the commands. */
+  deleteRows(): void {
+    this.#rows?.forgetState();
+    this.#isDeletionDue = true;
     void this.#rowsJob.run();
   }
 
@@ -151,7 +159,7 @@ export class ClientStorage {
     shared.restore(commands);
     // Drop the resume token of an unchecked state, so that the server resends all rows.
     const usable = state?.isChecked ? state : state && { ...state, token: '' };
-    if (usable !== undefined) restore(usable, new Map(rows.map((row) => [idOfRow(row), row])));
+    if (usable !== undefined && !isDeleted(usable)) restore(usable, new Map(rows.map((row) => [idOfRow(row), row])));
     this.#rows = new StoredRows(database, `${this.#name}.${STATE}`, source, () => void this.#rowsJob.run());
     this.#rows.restore(usable);
     this.#parts.onCommands();
@@ -192,7 +200,7 @@ export class ClientStorage {
 
   readonly #isInStoredRows = (command: QueuedCommand): boolean => {
     const stored = this.#rows?.stored;
-    if (stored === undefined || includes(stored, command) === true) return true;
+    if (stored === undefined || isDeleted(stored) || includes(stored, command) === true) return true;
     // If the lineage has changed, the server was restored from a backup, and has lost the command.
     const { lineage } = stored.position;
     return lineage !== command.acceptedAt?.lineage && lineage === this.#parts.source.state?.position.lineage;
@@ -201,8 +209,15 @@ export class ClientStorage {
   async #writeRows(): Promise<void> {
     await this.#opening;
     if (this.#database?.isOpen !== true) return;
+    if (this.#isDeletionDue) await this.#deleteRows(this.#database).catch((error: unknown) => this.#report(error));
     await this.#rows?.write().catch((error: unknown) => this.#makeRoom(error).catch(() => this.#report(error)));
     if (this.#shared?.hasEnded === true) void this.syncQueue();
+  }
+
+  async #deleteRows(database: IndexedDb<StoredContent>): Promise<void> {
+    this.#isDeletionDue = false;
+    const stored = await deleteStoredRows(database);
+    if (this.#rows !== undefined) this.#rows.stored = stored;
   }
 
   /** If the quota is used up, drops the rows: unlike commands, they can be fetched again. @throws any other error */

@@ -30,6 +30,26 @@ export interface StoredState extends ServerState {
   readonly isChecked?: true;
 }
 
+/**
+ * Takes the place of a state whose store the server has refused. No store has its lineage, so only a state that arrives
+ * later replaces it. No release has its digest of tables, so those of memoir 0.10 do not restore it either.
+ */
+export const DELETED: StoredState = {
+  position: { lineage: '', offset: 0 },
+  tables: '',
+  owner: '',
+  token: '',
+  subscriptions: [],
+  served: [],
+  hidden: {},
+  results: {},
+  applied: {},
+};
+
+export function isDeleted({ tables }: StoredState): boolean {
+  return tables === DELETED.tables;
+}
+
 export interface StoredCommand extends QueuedCommand {
   /** The command's place in the queue; `Infinity` until it has one. Absent if memoir 0.3 has written it. */
   readonly order?: number;

@@ -12,7 +12,7 @@ import { HEARTBEAT_MS } from '../../protocol/sync.js';
 import type { ServerRows } from '../local/local-store.js';
 import { isHidden } from '../browser/page.js';
 import { hasReached, isOlder, type ServerState } from '../local/server-state.js';
-import { STATE, type StoredContent, type StoredState } from './stored-content.js';
+import { DELETED, STATE, type StoredContent, type StoredState } from './stored-content.js';
 import { tryLock } from '../browser/web-locks.js';
 
 /**
@@ -26,6 +26,16 @@ const CONTENT = ['subscriptions', 'results', 'applied', 'lastErasure'] as const;
 export interface RowSource {
   readonly state: ServerState | undefined;
   serverRows(): ServerRows;
+}
+
+/** Deletes the stored rows, if there are any, and returns the state that is stored afterwards. */
+export function deleteStoredRows(database: IndexedDb<StoredContent>): Promise<StoredState> {
+  const work = ({ state, rows }: ObjectStores<StoredContent>): StoredState => {
+    rows.clear();
+    state.put(DELETED, STATE);
+    return DELETED;
+  };
+  return database.transact('readwrite', work, ['state', 'rows']);
 }
 
 export class StoredRows {
@@ -61,7 +71,8 @@ export class StoredRows {
   /** Call with the state that was read at the start, after the tab may have taken it over. */
   restore(stored: StoredState | undefined): void {
     this.stored = stored;
-    if (stored?.token === this.#source.state?.token) this.#base = this.#last = this.#source.state;
+    // The tab's state is a copy of the stored one, or of a part, if it has the very same position object.
+    if (stored?.position === this.#source.state?.position) this.#base = this.#last = this.#source.state;
     else if (this.#source.state !== undefined) this.note(undefined);
   }
 
@@ -77,12 +88,18 @@ export class StoredRows {
     if (changed === undefined) this.#changed = undefined;
     for (const [id, row] of changed ?? []) this.#changed?.set(id, row);
     if (changed?.size !== 0 || CONTENT.some(differs)) this.#needed = state;
-    if (differs('subscriptions')) this.markAsInUse();
+    if (differs('subscriptions') || differs('tables')) this.markAsInUse();
     // Store the effects of a confirmed command at once: after a reload, the page may be unable to rerun it.
     if ((state.applied[client] ?? 0) > (this.#last?.applied[client] ?? 0)) this.stopWaiting();
     this.#replaceableLineage = this.stored?.position.lineage;
     this.#isRewound ||= isRewound;
     this.#last = state;
+  }
+
+  /** Call when the tab has deleted its state. */
+  forgetState(): void {
+    this.#base = this.#last = this.#needed = this.#changed = undefined;
+    this.stopWaiting();
   }
 
   markAsInUse(): void {
@@ -103,10 +120,10 @@ export class StoredRows {
     try {
       const work = async (stores: ObjectStores<StoredContent>): Promise<StoredState | undefined> => {
         const stored = await answerTo(stores.state.get(STATE));
-        return release === false ? stored : this.#writeOver(stored, stores);
+        return release === false || this.#source.state === undefined ? stored : this.#writeOver(stored, stores);
       };
       this.stored = await this.#database.transact('readwrite', work, ['state', 'rows']);
-      if (this.stored?.token === this.#source.state.token) this.#isRewound = false;
+      if (this.#isOwn(this.stored)) this.#isRewound = false;
       this.#isInUse &&= this.#lacksQueries(this.stored);
     } finally {
       if (release) release();
@@ -162,8 +179,12 @@ export class StoredRows {
     return this.#isInUse && this.#lacksQueries(stored);
   }
 
+  #isOwn(stored: StoredState | undefined): boolean {
+    return stored?.token === this.#source.state?.token;
+  }
+
   #lacksQueries(stored: StoredState | undefined): boolean {
-    const { tables, subscriptions } = this.#source.state!;
+    const { tables, subscriptions = [] } = this.#source.state ?? {};
     const keys = new Set(stored?.tables === tables ? stored?.subscriptions.map(({ key }) => key) : []);
     return subscriptions.some(({ key }) => !keys.has(key));
   }

@@ -7,6 +7,11 @@ type PerUser<U, A> = A | ((user: U) => A);
 
 type FieldOf<R> = R extends unknown ? keyof R & string : never;
 
+/** The fields of a row, and those of the row that a `topN` nests in it. */
+type HideableField<R> =
+  | FieldOf<R>
+  | (R extends { readonly rank: number; readonly row: infer Nested } ? `row.${FieldOf<Nested>}` : never);
+
 /** What a user may read of the table `N`. */
 export interface AccessRule<S extends Tables, N extends keyof S, U extends User = User, X = unknown> {
   /**
@@ -26,8 +31,12 @@ export interface AccessRule<S extends Tables, N extends keyof S, U extends User 
    *
    * The type of a row includes its hidden fields. Make them optional in the schema, so that the compiler asks for a
    * check.
+   *
+   * The table of a `topN` nests the rows of its source, and does not inherit its rule. Name such a field as `row.cost`.
+   * The fields of `by` cannot be hidden, and `rank` still tells the order of the index. The warning `HiddenFieldCopied`
+   * reports a field that only the source hides, unless `hide` is `[]`.
    */
-  readonly hide?: PerUser<U, readonly FieldOf<RowOf<S[N]>>[]>;
+  readonly hide?: PerUser<U, readonly HideableField<RowOf<S[N]>>[]>;
   /**
    * Whether a user may read old versions and deleted rows: with `at`, in histories and in `changes`. If it is set, a
    * deleted row must meet `read` both just before its deletion and now. Default: the option `defaultPast`.

@@ -25,9 +25,10 @@ import { compileEarlierRule, type EarlierTest } from './earlier-rule.js';
 import type { Removal } from './key-timeline.js';
 import { LaterChanges } from './later-changes.js';
 import { PastRuleCompiler, type PastTest } from './past-rule.js';
+import type { Hidden } from './nested-fields.js';
 import type { Row } from './policy.js';
 import { tablesIn } from './restrict.js';
-import { without, type Rights } from './rights.js';
+import { withoutHidden, type Rights } from './rights.js';
 import { ownParts } from './rule-tests.js';
 import { SuspendingTests } from './suspending-tests.js';
 import type { Versions } from './table-timeline.js';
@@ -259,9 +260,9 @@ export class PastRights {
 }
 
 /** A change between the versions that a user may see, without hidden fields. Undefined if nothing else differs. */
-export function visibleChange(hidden: readonly string[], versions: Versions): VisibleChange | undefined {
-  const before = versions.before && without(versions.before, hidden);
-  const after = versions.after && without(versions.after, hidden);
+export function visibleChange(hidden: Hidden, versions: Versions): VisibleChange | undefined {
+  const before = versions.before && withoutHidden(versions.before, hidden);
+  const after = versions.after && withoutHidden(versions.after, hidden);
   if (before === undefined) return after && { kind: 'insert', before, after };
   if (after === undefined) return { kind: 'delete', before, after };
   return equalPlain(before, after) ? undefined : { kind: 'update', before, after };

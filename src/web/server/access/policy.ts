@@ -16,6 +16,7 @@ import {
   queryOnView,
   selectionOf,
   type Condition,
+  type Path,
   type Query,
   type UntypedQueryBuilder,
 } from '../../../query/facade.js';
@@ -24,6 +25,7 @@ import { invalidOption } from '../limits.js';
 import type { AnyServeOptions } from '../options.js';
 import type { ServerParts } from '../route.js';
 import { checkFields } from './check-fields.js';
+import { NOTHING_HIDDEN, pathOf, warnOfCopiedFields, type Hidden } from './nested-fields.js';
 import { invalidRule, warnOfMissingRule } from './rule-mistakes.js';
 
 export type Row = Readonly<Record<string, unknown>>;
@@ -31,14 +33,14 @@ export type Row = Readonly<Record<string, unknown>>;
 /** The rule of a table, for one user. */
 export interface Grant {
   readonly where: Condition;
-  readonly hidden: readonly string[];
+  readonly hidden: Hidden;
   /** Equal for equal grants. */
   readonly key: string;
 }
 
 export interface HiddenField {
   readonly table: string;
-  readonly field: string;
+  readonly path: Path;
 }
 
 export interface StatedRelation {
@@ -61,8 +63,6 @@ export class Policy {
   readonly #all: UntypedQueryBuilder;
   /** The query builder for clients. It knows only the tables with rules, so that no error can name the others. */
   readonly #served: UntypedQueryBuilder;
-  /** The hidden fields that are known to exist, as `table.field`. */
-  readonly #checkedFields = new Set<string>();
 
   /**
    * @param like the policy of a store with the same definitions and options, whose compiled parts this one shares
@@ -107,6 +107,7 @@ export class Policy {
     // Validate now the parts of each rule that do not depend on the user.
     for (const [name, rule] of Object.entries(access))
       this.#compile(name, isFunction(rule!.read) || rule!.read, isFunction(rule!.hide) ? [] : (rule!.hide ?? []));
+    for (const name of this.tables.keys()) this.#warnOfCopies(name, undefined);
   }
 
   get eventTypes(): readonly string[] {
@@ -135,7 +136,9 @@ export class Policy {
   /** @throws `DefinitionInvalid` if the rule throws, or returns something else than it should */
   grant(table: string, user: User): Grant {
     const { read, hide = [] } = this.#options.access![table]!;
-    return blaming(`access.${table}`, () => this.#compile(table, valueFor(read, user), valueFor(hide, user)));
+    const grant = blaming(`access.${table}`, () => this.#compile(table, valueFor(read, user), valueFor(hide, user)));
+    if (grant.where.kind !== 'or' || grant.where.of.length > 0) this.#warnOfCopies(table, user);
+    return grant;
   }
 
   /** Whether a user may read the old versions and deleted rows of a table. @throws as `grant` */
@@ -178,7 +181,7 @@ export class Policy {
   /** What a query would read if all tables had rules; nothing if it would still be invalid. */
   #tablesReadBy(data: unknown): Iterable<string> {
     try {
-      return checkFields(selectionOf(this.#all.parse(data))!, () => []);
+      return checkFields(selectionOf(this.#all.parse(data))!, () => NOTHING_HIDDEN);
     } catch {
       return [];
     }
@@ -186,10 +189,30 @@ export class Policy {
 
   /** @throws for a misspelt field, which would hide nothing */
   #hiddenField(table: string, field: string): HiddenField {
-    const name = `${table}.${field}`;
-    if (!this.#checkedFields.has(name)) this.#query(table, {}, [field]);
-    this.#checkedFields.add(name);
-    return { table, field };
+    const path = pathOf(this.tables.get(table)!, field);
+    if (path === undefined) this.#query(table, {}, [field]);
+    return { table, path: path ?? [field] };
+  }
+
+  /** @param user undefined to check only what is the same for all users */
+  #warnOfCopies(table: string, user: User | undefined): void {
+    const definition = this.tables.get(table)!;
+    const access = this.#options.access!;
+    const { read, hide } = access[table]!;
+    if (definition.nests === undefined || read === false) return;
+    if (user === undefined && (isFunction(read) || isFunction(hide))) return;
+    const hideOf = (name: string): readonly unknown[] | undefined => {
+      const given: unknown = access[name]?.hide;
+      if (!isFunction(given)) return given as readonly unknown[] | undefined;
+      const names = user && given(user);
+      // Only a constant empty list says that all fields are meant to be shown.
+      return Array.isArray(names) && names.length > 0 ? names : undefined;
+    };
+    try {
+      warnOfCopiedFields(table, definition, hideOf, this.#warn);
+    } catch {
+      // The rule of a source fails. Reading that table reports the error.
+    }
   }
 
   /** Builds the query of an access rule. Passes the hidden fields as `select`, so that their names are validated. */
@@ -205,13 +228,17 @@ export class Policy {
     return blaming(`access.${table}`, () => {
       if (read === undefined || hide === undefined) throw new Error('a function has returned undefined');
       const where = read === true ? {} : read === false ? { $or: [] } : read;
-      const query = this.#query(table, where, hide);
+      const definition = this.tables.get(table)!;
+      const { others, nested } = splitNested(definition, hide);
+      const query = this.#query(table, where, others);
       const selection = selectionOf(query);
       if (selection === undefined) throw new Error('a rule cannot have parameters');
-      const hidden = selection.select!;
-      if (this.tables.get(table)!.primaryKey.some((field) => hidden.includes(field)))
+      const fields = selection.select!;
+      const isRepeated = (path: Path): boolean => definition.nests!.repeated.includes(path.at(-1)!);
+      if (definition.primaryKey.some((field) => fields.includes(field)) || nested.some(isRepeated))
         throw new Error('a field of the primary key cannot be hidden');
-      return { where: selection.where, hidden, key: query.key };
+      const key = nested.length === 0 ? query.key : JSON.stringify([query.key, nested]);
+      return { where: selection.where, hidden: { fields, nested }, key };
     });
   }
 
@@ -225,6 +252,13 @@ export class Policy {
       ]),
     );
   }
+}
+
+/** Takes the nested fields out of a rule's `hide`, and leaves the rest unchecked. */
+function splitNested(definition: TableDefinition, hide: unknown): { others: unknown; nested: readonly Path[] } {
+  if (definition.nests === undefined || !Array.isArray(hide)) return { others: hide, nested: [] };
+  const paths = hide.map((name) => pathOf(definition, name) ?? []);
+  return { others: hide.filter((_, i) => paths[i]!.length <= 1), nested: paths.filter(({ length }) => length > 1) };
 }
 
 function checkRule(path: string, rule: unknown): void {

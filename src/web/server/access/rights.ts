@@ -1,6 +1,8 @@
-import { MemoirError, type Tables, type View } from '../../../core/facade.js';
+import { getOwn, isPlainObject, MemoirError, type Tables, type View } from '../../../core/facade.js';
 import type { User } from '../../../features/sessions/caller.js';
+import type { Path } from '../../../query/facade.js';
 import { ProblemError } from '../http/problems.js';
+import type { Hidden } from './nested-fields.js';
 import type { Grant, Policy, Row } from './policy.js';
 import { tablesIn } from './restrict.js';
 
@@ -57,6 +59,25 @@ export class Rights {
 export function staleRuleError(): ProblemError {
   const detail = 'an access rule reads a projection that is not up to date: send the request again';
   return new ProblemError(503, { code: 'ProjectionStale', detail, retryAfter: 1 });
+}
+
+/** The hidden fields, named as in `hide`. */
+export function namesOf({ fields, nested }: Hidden): readonly string[] {
+  return [...fields, ...nested.map((path) => path.join('.'))];
+}
+
+/** A row without its hidden fields; the row itself if there are none. */
+export function withoutHidden(row: Row, { fields, nested }: Hidden): Row {
+  return nested.reduce(withoutPath, without(row, fields));
+}
+
+/** A row without the value at a path; the row itself if it has none there. */
+export function withoutPath(row: Row, [name, ...rest]: Path): Row {
+  if (!Object.hasOwn(row, name!)) return row;
+  if (rest.length === 0) return without(row, [name!]);
+  const value = getOwn(row, name!);
+  const visible = isPlainObject(value) ? withoutPath(value, rest) : value;
+  return visible === value ? row : { ...row, [name!]: visible };
 }
 
 /** A row without some fields; the row itself if there are none. */

@@ -6,9 +6,10 @@ import { QueryTranslation } from '../releases/query-translation.js';
 import type { TableTranslation } from '../releases/table-translation.js';
 import { COUNT_ROW } from '../resources/query-meter.js';
 import { checkFields } from './check-fields.js';
+import { NOTHING_HIDDEN } from './nested-fields.js';
 import type { Row } from './policy.js';
 import { countReads, restrict } from './restrict.js';
-import { without, type Rights } from './rights.js';
+import { namesOf, without, withoutHidden, type Rights } from './rights.js';
 
 export interface GuardOptions {
   /** Replaces the query's own selection, and reads no other tables. */
@@ -66,7 +67,7 @@ export class UserQuery {
   get hidden(): readonly (readonly [table: string, fields: readonly string[]])[] {
     return this.tables.map((table) => {
       const translation = this.translationOf(table);
-      return translation ? [translation.name, translation.hidden(this.rights)] : [table, this.rights.of(table).hidden];
+      return [translation?.name ?? table, namesOf(translation?.hidden(this.rights) ?? this.rights.of(table).hidden)];
     });
   }
 
@@ -97,13 +98,14 @@ export class UserQuery {
   /** Describes how the rows in a result of `guarded` are converted for the client. */
   resultPart(selection = this.selection, asked = this.#asked): ResultPart {
     const { table, group, with: included } = selection;
-    const omitted = [...(group === undefined ? this.rights.of(table).hidden : []), ...included.map(({ name }) => name)];
+    const { fields, nested } = group === undefined ? this.rights.of(table).hidden : NOTHING_HIDDEN;
+    const omitted = { fields: [...fields, ...included.map(({ name }) => name)], nested };
     const translate = this.#translation?.rowTranslator(asked, this.rights);
     const related = included.map((one, i) => {
       const own = asked.with[i]!;
       return [own.name, { field: one.name, part: this.resultPart(one, own) }] as const;
     });
-    const visible = (row: Row): Row => without(row, omitted);
+    const visible = (row: Row): Row => withoutHidden(row, omitted);
     // Related rows replace a field of the same name.
     const replaced = related.map(([name]) => name);
     const translated = translate && ((row: Row): Row => without(translate(visible(row)), replaced));

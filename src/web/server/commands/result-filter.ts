@@ -2,7 +2,7 @@ import { isPlainObject, readStale, type Warn } from '../../../core/facade.js';
 import type { User } from '../../../features/sessions/caller.js';
 import type { Refusal } from '../../../features/sessions/outcomes.js';
 import type { HiddenField, Policy, Row } from '../access/policy.js';
-import { without } from '../access/rights.js';
+import { withoutPath } from '../access/rights.js';
 import { formsOf, likeliestTables, type FindRows } from '../access/row-likeness.js';
 import type { AnyServeOptions } from '../options.js';
 import type { ServedStore } from '../resources/store-states.js';
@@ -26,9 +26,12 @@ export function resultFilters(policy: Policy, options: AnyServeOptions, warn: Wa
     let hidden: readonly HiddenField[] | undefined;
     return withoutFields(value, (object) => {
       hidden ??= policy.hiddenFields(user);
-      const found = hidden.filter(({ table, field }) => likeliestTables(object, field, forms, find).includes(table));
+      const found = hidden.filter(
+        ({ table, path }) =>
+          withoutPath(object, path) !== object && likeliestTables(object, path[0]!, forms, find).includes(table),
+      );
       for (const one of found) onFound?.(one);
-      return found.map(({ field }) => field);
+      return found.reduce((rest, { path }) => withoutPath(rest, path), object);
     });
   }
 
@@ -58,15 +61,16 @@ export function filterRefusal(refusal: Refusal, filter: FilterResult | undefined
   return filter === undefined || refusal.data === undefined ? refusal : { ...refusal, data: filter(refusal.data) };
 }
 
-function messageOf(command: string, { table, field }: HiddenField): string {
+function messageOf(command: string, { table, path }: HiddenField): string {
+  const field = path.join('.');
   return (
     `the command ${command} has sent a row of ${table} to a user from whom its field ${field} is hidden: pass ` +
     '`hideInResults: true` to serve to remove such fields, or `false` if users may get them'
   );
 }
 
-/** Copies data without the fields that `fieldsOf` names in each of its objects. */
-function withoutFields(data: unknown, fieldsOf: (object: Row) => readonly string[]): unknown {
+/** Copies data with only the fields that `visibleOf` leaves in each of its objects. */
+function withoutFields(data: unknown, visibleOf: (object: Row) => Row): unknown {
   if (typeof data !== 'object') return data;
   const copies = new Map<unknown, unknown>();
   const copy = (value: unknown): unknown => {
@@ -78,6 +82,6 @@ function withoutFields(data: unknown, fieldsOf: (object: Row) => readonly string
     return copies.get(value);
   };
   const copyObject = (object: Row): Row =>
-    Object.fromEntries(Object.entries(without(object, fieldsOf(object))).map(([name, item]) => [name, copy(item)]));
+    Object.fromEntries(Object.entries(visibleOf(object)).map(([name, item]) => [name, copy(item)]));
   return copy(data);
 }

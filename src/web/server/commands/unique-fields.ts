@@ -16,7 +16,7 @@ export function uniqueFieldNamer(store: ServedStore, policy: Policy): NameFields
       const data = store.read((view) => violatedKey(view, policy, violated));
       if (data === undefined) return refusal;
       const { hidden } = policy.grant(data.table, user);
-      return data.fields.some((field) => hidden.includes(field)) ? refusal : { ...refusal, data };
+      return data.fields.some((field) => hidden.fields.includes(field)) ? refusal : { ...refusal, data };
     } catch {
       // Ignore a failing rule, so that the command still gets its answer. Reading the table reports the error.
       return refusal;

@@ -128,10 +128,9 @@ export class VisibleHistory {
   /** Undefined if only fields that the client lacks have changed. */
   #present({ offset, at, meta }: StoredChange, visible: VisibleChange, lineage: string): HistoryChange | undefined {
     const { translation } = this.#request;
-    const mayLack = (field: string): boolean => translation!.hidden(this.#rights).includes(field);
-    const translate = (row: Row | undefined): Row | undefined => row && (translation?.translate(row, mayLack) ?? row);
-    const before = translate(visible.before);
-    const after = translate(visible.after);
+    const translate = translation?.translator(this.#rights) ?? ((row: Row): Row => row);
+    const before = visible.before && translate(visible.before);
+    const after = visible.after && translate(visible.after);
     if (translation?.isSame === false && equalPlain(before, after)) return undefined;
     const { kind } = visible;
     return { position: { lineage, offset }, at, meta: visibleMeta(meta, this.#metaNames), kind, before, after };

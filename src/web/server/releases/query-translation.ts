@@ -34,11 +34,7 @@ export class QueryTranslation {
   /** Translates the rows of a part of the client's query, without their hidden fields and related rows. */
   rowTranslator(asked: Selection, rights: Rights): (row: Row) => Row {
     if (asked.group !== undefined) return this.#groupChecker(asked);
-    const { select } = asked;
-    const table = this.#tables.get(asked.table);
-    const hidden = table.hidden(rights);
-    const mayLack = (field: string): boolean => (select ? !select.includes(field) : hidden.includes(field));
-    return (row) => table.translate(row, mayLack);
+    return this.#tables.get(asked.table).translator(rights, asked.select);
   }
 
   translateCursor(cursor: string): string {

@@ -20,16 +20,32 @@ export interface ServedDefinition {
 export type ServedDefinitions = ReadonlyMap<string, ServedDefinition>;
 
 /** @param like the result for another store with the same definitions, which is reused */
-export function servedDefinitions({ tables }: Policy, like?: ServedDefinitions): ServedDefinitions {
+export function servedDefinitions({ tables, allTables }: Policy, like?: ServedDefinitions): ServedDefinitions {
   // Identify a table by its `primaryKey` array, which all definitions derived from it share.
   const nameOf = (target: unknown): string | undefined =>
     [...tables].find(([, { primaryKey }]) => primaryKey === (target as TableDefinition | undefined)?.primaryKey)?.[0];
   const definitions = Array.from(tables, ([name, table]): ServedDefinition => {
-    if (like !== undefined) return { ...like.get(name)!, table, history: historyOf(table) };
+    const history = withNestedNames(table, allTables);
+    if (like !== undefined) return { ...like.get(name)!, table, history };
     const references = table.references.map((one) => ({ ...one, target: one.to ? nameOf(one.to()) : name }));
-    return { name, table, digest: digestOfTable(table), history: historyOf(table), references };
+    return { name, table, digest: digestOfTable(table), history, references };
   });
   return new Map(definitions.map((one) => [one.name, one]));
+}
+
+/** The history of a table, in which the fields that `topN` copies have the former names of the source's fields. */
+function withNestedNames(table: TableDefinition, all: Policy['allTables']): TableHistory {
+  const own = historyOf(table);
+  const { nests } = table;
+  if (nests === undefined) return own;
+  const source = historyOf(all.get(nests.table) ?? nests.definition);
+  return {
+    ...own,
+    formerNamesOf(path) {
+      if (path.length > 1 && path[0] === nests.field) return source.formerNamesOf(path.slice(1));
+      return (nests.repeated.includes(path[0]!) ? source : own).formerNamesOf(path);
+    },
+  };
 }
 
 /** A table that was added at run time, or to a store of `memoir/core`, has only the aliases of its definition. */

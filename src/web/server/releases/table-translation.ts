@@ -1,5 +1,8 @@
+import { equalPlain } from '../../../core/facade.js';
+import type { Path } from '../../../query/facade.js';
 import { digestOfText, type Described, type WireTable } from '../../protocol/definitions.js';
 import { ValueTranslation } from '../../protocol/value-translation.js';
+import type { Hidden } from '../access/nested-fields.js';
 import type { Row } from '../access/policy.js';
 import type { Rights } from '../access/rights.js';
 import { definitionsDiffer } from '../http/problems.js';
@@ -54,12 +57,26 @@ export class TableTranslation {
   }
 
   /** The client's names of the fields that are hidden from a user. Those that the client lacks are not named. */
-  hidden(rights: Rights): readonly string[] {
-    return rights.of(this.served.name).hidden.flatMap((name) => this.values.clientNameOf(name) ?? []);
+  hidden(rights: Rights): Hidden {
+    const { fields, nested } = rights.of(this.served.name).hidden;
+    return {
+      fields: fields.flatMap((name) => this.values.clientNameOf(name) ?? []),
+      nested: nested.map((path) => this.values.clientPathOf(path)).filter((path) => path !== undefined),
+    };
   }
 
-  /** @param row without its hidden fields @throws `ProblemError` if it does not fit the client's definition */
-  translate(row: Row, mayLack: (name: string) => boolean): Row {
-    return this.#hasSameRows ? row : (this.values.translate(row, mayLack) as Row);
+  /**
+   * Returns a function that translates a row without its hidden fields, and throws `ProblemError` if it does not fit.
+   *
+   * @param select the only fields that the rows have, in the client's names
+   */
+  translator(rights: Rights, select?: readonly string[]): (row: Row) => Row {
+    if (this.#hasSameRows) return (row) => row;
+    const { fields, nested } = this.hidden(rights);
+    const mayLack = (path: Path): boolean => {
+      if (path.length > 1) return nested.some((one) => equalPlain(one, path));
+      return select ? !select.includes(path[0]!) : fields.includes(path[0]!);
+    };
+    return (row) => this.values.translate(row, mayLack) as Row;
   }
 }

@@ -1,10 +1,10 @@
 import { toWire } from '../../protocol/wire-values.js';
 import { plainToJson } from '../../../core/facade.js';
 import { idOfAll } from '../../../query/facade.js';
+import type { Hidden } from '../access/nested-fields.js';
 import type { Row } from '../access/policy.js';
-import { without, type Rights } from '../access/rights.js';
+import { withoutHidden, type Rights } from '../access/rights.js';
 import type { UserQuery } from '../access/user-query.js';
-import type { TableTranslation } from '../releases/table-translation.js';
 import { measureRow, type RowMeasure } from './row-measure.js';
 
 /** The cache is cleared beyond this many characters. Each row counts `ENTRY_LENGTH` extra. */
@@ -41,11 +41,9 @@ export class TableEncoder {
   /** Equal for encoders that make the same text of each row. */
   readonly form: string;
   readonly #served: string;
-  readonly #omitted: readonly string[];
+  readonly #omitted: Hidden;
   readonly #rights: Rights;
-  readonly #translation: TableTranslation | undefined;
-  /** The hidden fields, in the names of a client that needs a translation. */
-  readonly #hidden: readonly string[] | undefined;
+  readonly #translate: ((row: Row) => Row) | undefined;
   readonly #cache: RowEncoder;
 
   /** @param related the fields that hold a row's related rows */
@@ -53,10 +51,10 @@ export class TableEncoder {
     const { rights } = query;
     const translation = query.translationOf(table);
     this.#served = table;
-    this.#omitted = rights.of(table).hidden.concat(related);
+    const { fields, nested } = rights.of(table).hidden;
+    this.#omitted = { fields: fields.concat(related), nested };
     this.#rights = rights;
-    this.#translation = translation;
-    this.#hidden = translation?.hidden(rights);
+    this.#translate = translation?.translator(rights);
     this.#cache = cache;
     this.table = translation?.name ?? table;
     this.form = JSON.stringify([table, this.#omitted, translation?.key]);
@@ -73,8 +71,8 @@ export class TableEncoder {
 
   /** A row's visible fields, under the client's names. */
   visibleOf(row: Row): Row {
-    const own = without(row, this.#omitted);
-    return this.#translation?.translate(own, (field) => this.#hidden!.includes(field)) ?? own;
+    const own = withoutHidden(row, this.#omitted);
+    return this.#translate?.(own) ?? own;
   }
 
   textOf(row: Row): string {
@@ -82,6 +80,10 @@ export class TableEncoder {
   }
 
   measure(row: Row): RowMeasure {
-    return this.#translation === undefined ? measureRow(row, this.#omitted) : measureRow(this.visibleOf(row), []);
+    const { fields, nested } = this.#omitted;
+    // The hash goes into the token, so it must not depend on hidden values.
+    return this.#translate === undefined && nested.length === 0
+      ? measureRow(row, fields)
+      : measureRow(this.visibleOf(row), []);
   }
 }

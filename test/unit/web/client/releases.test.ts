@@ -1,5 +1,5 @@
 import * as t from 'io-ts';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 
 import { commandOn } from '../../../../src/entries/commands.js';
 import { table, type Tables } from '../../../../src/entries/index.js';
@@ -101,6 +101,38 @@ describe('a command whose input has changed without a new version', () => {
       { reason: { code: 'RowInvalid', data: { name: 'note', input: 'too long' } } },
       { value: 'done' },
     ]);
+  });
+});
+
+describe('a command that is too new for the server', () => {
+  const command = commandOn(tables).forUser();
+  const first = { note: command(t.string, () => 'first') };
+  const second = { note: command(t.string, () => 'second', { version: 2 }) };
+
+  it('asks for a reload after ten minutes of refusals, and stays queued for the next deploy', async () => {
+    let now = Date.now();
+    const clock = vi.spyOn(Date, 'now').mockImplementation(() => now);
+    onTestFinished(() => clock.mockRestore());
+    const { client, moveTo } = openTab(tables, () => Promise.reject(new Error('offline')), second);
+    const results = Promise.all([client.run('note', 'a'), client.run('note', 'b')]);
+    await expect.poll(() => client.status.connection).toBe('offline');
+    const rolledBack = deploy(tables, {}, { commands: first }).handler;
+    async function needsAfter(ms: number) {
+      now += ms;
+      const { problem } = client.status;
+      moveTo(rolledBack);
+      await expect.poll(() => client.status.problem !== problem && client.status.problem?.reason).toBe('ClientTooNew');
+      return client.status.needs;
+    }
+    // The hour without a network does not count.
+    expect([await needsAfter(3_600_000), await needsAfter(599_000), await needsAfter(1000)]).toEqual([
+      undefined,
+      undefined,
+      'reload',
+    ]);
+    expect(client.status.waiting).toHaveLength(2);
+    moveTo(deploy(tables, {}, { commands: second }).handler);
+    expect([await results, client.status.needs]).toEqual([['second', 'second'], undefined]);
   });
 });
 
