@@ -34,6 +34,7 @@ import { ServerReads } from './network/server-reads.js';
 import type { ServerState } from './local/server-state.js';
 import { ClientStorage } from './storage/storage.js';
 import { warnOfStranded } from './storage/stranded-commands.js';
+import { isDeleted } from './storage/stored-content.js';
 import { usablePart } from './storage/usable-part.js';
 import { statusOf } from './status.js';
 import { Subscriptions } from './subscriptions.js';
@@ -304,9 +305,9 @@ export class SyncedClient {
 
   #restore(stored: ServerState, storedRows: ServerRows): void {
     if (this.#closed !== undefined) return;
-    this.#current.restore(stored);
+    if (!isDeleted(stored) || stored.store !== undefined) this.#current.restore(stored);
     // Ignore the stored state if the server has already sent one, or has refused the store.
-    if ((this.#replica.state ?? this.#receiver.noStore) !== undefined) return;
+    if (isDeleted(stored) || (this.#replica.state ?? this.#receiver.noStore) !== undefined) return;
     const subscriptions = this.#subscriptions;
     try {
       const { state, rows } = usablePart(stored, storedRows, this.#definitions, (one) =>

@@ -1,5 +1,5 @@
 import type { Table } from '../../codecs/definitions/table-types.js';
-import { definitionOf } from '../../codecs/definitions/table.js';
+import { definitionOf, type TableDefinition } from '../../codecs/definitions/table.js';
 import { fromEnumValue } from '../../codecs/shapes/enum-value.js';
 import { namedShapes } from '../../codecs/shapes/named-shapes.js';
 import type { Shape } from '../../codecs/shapes/shape.js';
@@ -14,7 +14,7 @@ export type CheckRow = (row: unknown, mayLack: (name: string) => boolean) => boo
  * the client knows as the former name of a missing field.
  */
 export function rowCheck(name: string, table: Table): CheckRow {
-  const root = definitionOf(name, table).shape;
+  const root = withSourceShape(definitionOf(name, table));
   const named = namedShapes(root);
   function fits(shape: Shape, value: unknown, mayLack?: (name: string) => boolean): boolean {
     switch (shape.kind) {
@@ -45,4 +45,13 @@ export function rowCheck(name: string, table: Table): CheckRow {
     }
   }
   return (row, mayLack) => fits(root, row, mayLack);
+}
+
+/** A table's shape, in which the row that `topN` nests has the shape of its source, with its aliases. */
+function withSourceShape({ shape, nests }: TableDefinition): Shape {
+  if (nests === undefined || shape.kind !== 'record') return shape;
+  const fields = shape.fields.map((one) =>
+    one.name === nests.field ? { ...one, shape: nests.definition.shape } : one,
+  );
+  return { ...shape, fields };
 }

@@ -196,7 +196,8 @@ export class Sender {
     if (command === undefined || (needOf(problem) !== 'reload' && reason !== 'ClientTooNew')) return false;
     // The commands before the refused one can run, in a smaller request.
     if (command !== commands[0]) return halve({ code, message });
-    return this.#isObsolete(command, reason) && halve({ code, message, data: describe(command) });
+    if (!this.#isObsolete(command, reason)) return false;
+    return halve({ code, message: `${message} (the command is given up)`, data: describe(command) });
   }
 
   /** True for a command that neither the server nor this page has, although the page was loaded after it was made. */

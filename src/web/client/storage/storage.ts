@@ -159,7 +159,7 @@ export class ClientStorage {
     shared.restore(commands);
     // Drop the resume token of an unchecked state, so that the server resends all rows.
     const usable = state?.isChecked ? state : state && { ...state, token: '' };
-    if (usable !== undefined && !isDeleted(usable)) restore(usable, new Map(rows.map((row) => [idOfRow(row), row])));
+    if (usable !== undefined) restore(usable, new Map(rows.map((row) => [idOfRow(row), row])));
     this.#rows = new StoredRows(database, `${this.#name}.${STATE}`, source, () => void this.#rowsJob.run());
     this.#rows.restore(usable);
     this.#parts.onCommands();

@@ -46,7 +46,7 @@ export const DELETED: StoredState = {
   applied: {},
 };
 
-export function isDeleted({ tables }: StoredState): boolean {
+export function isDeleted({ tables }: ServerState): boolean {
   return tables === DELETED.tables;
 }
 

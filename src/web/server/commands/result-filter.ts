@@ -22,14 +22,20 @@ export function resultFilters(policy: Policy, options: AnyServeOptions, warn: Wa
   if (hideInResults === false || Object.values(access).every((rule) => rule!.hide === undefined)) return undefined;
   const forms = formsOf(policy.allTables);
 
+  function hasHidden(object: Row, { table, path }: HiddenField, find: FindRows): boolean {
+    if (withoutPath(object, path) === object) return false;
+    const [outer, inner] = path as readonly [string, string?];
+    if (likeliestTables(object, outer, forms, find).includes(table)) return true;
+    // A query may have selected only the nested row of a `topN`.
+    const source = policy.allTables.get(table)!.nests?.table;
+    return inner !== undefined && likeliestTables(object[outer] as Row, inner, forms, find).includes(source!);
+  }
+
   function strip(value: unknown, user: User, find: FindRows, onFound?: (found: HiddenField) => void): unknown {
     let hidden: readonly HiddenField[] | undefined;
     return withoutFields(value, (object) => {
       hidden ??= policy.hiddenFields(user);
-      const found = hidden.filter(
-        ({ table, path }) =>
-          withoutPath(object, path) !== object && likeliestTables(object, path[0]!, forms, find).includes(table),
-      );
+      const found = hidden.filter((field) => hasHidden(object, field, find));
       for (const one of found) onFound?.(one);
       return found.reduce((rest, { path }) => withoutPath(rest, path), object);
     });

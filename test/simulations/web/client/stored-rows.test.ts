@@ -28,11 +28,10 @@ function define({ table, commandOn }: Definitions, cardFields: t.Props = {}) {
   return { tables, commands: { add } };
 }
 
-/** What a server with many stores answers for a deleted one. */
-function storeNotFound(): Response {
-  const problem = { status: 404, code: 'OptionInvalid', reason: 'StoreNotFound', path: 'store' };
-  return new Response(JSON.stringify(problem), {
-    status: 404,
+/** How a server with many stores refuses the store of a request. */
+function refusal(status: number, code: string, reason: string): Response {
+  return new Response(JSON.stringify({ status, code, reason, path: 'store' }), {
+    status,
     headers: { 'content-type': 'application/problem+json' },
   });
 }
@@ -46,8 +45,15 @@ function setUp(seed = 1) {
   store.transact((tx) => [tx.lists.insert({ id: 'secret' }), tx.cards.insert({ id: 'card', listId: 'secret' })]);
   const access = { lists: { read: true }, cards: { read: true } };
   const handler = memoir.serve(store, { commands, access, authenticate: () => ({ user }) });
-  const server = { isRefusing: false };
-  const network = new Network(loop, async (request) => (server.isRefusing ? storeNotFound() : handler(request)));
+  const server = { isRefusing: false, storeName: undefined as string | undefined };
+  const network = new Network(loop, async (request) => {
+    if (server.isRefusing) return refusal(404, 'OptionInvalid', 'StoreNotFound');
+    const named = request.headers.get('memoir-store');
+    if (named !== null && named !== server.storeName) return refusal(409, 'Conflict', 'StoreChanged');
+    const response = await handler(request);
+    if (server.storeName !== undefined) response.headers.set('memoir-store', server.storeName);
+    return response;
+  });
   const database = new Database(loop);
   const shared = { database, locks: new WebLocks(), channels: new BroadcastChannels() };
   const browser = { ...shared, loop, network, clock: { offset: 0 }, suspendsInTransactions: false };
@@ -122,6 +128,20 @@ describe('when the server refuses the store', { timeout: 60_000 + SEEDS * 1000 }
     expect(stored('rows')).toEqual([]);
   });
 
+  it('a page that is loaded later sends its commands to no other store', async () => {
+    const { loop, store, server, errors, open } = setUp();
+    server.storeName = 'acme';
+    await (await open()).page.close();
+    server.isRefusing = true;
+    await (await open()).page.close();
+    const { client } = await open();
+    await loop.run(() => void client.run('add', 'for acme').catch(() => undefined));
+    Object.assign(server, { isRefusing: false, storeName: 'beta' });
+    await loop.advance(30_000);
+    expect([store.now().lists.size, client.status.waiting.length]).toEqual([1, 1]);
+    expect(errors).toMatchObject([{ reason: 'CommandsHeld' }]);
+  });
+
   it.each(Array.from({ length: SEEDS }, (_, i) => randomSeed + i))(
     'all tabs lose the rows and keep the commands, until it is back (seed %i)',
     async (seed) => {
@@ -146,7 +166,7 @@ describe('when the server refuses the store', { timeout: 60_000 + SEEDS * 1000 }
       network.isOnline = false;
       const next = await open();
       expect(JSON.stringify(next.shown)).not.toContain('secret');
-      expect(next.client.status.waiting.at(-1)).toMatchObject({ input: 'd' });
+      expect(next.client.status.waiting.map(({ input }) => input)).toContain('d');
       network.isOnline = true;
       server.isRefusing = false;
       await loop.advance(30_000);

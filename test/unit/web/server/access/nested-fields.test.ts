@@ -29,6 +29,7 @@ function setUp(access: object = hiding, cost = SECRET) {
   const command = commandOn(tables).forUser();
   const commands = {
     first: command(t.null, (tx) => tx.top.get(['red', 1])),
+    selected: command(t.null, (tx) => query('top', { select: ['row'] })(tx)),
     cost: command(t.null, (tx) => void tx.cards.update('a', { points: tx.top.get(['red', 1])!.row.cost })),
   };
   const errors: unknown[] = [];
@@ -62,6 +63,7 @@ describe('a hidden field in the rows of topN', () => {
     await expect.poll(() => history.last().value.map(({ after }) => after!.row.points)).toEqual([5, 6]);
     expect(await client.query(query('top'), { at: 1 })).toEqual([visible]);
     expect(await client.run('first', null)).toEqual({ ...visible, row: { ...visible.row, points: 6 } });
+    expect(await client.run('selected', null)).toEqual([{ row: { ...visible.row, points: 6 } }]);
     expect(traffic.received).not.toContain(SECRET);
     expect(errors).toEqual([]);
   });
