@@ -32,7 +32,7 @@ type Pending = Committer['pending'][number];
 export class BodyReads {
   /** The number of reads that bodies have made through the store. The outcome of such a body depends on the state. */
   count = 0;
-  /** Extension point: called before `now`, `read` and `stream`, also outside a transaction. */
+  /** Extension point: called before a read of the newest state, also outside a transaction. */
   beforeRead: ((method: string) => void) | undefined;
   readonly #parts: Parts;
   /** The view of `now`, until it is closed or its batch is no longer pending. Only bodies get it. */

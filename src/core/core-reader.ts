@@ -87,6 +87,7 @@ export abstract class CoreReader<S extends Tables, E extends Events> implements 
     this.#parts.liveQueries.refuseUntrackedRead();
     checkOptions('history', range, ['from', 'to']);
     const { bodyReads } = this.#parts;
+    if (range.to === undefined) bodyReads.beforeRead?.('history');
     const row = { table, key };
     const committed = (part: HistoryRange<Date>) => runStepsNow(readRowHistory(this.#parts, row, part, SYNC));
     const changes = bodyReads.seesPending() ? bodyReads.history(row, range, committed) : committed(range);

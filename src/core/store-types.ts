@@ -263,6 +263,8 @@ export interface WriteMethods<S extends Tables, E extends Events> {
    * A stored log keeps the batches after its second newest snapshot, in case the newest is damaged. To move both
    * snapshots past the offset, commit a transaction and call `saveSnapshot()`, twice. A folder deletes only whole
    * files.
+   *
+   * @throws `OffsetInFuture` for a time in milliseconds before the newest batch, which would remove all history
    */
   compact(before: number | Position): void;
 }

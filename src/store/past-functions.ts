@@ -14,6 +14,7 @@ import type { View } from '../engine/views/view-types.js';
 import type { ViewFacade } from '../engine/views/view.js';
 import type { Projection, TablesOf } from '../projections/definition/projection-types.js';
 import { internalsOf, PAST } from './internals.js';
+import type { StoreWith } from './types/store-with.js';
 import type { ReadableStore } from './types/readable-store.js';
 
 /** The option of `readAt` and `timeline` that asks projections which are not deployed. */
@@ -66,7 +67,7 @@ export async function readAt<
   A,
   const P extends readonly Projection[] = readonly [],
 >(
-  store: ReadableStore<S, E>,
+  store: ReadableStore<S, E> | StoreWith<S, E>,
   at: number | Date | Position,
   query: (view: View<TablesWith<S, P>>) => A,
   options: ReadOptions & WithProjections<P> = {},
@@ -108,7 +109,7 @@ export async function readAt<
  * @param query as for `readAt`; it may read only its view, and its result must not depend on `view.offset`
  */
 export function timeline<S extends Tables, E extends Events, A, const P extends readonly Projection[] = readonly []>(
-  store: ReadableStore<S, E>,
+  store: ReadableStore<S, E> | StoreWith<S, E>,
   query: (view: View<TablesWith<S, P>>) => A,
   options: TimelineOptions & WithProjections<P> = {},
 ): Observable<TimelinePoint<A>> {

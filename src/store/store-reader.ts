@@ -184,6 +184,7 @@ export class StoreReader<S extends Tables, E extends Events>
     range: HistoryRange<Date> & ReadOptions = {},
   ): Promise<readonly RowChange<R>[]> {
     checkOptions('historyAsync', range, ['from', 'to', 'signal']);
+    if (range.to === undefined) this.#parts.bodyReads.beforeRead?.('historyAsync');
     const { progress } = this.#parts.streams;
     if (range.to === undefined && progress?.isBehind === true) await progress.whenFolded(range.signal);
     // Wait for a running erasure: a caller that has seen its batch must not get the erased values.
@@ -239,6 +240,7 @@ export class StoreReader<S extends Tables, E extends Events>
 
   async streamAsync(name: string, options: ReadOptions = {}): Promise<EventStream<E>> {
     checkOptions('streamAsync', options, ['signal']);
+    this.#parts.bodyReads.beforeRead?.('streamAsync');
     return scanStream(this.#parts, name, options.signal) as Promise<EventStream<E>>;
   }
 

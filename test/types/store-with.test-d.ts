@@ -2,7 +2,7 @@ import { expectTypeOf, it } from 'vitest';
 import * as z from 'zod';
 
 import { count, groupBy } from '../../src/entries/folds.js';
-import { createStore, openStore, table, type Store, type StoreWith } from '../../src/entries/index.js';
+import { createStore, openStore, readAt, table, type Store, type StoreWith } from '../../src/entries/index.js';
 import { fileLog } from '../../src/entries/log-file.js';
 import { postgresLog } from '../../src/entries/log-postgres.js';
 import { sessionTables } from '../../src/entries/server.js';
@@ -59,6 +59,7 @@ it('reads and writes have types, and the changes of a result may be of any table
   expectTypeOf(result).toEqualTypeOf<string>();
   expectTypeOf(changes[0]?.table).toEqualTypeOf<string | undefined>();
   expectTypeOf((await store.transactAsync((tx) => tx.orders.size)).result).toEqualTypeOf<number>();
+  expectTypeOf(await readAt(store, 1, (db) => db.orders.get('o1')?.customer)).toEqualTypeOf<string | undefined>();
   // @ts-expect-error the function has not asked for this table
   store.read((db) => db.totals);
 });

@@ -46,8 +46,10 @@ function defaultAt<N>(describe: (node: N) => Described<N>, root: N, path: readon
 function describeZod({ _zod: { def } }: ZodNode): Described<ZodNode> {
   switch (def.type) {
     case 'default':
-    case 'prefault':
       return { default: () => def.defaultValue, inner: [def.innerType] };
+    case 'prefault':
+      // Its value is an input of the schema, so it may not be a valid stored value.
+      return { default: () => undefined, inner: [def.innerType] };
     case 'object':
       return { part: (name) => getOwn(def.shape, name) as ZodNode | undefined };
     case 'array':

@@ -83,7 +83,8 @@ export interface UndoMethod<S extends Tables, E extends Events, IsAsync extends 
    * @returns the new batch, whose `meta.undoes` is the offset of the undone batch; a promise if `transact` returns one
    * @throws `Conflict` with the `rows` that have changed since, or if an upgrade wrote or has since read them;
    *   `UniqueViolation` if a key has been taken since; `OffsetCompacted`, `OffsetInFuture`; `OptionInvalid` if the
-   *   batch has events and `compensate` is missing; and the errors of `transact`
+   *   batch has events and `compensate` is missing; `LineageChanged` if this log has a batch with another time or id
+   *   at the result's offset; and the errors of `transact`
    */
   undo<A = undefined>(
     result: UndoableResult,

@@ -37,10 +37,10 @@ interface Target {
 /** Implements `undo`. */
 export function undo(parts: UndoParts, writer: StoreWriter, subject: UndoTarget | ChosenBatch, given: object): unknown {
   const options = checkUndoOptions(given, isRange(subject));
-  if (isResult(subject) && subject.appended === false) return undoNothing(parts, options);
+  if ((subject as Partial<UndoableResult> | null)?.appended === false) return undoNothing(parts, options);
   const point = isResult(subject) ? subject.offset : subject;
   const run = (target: Target): unknown => {
-    const merge = undoAsMerge(parts, target, options);
+    const merge = undoAsMerge(parts, isResult(subject) ? checkedAgainst(subject, target) : target, options);
     return options.dryRun === true ? previewMerge(parts, writer, merge) : commitMerge(parts, writer, merge);
   };
   const target = isRange(point) ? rangeTarget(parts, point, writer.isAsync === true) : batchTarget(parts, point);
@@ -50,6 +50,21 @@ export function undo(parts: UndoParts, writer: StoreWriter, subject: UndoTarget 
 function isResult(target: unknown): target is UndoableResult {
   if (typeof target !== 'object' || target === null) return false;
   return 'changes' in target && (target as Partial<Position>).lineage === undefined;
+}
+
+/** A result has no lineage. Its time and id tell it from the batch that a fork or another log has at that offset. */
+function checkedAgainst(
+  { offset, at, id }: UndoableResult & Partial<Pick<AnyBatch, 'at' | 'id'>>,
+  target: Target,
+): Target {
+  const batches = (): readonly BatchToUndo[] => {
+    const found = target.batches();
+    const { batch } = found[0]!;
+    if ((at ?? batch.at) === batch.at && (id ?? batch.id) === batch.id) return found;
+    const message = `the result is not that of batch ${offset} of this log: it comes from a fork or another log`;
+    throw new MemoirError('LineageChanged', message, { offset });
+  };
+  return { ...target, batches };
 }
 
 /** The undo of a transaction that has changed nothing. Its `offset` is that of an earlier batch, which must stay. */

@@ -19,7 +19,7 @@ interface Split {
 
 /** Makes views, `history` and `diff` warn if they show a split table before its upgrade. */
 export function warnOfSplitTables(parts: UpgradeParts, checks: PastChecks): PastChecks {
-  const { views, settings } = parts;
+  const { engine, views, settings } = parts;
   if (settings.upgrades.length === 0) return checks;
   const warn = splitWarning(parts);
   const { tableCheck } = views;
@@ -40,10 +40,8 @@ export function warnOfSplitTables(parts: UpgradeParts, checks: PastChecks): Past
     },
     *diff(from, to, pacer) {
       const changes = yield* checks.diff(from, to, pacer);
-      for (const table of new Set(changes.map((change) => change.table))) {
-        warn(table, from);
-        warn(table, to);
-      }
+      // Also a table without changes, since a change of only the moved fields is missing.
+      if (from !== to) for (const table of engine.tables.keys()) for (const end of [from, to]) warn(table, end);
       return changes;
     },
   };

@@ -1,5 +1,6 @@
 import { MemoirError } from '../errors.js';
 import { ignoreRejection, isThenable } from '../async/promises.js';
+import { ownClock } from '../platform.js';
 
 // What to use instead of a global that is not deterministic or that does something asynchronously.
 const TIME = 'use the `at` argument as the time';
@@ -257,7 +258,7 @@ function guardGetter(holder: object | undefined, key: string, traps: ProxyHandle
 
 /** @throws `ImpureFold` if a pure function is running */
 function report(name: string, instead: string): void {
-  if (current === undefined) return onImpure?.(name);
+  if (current === undefined) return ownClock.isReading ? undefined : onImpure?.(name);
   const error = new MemoirError('ImpureFold', `${current.name} used ${name}: ${instead}`);
   current.violation ??= error;
   throw error;

@@ -1,10 +1,22 @@
 import type { Events, NoEvents } from '../../codecs/definitions/event-types.js';
 import type { Tables } from '../../codecs/definitions/table-types.js';
-import type { CoreReadableStore, Outcome } from '../../core/store-types.js';
+import type { Outcome } from '../../core/store-types.js';
 import type { AsyncBody, AsyncTransactOptions } from '../../features/async-transactions/async-types.js';
 import type { Appended, Body, Repeated, TransactOptions, Unchanged } from '../../txn/transaction-types.js';
+import type { ReadableStore } from './readable-store.js';
 
-type Reads = 'lineage' | 'head' | 'floor' | 'now' | 'asOf' | 'read' | 'history' | 'live' | 'snapshotThenFollow';
+type Reads =
+  | 'lineage'
+  | 'head'
+  | 'floor'
+  | 'now'
+  | 'asOf'
+  | 'read'
+  | 'history'
+  | 'live'
+  | 'snapshotThenFollow'
+  | 'asOfAsync'
+  | 'historyAsync';
 
 /** The result of a transaction without an id. Its batch can have changes of any table, such as a projection's. */
 type Transacted<A> = Appended<Tables, A, Events> | Unchanged<A>;
@@ -40,7 +52,7 @@ export interface StoreWith<
   S extends Tables,
   E extends Events = NoEvents,
   IsAsync extends boolean = boolean,
-> extends Pick<CoreReadableStore<S, E, Date>, Reads> {
+> extends Pick<ReadableStore<S, E, Date>, Reads> {
   /** Runs a transaction, as on any store. The rows in its `changes` have no types. */
   transact<A>(
     body: Body<S, A, E>,

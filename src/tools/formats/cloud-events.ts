@@ -3,7 +3,7 @@
 // letters and digits. Integers have only 32 bits, so offsets and positions are strings.
 
 import { encodeData } from './encode-value.js';
-import { checkInput, formatSettings, type FormatInput, type FormatOptions } from './format-input.js';
+import { checkInput, formatSettings, type FormatInput, type TypedBatch, type FormatOptions } from './format-input.js';
 import { messageId } from './message-id.js';
 
 /** An event in the JSON format of CloudEvents 1.0. */
@@ -51,7 +51,7 @@ const INDEX_DIGITS = 10;
  * console.log(event?.type, event?.subject, event?.data); // Paid order-7 { cents: 1250 }
  * ```
  */
-export function toCloudEvents(batch: FormatInput, options: FormatOptions = {}): CloudEvent[] {
+export function toCloudEvents(batch: FormatInput | TypedBatch, options: FormatOptions = {}): CloudEvent[] {
   checkInput('toCloudEvents', batch);
   if (!('events' in batch)) return [];
   const { lineage, source } = formatSettings('toCloudEvents', batch, options);

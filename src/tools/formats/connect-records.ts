@@ -11,7 +11,7 @@ import {
 import { internalsOf, SETUP } from '../../store/facade.js';
 import { ConnectTable } from './connect-table.js';
 import { operationOf, sourceOf, type DebeziumChange } from './debezium.js';
-import { checkInput, formatSettings, type FormatInput, type FormatOptions } from './format-input.js';
+import { checkInput, formatSettings, type FormatInput, type TypedBatch, type FormatOptions } from './format-input.js';
 
 /** A record for a Kafka topic. Send its key and its value unchanged, in UTF-8. */
 export interface KafkaMessage {
@@ -58,7 +58,7 @@ type Source = DebeziumChange['source'];
  *   console.log(value ? JSON.parse(value).payload.op : 'tombstone'); // d, then tombstone
  * ```
  */
-export function toKafkaConnect(batch: FormatInput, options: KafkaConnectOptions): KafkaMessage[] {
+export function toKafkaConnect(batch: FormatInput | TypedBatch, options: KafkaConnectOptions): KafkaMessage[] {
   checkInput('toKafkaConnect', batch);
   checkOptions('toKafkaConnect', options, ['store', 'source', 'staleKeys']);
   const { store, staleKeys = {}, ...others } = options;

@@ -8,6 +8,7 @@ import {
   formatSettings,
   type BatchOrMessage,
   type FormatInput,
+  type TypedBatch,
   type FormatOptions,
   type FormatSettings,
 } from './format-input.js';
@@ -75,7 +76,7 @@ export function sourceOf(table: string, batch: BatchOrMessage, settings: FormatS
  * console.log(change?.op, change?.source.table, change?.after); // c tasks { id: 't1' }
  * ```
  */
-export function toDebezium(batch: FormatInput, options: FormatOptions = {}): DebeziumChange[] {
+export function toDebezium(batch: FormatInput | TypedBatch, options: FormatOptions = {}): DebeziumChange[] {
   checkInput('toDebezium', batch);
   if (!('changes' in batch)) return [];
   const settings = formatSettings('toDebezium', batch, options);

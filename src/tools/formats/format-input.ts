@@ -10,23 +10,8 @@ import {
   type Tables,
 } from '../../core/facade.js';
 
-/** A row or the data of an event. With `unknown` values, it would exclude rows whose type is an interface. */
-// oxlint-disable-next-line typescript/no-explicit-any -- see above
-type Data = Readonly<Record<string, any>>;
-
-interface GivenChange extends AnyChange {
-  readonly before: Data | undefined;
-  readonly after: Data | undefined;
-}
-
-interface GivenEvent extends AnyEvent {
-  readonly data: Data;
-}
-
 /** A batch, or a message of a subscription. */
-export interface BatchOrMessage extends Pick<AnyBatch, 'offset' | 'at' | 'idLineage'> {
-  readonly changes: readonly GivenChange[];
-  readonly events: readonly GivenEvent[];
+export interface BatchOrMessage extends Pick<AnyBatch, 'offset' | 'at' | 'changes' | 'events' | 'idLineage'> {
   readonly lineage?: string | undefined;
   readonly marker?: string | undefined;
   /** With a reset: the tables that are loaded again. */
@@ -37,6 +22,12 @@ export interface BatchOrMessage extends Pick<AnyBatch, 'offset' | 'at' | 'idLine
 
 /** Anything that a change stream emits: a batch, a marker, or a message of a subscription. */
 export type FormatInput = BatchOrMessage | { readonly marker: string; readonly offset: number };
+
+/** A batch or message with rows or data whose type is an interface, which `Record<string, unknown>` excludes. */
+export interface TypedBatch extends Omit<BatchOrMessage, 'changes' | 'events'> {
+  readonly changes: readonly (Omit<AnyChange, 'before' | 'after'> & Record<'before' | 'after', object | undefined>)[];
+  readonly events: readonly (Omit<AnyEvent, 'data'> & { readonly data: object })[];
+}
 
 /** Options of `toDebezium` and `toCloudEvents`. */
 export interface FormatOptions {
@@ -58,7 +49,7 @@ export type FormatSettings = Required<Omit<FormatOptions, 'encode'>>;
 const URI_REFERENCE = /^[\w.~:/?#[\]@!$&'()*+,;=%-]+$/;
 
 /** Refuses what would otherwise pass for a marker and give no records, such as an array from `bufferTime`. */
-export function checkInput(subject: string, input: unknown): void {
+export function checkInput(subject: string, input: unknown): asserts input is FormatInput {
   const isObject = typeof input === 'object' && input !== null;
   if (isObject && ('changes' in input || 'events' in input || 'marker' in input)) return;
   const message = `${subject} takes one whole batch, marker or message. For an array of them, use \`flatMap\``;

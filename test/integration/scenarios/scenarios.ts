@@ -102,7 +102,7 @@ export const SCENARIOS = {
         if (isFirst) tx.orders.insert({ id: tx.nextId('orders'), customer, total: amount });
         tx.customers.insert({ id: `request ${amount}`, email: '' });
       },
-      { allow: true, personal: [], deterministic: false },
+      { allow: true, personal: [] },
     );
     await site.deploy({ ...shop, commands: { ...shop.commands, order } });
     stores = site.stores();

@@ -68,3 +68,13 @@ it('frees the past states outside `keep` or before `compact`, and stays readable
   expect([(await batches.next()).done, store.asOf(4).queues.size]).toEqual([true, 4]);
   expect(() => store.transact(() => {})).toThrow(expect.objectContaining({ code: 'StoreClosed' }));
 });
+
+it('refuses to compact before a time in milliseconds, which would remove all history', () => {
+  const now = 1_800_000_000_000;
+  const store = createStore({ tables: { queues }, clock: () => now });
+  for (const name of ['a', 'b']) store.transact((tx) => tx.queues.insert({ name }));
+  expect(() => store.compact(now - 86_400_000)).toThrow('got a time in milliseconds');
+  expect(store.floor).toBe(1);
+  store.compact(now);
+  expect(store.floor).toBe(3);
+});

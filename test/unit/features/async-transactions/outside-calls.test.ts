@@ -22,6 +22,9 @@ const CALLS: Record<string, (created: Created) => unknown> = {
   now: ({ store }) => store.now(),
   read: ({ store }) => store.read(() => 1),
   stream: ({ store }) => store.stream('room'),
+  streamAsync: ({ store }) => store.streamAsync('room'),
+  history: ({ store }) => store.history('rooms', 'blue'),
+  historyAsync: ({ store }) => store.historyAsync('rooms', 'blue'),
 };
 
 // A browser has no async context.

@@ -46,7 +46,16 @@ describe.each([
     expect(await store.undo(unchanged)).toEqual({ ...nothing, appended: false, offset: 2, result: undefined });
     const preview = await store.undo(unchanged, { dryRun: true });
     expect(preview).toEqual({ ...nothing, conflicts: [], resolved: [], violations: [] });
+    await store.undo({ ...unchanged, lineage: store.lineage });
     expect([store.head, ids()]).toEqual([2, ['ada', 'bo']]);
+  });
+
+  it('refuses the result of another log', async () => {
+    const { store, save, ids } = await start();
+    await save('ada', 'late');
+    const foreign = createStore({ tables, clock: () => 1 }).transact((tx) => tx.notes.put({ id: 'bo', text: '' }));
+    await expect(async () => store.undo(foreign)).rejects.toMatchObject({ code: 'LineageChanged' });
+    expect(ids()).toEqual(['ada']);
   });
 });
 

@@ -32,6 +32,7 @@ describe('a table that an upgrade has split', () => {
     ['asOf', (store) => store.asOf(1)['customers']!.size],
     ['history', (store) => store.history('customers', 'ada')],
     ['diff', (store) => store.diff(0, 1)],
+    ['a diff across the upgrade', (store) => store.diff(1, 3)],
     ['firstWhereAsync', (store) => store.firstWhereAsync((db) => db['customers']!.size > 0)],
   ])('warns if %s shows it before the upgrade', async (_, read) => {
     expect((await warningsOf(read)).warnings).toMatchObject([

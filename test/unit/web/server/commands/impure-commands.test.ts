@@ -1,7 +1,7 @@
 import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
-import { purely } from '../../../../../src/entries/index.js';
+import { createStore, purely } from '../../../../../src/entries/index.js';
 import { collectWarnings } from '../../../../support/assertions/warnings.js';
 import { command, servedBank } from '../../../../support/servers/served-bank.js';
 
@@ -28,6 +28,11 @@ describe('a served command', () => {
   it('is not reported if it has `deterministic: false`, or in production', async () => {
     expect(await run(() => Math.random(), { deterministic: false })).toEqual([]);
     expect(await run(() => Math.random(), {}, 'production')).toEqual([]);
+  });
+
+  it('is not blamed for the clock that a store reads when it opens a view', async () => {
+    const store = createStore({ events: { Drawn: t.strict({}) } });
+    expect(await run(() => store.now().offset)).toEqual([]);
   });
 
   it('may call new Date(value) and performance.now() without a warning', async () => {
