@@ -151,8 +151,9 @@ const codecs: readonly [string, ByteCodec][] = [
 describe('forged counts and lengths', () => {
   it('would be detected by the memory measurement of these tests if they caused large allocations', () => {
     const before = memoryUsage();
-    const page = new Uint8Array(2 * BUFFERS_MAX);
-    expect(memoryUsage().buffers - before.buffers + page[0]!).toBe(page.length);
+    // Much larger than the buffers of the imports, which a collection can free in between.
+    const page = new Uint8Array(2 ** 26);
+    expect(memoryUsage().buffers - before.buffers + page[0]!).toBeGreaterThan(BUFFERS_MAX);
     const list: unknown[] = [];
     list.length = 2 ** 24;
     list.fill(0);
