@@ -4,7 +4,8 @@
 import { causeToKeepRows } from './kept-rows.js';
 import { isCurrentIn, missedEntry, storedVersion } from '../../log/system-catalog/projection-versions.js';
 import type { Sequences } from '../../log/system-catalog/sequences.js';
-import { MemoirError } from '../../platform/errors.js';
+import type { MemoirError } from '../../platform/errors.js';
+import { errorWithHint } from '../../platform/hints.js';
 import type { ProjectionDefinition } from '../definition/projection.js';
 import { DependencyRecord, type DependencySources } from './dependency-record.js';
 import { readersToRebuild, withReaders } from './projection-versions.js';
@@ -39,15 +40,16 @@ export function deferBuilds(
     .flatMap((one) => (one.from === 'log' || isMarked(one) ? one : readersToRebuild(all, one)));
   const deferred = withReaders(all, (one) => outdated.includes(one) && !keepsRows(one));
   const kept = deferred.find(keepsRows);
-  if (kept !== undefined) throw keptReaderError(kept.name);
+  if (kept !== undefined) throw keptReaderError(kept);
   state.sequences = new Map([...sequences, ...deferred.flatMap((one) => [...recordOf(one).entries, missedEntry(one)])]);
   return deferred;
 }
 
-function keptReaderError(projection: string): MemoirError {
+/** The message is that of 0.10, since it is the outcome of an activation. */
+function keptReaderError({ name: projection, scrub }: ProjectionDefinition): MemoirError {
   const message =
-    `the projection ${projection} has rows that \`skipBackfill\`, \`scrub\` or an erasure keeps, and they would ` +
-    'miss batches while its source is rebuilt. To rebuild it too, raise its `version`, and leave it out of ' +
-    '`skipBackfill`';
-  return new MemoirError('ProjectionStale', message, { projection });
+    `the projection ${projection} has rows that \`skipBackfill\` or an erasure keeps, and they would miss batches ` +
+    'while its source is rebuilt. To rebuild it too, raise its `version`, and leave it out of `skipBackfill`';
+  const hint = scrub ? undefined : '`scrub: false` keeps rows, too';
+  return errorWithHint('ProjectionStale', message, { projection }, hint);
 }

@@ -13,6 +13,7 @@ import { tables } from '../../../examples/helpdesk/tables.js';
 import { firstTickets } from '../../../examples/helpdesk/upgrades.js';
 import { openStore } from '../../../src/entries/index.js';
 import { fileLog } from '../../../src/entries/log-file.js';
+import { allowWarnings } from '../../support/assertions/warnings.js';
 import { testFolder } from '../../support/folders/temporary-folders.js';
 
 let dir: string;
@@ -29,6 +30,9 @@ const open = async () => {
   opened = desk;
   return { desk, sent };
 };
+
+// A body uses the store on purpose, in place of a concurrent caller.
+allowWarnings('CallOutsideTransaction');
 
 describe('the helpdesk', () => {
   it('opens one ticket for a mail that arrives twice, and answers it by mail', async () => {
