@@ -19,7 +19,6 @@ export type {
   Tables,
 } from '../codecs/definitions/table-types.js';
 export { event, type EventCodec, type EventOptions } from '../codecs/definitions/event.js';
-export type { DomainEvent } from '../codecs/definitions/event-types.js';
 export type { Batch, Change, ChangeKind, Meta } from '../log/batch.js';
 export type { Position } from '../log/position.js';
 export type { Keep } from '../log/retention/retention-options.js';
