@@ -6,6 +6,7 @@ import { createRequire } from 'node:module';
 import { resolve } from 'node:path';
 
 import type { ReadModel, Rebuilt, StoredEvent } from '../read-model.js';
+import { openSqlite } from './better-sqlite3.js';
 
 interface Connection {
   command(sql: string, values?: readonly unknown[]): Promise<unknown>;
@@ -58,9 +59,11 @@ export async function rebuildWithEmmett<Event extends StoredEvent, Row>(
   count: number,
   model: ReadModel<Event>,
 ): Promise<Rebuilt<Row>> {
+  // Not on Emmett's connection, which starts with a pragma: SQLite refuses to drop a table while a statement runs.
+  const database = openSqlite(path);
+  database.exec([`drop table if exists ${model.table}`, ...model.schema, 'delete from emt_processors'].join(';'));
+  database.close();
   const { emmett, connection, store } = open(path);
-  for (const sql of [`drop table if exists ${model.table}`, ...model.schema, 'delete from emt_processors'])
-    await connection.command(sql);
   const projection = emmett.sqliteProjection({
     name: model.table,
     canHandle: model.types,
