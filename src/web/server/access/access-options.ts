@@ -34,8 +34,8 @@ export interface AccessRule<S extends Tables, N extends keyof S, U extends User 
    *
    * The table of a `topN` nests the rows of its source, and does not inherit its rule. Name such a field as `row.cost`.
    * The fields of `by` cannot be hidden, and `rank` still tells the order of the index. The warning `HiddenFieldCopied`
-   * reports a field that only the source hides, unless `hide` is `[]`. If a command returns a nested row alone, the
-   * rule of the source applies to it.
+   * reports a field that only the source hides, unless `hide` is `[]`. A nested row alone cannot be told from a row of
+   * the source, so `hideInResults` removes the fields of both rules from either.
    */
   readonly hide?: PerUser<U, readonly HideableField<RowOf<S[N]>>[]>;
   /**

@@ -1,7 +1,7 @@
 // The rows of `topN` nest those of its source. It has no index, so no other `topN` can nest it in turn. A rule
 // names a nested field as `row.cost`.
 
-import type { Shape, TableDefinition, Warn } from '../../../core/facade.js';
+import { MemoirError, type Shape, type TableDefinition, type Warn } from '../../../core/facade.js';
 import type { Path } from '../../../query/facade.js';
 
 /** The fields of a table that a user does not get. */
@@ -13,13 +13,22 @@ export interface Hidden {
 
 export const NOTHING_HIDDEN: Hidden = { fields: [], nested: [] };
 
-/** The path of a name in `hide`. Undefined if there is no such field. A field whose own name has a dot comes first. */
-export function pathOf({ shape, nests }: TableDefinition, name: unknown): Path | undefined {
+/**
+ * The path of a name in `hide`. Undefined if there is no such field. A field whose own name has a dot comes first.
+ *
+ * @throws `DefinitionInvalid` for a misspelt nested field
+ */
+export function pathOf(table: string, { shape, nests }: TableDefinition, name: unknown): Path | undefined {
   if (typeof name !== 'string') return undefined;
-  if (hasField(shape, name)) return [name];
+  if (fieldNames(shape).includes(name)) return [name];
   if (nests === undefined || !name.startsWith(`${nests.field}.`)) return undefined;
   const inner = name.slice(nests.field.length + 1);
-  return hasField(nests.definition.shape, inner) ? [nests.field, inner] : undefined;
+  const known = new Set(fieldNames(nests.definition.shape));
+  if (known.has(inner)) return [nests.field, inner];
+  const path = `access.${table}`;
+  const names = Array.from(known, (one) => `${nests.field}.${one}`).join(', ');
+  const message = `${path}.hide: there is no field ${name}: use one of ${names}`;
+  throw new MemoirError('DefinitionInvalid', message, { reason: 'RuleInvalid', table, path });
 }
 
 export function startsWith(path: Path, start: Path): boolean {
@@ -56,7 +65,7 @@ export function warnOfCopiedFields(
   });
 }
 
-function hasField(shape: Shape, name: string): boolean {
-  if (shape.kind === 'union') return shape.branches.some((branch) => hasField(branch, name));
-  return shape.kind === 'record' && shape.fields.some((field) => field.name === name);
+function fieldNames(shape: Shape): readonly string[] {
+  if (shape.kind === 'union') return shape.branches.flatMap(fieldNames);
+  return shape.kind === 'record' ? shape.fields.map(({ name }) => name) : [];
 }

@@ -189,7 +189,7 @@ export class Policy {
 
   /** @throws for a misspelt field, which would hide nothing */
   #hiddenField(table: string, field: string): HiddenField {
-    const path = pathOf(this.tables.get(table)!, field);
+    const path = pathOf(table, this.tables.get(table)!, field);
     if (path === undefined) this.#query(table, {}, [field]);
     return { table, path: path ?? [field] };
   }
@@ -229,7 +229,7 @@ export class Policy {
       if (read === undefined || hide === undefined) throw new Error('a function has returned undefined');
       const where = read === true ? {} : read === false ? { $or: [] } : read;
       const definition = this.tables.get(table)!;
-      const { others, nested } = splitNested(definition, hide);
+      const { others, nested } = splitNested(table, definition, hide);
       const query = this.#query(table, where, others);
       const selection = selectionOf(query);
       if (selection === undefined) throw new Error('a rule cannot have parameters');
@@ -255,9 +255,13 @@ export class Policy {
 }
 
 /** Takes the nested fields out of a rule's `hide`, and leaves the rest unchecked. */
-function splitNested(definition: TableDefinition, hide: unknown): { others: unknown; nested: readonly Path[] } {
+function splitNested(
+  table: string,
+  definition: TableDefinition,
+  hide: unknown,
+): { others: unknown; nested: readonly Path[] } {
   if (definition.nests === undefined || !Array.isArray(hide)) return { others: hide, nested: [] };
-  const paths = hide.map((name) => pathOf(definition, name) ?? []);
+  const paths = hide.map((name) => pathOf(table, definition, name) ?? []);
   return { others: hide.filter((_, i) => paths[i]!.length <= 1), nested: paths.filter(({ length }) => length > 1) };
 }
 

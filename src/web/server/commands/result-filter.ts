@@ -1,6 +1,7 @@
 import { isPlainObject, readStale, type Warn } from '../../../core/facade.js';
 import type { User } from '../../../features/sessions/caller.js';
 import type { Refusal } from '../../../features/sessions/outcomes.js';
+import type { Path } from '../../../query/facade.js';
 import type { HiddenField, Policy, Row } from '../access/policy.js';
 import { withoutPath } from '../access/rights.js';
 import { formsOf, likeliestTables, type FindRows } from '../access/row-likeness.js';
@@ -22,22 +23,25 @@ export function resultFilters(policy: Policy, options: AnyServeOptions, warn: Wa
   if (hideInResults === false || Object.values(access).every((rule) => rule!.hide === undefined)) return undefined;
   const forms = formsOf(policy.allTables);
 
-  function hasHidden(object: Row, { table, path }: HiddenField, find: FindRows): boolean {
-    if (withoutPath(object, path) === object) return false;
-    const [outer, inner] = path as readonly [string, string?];
-    if (likeliestTables(object, outer, forms, find).includes(table)) return true;
-    // A query may have selected only the nested row of a `topN`.
-    const source = policy.allTables.get(table)!.nests?.table;
-    return inner !== undefined && likeliestTables(object[outer] as Row, inner, forms, find).includes(source!);
+  /** Where an object has a hidden field; undefined if it lacks it. */
+  function pathIn(object: Row, { table, path }: HiddenField, find: FindRows): Path | undefined {
+    if (withoutPath(object, path) !== object && likeliestTables(object, path[0]!, forms, find).includes(table))
+      return path;
+    if (path.length === 1) return undefined;
+    // A row that a `topN` nests can come alone, and cannot be told from the row of its source.
+    return pathIn(object, { table: policy.allTables.get(table)!.nests!.table, path: path.slice(1) }, find);
   }
 
   function strip(value: unknown, user: User, find: FindRows, onFound?: (found: HiddenField) => void): unknown {
     let hidden: readonly HiddenField[] | undefined;
     return withoutFields(value, (object) => {
       hidden ??= policy.hiddenFields(user);
-      const found = hidden.filter((field) => hasHidden(object, field, find));
-      for (const one of found) onFound?.(one);
-      return found.reduce((rest, { path }) => withoutPath(rest, path), object);
+      return hidden.reduce((rest, field) => {
+        const path = pathIn(object, field, find);
+        if (path === undefined) return rest;
+        onFound?.(field);
+        return withoutPath(rest, path);
+      }, object);
     });
   }
 

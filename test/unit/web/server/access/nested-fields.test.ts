@@ -30,6 +30,7 @@ function setUp(access: object = hiding, cost = SECRET) {
   const commands = {
     first: command(t.null, (tx) => tx.top.get(['red', 1])),
     selected: command(t.null, (tx) => query('top', { select: ['row'] })(tx)),
+    inner: command(t.null, (tx) => tx.top.get(['red', 1])!.row),
     cost: command(t.null, (tx) => void tx.cards.update('a', { points: tx.top.get(['red', 1])!.row.cost })),
   };
   const errors: unknown[] = [];
@@ -64,6 +65,7 @@ describe('a hidden field in the rows of topN', () => {
     expect(await client.query(query('top'), { at: 1 })).toEqual([visible]);
     expect(await client.run('first', null)).toEqual({ ...visible, row: { ...visible.row, points: 6 } });
     expect(await client.run('selected', null)).toEqual([{ row: { ...visible.row, points: 6 } }]);
+    expect(await client.run('inner', null)).toEqual({ ...visible.row, points: 6 });
     expect(traffic.received).not.toContain(SECRET);
     expect(errors).toEqual([]);
   });
@@ -119,7 +121,7 @@ describe('a hidden field in the rows of topN', () => {
 
   it.each([
     ['row.team', 'primary key'],
-    ['row.price', 'there is no field'],
+    ['row.price', 'there is no field row.price: use one of row.id, row.team, row.points, row.cost'],
   ])('cannot be %s', (name, message) => {
     expect(() => setUp({ top: { read: true, hide: [name] } })).toThrow(message);
   });
