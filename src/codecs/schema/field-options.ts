@@ -23,7 +23,8 @@ export function withFieldOptions(shape: Shape, options: unknown, fields: RowFiel
   return applyOptions(shape, byField);
 }
 
-function applyOptions(shape: Shape, options: ReadonlyMap<string, Partial<FieldShape>>): Shape {
+/** Adds options to the top-level fields of a shape, by their names. */
+export function applyOptions(shape: Shape, options: ReadonlyMap<string, Partial<FieldShape>>): Shape {
   if (shape.kind === 'union')
     return { ...shape, branches: shape.branches.map((branch) => applyOptions(branch, options)) };
   if (shape.kind !== 'record') return shape;

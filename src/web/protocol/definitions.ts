@@ -5,6 +5,7 @@ import { toHex } from '../../codecs/bytes/hex.js';
 import { sha256 } from '../../codecs/bytes/sha256.js';
 import type { Table } from '../../codecs/definitions/table-types.js';
 import { definitionOf, type TableDefinition } from '../../codecs/definitions/table.js';
+import { applyOptions } from '../../codecs/schema/field-options.js';
 import type { FieldShape, Shape } from '../../codecs/shapes/shape.js';
 import { shapeOf } from '../../codecs/shapes/shape-from-codec.js';
 import type { Codec } from '../../codecs/values/codec.js';
@@ -53,13 +54,15 @@ export function describeTable(name: string, table: Table): WireTable {
 }
 
 /** A table's shape, in which the fields that `topN` copies have the aliases of the source's fields. */
-function withNestedAliases({ shape, nests }: TableDefinition): Shape {
+export function withNestedAliases({ shape, nests }: TableDefinition): Shape {
   if (nests === undefined || shape.kind !== 'record') return shape;
   const ofSource = aliasesIn(nests.definition.shape);
   if (ofSource.length === 0) return shape;
   const adopt = (field: FieldShape): FieldShape => {
-    if (field.name === nests.field)
-      return { ...field, nested: ofSource.map(([path, options]) => [`${field.name}.${path}`, options]) };
+    if (field.name === nests.field) {
+      const nested = ofSource.map(([path, options]) => [`${field.name}.${path}`, options] as const);
+      return { ...field, shape: applyOptions(field.shape, new Map(ofSource)), nested };
+    }
     const options = nests.repeated.includes(field.name) ? ofSource.find(([path]) => path === field.name) : undefined;
     return { ...field, ...options?.[1] };
   };

@@ -1,10 +1,11 @@
 import type { Table } from '../../codecs/definitions/table-types.js';
-import { definitionOf, type TableDefinition } from '../../codecs/definitions/table.js';
+import { definitionOf } from '../../codecs/definitions/table.js';
 import { fromEnumValue } from '../../codecs/shapes/enum-value.js';
 import { namedShapes } from '../../codecs/shapes/named-shapes.js';
 import type { Shape } from '../../codecs/shapes/shape.js';
 import { getOwn, isPlainObject } from '../../codecs/values/plain-data.js';
 import { typeOf } from '../../query/engine/values.js';
+import { withNestedAliases } from './definitions.js';
 
 /** @param mayLack tells which of the row's required fields are left out on purpose */
 export type CheckRow = (row: unknown, mayLack: (name: string) => boolean) => boolean;
@@ -14,7 +15,7 @@ export type CheckRow = (row: unknown, mayLack: (name: string) => boolean) => boo
  * the client knows as the former name of a missing field.
  */
 export function rowCheck(name: string, table: Table): CheckRow {
-  const root = withSourceShape(definitionOf(name, table));
+  const root = withNestedAliases(definitionOf(name, table));
   const named = namedShapes(root);
   function fits(shape: Shape, value: unknown, mayLack?: (name: string) => boolean): boolean {
     switch (shape.kind) {
@@ -45,13 +46,4 @@ export function rowCheck(name: string, table: Table): CheckRow {
     }
   }
   return (row, mayLack) => fits(root, row, mayLack);
-}
-
-/** A table's shape, in which the row that `topN` nests has the shape of its source, with its aliases. */
-function withSourceShape({ shape, nests }: TableDefinition): Shape {
-  if (nests === undefined || shape.kind !== 'record') return shape;
-  const fields = shape.fields.map((one) =>
-    one.name === nests.field ? { ...one, shape: nests.definition.shape } : one,
-  );
-  return { ...shape, fields };
 }
