@@ -156,7 +156,8 @@ function aliasAdvice(path: string, removed: readonly FieldShape[]): string {
 /** Converts a field's path in an error message to its key in the option `fields`. */
 function pathInOptions(path: string): string {
   const [, ...names] = path.replaceAll(/\.(item|\d+)(?=\.)/g, '').split('.');
-  return names.length === 1 ? names[0]! : `'${names.join('.')}'`;
+  const key = names.join('.');
+  return /^[\p{ID_Start}$_][\p{ID_Continue}$]*$/u.test(key) ? key : `'${key.replaceAll(/['\\]/g, '\\$&')}'`;
 }
 
 /** The writer's field for a field of the reader: that of the same name, else of one of its aliases. */

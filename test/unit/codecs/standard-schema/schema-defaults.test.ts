@@ -41,6 +41,10 @@ describe('a new field with a default in its schema', () => {
     );
   });
 
+  it('quotes a name that is not an identifier', () => {
+    expect(reasonsOf(Id.extend({ 'a-b': z.int().default(1) }))).toContain("`fields: { 'a-b': { default: 1 } }`");
+  });
+
   it('leaves out a value that varies, or is not JSON', () => {
     let next = 0;
     for (const n of [z.int().default(() => next++), z.date().default(new Date(0)), z.bigint().default(1n)])
