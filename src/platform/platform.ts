@@ -41,7 +41,7 @@ export interface Reclaimer {
 
 /** The clocks, timers and ids of the runtime. */
 export const platform: Platform = {
-  clock: readClock,
+  clock: () => Date.now(),
   steadyClock: () => timeOrigin() + performance.now(),
   lineage: randomIds(),
   random: () => Math.random(),
@@ -53,18 +53,6 @@ export const platform: Platform = {
   wait,
   after,
 };
-
-/** True while memoir itself reads the clock, for example to date a view that a command has opened. */
-export const ownClock = { isReading: false };
-
-function readClock(): number {
-  ownClock.isReading = true;
-  try {
-    return Date.now();
-  } finally {
-    ownClock.isReading = false;
-  }
-}
 
 const fakeOrigins = new WeakMap<object, number>();
 

@@ -1,5 +1,6 @@
 import type { ConsumerPosition } from '../../log/byte-log.js';
 import { OffsetHeap } from '../../platform/collections/offset-heap.js';
+import { withImpurityListener } from '../../platform/runtime/impurity-listener.js';
 
 /**
  * An open view or a follower (`cursor`) that pins history, so that the store cannot remove it; see `store.holders()`.
@@ -31,7 +32,8 @@ export class Pins {
   readonly #followers = new Set<Pin>();
 
   constructor(clock: () => number) {
-    this.#clock = clock;
+    // A command that opens a view does not get the time of its pin, so it is not blamed for the clock.
+    this.#clock = () => withImpurityListener(undefined, clock);
   }
 
   get oldestView(): Pin | undefined {

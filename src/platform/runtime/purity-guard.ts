@@ -1,6 +1,6 @@
 import { MemoirError } from '../errors.js';
 import { ignoreRejection, isThenable } from '../async/promises.js';
-import { ownClock } from '../platform.js';
+import { reportImpurity, withImpurityListener } from './impurity-listener.js';
 
 // What to use instead of a global that is not deterministic or that does something asynchronously.
 const TIME = 'use the `at` argument as the time';
@@ -14,8 +14,6 @@ interface PureCall {
 }
 
 let current: PureCall | undefined;
-/** Set while `watchPurity` runs a function. */
-let onImpure: ((global: string) => void) | undefined;
 /** The number of running functions for which the globals are replaced. */
 let depth = 0;
 /** The number of running functions for which only `setInterval` is replaced. */
@@ -117,13 +115,10 @@ function guarded<A>(name: string, run: () => A, replace: () => void, restore: ()
 
 /** Like `purely`, but reports the name of each impure global to `listener` instead of throwing. */
 export function watchPurity<A>(run: () => A, listener: (global: string) => void): A {
-  const outer = onImpure;
-  onImpure = listener;
   replaceGlobals();
   try {
-    return run();
+    return withImpurityListener(listener, run);
   } finally {
-    onImpure = outer;
     restoreGlobals();
   }
 }
@@ -258,7 +253,7 @@ function guardGetter(holder: object | undefined, key: string, traps: ProxyHandle
 
 /** @throws `ImpureFold` if a pure function is running */
 function report(name: string, instead: string): void {
-  if (current === undefined) return ownClock.isReading ? undefined : onImpure?.(name);
+  if (current === undefined) return reportImpurity(name);
   const error = new MemoirError('ImpureFold', `${current.name} used ${name}: ${instead}`);
   current.violation ??= error;
   throw error;

@@ -31,8 +31,10 @@ describe('a served command', () => {
   });
 
   it('is not blamed for the clock that a store reads when it opens a view', async () => {
-    const store = createStore({ events: { Drawn: t.strict({}) } });
-    expect(await run(() => store.now().offset)).toEqual([]);
+    for (const options of [{}, { clock: () => Date.now() }]) {
+      const store = createStore({ events: { Drawn: t.strict({}) }, ...options });
+      expect(await run(() => store.now().offset)).toEqual([]);
+    }
   });
 
   it('may call new Date(value) and performance.now() without a warning', async () => {
