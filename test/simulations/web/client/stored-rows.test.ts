@@ -166,7 +166,9 @@ describe('when the server refuses the store', { timeout: 60_000 + SEEDS * 1000 }
       network.isOnline = false;
       const next = await open();
       expect(JSON.stringify(next.shown)).not.toContain('secret');
-      expect(next.client.status.waiting.map(({ input }) => input)).toContain('d');
+      // Commands of different tabs have no order, and those before the refusal may have been answered.
+      const waiting = next.client.status.waiting.map(({ input }) => input as string).toSorted();
+      expect(waiting.filter((id) => id >= ids[refusedAt]!)).toEqual(ids.slice(refusedAt));
       network.isOnline = true;
       server.isRefusing = false;
       await loop.advance(30_000);

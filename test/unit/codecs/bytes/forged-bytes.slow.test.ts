@@ -1,4 +1,5 @@
-import { getHeapStatistics } from 'node:v8';
+import { getHeapStatistics, setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
 
 import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
@@ -150,10 +151,12 @@ const codecs: readonly [string, ByteCodec][] = [
 
 describe('forged counts and lengths', () => {
   it('would be detected by the memory measurement of these tests if they caused large allocations', () => {
+    // Leave no dead buffers to be freed in between. The second collection waits for the sweeping of the first.
+    setFlagsFromString('--expose-gc');
+    runInNewContext('gc(); gc()');
     const before = memoryUsage();
-    // Much larger than the buffers of the imports, which a collection can free in between.
-    const page = new Uint8Array(2 ** 26);
-    expect(memoryUsage().buffers - before.buffers + page[0]!).toBeGreaterThan(BUFFERS_MAX);
+    const page = new Uint8Array(2 * BUFFERS_MAX);
+    expect(memoryUsage().buffers - before.buffers + page[0]!).toBe(page.length);
     const list: unknown[] = [];
     list.length = 2 ** 24;
     list.fill(0);
