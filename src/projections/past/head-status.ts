@@ -34,7 +34,7 @@ export class HeadStatus {
     return this.#seen().interruptions.has(projection) || this.#seen().mismatched.has(projection);
   }
 
-  /** The sequences for a snapshot. It must not present rows as current that differ from those of their writer. */
+  /** The sequences to save in a snapshot. A projection whose rows differ from the writer's is marked as stale. */
   withMismatchesMarked(sequences: Sequences): Sequences {
     const marks = [...this.#seen().mismatched].flatMap((name) => {
       const version = storedVersion(sequences, name);
