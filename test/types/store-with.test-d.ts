@@ -2,7 +2,15 @@ import { expectTypeOf, it } from 'vitest';
 import * as z from 'zod';
 
 import { count, groupBy } from '../../src/entries/folds.js';
-import { createStore, openStore, readAt, table, type Store, type StoreWith } from '../../src/entries/index.js';
+import {
+  createStore,
+  openStore,
+  readAt,
+  table,
+  type Store,
+  type StoreWith,
+  type ViewOf,
+} from '../../src/entries/index.js';
 import { fileLog } from '../../src/entries/log-file.js';
 import { postgresLog } from '../../src/entries/log-postgres.js';
 import { sessionTables } from '../../src/entries/server.js';
@@ -60,6 +68,11 @@ it('reads and writes have types, and the changes of a result may be of any table
   expectTypeOf(changes[0]?.table).toEqualTypeOf<string | undefined>();
   expectTypeOf((await store.transactAsync((tx) => tx.orders.size)).result).toEqualTypeOf<number>();
   expectTypeOf(await readAt(store, 1, (db) => db.orders.get('o1')?.customer)).toEqualTypeOf<string | undefined>();
+  expectTypeOf(store.read((db: ViewOf<typeof store>) => db.orders.get('o1')?.id)).toEqualTypeOf<string | undefined>();
+  const undone = await store.undo(await store.transact((tx) => tx.orders.delete('o1')), {
+    compensate: (tx) => tx.emit('Paid', { cents: -1 }).data.cents,
+  });
+  expectTypeOf(undone.result).toEqualTypeOf<number | undefined>();
   // @ts-expect-error the function has not asked for this table
   store.read((db) => db.totals);
 });

@@ -2,7 +2,10 @@ import type { Events, NoEvents } from '../../codecs/definitions/event-types.js';
 import type { Tables } from '../../codecs/definitions/table-types.js';
 import type { Outcome } from '../../core/store-types.js';
 import type { AsyncBody, AsyncTransactOptions } from '../../features/async-transactions/async-types.js';
-import type { Appended, Body, Repeated, TransactOptions, Unchanged } from '../../txn/transaction-types.js';
+import type { UndoableResult, Undone, UndoOptions } from '../../features/undo/undo-types.js';
+import type { Batch } from '../../log/batch.js';
+import type { Position } from '../../log/position.js';
+import type { Appended, Body, Repeated, Transaction, TransactOptions, Unchanged } from '../../txn/transaction-types.js';
 import type { ReadableStore } from './readable-store.js';
 
 type Reads =
@@ -28,8 +31,8 @@ type Transacted<A> = Appended<Tables, A, Events> | Unchanged<A>;
  *
  * To emit events, pass all event types of the store as `E`, since a stream can have any of them.
  *
- * It has the reads of states, and the transactions. `transact` returns a promise if `IsAsync` is true, as on a stored
- * log. By default, both kinds of store fit, so await the result.
+ * It has the reads of states, the transactions and `undo`. `transact` returns a promise if `IsAsync` is true, as on a
+ * stored log. By default, both kinds of store fit, so await the result.
  *
  * @example
  * ```ts
@@ -73,4 +76,25 @@ export interface StoreWith<
     body: AsyncBody<S, A, E>,
     options: AsyncTransactOptions<S>,
   ): Promise<Transacted<A> | Repeated<Tables, Events>>;
+  /** Undoes a transaction, as on any store. The rows in the `changes` of both batches have no types. */
+  undo<A = undefined>(
+    result: UndoableResult,
+    options?: UndoOptionsWith<S, E, A>,
+  ): Outcome<IsAsync, Undone<Tables, Events, A> | Unchanged<undefined>>;
+  /** Undoes the batch at an offset. */
+  undo<A = undefined>(
+    batch: number | Position,
+    options?: UndoOptionsWith<S, E, A>,
+  ): Outcome<IsAsync, Undone<Tables, Events, A>>;
+}
+
+/** A mapped type, since TypeScript would compare the tables of two `Batch` types, and find them different. */
+type UntypedBatch = Omit<Batch<Tables, Events>, never>;
+
+/** The options of `undo` that need no types of other tables. */
+interface UndoOptionsWith<S extends Tables, E extends Events, A> extends Pick<
+  UndoOptions<S, E>,
+  'meta' | 'id' | 'expect' | 'merge'
+> {
+  readonly compensate?: (tx: Transaction<S, E>, batch: UntypedBatch) => A extends PromiseLike<unknown> ? never : A;
 }
