@@ -7,10 +7,10 @@ import { invertChange } from '../engine/tables/diff.js';
 import type { Engine } from '../engine/tables/engine.js';
 import type { ViewFactory } from '../engine/views/view-factory.js';
 import type { PinnedState, ViewFacade } from '../engine/views/view.js';
-import type { AnyBatch, AnyChange } from '../log/batch.js';
+import type { AnyChange } from '../log/batch.js';
 import { changesForCaller, historyForCaller } from '../log/batches/defensive-copies.js';
 import type { Log } from '../log/log.js';
-import { offsetOf, timeOfBound, type Bound } from '../log/position.js';
+import { offsetOf, timeOfBound, type Bound, type Position } from '../log/position.js';
 import { NetChanges } from '../log/streams/net-changes.js';
 import type { Committer } from '../txn/commit/committer.js';
 import type { HistoryRange } from './store-types.js';
@@ -32,8 +32,8 @@ type Pending = Committer['pending'][number];
 export class BodyReads {
   /** The number of reads that bodies have made through the store. The outcome of such a body depends on the state. */
   count = 0;
-  /** Extension point: called before a read of the newest state, also outside a transaction. */
-  beforeRead: ((method: string) => void) | undefined;
+  /** Extension point: see `noteCall`. */
+  onCall: ((method: string) => void) | undefined;
   readonly #parts: Parts;
   /** The view of `now`, until it is closed or its batch is no longer pending. Only bodies get it. */
   #now: { readonly state: PinnedState; readonly pending: Pending; readonly view: ViewFacade } | undefined;
@@ -47,6 +47,30 @@ export class BodyReads {
     if (!this.#parts.transactions.isOpen) return false;
     this.count++;
     return this.#parts.committer.pending.length > 0;
+  }
+
+  /** The newest batch that the caller can read. */
+  get head(): number {
+    const { committer, log } = this.#parts;
+    return this.seesPending() ? committer.head : log.head;
+  }
+
+  /** The pending batches that the caller can read, up to a point. Empty outside a body. */
+  visible(until?: Bound): readonly Pending[] {
+    if (!this.seesPending()) return [];
+    return until === undefined ? [...this.#parts.committer.pending] : this.#pendingUntil(until);
+  }
+
+  /**
+   * Call in each method of the store that reads or writes rows, also outside a transaction.
+   *
+   * @param until where a read ends; default: the head. A read that ends earlier is not reported.
+   */
+  noteCall(method: string, until?: Bound): void {
+    if (this.onCall === undefined) return;
+    const { head, lastAt } = this.#parts.log;
+    const offset = typeof until === 'number' ? until : (until as Position | undefined)?.offset;
+    if (until instanceof Date ? until.getTime() >= lastAt : (offset ?? head) >= head) this.onCall(method);
   }
 
   /** For an asynchronous read that a body starts: resolves when the batches before the body are no longer pending. */
@@ -77,7 +101,7 @@ export class BodyReads {
     }
   }
 
-  /** Returns undefined unless the point selects a pending state. */
+  /** Returns undefined unless the point selects a pending state. It also works after the body. */
   asOf(point: Bound, label: string): ViewFacade | undefined {
     const pending = this.#pendingUntil(point).at(-1);
     return pending && this.#open(pending, label).view;
@@ -104,7 +128,10 @@ export class BodyReads {
   ): readonly AnyRowChange[] {
     const { engine, log, committer, settings } = this.#parts;
     const pending = to === undefined ? committer.pending : this.#pendingUntil(to);
-    const first = from === undefined || from instanceof Date ? 0 : offsetOf(log, from);
+    const first =
+      from instanceof Date
+        ? (this.#pendingUntil(new Date(timeOfBound(from) - 1)).at(-1)?.batch.offset ?? -1) + 1
+        : offsetOf(log, from ?? 0);
     const startsInPending = first > log.head && first <= committer.head + 1;
     const older = committed({
       ...(from !== undefined && { from: startsInPending ? log.head + 1 : from }),
@@ -112,9 +139,8 @@ export class BodyReads {
     });
     const table = engine.tables.get(row.table)!;
     const key = table.toPrimaryKey(row.key);
-    const isInRange = ({ offset, at }: AnyBatch) => (from instanceof Date ? at >= from.getTime() : offset >= first);
     const newer = pending.flatMap(({ batch }) => {
-      const change = isInRange(batch) ? changeIn(batch, table, key) : undefined;
+      const change = batch.offset >= first ? changeIn(batch, table, key) : undefined;
       return change === undefined ? [] : rowChangeOf(batch, change.before, change.after);
     });
     return older.concat(historyForCaller(newer, settings.development));

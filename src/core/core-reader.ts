@@ -41,8 +41,7 @@ export abstract class CoreReader<S extends Tables, E extends Events> implements 
   }
 
   get head(): number {
-    const { bodyReads, committer, log } = this.#parts;
-    return bodyReads.seesPending() ? committer.head : log.head;
+    return this.#parts.bodyReads.head;
   }
 
   get floor(): number {
@@ -53,7 +52,7 @@ export abstract class CoreReader<S extends Tables, E extends Events> implements 
     this.#parts.liveQueries.refuseUntrackedRead();
     checkOptions('now', options, ['label']);
     const { bodyReads, views } = this.#parts;
-    bodyReads.beforeRead?.('now');
+    bodyReads.noteCall('now');
     return (bodyReads.seesPending() ? bodyReads.now(options.label ?? 'now()') : views.now(options.label)) as View<S>;
   }
 
@@ -61,6 +60,7 @@ export abstract class CoreReader<S extends Tables, E extends Events> implements 
     this.#parts.liveQueries.refuseUntrackedRead();
     checkOptions('asOf', options, ['label']);
     const { bodyReads, views } = this.#parts;
+    bodyReads.noteCall('asOf', point);
     const label = options.label ?? 'asOf()';
     const pending = bodyReads.seesPending() ? bodyReads.asOf(point, label) : undefined;
     return (pending ?? runStepsNow(views.asOf(point, label, SYNC))) as View<S>;
@@ -70,7 +70,7 @@ export abstract class CoreReader<S extends Tables, E extends Events> implements 
     checkFunction(query);
     this.#parts.liveQueries.refuseUntrackedRead();
     const { bodyReads, views } = this.#parts;
-    bodyReads.beforeRead?.('read');
+    bodyReads.noteCall('read');
     const untyped = query as (view: ViewFacade) => A;
     return bodyReads.seesPending() ? bodyReads.read(untyped) : views.read(untyped);
   }
@@ -78,6 +78,7 @@ export abstract class CoreReader<S extends Tables, E extends Events> implements 
   diff(from: Bound, to: Bound): readonly Change<S>[] {
     this.#parts.liveQueries.refuseUntrackedRead();
     const { bodyReads } = this.#parts;
+    for (const end of [from, to]) bodyReads.noteCall('diff', end);
     const committed = (first: Bound, last: Bound) => runStepsNow(readDiff(this.#parts, first, last, SYNC));
     const changes = bodyReads.seesPending() ? bodyReads.diff(from, to, committed) : committed(from, to);
     return changes as readonly Change<S>[];
@@ -87,7 +88,7 @@ export abstract class CoreReader<S extends Tables, E extends Events> implements 
     this.#parts.liveQueries.refuseUntrackedRead();
     checkOptions('history', range, ['from', 'to']);
     const { bodyReads } = this.#parts;
-    if (range.to === undefined) bodyReads.beforeRead?.('history');
+    bodyReads.noteCall('history', range.to);
     const row = { table, key };
     const committed = (part: HistoryRange<Date>) => runStepsNow(readRowHistory(this.#parts, row, part, SYNC));
     const changes = bodyReads.seesPending() ? bodyReads.history(row, range, committed) : committed(range);
@@ -99,26 +100,31 @@ export abstract class CoreReader<S extends Tables, E extends Events> implements 
     checkFunction(query);
     checkOptions('live', options, ['stamped', 'equal', 'label']);
     if (options.equal !== undefined) checkFunction(options.equal);
+    this.#parts.bodyReads.noteCall('live');
     return this.#parts.liveQueries.observe(query, options) as Observable<A>;
   }
 
   batch(point: number | Position): Batch<S, E> {
     this.#parts.liveQueries.refuseUntrackedRead();
-    const { bodyReads, committer, log, retained } = this.#parts;
+    const { bodyReads, committer, log, retained, streams } = this.#parts;
     const offset = offsetOf(log, point);
-    const pending = bodyReads.seesPending() ? committer.find(offset) : undefined;
-    return this.#forCaller(pending ?? retained.at(offset))!;
+    bodyReads.noteCall('batch', offset);
+    const batch = (bodyReads.seesPending() ? committer.find(offset) : undefined) ?? retained.at(offset);
+    streams.inspect?.(batch);
+    return this.#forCaller(batch)!;
   }
 
   batchOf(id: string): Batch<S, E> | undefined {
     this.#parts.liveQueries.refuseUntrackedRead();
     const { bodyReads, committer, metadata, pending, retained } = this.#parts;
+    bodyReads.noteCall('batchOf');
     const batch = bodyReads.seesPending() ? findBatch(id, pending, committer) : findBatch(id, metadata, retained);
     return this.#forCaller(batch);
   }
 
   lastBatch(): Batch<S, E> | undefined {
     const { bodyReads, committer } = this.#parts;
+    bodyReads.noteCall('lastBatch');
     const committed = storedLastBatch(this.#parts);
     return this.#forCaller(bodyReads.seesPending() ? committer.find(committer.head) : committed);
   }
@@ -150,6 +156,7 @@ export abstract class CoreReader<S extends Tables, E extends Events> implements 
     checkFunction(query);
     const { bodyReads, liveQueries, log, views } = this.#parts;
     liveQueries.refuseUntrackedRead();
+    bodyReads.noteCall('snapshotThenFollow');
     bodyReads.count++;
     const { head, lineage } = log;
     return { value: views.read(query as (view: ViewFacade) => A), next: { lineage, offset: head + 1 } };

@@ -7,15 +7,19 @@ import type { RetainedLog } from '../log/history/retained-log.js';
 import type { Steps } from '../platform/async/steps.js';
 import type { Pacer } from '../platform/scheduling/pacer.js';
 import type { ViewFactory } from '../engine/views/view-factory.js';
+import type { BodyReads } from './body-reads.js';
 
 interface Parts {
   readonly retained: RetainedLog;
   readonly views: ViewFactory;
+  /** If set, the bounds of a read inside a body can select pending batches. */
+  readonly bodyReads?: BodyReads;
 }
 
 /** Resolves a bound that selects a state or ends a range. @throws `OffsetInvalid`, `OffsetCompacted` */
-export function* offsetUntil({ retained, views }: Parts, bound: Bound, pacer: Pacer): Steps<number> {
-  return bound instanceof Date ? yield* views.offsetAt(bound, pacer) : offsetOf(retained, bound);
+export function* offsetUntil({ retained, views, bodyReads }: Parts, bound: Bound, pacer: Pacer): Steps<number> {
+  if (!(bound instanceof Date)) return offsetOf(retained, bound);
+  return bodyReads?.visible(bound).at(-1)?.batch.offset ?? (yield* views.offsetAt(bound, pacer));
 }
 
 /** Resolves the start of a range to an offset. For a Date after all batches, returns the head plus 1. */
@@ -35,7 +39,7 @@ export function* datedRange(
 ): Steps<OffsetRange | undefined> {
   const { retained } = parts;
   const first = Math.max(1, yield* offsetSince(parts, from ?? retained.floorFor(pacer), pacer));
-  const last = yield* offsetUntil(parts, to ?? retained.head, pacer);
+  const last = yield* offsetUntil(parts, to ?? parts.bodyReads?.head ?? retained.head, pacer);
   if (first <= last) return { from: first, to: last };
   if (from === undefined || to === undefined) return undefined;
   const newest = yield* offsetUntil(parts, from, pacer);

@@ -107,6 +107,7 @@ export function createStoreParts<C extends Committer, P>(
   const streams = createStreams(
     { settings, log, retained, views, feed, subscribers, retention },
     { tables, events: new Set(init.eventTypes) },
+    () => bodyReads.head,
   );
   const committer = init.createCommitter(feed, retention);
   log.isPending = (offset) => offset <= committer.head;
@@ -127,7 +128,7 @@ export function createStoreParts<C extends Committer, P>(
     classes.add(name);
     views.reset();
   };
-  const bodyReads = new BodyReads({ ...shared, transactions, views });
+  const bodyReads: BodyReads = new BodyReads({ ...shared, transactions, views });
   const reading = { feed, views, bodyReads, liveQueries, streams, subscribers };
   feed.add(views);
   const parts = addFeatures({
@@ -149,6 +150,7 @@ export function createStoreParts<C extends Committer, P>(
 function createStreams(
   parts: Pick<StoreParts, 'settings' | 'log' | 'retained' | 'views' | 'feed' | 'subscribers' | 'retention'>,
   known: Readonly<Record<'tables' | 'events', ReadonlySet<string>>>,
+  readableHead: () => number,
 ): Streams {
   const { settings, log, feed, subscribers, retention } = parts;
   return new Streams({
@@ -156,6 +158,7 @@ function createStreams(
     feed,
     subscribers,
     known,
+    readableHead,
     onError: settings.onError,
     warn: settings.warn,
     // Also consult the system clock, because the clock of a state machine or a fork does not advance by itself.

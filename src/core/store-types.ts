@@ -32,10 +32,13 @@ export interface HistoryRange<Time = never> {
 /**
  * The read methods that every store has: its current state, recent states, and changes.
  *
- * Inside the body of `transact`, `head`, `now`, `read`, `asOf`, `history`, `diff`, `stream` and the lookups of batches
- * show the state at which that body began. It includes earlier transactions that still wait for the log, and lacks the
- * body's own writes. If one of those transactions fails, a view or stream of that state throws `ViewClosed`, with the
- * reason `StateRefused`. All other reads, such as `changes`, `live`, `steps` and `firstWhere`, see only commits.
+ * Inside the body of `transact`, `head` and the synchronous reads show the state at which that body began. It includes
+ * earlier transactions that still wait for the log, and lacks the body's own writes. If one of those transactions
+ * fails, a view or event stream of that state throws `ViewClosed`, with the reason `StateRefused`.
+ *
+ * Change streams, live queries and snapshots have only commits. A change stream can begin at any offset up to
+ * `head + 1`, and delivers the batches that the log commits from there on. One with `name`, `after` or `initial` begins
+ * no later than the first batch that still waits, since its position must be in the log.
  *
  * @typeParam Time `Date` if a Date can bound a read wherever an offset does, as in all stores of memoir
  */
@@ -264,7 +267,8 @@ export interface WriteMethods<S extends Tables, E extends Events> {
    * snapshots past the offset, commit a transaction and call `saveSnapshot()`, twice. A folder deletes only whole
    * files.
    *
-   * @throws `OffsetInFuture` for a time in milliseconds before the newest batch, which would remove all history
+   * Any offset after the head removes all history. If it is also a time in milliseconds before the newest batch, the
+   * store warns with `TimeAsOffset`.
    */
   compact(before: number | Position): void;
 }
@@ -286,4 +290,9 @@ export interface CoreStore<S extends Tables, E extends Events = NoEvents>
 }
 
 /** The view type of a store, as in `type Db = ViewOf<typeof store>`. */
-export type ViewOf<X> = X extends CoreReadableStore<infer S, infer _> ? View<S> : never;
+export type ViewOf<X> =
+  X extends CoreReadableStore<infer S, infer _>
+    ? View<S>
+    : X extends { now(): infer V extends { readonly offset: number } }
+      ? V
+      : never;

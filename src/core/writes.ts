@@ -1,5 +1,4 @@
 import { offsetOf, TIME_MIN, type Position } from '../log/position.js';
-import { MemoirError } from '../platform/errors.js';
 import type { AnyBody, AnyTransactOptions } from '../txn/transaction-runner.js';
 import type { StoreParts } from './store-parts.js';
 
@@ -22,14 +21,17 @@ export function together<A>({ streams, transactions, feed, retention }: StorePar
 }
 
 /** Implements `compact`. */
-export function compact({ retention, log, feed }: StoreParts, before: number | Position): void {
+export function compact({ retention, log, feed, settings }: StoreParts, before: number | Position): void {
   const offset = offsetOf(log, before);
-  // Any offset after the head removes all history. A caller who passes an earlier time expects to keep some.
+  // Only a warning: a correct program can pass such a number to remove everything.
   if (offset > Math.max(TIME_MIN, log.head + 1) && offset < log.lastAt)
-    throw new MemoirError('OffsetInFuture', `compact takes an offset, but got a time in milliseconds: ${offset}`, {
-      requested: offset,
-      head: log.head,
-    });
+    settings.warn(
+      'TimeAsOffset',
+      { requested: offset, head: log.head },
+      () =>
+        `compact(${offset}) removes all history, since a number is an offset, and the newest is ${log.head}. To keep ` +
+        'the batches after a time, pass `store.asOf(date).offset + 1`. To remove all, pass `store.head + 1`',
+    );
   retention.releaseBefore(offset);
   // Do not trim during delivery. The batches are removed once every listener has received them.
   if (feed.draining) return;

@@ -45,10 +45,10 @@ export function lineageChangedError(log: ReadOnlyLog, requested: string): Memoir
 }
 
 /** The first offset to read. @throws if it is before the floor or more than one after the head */
-export function startOffset(log: ReadOnlyLog, from: number | Position, floor = log.floor): number {
+export function startOffset(log: ReadOnlyLog, from: number | Position, floor = log.floor, head = log.head): number {
   const offset = Math.max(1, offsetOf(log, from));
   if (offset < floor) throw compactedError(log, offset, floor);
-  if (offset > log.head + 1) throw inFutureError(log, offset, offset - 1);
+  if (offset > head + 1) throw inFutureError(log, offset, offset - 1);
   return offset;
 }
 

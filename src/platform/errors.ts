@@ -46,6 +46,7 @@ export type WarningReason =
   | 'RuleMissing'
   // history
   | 'StreamsNotRetained' | 'RetentionUnstated' | 'HistoryIncomplete' | 'MomentNotReached' | 'TableSplit'
+  | 'TimeAsOffset'
   // clients
   | 'CommandsHeld' | 'UndefinedDropped'
   // releases

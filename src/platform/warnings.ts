@@ -26,6 +26,7 @@ const CODES: Readonly<Record<WarningReason, ErrorCode>> = {
   RetentionUnstated: 'OptionInvalid',
   HistoryIncomplete: 'OffsetCompacted',
   MomentNotReached: 'OffsetInFuture',
+  TimeAsOffset: 'OffsetInFuture',
   TableSplit: 'SchemaIncompatible',
   CommandsHeld: 'Conflict',
   UndefinedDropped: 'RowInvalid',

@@ -66,8 +66,10 @@ export class LoggedStore<S extends Tables, E extends Events, IsAsync extends boo
   override firstWhere(condition: Condition, options: { readonly from: 'log' }): Promise<FirstState<S, E> | undefined>;
   override firstWhere(condition: Condition, options?: { readonly from?: Bound }): FirstState<S, E> | undefined;
   override firstWhere(condition: Condition, options: { readonly from?: Bound | 'log' } = {}): unknown {
-    if (options.from === 'log') return firstInLog(this.#parts.parts, this.#parts.writer, condition);
-    return super.firstWhere(condition as (view: View<S>) => unknown, options as { readonly from?: Bound });
+    if (options.from !== 'log')
+      return super.firstWhere(condition as (view: View<S>) => unknown, options as { readonly from?: Bound });
+    this.#parts.parts.bodyReads.noteCall('firstWhere');
+    return firstInLog(this.#parts.parts, this.#parts.writer, condition);
   }
 
   /** Reports errors by rejecting instead of throwing, unless this store's transactions are synchronous. */

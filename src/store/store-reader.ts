@@ -140,12 +140,14 @@ export class StoreReader<S extends Tables, E extends Events>
     options: { readonly label?: string } & ReadOptions = {},
   ): Promise<View<S>> {
     checkOptions('asOfAsync', options, ['label', 'signal']);
+    this.#parts.bodyReads.noteCall('asOfAsync', point);
     const { label = 'asOfAsync()' } = options;
     return this.#inSlices(options, (pacer) => this.#parts.views.asOf(point, label, pacer));
   }
 
   async diffAsync(from: Bound, to: Bound, options: ReadOptions = {}): Promise<readonly Change<S>[]> {
     checkOptions('diffAsync', options, ['signal']);
+    for (const end of [from, to]) this.#parts.bodyReads.noteCall('diffAsync', end);
     return this.#inSlices(options, (pacer) => readDiff(this.#parts, from, to, pacer));
   }
 
@@ -161,6 +163,7 @@ export class StoreReader<S extends Tables, E extends Events>
   firstWhere(condition: (view: View<S>) => unknown, options: From = {}): FirstState<S, E> | undefined {
     this.#parts.liveQueries.refuseUntrackedRead();
     checkOptions('firstWhere', options, ['from']);
+    this.#parts.bodyReads.noteCall('firstWhere');
     return runStepsNow(firstWhere(this.#parts, condition, options.from, SYNC)) as FirstState<S, E> | undefined;
   }
 
@@ -169,6 +172,7 @@ export class StoreReader<S extends Tables, E extends Events>
     options: From & ReadOptions = {},
   ): Promise<FirstState<S, E> | undefined> {
     checkOptions('firstWhereAsync', options, ['from', 'signal']);
+    this.#parts.bodyReads.noteCall('firstWhereAsync');
     const search = (): Promise<FirstState<S, E> | undefined> =>
       this.#inSlices(options, (pacer) => firstWhere(this.#parts, condition, options.from, pacer));
     const { progress } = this.#parts.streams;
@@ -184,7 +188,7 @@ export class StoreReader<S extends Tables, E extends Events>
     range: HistoryRange<Date> & ReadOptions = {},
   ): Promise<readonly RowChange<R>[]> {
     checkOptions('historyAsync', range, ['from', 'to', 'signal']);
-    if (range.to === undefined) this.#parts.bodyReads.beforeRead?.('historyAsync');
+    this.#parts.bodyReads.noteCall('historyAsync', range.to);
     const { progress } = this.#parts.streams;
     if (range.to === undefined && progress?.isBehind === true) await progress.whenFolded(range.signal);
     // Wait for a running erasure: a caller that has seen its batch must not get the erased values.
@@ -200,6 +204,7 @@ export class StoreReader<S extends Tables, E extends Events>
   snapshot(options: { readonly label?: string } = {}): Snapshot {
     this.#parts.liveQueries.refuseUntrackedRead();
     checkOptions('snapshot', options, ['label']);
+    this.#parts.bodyReads.noteCall('snapshot');
     return takeSnapshot(this.#parts, options.label ?? 'snapshot()');
   }
 
@@ -212,6 +217,7 @@ export class StoreReader<S extends Tables, E extends Events>
   }
 
   stateHash(point?: Bound): string {
+    this.#parts.bodyReads.noteCall('stateHash', point);
     return readStateHash(this.#parts, point);
   }
 
@@ -240,7 +246,7 @@ export class StoreReader<S extends Tables, E extends Events>
 
   async streamAsync(name: string, options: ReadOptions = {}): Promise<EventStream<E>> {
     checkOptions('streamAsync', options, ['signal']);
-    this.#parts.bodyReads.beforeRead?.('streamAsync');
+    this.#parts.bodyReads.noteCall('streamAsync');
     return scanStream(this.#parts, name, options.signal) as Promise<EventStream<E>>;
   }
 
@@ -268,7 +274,10 @@ export class StoreReader<S extends Tables, E extends Events>
 
   [PAST](): PastReads {
     return {
-      workAt: (point, work, options) => workAt(this.#parts, point, work, options),
+      workAt: (point, work, options) => {
+        this.#parts.bodyReads.noteCall('readAt', point);
+        return workAt(this.#parts, point, work, options);
+      },
       boundaries: () => this.#parts.projectionPast.boundaries,
       converter: (signal) => batchConverter(this.#parts, signal),
       batches: (from, to) => readBatches(this.#parts, from, to),

@@ -94,7 +94,7 @@ export class WritableStore<S extends Tables, E extends Events, IsAsync extends b
   }
 
   transact<A>(body: Body<S, A, E>, options: AnyTransactOptions = NO_OPTIONS): Outcome<IsAsync, Appended<S, A, E>> {
-    this.#asyncTransactions?.outsideCalls?.check('transact');
+    this.#parts.bodyReads.noteCall('transact');
     if (this.#parts.settings.importing && !hasTime(options))
       return this.#writer.transact(refuseUndated, NO_OPTIONS) as never;
     const result = this.#writer.transact(body as unknown as AnyBody, options);
@@ -103,7 +103,7 @@ export class WritableStore<S extends Tables, E extends Events, IsAsync extends b
 
   async transactAsync<A>(body: AsyncBody<S, A, E>, options: unknown = NO_OPTIONS): Promise<Appended<S, A, E>> {
     this.#asyncTransactions ??= new AsyncTransactionRunner(this.#parts, this.#writer);
-    this.#asyncTransactions.outsideCalls?.check('transactAsync');
+    this.#parts.bodyReads.noteCall('transactAsync');
     try {
       if (this.#parts.settings.importing && !hasTime(options)) refuseUndated();
       const result = this.#asyncTransactions.run(body as unknown as AnyAsyncBody, options);
@@ -116,13 +116,13 @@ export class WritableStore<S extends Tables, E extends Events, IsAsync extends b
 
   /** The type of the result depends on the options: see `UndoMethod`. */
   undo(target: UndoTarget, options: object = {}): never {
-    this.#asyncTransactions?.outsideCalls?.check('undo');
+    this.#parts.bodyReads.noteCall('undo');
     return undo(this.#parts, this.#writer, target, options) as never;
   }
 
   /** The type of the result depends on the options: see `MergeMethod`. */
   async merge(fork: { readonly origin: Position }, options: object = {}): Promise<never> {
-    this.#asyncTransactions?.outsideCalls?.check('merge');
+    this.#parts.bodyReads.noteCall('merge');
     return mergeFork(this.#parts, this.#writer, fork, options) as Promise<never>;
   }
 
@@ -153,6 +153,7 @@ export class WritableStore<S extends Tables, E extends Events, IsAsync extends b
   }
 
   with<A>(body: Body<S, A, E>, options: AnyTransactOptions = NO_OPTIONS): DryRun<S, A, E> {
+    this.#parts.bodyReads.noteCall('with');
     return dryRun(this.#parts, body as unknown as AnyBody, options) as DryRun<S, A, E>;
   }
 
@@ -165,6 +166,7 @@ export class WritableStore<S extends Tables, E extends Events, IsAsync extends b
   }
 
   async restore(snapshot: Uint8Array | VerifiedSnapshot, options: RestoreOptions = {}): Promise<void> {
+    this.#parts.bodyReads.noteCall('restore');
     return this.#writer.restore(snapshot, options);
   }
 
@@ -180,10 +182,12 @@ export class WritableStore<S extends Tables, E extends Events, IsAsync extends b
   }
 
   async fireTimers(): Promise<FiredTimers> {
+    this.#parts.bodyReads.noteCall('fireTimers');
     return this.#timers.fireAll();
   }
 
   async erase(target: unknown, options: unknown = {}): Promise<ErasureReceipt> {
+    this.#parts.bodyReads.noteCall('erase');
     this.#writer.checkWritable();
     if (this.#writer.erasureLog === undefined) throw refusedError();
     return eraseRow(this.#parts, this.#writer.erasureLog, copyGraph(target), copyGraph(options));
@@ -210,6 +214,7 @@ export class WritableStore<S extends Tables, E extends Events, IsAsync extends b
   }
 
   async rebuild<O extends Tables>(projection: Projection<O>, options: RebuildOptions<O> = {}): Promise<Rebuilt<O>> {
+    this.#parts.bodyReads.noteCall('rebuild');
     return new ProjectionRebuilder(this.#parts, this.#writer).rebuild(projection, options);
   }
 

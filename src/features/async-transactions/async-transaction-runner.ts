@@ -57,7 +57,7 @@ const CHECK_SLICE_MS = 5;
  */
 export class AsyncTransactionRunner {
   /** Undefined in production. */
-  readonly outsideCalls: OutsideCalls | undefined;
+  readonly #outsideCalls: OutsideCalls | undefined;
   readonly #parts: AsyncTransactionParts;
   readonly #writer: StoreWriter;
   readonly #open: OpenTransactions;
@@ -67,8 +67,8 @@ export class AsyncTransactionRunner {
     this.#parts = parts;
     this.#open = new OpenTransactions(parts);
     if (!parts.settings.development) return;
-    this.outsideCalls = new OutsideCalls(parts.settings.warn);
-    parts.bodyReads.beforeRead = this.outsideCalls.check;
+    this.#outsideCalls = new OutsideCalls(parts.settings.warn);
+    parts.bodyReads.onCall = this.#outsideCalls.check;
   }
 
   /** Implements `transactAsync`. */
@@ -151,7 +151,7 @@ export class AsyncTransactionRunner {
     const stopWatching = this.#open.add(tx, call.options);
     try {
       const body = (): unknown => call.body(new (classes.subclassOf(AsyncFacade))(tx));
-      const result = await tx.run(() => this.outsideCalls?.watch(body) ?? body());
+      const result = await tx.run(() => this.#outsideCalls?.watch(body) ?? body());
       return await this.#commit(call, tx, labels, result);
     } catch (error) {
       if (tx.conflict !== undefined) return { conflict: tx.conflict };

@@ -15,11 +15,11 @@ export class OutsideCalls {
     return this.#bodies.run(body);
   }
 
-  /** Call in each method of the store that writes, or that reads the newest state. */
+  /** Gets each call of the store that writes, or that reads the newest state. */
   readonly check = (method: string): void => {
     if (!this.#bodies.isInside) return;
     const message = (): string =>
-      `\`store.${method}\` was called in the body of \`transactAsync\`, but is not part of that transaction: ` +
+      `\`${method}\` was called on the store in the body of \`transactAsync\`, but is not part of that transaction: ` +
       'its writes are not rolled back with it, and its reads are not checked for conflicts. Use `tx`, and pass ' +
       'it to the functions that the body calls. Make a call that is meant to be separate before or after the body';
     this.#warn('CallOutsideTransaction', { path: method }, message);

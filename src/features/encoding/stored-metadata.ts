@@ -126,6 +126,15 @@ export class StoredMetadata extends StoreMetadata {
     return this.hash && this.#hashWithoutRows().complementIn(this.hash.digest());
   }
 
+  /** The state hash after further batches. It applies them to a copy, so it is linear in the streams and ids. */
+  hashAfter(batches: readonly AnyBatch[]): string {
+    const copy = new StoredMetadata(this.idWindow, true);
+    copy.reset({ ...this.capture(), head: this.head });
+    copy.hash!.reset(new StateHash().complementIn(this.hash!.digest()), this.head);
+    for (const batch of batches) copy.apply(batch);
+    return copy.hash!.at(copy.head)!;
+  }
+
   #hashWithoutRows(): StateHash {
     const hash = new StateHash();
     for (const sequence of hashedSequences(this.lastValues)) hash.add('sequence', sequence);

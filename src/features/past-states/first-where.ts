@@ -7,7 +7,7 @@ import { MemoirError, show } from '../../platform/errors.js';
 import type { Pacer } from '../../platform/scheduling/pacer.js';
 import type { Steps } from '../../platform/async/steps.js';
 import type { PastStateParts } from './past-states-feature.js';
-import { StateWalk } from './partial/state-walk.js';
+import { evaluate, StateWalk } from './partial/state-walk.js';
 
 /** A function of a view. Any truthy result counts, as in `Array.prototype.find`. */
 export type Condition = (view: never) => unknown;
@@ -25,11 +25,30 @@ export function* firstWhere(
   start: Bound | undefined,
   pacer: Pacer,
 ): Steps<AnyFirstState | undefined> {
-  const { retained } = parts;
+  const { retained, engine, settings, bodyReads } = parts;
+  const pending = bodyReads.visible();
   const from = start === undefined ? retained.floorFor(pacer) - 1 : yield* offsetUntil(parts, start, pacer);
-  retained.checkState(from, pacer);
+  const startsInPending = pending.some(({ batch }) => batch.offset === from);
+  if (!startsInPending) retained.checkState(from, pacer);
   if (start === undefined) warnOfMissingHistory(parts, 'firstWhere', pacer);
   checkCondition(condition);
+  const found = startsInPending ? undefined : yield* firstCommitted(parts, condition, from, pacer);
+  if (found !== undefined) return found;
+  for (const { batch, version } of pending) {
+    const { offset } = batch;
+    if (offset >= from && evaluate(parts, condition, { version, offset, tables: engine.tables, release() {} }).value)
+      return { offset, batch: offset === from ? undefined : batchForCaller(batch, settings.development) };
+  }
+  return undefined;
+}
+
+function* firstCommitted(
+  parts: PastStateParts,
+  condition: Condition,
+  from: number,
+  pacer: Pacer,
+): Steps<AnyFirstState | undefined> {
+  const { retained } = parts;
   const { head } = retained;
   const walk = new StateWalk(parts, condition, from, { label: 'firstWhere()' }, pacer);
   try {

@@ -12,7 +12,7 @@ import { runStepsNow, type Steps } from '../../platform/async/steps.js';
 import type { PastStateParts } from './past-states-feature.js';
 import { invertChange } from '../../engine/tables/diff.js';
 import { PartialState } from './partial/partial-state.js';
-import type { ViewFacade } from '../../engine/views/view.js';
+import { refusedStateError, type ViewFacade } from '../../engine/views/view.js';
 import { RecomputedTables } from './recomputed/recomputed-tables.js';
 import { SlicedRead } from './sliced-read.js';
 
@@ -31,7 +31,9 @@ export interface AnyStepsRange {
 /** The batches between two offsets, each with the state after it. Every iteration reads them lazily. */
 export function stepsOf(parts: PastStateParts, range: AnyStepsRange): Iterable<AnyStep> {
   checkOptions('steps', range, ['from', 'to']);
+  for (const end of [range.from ?? 0, range.to]) parts.bodyReads.noteCall('steps', end);
   const offsets = runStepsNow(offsetsOf(parts, range, SYNC));
+  const pendingStep = pendingStepper(parts);
   return {
     *[Symbol.iterator]() {
       const { lineage } = parts.log;
@@ -39,9 +41,23 @@ export function stepsOf(parts: PastStateParts, range: AnyStepsRange): Iterable<A
       const stepTo = stepper(parts, offsets, SYNC);
       for (const offset of each(offsets)) {
         if (stamp.hasDiverged) throw lineageChangedError(parts.log, lineage);
-        yield* closingAfter(runStepsNow(stepTo(offset)));
+        yield* closingAfter(pendingStep(offset) ?? runStepsNow(stepTo(offset)));
       }
     },
+  };
+}
+
+/** Returns a function that reads the step of a batch that is pending now, inside a body. It also works after that. */
+function pendingStepper({ bodyReads, log, views, settings }: PastStateParts): (offset: number) => AnyStep | undefined {
+  const { head } = log;
+  const pending = bodyReads.visible();
+  let isRefused = false;
+  if (pending.length > 0) void bodyReads.watch(pending.at(-1)!, () => (isRefused = true));
+  return (offset) => {
+    if (offset <= head) return undefined;
+    if (isRefused) throw refusedStateError(offset);
+    const view = bodyReads.asOf(offset, 'steps()') ?? runStepsNow(views.asOf(offset, 'steps()', SYNC));
+    return { batch: batchForCaller(pending[offset - head - 1]!.batch, settings.development), view };
   };
 }
 
@@ -51,6 +67,7 @@ export function stepsInSlices(
   range: AnyStepsRange & { readonly signal?: Abort },
 ): AsyncIterable<AnyStep> {
   checkOptions('stepsAsync', range, ['from', 'to', 'signal']);
+  for (const end of [range.from ?? 0, range.to]) parts.bodyReads.noteCall('stepsAsync', end);
   const read = new SlicedRead(parts, range.signal);
   const bounds = copyGraph({ from: range.from, to: range.to });
   // The bounds resolve synchronously, except for a Date, or a missing `to` on a lagging background projection.
@@ -72,7 +89,7 @@ export function stepsInSlices(
 /** Returns undefined if there are no steps. */
 function* offsetsOf(parts: PastStateParts, range: AnyStepsRange, pacer: Pacer): Steps<OffsetRange | undefined> {
   const { retained } = parts;
-  const { head } = retained;
+  const { head } = parts.bodyReads;
   if (range.from instanceof Date || range.to instanceof Date) {
     const dated = yield* datedRange(parts, range, pacer);
     if (range.from === undefined) warnOfMissingHistory(parts, 'steps', pacer);
@@ -84,8 +101,7 @@ function* offsetsOf(parts: PastStateParts, range: AnyStepsRange, pacer: Pacer): 
   if (range.from === undefined) warnOfMissingHistory(parts, 'steps', pacer);
   // There is nothing after the head yet, and no batch at the head of a store that was started from a snapshot.
   if (from === head + 1 || (from === head && retained.retainedFrom > head)) return undefined;
-  retained.checkBatch(from, pacer);
-  retained.checkBatch(to, pacer);
+  for (const offset of [from, to]) if (offset <= retained.head || offset > head) retained.checkBatch(offset, pacer);
   return { from, to };
 }
 

@@ -81,7 +81,7 @@ export function subscriptionSettings(parts: ProjectionParts, options: AnyChanges
   const selection = new Selection(parts, stream, label);
   const needsBatches = !initial || selection.eventTypes.length > 0;
   const continues = initial || continuesAfterErasure(stream);
-  const start = continues ? parts.streams.continuedStart(from) : from;
+  const start = parts.streams.committedStart(continues ? parts.streams.continuedStart(from) : from);
   return {
     name,
     label,

@@ -17,11 +17,14 @@ interface Split {
   readonly fields: readonly string[];
 }
 
-/** Makes views, `history` and `diff` warn if they show a split table before its upgrade. */
+/** Makes views, batches, `history` and `diff` warn if they show a split table before its upgrade. */
 export function warnOfSplitTables(parts: UpgradeParts, checks: PastChecks): PastChecks {
-  const { engine, views, settings } = parts;
+  const { engine, views, streams, settings } = parts;
   if (settings.upgrades.length === 0) return checks;
   const warn = splitWarning(parts);
+  streams.inspect = ({ offset, changes }) => {
+    for (const { table } of changes) warn(table, offset);
+  };
   const { tableCheck } = views;
   views.tableCheck = () => {
     const check = tableCheck?.();

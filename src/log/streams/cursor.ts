@@ -30,6 +30,8 @@ export interface Marker {
 export interface StreamPlan {
   /** Where to begin; only new batches if undefined. */
   readonly from: Bound | undefined;
+  /** The stream may begin after a batch up to this one, even if that is still pending. Default: the head. */
+  readonly readableHead?: number;
   readonly narrow: BatchFilter;
   /** The parts of batches that `narrow` needs. Default: all. */
   readonly selection?: BatchSelection | undefined;
@@ -118,7 +120,8 @@ export class Cursor {
   /** Returns the first offset to read. */
   #begin({ log, feed, locate }: StreamSource, floor: number): number {
     const from = this.#plan.from instanceof Date ? locate(this.#plan.from) : this.#plan.from;
-    if (!(from instanceof Promise)) return startOffset(log, from ?? log.head + 1, floor);
+    const head = Math.max(log.head, this.#plan.readableHead ?? 0);
+    if (!(from instanceof Promise)) return startOffset(log, from ?? log.head + 1, floor, head);
     void this.#beginAt(from, feed);
     return floor;
   }
@@ -222,7 +225,7 @@ export class Cursor {
     }
     if (this.#caughtUp || upTo < this.#log.head || this.#reachesSource?.(upTo) === false) return undefined;
     this.#caughtUp = true;
-    return { marker: 'caughtUp', offset: this.#next - 1 };
+    return { marker: 'caughtUp', offset: Math.min(this.#next - 1, this.#log.head) };
   }
 
   /** Drops the stored batches that it has read ahead. */

@@ -51,6 +51,8 @@ export interface StreamParts {
   /** True if a shared log may have batches up to a time that have not arrived. */
   readonly mayBeBehind: (time: number) => boolean;
   readonly clock: () => number;
+  /** The newest batch that the caller can read. Inside a body, it may be pending. */
+  readonly readableHead: () => number;
 }
 
 /** Options of `changes` and `follow` for any store. */
@@ -88,7 +90,9 @@ export class Streams {
   guard: StreamGuard | undefined;
   /** Runs a search that has to wait for the stored log. */
   inSlices: ((work: (pacer: Pacer) => Steps<number>) => Promise<number>) | undefined;
-  readonly #times: Pick<StreamParts, 'offsetSince' | 'mayBeBehind' | 'clock'>;
+  /** Extension point: sees the batches that streams and `store.batch` return. */
+  inspect: ((batch: AnyBatch) => void) | undefined;
+  readonly #bounds: Pick<StreamParts, 'offsetSince' | 'mayBeBehind' | 'clock' | 'readableHead'>;
   readonly #log: Log;
   readonly #feed: Feed;
   readonly #pin: PinCursor;
@@ -102,9 +106,9 @@ export class Streams {
   #open = true;
 
   constructor(parts: StreamParts) {
-    const { log, feed, pin, known, subscribers, watch, onError, warn, development, erasures, ...times } = parts;
+    const { log, feed, pin, known, subscribers, watch, onError, warn, development, erasures, ...bounds } = parts;
     this.#erasures = erasures;
-    this.#times = times;
+    this.#bounds = bounds;
     this.#development = development;
     this.#log = log;
     this.#feed = feed;
@@ -159,7 +163,7 @@ export class Streams {
 
   /** The offset at which a stream from a Date begins. A promise if the search has to wait for the stored log. */
   locate(date: Date, catchesUp = true): number | Promise<number> {
-    const { offsetSince, mayBeBehind, clock } = this.#times;
+    const { offsetSince, mayBeBehind, clock } = this.#bounds;
     // Refuse a future time: its offset is unknown, since earlier batches may still be committed.
     if (timeOfBound(date) > Math.max(clock(), this.#log.lastAt))
       throw new MemoirError('OffsetInFuture', `a stream cannot begin at ${show(date)}, which is in the future`);
@@ -172,9 +176,21 @@ export class Streams {
     }
   }
 
+  /**
+   * Moves a start among the pending batches back to the first of them, for a reader that keeps a position. If they
+   * failed, a position after them would be invalid, or would skip the batches that get their offsets.
+   */
+  committedStart<From extends Bound | undefined>(from: From): From | number {
+    const { head, lineage } = this.#log;
+    const given = (typeof from === 'number' ? { lineage, offset: from } : from) as Position | undefined;
+    if (given?.lineage !== lineage) return from;
+    return given.offset > head + 1 && given.offset <= this.#bounds.readableHead() + 1 ? head + 1 : from;
+  }
+
   /** Resolves a `Date` in `from` to an offset synchronously, for a named follower, whose position is stored at once. */
   #withOffset(options: AnyStreamOptions): AnyStreamOptions {
-    if (!(options.from instanceof Date)) return options;
+    if (options.from === undefined) return options;
+    if (!(options.from instanceof Date)) return { ...options, from: this.committedStart(options.from) };
     const from = this.locate(options.from, false);
     if (typeof from === 'number') return { ...options, from };
     ignoreRejection(from);
@@ -239,6 +255,7 @@ export class Streams {
     return {
       from: copyGraph(from),
       first,
+      readableHead: this.#bounds.readableHead(),
       narrow: this.#withIdLineage(this.filter(copyGraph(options), first)),
       selection: options.erasures === 'replicate' ? undefined : selectedParts(options),
       progressEvery: markers === true ? progressEvery : undefined,
@@ -273,7 +290,12 @@ export class Streams {
     const reader = { firstRelevantOffset, warn: this.#warn, guard: this.guard, tables: this.#known.tables };
     // The guard hides the values, so the store's default would only turn off the warnings.
     const erasures = options.erasures === undefined && this.guard === undefined ? this.#erasures : options.erasures;
-    const narrow = compileFilter(options, this.#known, this.#development);
+    const select = compileFilter(options, this.#known, this.#development);
+    const narrow: BatchFilter = (whole) => {
+      const batch = select(whole);
+      if (batch !== undefined) this.inspect?.(batch);
+      return batch;
+    };
     return withErasures(narrow, { ...options, ...(erasures !== undefined && { erasures }) }, reader);
   }
 }

@@ -10,7 +10,9 @@ import { drawScript, drawTable } from './rows.js';
 function readThrough(store: Store, table: string) {
   const scan = (db: unknown) => structuredClone([...(db as Db)[table]!.scan()]);
   using own = store.asOf(store.head);
-  return { head: store.head, read: store.read(scan), now: scan(store.now()), asOf: scan(own) };
+  const { head } = store;
+  const first = store.firstWhere(() => true, { from: head })?.offset;
+  return { head, first, read: store.read(scan), now: scan(store.now()), asOf: scan(own) };
 }
 
 export const bodyReads = feature({
@@ -43,7 +45,7 @@ export const bodyReads = feature({
               if (outcome.value === undefined) return;
               const head = outcome.value.offset - 1;
               const rows = rowsOf(model.stateAt(head), table);
-              expectMatch('the reads of a body', seen, { head, read: rows, now: rows, asOf: rows });
+              expectMatch('the reads of a body', seen, { head, first: head, read: rows, now: rows, asOf: rows });
               tookEffect();
             },
           );

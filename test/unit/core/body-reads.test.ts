@@ -9,7 +9,7 @@ import { LaggingConnection } from '../../support/sharing/lagging-connection.js';
 
 const tables = { rooms: table(t.strict({ id: t.string, guest: t.string }), { primaryKey: 'id' }) };
 const events = { Booked: t.strict({ guest: t.string }) };
-const definitions = { tables, events, streamsAsState: ['state'], onError: () => undefined };
+const definitions = { tables, events, streamsAsState: ['state'], stateHash: true, onError: () => undefined };
 type Store = DurableStore<typeof tables, typeof events>;
 const REFUSED = expect.objectContaining({ code: 'ViewClosed', reason: 'StateRefused' });
 
@@ -58,6 +58,18 @@ const READS: Record<string, (store: Store) => unknown> = {
       (range) => store.history('rooms', 'blue', range).map(({ offset, before, after }) => [offset, before, after]),
     ),
   diff: (store) => bounds.flatMap((from) => bounds.map((to) => new Set(ofRooms(store.diff(from, to))))),
+  steps: (store) =>
+    [{}, { from: 3 }, { from: 5 }, { from: 4, to: 1 }, { to: 2 }, { from: new Date(2500) }, { to: new Date(3000) }].map(
+      (range) => Array.from(store.steps(range), ({ batch, view }) => [batch.id, guestsIn(view)]),
+    ),
+  firstWhere: (store) =>
+    [0, 1, 3, 4, new Date(3500)].flatMap((from) =>
+      ['ada', 'cy', 'di', 'own'].map((guest) => {
+        const found = store.firstWhere((db) => guestsIn(db).includes(guest), { from });
+        return [found?.offset, found?.batch?.id];
+      }),
+    ),
+  stateHash: (store) => [undefined, new Date(2500), ...bounds].map((point) => store.stateHash(point)),
 };
 
 describe('a read through the store inside a body', () => {
@@ -85,7 +97,62 @@ describe('a read through the store inside a body', () => {
   it('refuses an offset after the pending batches', async () => {
     const { store } = await open();
     void book(store, 'blue', 'ada');
-    await expect(inBody(store, () => store.asOf(2))).rejects.toMatchObject({ code: 'OffsetInFuture' });
+    const reads: (() => unknown)[] = [
+      () => store.asOf(2),
+      () => store.steps({ to: 2 }),
+      () => store.firstWhere(() => true, { from: 2 }),
+      () => store.stateHash(2),
+      () => store.follow({ from: 3 }),
+    ];
+    for (const read of reads) expect(() => store.with(read)).toThrow('does not exist yet');
+    expect(() => store.follow({ from: 2 })).toThrow('is pending');
+    await store.waitFor(1);
+  });
+
+  it('begins a stream after a pending batch, and a reader with a position no later than that batch', async () => {
+    const log = sharedLog(() => Promise.resolve(new BlockMedium().open()), { name: 'test' });
+    const store: Store = await openStore({ ...definitions, log });
+    onTestFinished(() => store.close());
+    void book(store, 'blue', 'ada');
+    const seen = { changes: [] as unknown[], consume: [] as number[], named: [] as number[], after: [] as number[] };
+    const followers = await inBody(store, () => {
+      const from = store.head + 1;
+      store.changes({ from, markers: true }).subscribe((item) => seen.changes.push(['marker' in item, item.offset]));
+      store.consume(({ offset }) => void seen.consume.push(offset), { from, policy: { buffer: 9 } });
+      store.changes({ from, name: 'named' }).subscribe((one) => [seen.named.push(one.offset), one.ack()]);
+      store
+        .changes({ from, after: undefined })
+        .subscribe((one) => void (one.changes.length > 0 && seen.after.push(one.offset)));
+      return [store.follow({ from }), store.follow({ from, name: 'follower', hold: true })];
+    });
+    expect(await Promise.all(followers.map((one) => one.next()))).toMatchObject(
+      [2, 1].map((offset) => ({ value: { offset } })),
+    );
+    await expect
+      .poll(() => seen)
+      .toEqual({
+        changes: [
+          [true, 0],
+          [false, 2],
+        ],
+        consume: [2],
+        named: [1, 2],
+        after: [1, 2],
+      });
+  });
+
+  it('can iterate its steps after the body, before and after their commit', async () => {
+    const { store } = await open();
+    const earlier = book(store, 'blue', 'ada');
+    const { steps, later } = store.with(() => ({
+      steps: store.steps(),
+      later: store.stepsAsync({ to: store.head }),
+    })).result!;
+    const guests = () => Array.from(steps, ({ view }) => guestsIn(view));
+    const shown = [guests()];
+    for await (const { view } of later) shown.push([guestsIn(view)]);
+    await earlier;
+    expect([...shown, guests()]).toEqual([[['ada']], [['ada']], [['ada']]]);
   });
 
   it('shares one view among bodies, but never with callers outside', async () => {
@@ -139,10 +206,12 @@ describe('a read through the store inside a body', () => {
     const outcome = store.transact(() => {
       for (const view of [store.now(), store.asOf(store.head)]) kept.push(() => guestsIn(view));
       for (const stream of [store.stream('state'), store.stream('logged')]) kept.push(() => [...stream.read()]);
+      const steps = store.steps();
+      kept.push(() => [...steps]);
     });
     await expect(earlier).rejects.toMatchObject({ code: 'LogRefused' });
     await expect(outcome).rejects.toMatchObject({ code: 'Aborted' });
-    expect(kept).toHaveLength(4);
+    expect(kept).toHaveLength(5);
     for (const read of kept) expect(read).toThrow(REFUSED);
     expect(store.read(guestsIn)).toEqual([]);
   });
@@ -184,6 +253,16 @@ describe('with many writers', () => {
     await late.transact(() => void views.push(late.now()));
     expect(() => guestsIn(views[0]!)).toThrow(REFUSED);
     expect(guestsIn(views.at(-1)!)).toEqual(['bo', 'ada']);
+  });
+
+  it('gives a stream of the first run the committed batches from its offset on', async () => {
+    const [first, late] = await openPair();
+    await book(first, 'red', 'ada');
+    void book(late, 'blue', 'bo');
+    const streams: ReturnType<typeof follow>[] = [];
+    const follow = () => late.follow({ from: late.head + 1 });
+    await late.transact(() => void streams.push(follow()));
+    expect(await streams[0]!.next()).toMatchObject({ value: { offset: 2, id: 'bo' } });
   });
 
   it.each(['head', 'batchOf', 'history'])('confirms an outcome that rests only on %s', async (name) => {

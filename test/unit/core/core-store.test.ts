@@ -69,12 +69,15 @@ it('frees the past states outside `keep` or before `compact`, and stays readable
   expect(() => store.transact(() => {})).toThrow(expect.objectContaining({ code: 'StoreClosed' }));
 });
 
-it('refuses to compact before a time in milliseconds, which would remove all history', () => {
+it('warns if compact gets an earlier time in milliseconds, and removes all history as for any later offset', () => {
   const now = 1_800_000_000_000;
-  const store = createStore({ tables: { queues }, clock: () => now });
-  for (const name of ['a', 'b']) store.transact((tx) => tx.queues.insert({ name }));
-  expect(() => store.compact(now - 86_400_000)).toThrow('got a time in milliseconds');
-  expect(store.floor).toBe(1);
-  store.compact(now);
-  expect(store.floor).toBe(3);
+  const outcomes = [now - 1, now, Number.MAX_SAFE_INTEGER, 1000].map((before) => {
+    const warnings: unknown[] = [];
+    const store = createStore({ tables: { queues }, clock: () => now, onError: (warning) => warnings.push(warning) });
+    store.transact((tx) => tx.queues.insert({ name: 'a' }));
+    store.compact(before);
+    store.transact((tx) => tx.queues.insert({ name: 'b' }));
+    return [store.floor, ...warnings];
+  });
+  expect(outcomes).toMatchObject([[2, { reason: 'TimeAsOffset' }], [2], [2], [2]]);
 });

@@ -1,7 +1,7 @@
 import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
-import { createStore, table } from '../../../../src/entries/index.js';
+import { createStore, readAt, table } from '../../../../src/entries/index.js';
 
 const tables = { rooms: table(t.strict({ id: t.string }), { primaryKey: 'id' }) };
 const events = { Booked: t.strict({}) };
@@ -9,7 +9,7 @@ const pause = () => new Promise((resolve) => setTimeout(resolve));
 
 function create(mode: 'development' | 'production' = 'development') {
   const warnings: unknown[] = [];
-  const store = createStore({ tables, events, mode, onError: (warning) => warnings.push(warning) });
+  const store = createStore({ tables, events, mode, stateHash: true, onError: (warning) => warnings.push(warning) });
   const put = (id: string) => store.transact((tx) => tx.rooms.put({ id }));
   return { store, put, warnings };
 }
@@ -24,7 +24,26 @@ const CALLS: Record<string, (created: Created) => unknown> = {
   stream: ({ store }) => store.stream('room'),
   streamAsync: ({ store }) => store.streamAsync('room'),
   history: ({ store }) => store.history('rooms', 'blue'),
-  historyAsync: ({ store }) => store.historyAsync('rooms', 'blue'),
+  historyAsync: ({ store }) => store.historyAsync('rooms', 'blue', { to: store.head }),
+  asOf: ({ store }) => store.asOf(store.head),
+  asOfAsync: ({ store }) => store.asOfAsync(new Date()),
+  readAt: ({ store }) => readAt(store, { lineage: store.lineage, offset: store.head }, () => 1),
+  diff: ({ store }) => store.diff(0, store.head),
+  diffAsync: ({ store }) => store.diffAsync(store.head, 0),
+  steps: ({ store }) => store.steps(),
+  stepsAsync: ({ store }) => store.stepsAsync(),
+  firstWhere: ({ store }) => store.firstWhere(() => false),
+  firstWhereAsync: ({ store }) => store.firstWhereAsync(() => false),
+  stateHash: ({ store }) => store.stateHash(),
+  batch: ({ store }) => store.batch(store.head),
+  batchOf: ({ store }) => store.batchOf('id'),
+  lastBatch: ({ store }) => store.lastBatch(),
+  live: ({ store }) => store.live(() => 1),
+  snapshot: ({ store }) => store.snapshot().close(),
+  snapshotThenFollow: ({ store }) => store.snapshotThenFollow(() => 1),
+  with: ({ store }) => store.with(() => 1),
+  fork: async ({ store }) => (await store.fork()).close(),
+  fireTimers: ({ store }) => store.fireTimers(),
 };
 
 // A browser has no async context.
@@ -39,6 +58,18 @@ describe.runIf('process' in globalThis)('a call through the store in the body of
       });
       expect(created.warnings).toMatchObject(mode === 'production' ? [] : [{ reason: 'CallOutsideTransaction', path }]);
     }
+  });
+
+  it('does not warn of reads that end before the head', async () => {
+    const { store, put, warnings } = create();
+    for (const id of ['blue', 'red']) put(id);
+    await store.transactAsync(async () => {
+      await readAt(store, 1, () => 1);
+      for (const point of [1, new Date(0)]) store.asOf(point);
+      return [store.diff(0, 1), store.history('rooms', 'blue', { to: 1 }), store.steps({ to: 1 }), store.batch(1)]
+        .length;
+    });
+    expect(warnings).toEqual([]);
   });
 
   it('does not warn of concurrent requests, other stores, subscribers, or work that outlives the body', async () => {

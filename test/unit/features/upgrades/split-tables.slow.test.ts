@@ -33,6 +33,8 @@ describe('a table that an upgrade has split', () => {
     ['history', (store) => store.history('customers', 'ada')],
     ['diff', (store) => store.diff(0, 1)],
     ['a diff across the upgrade', (store) => store.diff(1, 3)],
+    ['batch', (store) => store.batch(1)],
+    ['follow', (store) => store.follow({ from: 1 }).next()],
     ['firstWhereAsync', (store) => store.firstWhereAsync((db) => db['customers']!.size > 0)],
   ])('warns if %s shows it before the upgrade', async (_, read) => {
     expect((await warningsOf(read)).warnings).toMatchObject([
@@ -42,6 +44,10 @@ describe('a table that an upgrade has split', () => {
 
   it('does not warn of later states, the empty state or other tables', async () => {
     const reads = [rowAt(0), rowAt(2), rowAt(3), rowAt(1, 'notes'), rowAt(1, 'addresses')];
+    reads.push(
+      (store) => store.batch(2),
+      (store) => store.follow({ from: 1, tables: ['notes'] }).next(),
+    );
     expect((await warningsOf((store) => Promise.all(reads.map((read) => read(store))))).warnings).toEqual([]);
   });
 
