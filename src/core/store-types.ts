@@ -45,7 +45,10 @@ export interface HistoryRange<Time = never> {
 export interface CoreReadableStore<S extends Tables, E extends Events = NoEvents, Time = never> {
   /** The id of the log. An offset is valid only together with the lineage it came from. */
   readonly lineage: string;
-  /** The offset of the newest batch; 0 if there is none. */
+  /**
+   * The offset of the newest batch; 0 if there is none. Inside a body, that batch may still fail, and another then gets
+   * its offset. So do not cache what a body reads by `head`.
+   */
   readonly head: number;
   /** The offset of the oldest batch that can be read synchronously; `head + 1` if there is none. */
   readonly floor: number;

@@ -283,7 +283,11 @@ export class StoreReader<S extends Tables, E extends Events>
       batches: (from, to) => readBatches(this.#parts, from, to),
       foldStream: (view, fold) => foldPastStream(this.#parts, view, fold),
       isRemoval: (table, change) => isRemoval(this.#parts, table, change),
-      timeline: (query, options) => timelineOf(this.#parts, query, options),
+      timeline: (query, options) => {
+        const points = timelineOf(this.#parts, query, options);
+        this.#parts.bodyReads.noteCall('timeline', options.to);
+        return points;
+      },
     };
   }
 

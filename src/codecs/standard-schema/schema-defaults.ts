@@ -10,7 +10,7 @@ import type { StandardSchema } from './standard-schema.js';
 import type { ValibotNode } from './valibot.js';
 import type { ZodNode } from './zod.js';
 
-/** Computes a default, which may call a function of the program. */
+/** Computes a default, which may call a function of the program. Undefined if it may not be a valid stored value. */
 type Default = () => unknown;
 
 /** What a node of a schema says about defaults. */
@@ -46,9 +46,9 @@ function defaultAt<N>(describe: (node: N) => Described<N>, root: N, path: readon
 function describeZod({ _zod: { def } }: ZodNode): Described<ZodNode> {
   switch (def.type) {
     case 'default':
-      return { default: () => def.defaultValue, inner: [def.innerType] };
+      return { default: () => ifAccepted(def.innerType, def.defaultValue), inner: [def.innerType] };
     case 'prefault':
-      // Its value is an input of the schema, so it may not be a valid stored value.
+      // Its value is an input of the schema.
       return { default: () => undefined, inner: [def.innerType] };
     case 'object':
       return { part: (name) => getOwn(def.shape, name) as ZodNode | undefined };
@@ -73,10 +73,16 @@ function describeValibot(node: ValibotNode): Described<ValibotNode> {
   if (['union', 'variant', 'intersect'].includes(type)) return { inner: node.options };
   // The default of `nullable` replaces null, not an absent value.
   if (given === undefined || type === 'nullable') return { inner: [node.wrapped] };
-  return { default: typeof given === 'function' ? (given as Default) : () => given, inner: [node.wrapped] };
+  const compute = () => ifAccepted(node.wrapped, typeof given === 'function' ? (given as Default)() : given);
+  return { default: compute, inner: [node.wrapped] };
 }
 
-/** The default of a field as source text, or `…` if it varies or is not JSON. Undefined if the field has none. */
+function ifAccepted(node: unknown, value: unknown): unknown {
+  const result = (node as StandardSchema)['~standard'].validate(value);
+  return 'issues' in result && result.issues !== undefined ? undefined : value;
+}
+
+/** The default of a field as source text, or `…` if it varies, is invalid or is not JSON. Undefined if there is none. */
 export function defaultSource(schema: StandardSchema, path: readonly string[]): string | undefined {
   const compute = schemaDefaultAt(schema, path);
   if (compute === undefined) return undefined;

@@ -54,12 +54,14 @@ function isResult(target: unknown): target is UndoableResult {
 
 /** A result has no lineage. Its time and id tell it from the batch that a fork or another log has at that offset. */
 function checkedAgainst(
-  { offset, at, id }: UndoableResult & Partial<Pick<AnyBatch, 'at' | 'id'>>,
+  { offset, changes, at, id }: UndoableResult & Partial<Pick<AnyBatch, 'at' | 'id'>>,
   target: Target,
 ): Target {
   const batches = (): readonly BatchToUndo[] => {
     const found = target.batches();
     const { batch } = found[0]!;
+    if (at === undefined && changes.length === 0)
+      throw new MemoirError('OptionInvalid', 'undo needs the whole result, to know whether it has appended a batch');
     if ((at ?? batch.at) === batch.at && (id ?? batch.id) === batch.id) return found;
     const message = `the result is not that of batch ${offset} of this log: it comes from a fork or another log`;
     throw new MemoirError('LineageChanged', message, { offset });

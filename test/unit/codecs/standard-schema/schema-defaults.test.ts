@@ -51,6 +51,10 @@ describe('a new field with a default in its schema', () => {
       expect(reasonsOf(Id.extend({ n }))).toContain('`fields: { n: { default: … } }`');
   });
 
+  it('leaves out a value that the schema refuses', () => {
+    expect(reasonsOf(Id.extend({ n: z.email().default('') }))).toContain('`fields: { n: { default: … } }`');
+  });
+
   it('is named in an event, too', () => {
     const definitions = (Added: z.ZodObject) => ({ tables: tablesOf(Id), events: { Added } });
     const [reason] = checkCompatibility(definitions(Id), definitions(Id.extend({ n: z.int().default(1) })));

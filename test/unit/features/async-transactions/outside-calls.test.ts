@@ -1,7 +1,7 @@
 import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
-import { createStore, readAt, table } from '../../../../src/entries/index.js';
+import { createStore, readAt, table, timeline } from '../../../../src/entries/index.js';
 
 const tables = { rooms: table(t.strict({ id: t.string }), { primaryKey: 'id' }) };
 const events = { Booked: t.strict({}) };
@@ -28,6 +28,7 @@ const CALLS: Record<string, (created: Created) => unknown> = {
   asOf: ({ store }) => store.asOf(store.head),
   asOfAsync: ({ store }) => store.asOfAsync(new Date()),
   readAt: ({ store }) => readAt(store, { lineage: store.lineage, offset: store.head }, () => 1),
+  timeline: ({ store }) => timeline(store, () => 1, { to: store.head }),
   diff: ({ store }) => store.diff(0, store.head),
   diffAsync: ({ store }) => store.diffAsync(store.head, 0),
   steps: ({ store }) => store.steps(),

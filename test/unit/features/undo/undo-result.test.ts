@@ -50,6 +50,15 @@ describe.each([
     expect([store.head, ids()]).toEqual([2, ['ada', 'bo']]);
   });
 
+  it('refuses a part of a result that does not tell whether it has appended a batch', async () => {
+    const { store, save, ids } = await start();
+    await save('ada', 'late');
+    await save('bo', '');
+    const { offset, changes } = await save('ada', 'late');
+    await expect(async () => store.undo({ offset, changes })).rejects.toMatchObject({ code: 'OptionInvalid' });
+    expect(ids()).toEqual(['ada', 'bo']);
+  });
+
   it('refuses the result of another log', async () => {
     const { store, save, ids } = await start();
     await save('ada', 'late');
