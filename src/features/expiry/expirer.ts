@@ -40,7 +40,7 @@ export class Expirer {
   #next = Infinity;
   /** Rows that could not be deleted, which has been reported. */
   readonly #reported = new WeakSet<Row>();
-  /** The rows that the last transaction could not delete. */
+  /** The rows that the last attempt could not delete. */
   #stuck: StuckRow[] = [];
   #isPaused = false;
 
@@ -83,6 +83,8 @@ export class Expirer {
   deleteDue(left = 0, batches = Infinity): number | undefined {
     if (!this.isActive || this.#isPaused) return undefined;
     const { transactions, committer } = this.#parts;
+    // After a restore, or at an earlier time, these rows may not be due. Then no transaction runs to reset the list.
+    if (this.#stuck.length > 0) this.#stuck = [];
     for (let made = 0; ; made++) {
       const at = transactions.now();
       // `lastAt` can be later than `at`: `now()` reports a clock jump to `onError`, which may commit a transaction.

@@ -78,6 +78,23 @@ describe('an expired row that cannot be deleted', () => {
     expect((await read).result).toBe(false);
   });
 
+  it('is found by an asynchronous body after a restore to a state in which it has not expired', async () => {
+    const { store } = open(0);
+    store.transact((tx) => tx.sessions.update('s1', { until: 99 }));
+    const bytes = await store.snapshot().toBytes();
+    store.transact((tx) => tx.sessions.update('s1', { until: 0 }));
+    expect(errorOf(() => store.transact((tx) => tx.sessions.get('s1')))).toMatchObject(stuck);
+    await store.restore(bytes);
+    expect((await store.transactAsync((tx) => tx.sessions.get('s1'))).result).toMatchObject({ until: 99 });
+  });
+
+  it('is found by an asynchronous body after the clock is set back to before its expiry', async () => {
+    const { store, clock } = open();
+    expect(errorOf(() => store.transact((tx) => tx.sessions.get('s1')))).toMatchObject(stuck);
+    clock.now = 9;
+    expect((await store.transactAsync((tx) => tx.sessions.has('s1'))).result).toBe(true);
+  });
+
   it('does not block reads and writes of other rows, and is deleted as soon as that is possible', () => {
     const { store } = open();
     store.transact((tx) => {
