@@ -13,7 +13,7 @@ import { hasRenames, runWithLaterNames, textExpectsLaterName } from './later-nam
 import type { EventOrigin, MigrationStep } from './migration-steps.js';
 import type { SchemaMapping } from './schema-mapping.js';
 import { asStored, stepInput } from './step-input.js';
-import { toIds } from './to-ids.js';
+import { resultToIds } from './step-result.js';
 import { moveValues, type UnknownValue } from './unknown-values.js';
 import { isUnchanged } from './is-unchanged.js';
 
@@ -83,7 +83,7 @@ function resultOf(identity: RootIdentity | undefined, version: number): Resolved
 /** Returns a function that converts the result of the last step, and checks it. */
 function finisher(result: ResolvedDefinition, reader: ResolvedDefinition, now: CurrentRowSchema) {
   const { name, normalize } = now;
-  const first = toIds(result);
+  const first = resultToIds(result, reader);
   const isOnlyDefinition = result.release === reader.identity?.definitions.at(-1)?.[1];
   const hasDrops = (fields: Identity['fields'] = []): boolean =>
     fields.some((field) => field.dropped !== undefined || hasDrops(field.fields));

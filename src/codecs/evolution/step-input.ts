@@ -4,6 +4,7 @@ import { findIdentity, nameOfId, type SchemaHistory } from '../schema-history/sc
 import { cloneData, getOwn } from '../values/plain-data.js';
 import { fromIds, type ConvertedRow } from './from-ids.js';
 import { isUnchanged } from './is-unchanged.js';
+import { resultToIds } from './step-result.js';
 import { toIds } from './to-ids.js';
 import { isOmitted, objectAt } from './unknown-values.js';
 
@@ -33,7 +34,7 @@ export function stepInput(
   const last = found === undefined ? source : new ResolvedDefinition({ ...found, identity, release: Infinity });
   // Apply only drops that precede the step's release, because the step may read a field that is dropped from then on.
   const [next] = versions.filter((one) => one.version > version).sort((a, b) => a.since - b.since);
-  const first = toIds(source);
+  const first = isStored ? toIds(source) : resultToIds(source);
   const second = fromIds(last, { dropsBefore: next?.since ?? Infinity, isLenient: true });
   const isAsShown = isStored && isUnchanged(source, last) && !last.hasFieldHistory;
   // The step may have been written for a version of memoir that gave it all stored fields.

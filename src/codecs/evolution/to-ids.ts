@@ -43,11 +43,16 @@ export function toIds(writer: ResolvedDefinition): ToIds {
     }
   }
 
+  return toIdsBy(isTrivial ? undefined : (copy) => visit(copy, writer.row, writer.root));
+}
+
+/** @param rename changes a copy of the row in place; undefined if rows need no change */
+export function toIdsBy(rename: ((copy: Row) => void) | undefined): ToIds {
   return (row, unknown) => {
-    if (isTrivial && unknown.length === 0) return row;
+    if (rename === undefined && unknown.length === 0) return row;
     const copy = cloneData(row);
     const objects = unknown.map(({ path }) => objectAt(copy, path));
-    if (!isTrivial) visit(copy, writer.row, writer.root);
+    rename?.(copy);
     for (const [i, { id, value }] of unknown.entries()) {
       const object = objects[i];
       if (object !== undefined && (isOmitted(value) || getOwn(object, id) === undefined)) setOwn(object, id, value);
