@@ -84,6 +84,11 @@ export async function startBroker(dir: string) {
     start,
     kill: () => server.kill(),
     tool,
+    async writeWithKcat(topic: string, records: readonly { key: string; value?: string }[]) {
+      const input = join(dir, 'records');
+      writeFileSync(input, records.map(({ key, value = '' }) => `${key}\t${value}\n`).join(''));
+      await run('kcat', ['-P', '-b', address, '-t', topic, '-K', '\t', '-Z', '-l', input]);
+    },
     readWithKcat: async (topic: string) =>
       recordsIn(await run('kcat', ['-C', '-b', address, '-t', topic, '-e', '-q', '-Z', '-f', '%k\t%s\n'])),
     async readWithConsoleConsumer(topic: string, count: number) {

@@ -48,13 +48,18 @@ export function buildRecipe(tables: readonly (keyof Rows)[]): Built {
 }
 
 /** Starts a broker, and creates the topics with the command of the page. */
-export async function deployRecipe(built: Built) {
-  const cwd = testFolder();
-  const broker = await startBroker(cwd);
+export async function startWithTopics(dir: string, topics: readonly string[]) {
+  const broker = await startBroker(dir);
   const [create] = /--create.*/.exec(PAGE.replaceAll('\\\n', ''))!;
   await Promise.all(
-    built.tables.map((table) => broker.tool('org.apache.kafka.tools.TopicCommand', create.replace('prices', table))),
+    topics.map((topic) => broker.tool('org.apache.kafka.tools.TopicCommand', create.replace('prices', topic))),
   );
+  return broker;
+}
+
+export async function deployRecipe(built: Built) {
+  const cwd = testFolder();
+  const broker = await startWithTopics(cwd, built.tables);
   const [port] = await freePorts(1);
   const env = { APP_ENV: 'production', PORT: String(port), KAFKA_BROKER: `127.0.0.1:${broker.proxy.port}` };
   async function start(release: number): Promise<TestProcess> {

@@ -45,8 +45,9 @@ it('compiles with the types of the client', () => {
 
 it('keeps the topic exact through a deletion, erasures, a migration, and kills of both sides', async () => {
   const { broker, start, write, read, publish } = await deploy();
+  await broker.tool('org.apache.kafka.tools.ConfigCommand', '--alter --topic prices --delete-config max.message.bytes');
   const first = await start(1);
-  // More for each partition than Kafka takes in one batch, or the recipe reads in one fetch.
+  // More for each partition than Kafka takes in one batch by default, or the recipe reads in one fetch.
   await publish({ put: prices(1500, { note: 'x'.repeat(2500) }) });
   await publish({ put: prices(12, { note: 'é'.repeat(150_000) }) });
   await publish({ put: [{ id: 'thé', amount: 5 }], remove: 'p1' });

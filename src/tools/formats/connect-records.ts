@@ -9,7 +9,9 @@ import {
   type AnyChange,
 } from '../../core/facade.js';
 import { internalsOf, SETUP } from '../../store/facade.js';
+import { POSTGRES } from './connect-postgres.js';
 import { ConnectTable } from './connect-table.js';
+import { UNESCAPED, type ConnectDialect } from './connect-types.js';
 import { operationOf, sourceOf, type DebeziumChange } from './debezium.js';
 import { checkInput, formatSettings, type FormatInput, type TypedBatch, type FormatOptions } from './format-input.js';
 
@@ -33,6 +35,21 @@ export interface KafkaConnectOptions extends Pick<FormatOptions, 'source'> {
    * erased ones.
    */
   readonly staleKeys?: Readonly<Record<string, ReadonlySet<string> | readonly string[]>>;
+  /**
+   * Escapes what would stop Debezium's JDBC sink on PostgreSQL. Different names and keys stay different. The sink also
+   * needs `quote.identifiers`. Changing this option can change keys, so it needs a new topic. Default: no escaping.
+   *
+   * - In text, also within JSON, NUL becomes `␀`. An original `␀` or `␛` gets a `␛` in front.
+   * - In a field's name, these become `%` and a hexadecimal code: `"`, `%`, control characters, lone surrogates, a
+   *   space at either end, and a backtick or `[` at the start. So `a"b` becomes `a%22b`.
+   * - The empty name and those of system columns, such as `xmin` and `ctid`, gain a `_`. So do `_`, `xmin_` and so on.
+   * - A name above 63 bytes is cut, and ends with a digest. So is text in a key's field, above its equal share
+   *   of 2,400 bytes. To have the whole value in the copy, repeat it in a field outside the key.
+   * - A null in a key throws `RowInvalid`.
+   *
+   * PostgreSQL still limits a table to 1,600 columns, and its key to 32.
+   */
+  readonly escapeFor?: 'postgres';
 }
 
 type Source = DebeziumChange['source'];
@@ -60,9 +77,9 @@ type Source = DebeziumChange['source'];
  */
 export function toKafkaConnect(batch: FormatInput | TypedBatch, options: KafkaConnectOptions): KafkaMessage[] {
   checkInput('toKafkaConnect', batch);
-  checkOptions('toKafkaConnect', options, ['store', 'source', 'staleKeys']);
-  const { store, staleKeys = {}, ...others } = options;
-  const tableNamed = tablesOf(store);
+  checkOptions('toKafkaConnect', options, ['store', 'source', 'staleKeys', 'escapeFor']);
+  const { store, staleKeys = {}, escapeFor, ...others } = options;
+  const tableNamed = tablesOf(store, dialectOf(escapeFor));
   checkStaleKeys(staleKeys, tableNamed);
   if (!('changes' in batch)) return [];
   const settings = formatSettings('toKafkaConnect', batch, { ...others, lineage: store.lineage });
@@ -97,8 +114,14 @@ function deletion(table: ConnectTable, source: Source, key: string, before: stri
   return [{ ...tombstone, value: table.value({ op: 'd', source, before, after: 'null' }) }, tombstone];
 }
 
+function dialectOf(escapeFor: unknown): ConnectDialect {
+  if (escapeFor === undefined) return UNESCAPED;
+  if (escapeFor === 'postgres') return POSTGRES;
+  throw invalid('escapeFor', `escapeFor must be 'postgres', got ${show(escapeFor)}`);
+}
+
 /** Looks up the store's current tables, which change when a cluster activates a release. */
-function tablesOf(store: unknown): (name: string) => ConnectTable {
+function tablesOf(store: unknown, dialect: ConnectDialect): (name: string) => ConnectTable {
   const setup = internalsOf(store)[SETUP]?.();
   if (setup === undefined) throw invalid('store', 'store must be a store of the entry `memoir`');
   const tables = new Map<string, ConnectTable>();
@@ -106,7 +129,7 @@ function tablesOf(store: unknown): (name: string) => ConnectTable {
     getOrInsert(tables, name, () => {
       const schema = setup.schema.tables.find((table) => table.name === name);
       if (schema === undefined) throw invalid('store', `the store has no table ${show(name)}`);
-      return new ConnectTable(schema);
+      return new ConnectTable(schema, dialect);
     });
 }
 

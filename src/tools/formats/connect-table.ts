@@ -1,21 +1,15 @@
 // Kafka partitions and compacts by the bytes of a key, which include its schema. So those bytes depend only on the
-// names, types and values of the primary key's fields, and no version of memoir may change them.
+// dialect and the names, types and values of the primary key's fields, and no version of memoir may change them.
 
-import {
-  flatFields,
-  getOwn,
-  MemoirError,
-  show,
-  tableNamespace,
-  type FlatField,
-  type TableSchema,
-} from '../../core/facade.js';
-import { KEY_TYPES, VALUE_TYPES, type ConnectType } from './connect-types.js';
+import { flatFields, getOwn, MemoirError, show, type FlatField, type TableSchema } from '../../core/facade.js';
+import type { ConnectDialect, ConnectType } from './connect-types.js';
 import type { DebeziumChange } from './debezium.js';
 import type { Fields } from './untagged-json.js';
 
 interface Column {
   readonly field: string;
+  /** The field's name in the records. */
+  readonly name: string;
   readonly type: ConnectType;
   readonly optional: boolean;
 }
@@ -39,23 +33,26 @@ const SOURCE_FIELDS = [
 /** Writes the keys and values of a table's records as JSON, each in the form `{ schema, payload }`. */
 export class ConnectTable {
   readonly #name: string;
+  readonly #dialect: ConnectDialect;
   readonly #columns: readonly Column[];
   readonly #keyColumns: readonly Column[];
   /** The texts before the payloads. */
   readonly #keyPrefix: string;
   readonly #valuePrefix: string;
 
-  constructor({ name, row, primaryKey }: TableSchema) {
+  constructor({ name, row, primaryKey }: TableSchema, dialect: ConnectDialect) {
     this.#name = name;
-    this.#columns = flatFields(row).map((field) => columnOf(field, primaryKey));
+    this.#dialect = dialect;
+    this.#columns = flatFields(row).map((field) => columnOf(field, primaryKey, dialect));
     this.#keyColumns = primaryKey.map((part) => this.#columns.find(({ field }) => field === part)!);
     this.#keyPrefix = prefixOf(structSchema('memoir.Key', this.#keyColumns));
-    this.#valuePrefix = prefixOf(envelopeSchema(tableNamespace(name), this.#columns));
+    this.#valuePrefix = prefixOf(envelopeSchema(dialect.namespace(name), this.#columns));
   }
 
   /** @param key a value, or a list of values */
   key(key: unknown): string {
     const parts: readonly unknown[] = Array.isArray(key) ? key : [key];
+    if (!this.#dialect.allowsNullInKey && parts.includes(null)) throw this.#nullInKey(parts.indexOf(null));
     const members = this.#keyColumns.map((column, i) => this.#member(column, parts[i]));
     return `${this.#keyPrefix}{${members.join(',')}}}`;
   }
@@ -80,7 +77,7 @@ export class ConnectTable {
     return `${this.#valuePrefix}{"before":${before},"after":${after},${metadata}}}`;
   }
 
-  #member({ field, type, optional }: Column, value: unknown): string {
+  #member({ field, name, type, optional }: Column, value: unknown): string {
     const isNull = value === undefined || value === null;
     const fits = isNull ? optional : type.accepts(value);
     if (!fits) {
@@ -89,14 +86,24 @@ export class ConnectTable {
         `${type.schema.name ?? type.schema.type}; correct the row, and reload the subscription`;
       throw new MemoirError('RowInvalid', message, { table: this.#name, path: field });
     }
-    return `${JSON.stringify(field)}:${isNull ? 'null' : type.write(value)}`;
+    return `${JSON.stringify(name)}:${isNull ? 'null' : type.write(value)}`;
+  }
+
+  #nullInKey(position: number): MemoirError {
+    const { field } = this.#keyColumns[position]!;
+    const message =
+      `table ${show(this.#name)}: the key field ${show(field)} is null, which a primary key in SQL cannot be; ` +
+      'give the row another key or leave it out with `where`, and reload the subscription';
+    return new MemoirError('RowInvalid', message, { table: this.#name, path: field });
   }
 }
 
 /** Fields outside the key are optional, so that a delete record needs only a key, and a sink can add columns. */
-function columnOf({ name, kind, isNullable }: FlatField, primaryKey: readonly string[]): Column {
-  if (primaryKey.includes(name)) return { field: name, type: KEY_TYPES[kind], optional: isNullable };
-  return { field: name, type: VALUE_TYPES[kind], optional: true };
+function columnOf(flat: FlatField, primaryKey: readonly string[], dialect: ConnectDialect): Column {
+  const { name: field, kind, isNullable } = flat;
+  const name = dialect.columnName(field);
+  if (!primaryKey.includes(field)) return { field, name, type: dialect.valueTypes[kind], optional: true };
+  return { field, name, type: dialect.keyTypes(primaryKey.length)[kind], optional: isNullable };
 }
 
 function prefixOf(schema: object): string {
@@ -104,7 +111,7 @@ function prefixOf(schema: object): string {
 }
 
 function structSchema(name: string, columns: readonly Column[]): object {
-  const fields = columns.map(({ field, type, optional }) => ({ field, ...type.schema, optional }));
+  const fields = columns.map((column) => ({ field: column.name, ...column.type.schema, optional: column.optional }));
   return { type: 'struct', name, fields };
 }
 

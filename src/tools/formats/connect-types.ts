@@ -1,7 +1,7 @@
 // Kafka Connect's JsonConverter (connect/json in Kafka's source) does not check a value against its schema: it reads a
 // string in a numeric field as 0, and truncates an integer to 64 bits. So each type here checks its values.
 
-import { plainToJson, type FlatKind } from '../../core/facade.js';
+import { plainToJson, tableNamespace, type FlatKind } from '../../core/facade.js';
 import { toJson } from './untagged-json.js';
 
 export interface ConnectType {
@@ -11,7 +11,22 @@ export interface ConnectType {
   readonly write: (value: unknown) => string;
 }
 
-const writeJson = (value: unknown): string => JSON.stringify(toJson(value));
+export type ConnectTypes = Readonly<Record<FlatKind, ConnectType>>;
+
+/** Adapts names and values to the system that reads the records. */
+export interface ConnectDialect {
+  readonly namespace: (table: string) => string;
+  readonly columnName: (field: string) => string;
+  readonly valueTypes: ConnectTypes;
+  /** The types of the fields of a primary key that has this many. */
+  readonly keyTypes: (fieldCount: number) => ConnectTypes;
+  readonly allowsNullInKey: boolean;
+}
+
+export const writeJson = (value: unknown): string => JSON.stringify(toJson(value));
+
+/** The tags keep keys such as `1n` and `'1'` apart. -0 is the same key as 0. */
+export const writeTaggedJson = (key: unknown): string => plainToJson(key === 0 ? 0 : key);
 
 /** JSON has no infinities, but parsers round these numbers to them. NaN becomes null. */
 function writeDouble(value: unknown): string {
@@ -32,7 +47,7 @@ const INT64: ConnectType = {
   write: (value) => String(BigInt(value as bigint | number)),
 };
 
-export const VALUE_TYPES: Readonly<Record<FlatKind, ConnectType>> = {
+export const VALUE_TYPES: ConnectTypes = {
   boolean: { schema: { type: 'boolean' }, accepts: (value) => typeof value === 'boolean', write: writeJson },
   string: { schema: { type: 'string' }, accepts: (value) => typeof value === 'string', write: writeJson },
   bytes: { schema: { type: 'bytes' }, accepts: (value) => value instanceof Uint8Array, write: writeJson },
@@ -51,12 +66,20 @@ export const VALUE_TYPES: Readonly<Record<FlatKind, ConnectType>> = {
   },
 };
 
-/** A JSON column cannot be a primary key in SQL. The tags keep keys such as `1n` and `'1'` apart. */
-export const KEY_TYPES: typeof VALUE_TYPES = {
+/** A JSON column cannot be a primary key in SQL. */
+export const KEY_TYPES: ConnectTypes = {
   ...VALUE_TYPES,
   json: {
     schema: { type: 'string' },
     accepts: () => true,
-    write: (value) => JSON.stringify(plainToJson(value === 0 ? 0 : value)), // -0 is the same key as 0
+    write: (value) => JSON.stringify(writeTaggedJson(value)),
   },
+};
+
+export const UNESCAPED: ConnectDialect = {
+  namespace: tableNamespace,
+  columnName: (field) => field,
+  valueTypes: VALUE_TYPES,
+  keyTypes: () => KEY_TYPES,
+  allowsNullInKey: true,
 };
