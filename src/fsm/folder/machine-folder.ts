@@ -71,6 +71,11 @@ export async function resetFolder(log: LogPlan, { lineage, offset, bytes }: Snap
   await withFolder(log, (opened) => opened.begin({ lineage, offset, snapshot: asChunks(bytes) }));
 }
 
+/** The newest batch of a closed folder. */
+export function headOfFolder(log: LogPlan): Promise<number> {
+  return withFolder(log, ({ head }) => Promise.resolve(head));
+}
+
 /** A snapshot of the newest state of a backup. The backup is not modified. */
 export async function snapshotOfFolder(
   options: AnyFsmOptions,
@@ -80,10 +85,10 @@ export async function snapshotOfFolder(
   return await snapshotOfNodeFolder(planMachine(options, hosting).storeOptions, log);
 }
 
-async function withFolder(plan: LogPlan, work: (log: NodeLog) => Promise<void>): Promise<void> {
+async function withFolder<A>(plan: LogPlan, work: (log: NodeLog) => Promise<A>): Promise<A> {
   const log = await nodeFolderOf(plan).open();
   try {
-    await work(log);
+    return await work(log);
   } finally {
     await log.close();
   }

@@ -28,6 +28,8 @@ export interface OpenFolder extends Pick<FolderParts, 'consumers' | 'subscribers
   /** @throws if `erase` would refuse these arguments */
   checkErasure(row: unknown, options: unknown): { readonly isDryRun: boolean };
   saveSnapshot(): Promise<unknown>;
+  /** See `DurableWriter.stopSnapshots`. */
+  stopSnapshots(): Promise<void>;
   adminOf(positions: EditablePositions): ConsumerAdmin;
 }
 
@@ -42,6 +44,7 @@ export function openFolder({ parts, folder, log, queue, writer, consumers, subsc
     erasure: folder.erasure,
     checkErasure: (row, options) => checkErasure(parts, row, options),
     saveSnapshot: () => writer.saveSnapshot(),
+    stopSnapshots: () => writer.stopSnapshots(),
     adminOf: (positions) => storeConsumerAdmin(parts, positions),
   };
 }

@@ -15,6 +15,8 @@ import prepared from '../../golden/prepared-entries.json' with { type: 'json' };
 import { rebuilt } from '../../golden/generators/nodes/prepared.js';
 import recorded from '../../golden/recording-entries.json' with { type: 'json' };
 import { recording } from '../../golden/generators/nodes/recording.js';
+import killed from '../../golden/killed-activation-5d8b234/cluster.json' with { type: 'json' };
+import { program } from '../../golden/generators/releases/killed-activation-5d8b234.js';
 import { testCluster } from '../../support/state-machines/nodes.js';
 
 const GOLDEN = join(import.meta.dirname, '../../golden');
@@ -76,6 +78,19 @@ it('the folder of a node opens with its history', async () => {
   expect([node.stateHash(), errors]).toEqual([hash, []]);
   const past = node.store.asOf(node.offsetOf(oldest)) as unknown as { tasks: { scan(): Iterable<object> } };
   expect([...past.tasks.scan()]).toMatchObject([{ id: 'a', name: 'job a' }]);
+});
+
+it('a folder that 0.10 has left in an activation reaches the state of the other member', async () => {
+  const dir = join(testCluster().root, 'node');
+  cpSync(join(GOLDEN, 'killed-activation-5d8b234/folder'), dir, { recursive: true });
+  const log = fileLog({ dir, isCopy: false });
+  const { node, listener, errors } = await follower({ log }, program());
+  await listener.apply(killed.entries.map((entry) => ({ ...entry, data: Buffer.from(entry.data, 'base64') })));
+  expect([node.status().release, node.stateHash(), errors]).toEqual([2, killed.hash, []]);
+  const rows = node.store.now() as unknown as Record<'payments' | 'totals', { get(id: string): { cents: number } }>;
+  expect([rows.payments.get('a').cents, rows.totals.get('all').cents]).toEqual([300, 14]);
+  await node.close();
+  expect((await follower({ log }, { ...program(), previous: undefined })).node.stateHash()).toBe(killed.hash);
 });
 
 it('the folder of a node opens with its erased history', async () => {

@@ -36,6 +36,8 @@ export async function applyActivation(
   const { fsm, folder } = machines.current;
   const tried = state.activation.trial?.take(machines.current, release);
   const next = tried ?? (machines.canContinueAs(release) ? undefined : await convertState(machines, release));
+  // After the batch, a snapshot of the old store would name the new release, but have the tables of the old one.
+  if (next !== undefined) await folder?.stopSnapshots();
   const sequences = {
     ...releaseSequences(fsm.setup.hosted.release, { number, since: head === 0 ? 0 : index, digests, checksum }),
     // New projections count as built in this batch. A folder gets their rows afterwards, with the converted state.

@@ -14,7 +14,14 @@ import {
 } from '../../../store/facade.js';
 import { buildFsm } from '../../create-fsm.js';
 import type { FolderMachine, SnapshotBytes } from '../../folder/folder-types.js';
-import { newestSchema, newestSnapshot, openMachine, resetFolder, saveConverted } from '../../folder/machine-folder.js';
+import {
+  headOfFolder,
+  newestSchema,
+  newestSnapshot,
+  openMachine,
+  resetFolder,
+  saveConverted,
+} from '../../folder/machine-folder.js';
 import type { Hosting } from '../../plan-machine.js';
 import { readAll, type ReplicatedFsm } from '../../replicated-fsm.js';
 import type { Machines, RunningMachine } from '../node-internals.js';
@@ -74,21 +81,18 @@ export class NodeMachines implements Machines {
       return this.#use(definitions, inMemory(this.#build(definitions)));
     }
     await nodeFolderOf(folder.log).finishHistory();
-    const { release: saved = NO_RELEASE, sequences } = (await this.#newestSummary(folder.log)) ?? {};
-    // A release with the same store definitions can be activated without reopening the store. If the process ended
-    // before the next snapshot, only the newest schema in the log names that release.
-    const writer = nodeReleaseOf(await newestSchema(folder.log));
-    const later = releases.all.find(
-      ({ number, digests }) =>
-        number === writer && writer > saved.number && hasSameStoreDigests(saved.digests, digests),
-    );
-    const definitions = { release: later ?? releases.find(saved, 'the folder'), isActive: saved.number > 0 };
-    const machine = await this.#openFolder(definitions, { sequences });
+    const summary = await this.#newestSummary(folder.log);
+    if (summary?.offset === 0) await this.#undoFirstActivation(folder.log, summary.lineage);
+    const saved = summary?.release ?? NO_RELEASE;
+    const other = summary && otherReleaseOf(releases, summary, nodeReleaseOf(await newestSchema(folder.log)));
+    const definitions = { release: other ?? releases.find(saved, 'the folder'), isActive: saved.number > 0 };
+    const machine = await this.#openFolder(definitions, { sequences: summary?.sequences });
     const active = machine.fsm.setup.hosted.release;
     try {
+      const isOpened = active.number === (other ?? saved).number;
+      if (!isOpened) await machine.folder!.stopSnapshots();
       const release = releases.find(active, 'the folder');
-      const isOpened = active.number === (later ?? saved).number;
-      if (isOpened && later !== undefined) await machine.folder!.saveSnapshot();
+      if (isOpened && other !== undefined) await machine.folder!.saveSnapshot();
       if (isOpened) await deleteRecordedHistory(machine);
       this.#use(definitions, machine);
       if (isOpened) return;
@@ -99,6 +103,17 @@ export class NodeMachines implements Machines {
       await machine.close().catch(() => undefined);
       throw error;
     }
+  }
+
+  /**
+   * Empties a folder whose first activation is unfinished, since it does not say which of two releases has written it.
+   * It has at most the batch of that activation, whose entry the node then applies again.
+   */
+  async #undoFirstActivation(log: LogPlan, lineage: string): Promise<void> {
+    const { previous } = this.#parts.releases;
+    if (previous === undefined || (await headOfFolder(log)) > 1) return;
+    using empty = buildFsm({ ...previous.options, lineage }, this.#parts.hosting(false));
+    await resetFolder(log, await bytesOf(empty));
   }
 
   async #newestSummary(log: LogPlan): Promise<SnapshotSummary | undefined> {
@@ -201,6 +216,24 @@ export class NodeMachines implements Machines {
 }
 
 type Definitions = Omit<LoadedMachine, 'fsm'>;
+
+/**
+ * The release to open a folder with, if that is not the one that its newest snapshot names as active.
+ *
+ * @param logWriter the release in the newest schema of the log
+ */
+function otherReleaseOf(releases: Releases, snapshot: SnapshotSummary, logWriter = 0): NodeRelease | undefined {
+  const { release: saved, writtenBy = saved.number } = snapshot;
+  // Up to 0.10, the old store could save a snapshot after the batch of an activation. Its tables are not converted.
+  if (writtenBy < saved.number && logWriter < saved.number)
+    return releases.all.find(({ number }) => number === writtenBy);
+  // A release with the same store definitions can be activated without reopening the store. If the process ended
+  // before the next snapshot, only the newest schema in the log names that release.
+  return releases.all.find(
+    ({ number, digests }) =>
+      number === logWriter && logWriter > saved.number && hasSameStoreDigests(saved.digests, digests),
+  );
+}
 
 function inMemory(fsm: ReplicatedFsm): FolderMachine {
   return {
