@@ -2,6 +2,7 @@ import type { AnyCommand } from '../commands/command-types.js';
 import { Rejection } from '../commands/rejection.js';
 import type { Call } from '../commands/run-once.js';
 import { MemoirError, type ByteCodec } from '../core/facade.js';
+import type { HostedState } from '../store/facade.js';
 import { callCoder } from './call-encoding.js';
 import { decodeCommand, encodeCommand, type EncodedCommand } from './command-encoding.js';
 import { CommandInputCoder } from './command-input.js';
@@ -15,6 +16,7 @@ export interface CommandCoderParts {
   readonly codec: ByteCodec;
   /** Throws `ImpureFold` when a command reads a clock or anything else that differs between nodes. */
   readonly development: boolean;
+  readonly purityWatch: HostedState['purityWatch'];
 }
 
 export interface DecodedCommand extends EncodedCommand {

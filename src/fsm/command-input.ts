@@ -7,6 +7,7 @@ import {
   type StandardSchema,
   type ValueCoder,
 } from '../core/facade.js';
+import type { HostedState } from '../store/facade.js';
 import type { CommandOptions } from '../commands/command-types.js';
 
 const NAME_BYTES_MAX = 255;
@@ -22,11 +23,18 @@ interface InputEncoding {
   readonly codec: ByteCodec;
   /** If true, upcasts throw `ImpureFold` when they read a clock or anything else that differs between nodes. */
   readonly development: boolean;
+  readonly purityWatch?: HostedState['purityWatch'];
 }
 
 /** Encodes the inputs of a command, and decodes them in every version, converted to the current one. */
 export class CommandInputCoder {
   readonly version: number;
+  /**
+   * Decodes an input of a version from 1 to the current one.
+   *
+   * @throws `Damaged`, `ImpureFold`, and what upcasts throw
+   */
+  readonly decode: (version: number, bytes: Uint8Array) => unknown;
   readonly #name: string;
   readonly #development: boolean;
   readonly #current: ValueCoder<unknown>;
@@ -52,6 +60,9 @@ export class CommandInputCoder {
       if (upcast === undefined) throw invalid(name, `version is ${version}, but there is no upcast from ${i + 1}`);
       return { coder: valueCoder(upcast.codec, encoding.codec), to: upcast.to };
     });
+    const decode = this.#decode.bind(this);
+    const fields = { path: `commands.${name}` };
+    this.decode = encoding.purityWatch?.watch(decode, `the input schema of the command ${name}`, fields) ?? decode;
     const unused = Object.keys(upcasts).find((from) => !(Number(from) >= 1 && Number(from) < version));
     if (unused !== undefined) throw invalid(name, `there is an upcast from ${unused}, but version is ${version}`);
   }
@@ -65,11 +76,7 @@ export class CommandInputCoder {
     return (version === this.version ? this.#current : this.#upcasts[version - 1]!.coder).encode(input);
   }
 
-  /**
-   * @param version from 1 to the current version
-   * @throws `Damaged`, `ImpureFold`, and what upcasts throw
-   */
-  decode(version: number, bytes: Uint8Array): unknown {
+  #decode(version: number, bytes: Uint8Array): unknown {
     if (version === this.version) return this.#current.decode(bytes);
     const upcasts = this.#upcasts.slice(version - 1);
     const old = upcasts[0]!.coder.decode(bytes);

@@ -62,6 +62,7 @@ export function planMachine(options: MachineOptions, hosting: Hosting | undefine
     halt: guard.halt.bind(guard),
     skipBackfill,
     rebuild: isActive ? rebuild : undefined,
+    watchesPurity: true,
     attach: (given) => void (attached = given),
   };
   const storeOptions = {
@@ -101,6 +102,7 @@ export function planMachine(options: MachineOptions, hosting: Hosting | undefine
       hasSameInputs: isActive,
       contiguous: contiguous ?? false,
       development: options.mode !== 'production',
+      purityWatch: setup.hosted.purityWatch,
       purityCheckEvery: options.checkPurity?.every ?? 0,
       setTime,
       writeSets,

@@ -40,6 +40,7 @@ export type WarningReason =
   | 'ScanSerialized'
   // writing
   | 'DefaultRestored' | 'IdNotRecorded' | 'ImpureCommand' | 'StoredValueModified' | 'CallOutsideTransaction'
+  | 'ImpureFunction'
   // serving
   | 'HiddenFieldReturned' | 'HiddenFieldCopied' | 'ChildTableOpen' | 'CommandUnguarded' | 'SecretRecorded'
   | 'RecordIgnored' | 'LogoutUnseen'

@@ -12,6 +12,7 @@ const CODES: Readonly<Record<WarningReason, ErrorCode>> = {
   DefaultRestored: 'RowInvalid',
   IdNotRecorded: 'OptionInvalid',
   ImpureCommand: 'ImpureFold',
+  ImpureFunction: 'ImpureFold',
   StoredValueModified: 'RowInvalid',
   CallOutsideTransaction: 'OptionInvalid',
   HiddenFieldReturned: 'DefinitionInvalid',

@@ -33,6 +33,7 @@ import { BYTES_ADVICE, VerifiedSnapshotFile } from '../features/snapshots/verifi
 import { lineageOfCopy } from '../log/lineage.js';
 import { withSortedMaps } from '../features/snapshots/sorted-maps.js';
 import { machineOf, type MachineSettings } from '../features/state-machines/machine-settings.js';
+import { PurityWatch } from '../features/state-machines/purity-watch.js';
 import { upgradesOf } from '../features/upgrades/upgrade.js';
 import type { UpgradeSettings } from '../features/upgrades/upgrades-feature.js';
 import { DEFAULT_KEEP, type Keep } from '../log/retention/retention-options.js';
@@ -88,6 +89,8 @@ export interface FullSettings
   /** Undefined unless the store is that of a state machine. */
   readonly machine: MachineSettings | undefined;
   readonly codecCheck: CodecCheck;
+  /** Set for a state machine in development mode. */
+  readonly purityWatch: PurityWatch | undefined;
 }
 
 export const STORE_OPTIONS = [
@@ -140,7 +143,7 @@ export function resolveStoreOptions(given: Partial<StoreOptions<Tables, Events>>
   const stateHash = flagOrDefault('stateHash', options.stateHash);
   if (snapshot !== undefined && !(snapshot instanceof VerifiedSnapshotFile))
     throw invalid('snapshot', `must come from \`await readSnapshot(bytes)\`, got ${show(snapshot)}. ${BYTES_ADVICE}`);
-  const defined = resolveDefinitions(options, isReadOnly);
+  const defined = withPurityWatch(resolveDefinitions(options, isReadOnly), core);
   const upgrades = upgradesOf(options.upgrades ?? [], options.tables);
   const effects = defined.outbox?.effects ?? [];
   const handlers = effects.flatMap(({ name, handlers: on }) => Array.from(on.keys(), (type) => [name, type] as const));
@@ -233,4 +236,12 @@ function resolveDefinitions(options: StoreOptions<Tables, Events>, isReadOnly: b
     references: linker.references,
     limits,
   };
+}
+
+function withPurityWatch(
+  defined: ReturnType<typeof resolveDefinitions>,
+  { development, warn }: Pick<StoreSettings, 'development' | 'warn'>,
+) {
+  const purityWatch = development && defined.machine?.watchesPurity === true ? new PurityWatch(warn) : undefined;
+  return { ...defined, ...purityWatch?.watchDefinitions(defined), purityWatch };
 }

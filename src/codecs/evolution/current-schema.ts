@@ -60,6 +60,12 @@ export interface CurrentSchema {
   /** If set, stored rows of all other tables are left out. */
   readonly loadedTables?: ReadonlySet<string> | undefined;
   readonly codecCheck?: StepObserver | undefined;
+  readonly purityWatch?: StepWatch | undefined;
+}
+
+/** Runs migration steps, and passes on what they return or throw. */
+export interface StepWatch {
+  runStep<A>(now: CurrentRowSchema, version: number, step: () => A): A;
 }
 
 /** Observes the migration steps that run. */
@@ -93,6 +99,7 @@ export interface StoreDefinitions {
   readonly releases?: Releases | undefined;
   readonly loadedTables?: CurrentSchema['loadedTables'];
   readonly codecCheck?: StepObserver | undefined;
+  readonly purityWatch?: StepWatch | undefined;
   readonly projections?: readonly { readonly tables: ReadonlyMap<string, unknown> }[];
 }
 
@@ -106,6 +113,7 @@ export function currentSchema({
   releases,
   loadedTables,
   codecCheck,
+  purityWatch,
   projections = [],
 }: StoreDefinitions): CurrentSchema {
   if (!isObject(migrate)) throw invalid('migrate', `must be { table: { 2: (row) => … } }, got ${show(migrate)}`);
@@ -130,6 +138,7 @@ export function currentSchema({
     releases,
     loadedTables,
     codecCheck,
+    purityWatch,
   };
 }
 

@@ -7,7 +7,7 @@ import { findNamed, type Identity, type RootIdentity } from '../schema-history/s
 import { cloneData, isPlainObject } from '../values/plain-data.js';
 import { TraversalLimits } from '../values/traversal-limits.js';
 import { AmbiguityCheck, type ChooseName } from './ambiguity-check.js';
-import type { CurrentRowSchema } from './current-schema.js';
+import type { CurrentRowSchema, StepWatch } from './current-schema.js';
 import { fromIds, type ConvertedRow } from './from-ids.js';
 import { hasRenames, runWithLaterNames, textExpectsLaterName } from './later-names.js';
 import type { EventOrigin, MigrationStep } from './migration-steps.js';
@@ -34,7 +34,8 @@ export function migrator(mapping: SchemaMapping, writer: ResolvedDefinition, now
     const version = writer.version + i;
     const source = i === 0 ? writer : resultOf(identity, version);
     const input = source === undefined ? asStored : stepInput(mapping.history, source, i === 0);
-    return { run: guarded(step, now, version + 1), text: String(step), version: version + 1, input };
+    const run = guarded(step, now, version + 1, mapping.current.purityWatch);
+    return { run, text: String(step), version: version + 1, input };
   });
   const finish = finisher(resultOf(identity, now.version)!, reader, now);
   const migrate = (stored: ConvertedRow, origin: EventOrigin | undefined, choose?: ChooseName): ConvertedRow => {
@@ -124,8 +125,8 @@ function showRow(row: unknown, { primaryKey = [] }: CurrentRowSchema & { primary
   return key.length === 0 || key.includes(undefined) ? showOutline(row) : `the row ${key.map(showOutline).join(', ')}`;
 }
 
-function guarded(step: MigrationStep, now: CurrentRowSchema, version: number) {
-  return (row: Row, origin: EventOrigin | undefined): Row => {
+function guarded(step: MigrationStep, now: CurrentRowSchema, version: number, watch: StepWatch | undefined) {
+  const run = (row: Row, origin: EventOrigin | undefined): Row => {
     try {
       // `step.length` ignores a second parameter with a default value, so such a step is not passed the origin.
       if (origin === undefined || step.length === 1) return step(row) as Row;
@@ -137,6 +138,8 @@ function guarded(step: MigrationStep, now: CurrentRowSchema, version: number) {
       );
     }
   };
+  if (watch === undefined) return run;
+  return (row: Row, origin: EventOrigin | undefined): Row => watch.runStep(now, version, () => run(row, origin));
 }
 
 function incompatible(what: string, cause: unknown, advice = ''): MemoirError {

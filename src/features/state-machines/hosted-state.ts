@@ -27,11 +27,17 @@ import type { LoadedTables } from '../snapshots/loaded-tables.js';
 import { digestsOf, type DigestedDefinitions, type DigestedSettings } from './active-release.js';
 import { ConversionChecks } from './conversion-checks.js';
 import { keptTables } from './kept-tables.js';
+import type { PurityWatch } from './purity-watch.js';
 import { MemoirError } from '../../platform/errors.js';
 import type { Warn } from '../../platform/warnings.js';
 
+interface HostedSettings {
+  readonly privateFolders: boolean;
+  readonly purityWatch: PurityWatch | undefined;
+}
+
 export type HostedParts = EventParts &
-  ExpiryParts & { readonly settings: DigestedSettings & EnvironmentSettings & { readonly privateFolders: boolean } };
+  ExpiryParts & { readonly settings: DigestedSettings & EnvironmentSettings & HostedSettings };
 
 /** The content of an internal batch of a node, which no command wrote. */
 export interface InternalWrites {
@@ -125,6 +131,11 @@ export class HostedState {
 
   get warn(): Warn {
     return this.#parts.settings.warn;
+  }
+
+  /** Undefined in production mode. */
+  get purityWatch(): PurityWatch | undefined {
+    return this.#parts.settings.purityWatch;
   }
 
   /** As `createRecorders`, for the tables of this store. */

@@ -22,6 +22,8 @@ export interface MachineSettings {
   readonly skipBackfill?: readonly string[] | undefined;
   /** `online` if the active release has the leader build its projections from the log. */
   readonly rebuild?: 'online' | undefined;
+  /** True to warn of impure functions of the program, in development mode. */
+  readonly watchesPurity?: boolean;
   readonly attach: (setup: MachineSetup) => void;
 }
 

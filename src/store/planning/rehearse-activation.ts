@@ -33,7 +33,7 @@ interface RehearsedActivation {
 /** The settings of a node's machine that runs no commands. */
 export function plannedMachine(given: Pick<MachineSettings, 'release' | 'skipBackfill' | 'rebuild'>): MachineSettings {
   const halt: MachineSettings['halt'] = (problem) => new MemoirError('EntryInvalid', problem);
-  return { ...given, isHosted: true, lineage: undefined, halt, attach: () => undefined };
+  return { ...given, isHosted: true, watchesPurity: true, lineage: undefined, halt, attach: () => undefined };
 }
 
 /** @param settings with a `plannedMachine` @throws (rejects) why the cluster would refuse the release */
@@ -44,6 +44,9 @@ export async function rehearseActivation(settings: FullSettings, log: ReadableLo
   const schema = (await newestStoredSchema(log))!;
   const empty = memoryPartsWith(settings, log.lineage, new Engine(definitions, filterRows), undefined);
   const stored = await readState(empty, log);
+  // The steps of events only warn: reading the log also runs them for events that an activation does not convert.
+  const impurity = settings.purityWatch?.stepError(['table']);
+  if (impurity !== undefined) throw impurity;
   const checks = new ConversionChecks(schema, settings);
   checkDrops(checks, activeReleaseIn(stored.sequences).digests, settings);
 

@@ -183,11 +183,11 @@ export class Activator {
     }
   }
 
-  /** Converts the state, but throws if the leader lacks the history to rebuild the projections that become stale. */
+  /** Converts the state, but throws for an impure step, or if the leader lacks the history for a rebuild. */
   async #convert(release: NodeRelease): Promise<LoadedMachine> {
     const { machines } = this.#parts;
     const next = await convertState(machines, release);
-    const error = missingHistory(machines.current, next);
+    const error = next.fsm.setup.hosted.purityWatch?.stepError() ?? missingHistory(machines.current, next);
     if (error === undefined) return next;
     next.fsm.close();
     throw error;

@@ -1,0 +1,89 @@
+// Commands, upcasts and folds run under `purely`. This file watches the other functions of the program that each node
+// runs. It never interrupts one, so a committed entry has the same result as without it. See ADR 125.
+
+import type { EventDefinition } from '../../codecs/definitions/event.js';
+import type { IndexDefinition } from '../../codecs/definitions/index-definition.js';
+import type { TableDefinition } from '../../codecs/definitions/table.js';
+import type { CurrentRowSchema, StepWatch } from '../../codecs/evolution/current-schema.js';
+import type { Normalize } from '../../codecs/values/validate-and-copy.js';
+import { MemoirError, type ErrorFields } from '../../platform/errors.js';
+import { watchPurity } from '../../platform/runtime/purity-guard.js';
+import type { Warn } from '../../platform/warnings.js';
+
+interface Definitions {
+  readonly definitions: ReadonlyMap<string, TableDefinition>;
+  readonly events: ReadonlyMap<string, EventDefinition>;
+}
+
+type StepKind = 'table' | 'event';
+
+/** Warns if a migration step, a schema or an index of a state machine uses the clock, randomness or a timer. */
+export class PurityWatch implements StepWatch {
+  readonly #warn: Warn;
+  /** The first violation of a step of each kind. */
+  readonly #impureSteps = new Map<StepKind, string>();
+
+  constructor(warn: Warn) {
+    this.#warn = warn;
+  }
+
+  /** Returns the definitions with watched schemas and indexes. */
+  watchDefinitions({ definitions, events }: Definitions): Definitions {
+    const watchTable = (table: string, one: TableDefinition): TableDefinition => ({
+      ...this.#watchSchema(one, `the schema of the table ${table}`, { table }),
+      indexes: one.indexes.map((index) => this.#watchIndex(table, index)),
+    });
+    const watchEvent = (event: string, one: EventDefinition): EventDefinition =>
+      this.#watchSchema(one, `the schema of the event ${event}`, { event });
+    return {
+      definitions: new Map(Array.from(definitions, ([name, one]) => [name, watchTable(name, one)])),
+      events: new Map(Array.from(events, ([name, one]) => [name, watchEvent(name, one)])),
+    };
+  }
+
+  /** @param subject names the function in the warning */
+  watch<P extends unknown[], A>(run: (...args: P) => A, subject: string, fields: ErrorFields): (...args: P) => A {
+    const listener = (global: string): void => this.#report(violation(subject, global), fields);
+    return (...args) => watchPurity(() => run(...args), listener);
+  }
+
+  runStep<A>(now: CurrentRowSchema, version: number, step: () => A): A {
+    return watchPurity(step, (global) => {
+      const kind = 'primaryKey' in now ? 'table' : 'event';
+      const message = violation(`the migration step of ${now.name} to version ${version}`, global);
+      if (!this.#impureSteps.has(kind)) this.#impureSteps.set(kind, message);
+      this.#report(message, { [kind]: now.name, path: `migrate.${version}` });
+    });
+  }
+
+  /** Undefined if all steps of these kinds have been pure so far. */
+  stepError(kinds: readonly StepKind[] = ['table', 'event']): MemoirError | undefined {
+    const [message] = kinds.flatMap((kind) => this.#impureSteps.get(kind) ?? []);
+    return message === undefined ? undefined : new MemoirError('ImpureFold', message);
+  }
+
+  #report(message: string, fields: ErrorFields): void {
+    this.#warn('ImpureFunction', fields, () => `${message}. Let it depend only on its arguments`);
+  }
+
+  #watchSchema<D extends Record<'normalize' | 'validate', Normalize>>(one: D, subject: string, fields: ErrorFields): D {
+    const watched = (check: Normalize): Normalize =>
+      Object.assign(
+        this.watch(check, subject, fields),
+        check,
+        check.patch && { patch: this.watch(check.patch, subject, fields) },
+      );
+    const normalize = watched(one.normalize);
+    return { ...one, normalize, validate: one.validate === one.normalize ? normalize : watched(one.validate) };
+  }
+
+  #watchIndex(table: string, index: IndexDefinition): IndexDefinition {
+    const { name, keysOf, callbacks = [] } = index;
+    if (callbacks.length === 0) return index;
+    return { ...index, keysOf: this.watch(keysOf, `the index ${name} of ${table}`, { table, index: name }) };
+  }
+}
+
+function violation(subject: string, global: string): string {
+  return `${subject} used ${global}, so each node can get another result`;
+}
