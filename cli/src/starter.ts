@@ -49,7 +49,7 @@ export function serverStarter(folder: string): Starter {
       dev: `tsx watch ${folder}/main.ts --dev`,
       ...scriptsOf(folder, ['seed', 'reset', 'plan', 'resume']),
       // npm passes SIGTERM only to its shell, and dash does not pass it on. These two never run on Windows.
-      supervise: `exec memoir supervise --folder ${folder}`,
+      supervise: `exec memoir supervise --folder ${folder} --restart-hung`,
       // The shell knows npm's process id even if npm is killed while Node starts.
       deploy: `DEPLOY_PARENT=$PPID exec memoir deploy --folder ${folder} --require-equal-projections`,
     },

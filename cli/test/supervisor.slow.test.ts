@@ -1,145 +1,53 @@
 // `memoir supervise` and `memoir deploy`, with fake servers. test/cluster/deploys.test.ts has real ones.
-import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, mkdirSync, realpathSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
+import { existsSync, statSync } from 'node:fs';
 import { createServer } from 'node:net';
-import { delimiter, dirname, join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 
-import { buildSync } from 'esbuild';
 import { openStore } from 'memoir';
 import { fileLog } from 'memoir/log/file';
 import { sessionTables } from 'memoir/server';
-import { beforeAll, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
+import { beforeEach, expect, it, onTestFinished } from 'vitest';
 
-import { suiteFolder, testFolder } from '../../test/support/folders/temporary-folders.js';
-import { buildProgram } from '../../test/support/processes/build-program.js';
-import { serverStarter } from '../src/starter.js';
-import { NO_OVERLAP_VARIABLE } from '../src/supervisor/release-plan.js';
+import {
+  createRealRelease,
+  createRelease,
+  DEPLOY,
+  deploy,
+  DEPLOY_WITH_PLAN,
+  expectEnd,
+  health,
+  pathOf,
+  PATIENCE,
+  remove,
+  run,
+  serving,
+  startSupervisor,
+  SUPERVISE,
+  useProject,
+  write,
+  type Program,
+} from './support/supervised-project.js';
 
-const PATIENCE = { timeout: 120_000, interval: 25 };
-const starter = serverStarter('server');
-
-/** Compiled once, because tsx would take most of each process's time. */
-const fakeServer = buildSync({
-  entryPoints: [join(import.meta.dirname, 'support/fake-server.ts')],
-  bundle: true,
-  format: 'esm',
-  platform: 'node',
-  write: false,
-}).outputFiles[0]!.text;
-
-const PROJECT = {
-  'package.json': '{ "type": "module" }',
-  'node_modules/tsx/package.json': '{ "exports": "./index.js" }',
-  'node_modules/tsx/index.js': '',
-  'node_modules/memoir/package.json': '{ "type": "module", "bin": { "memoir": "plan.js" } }',
-  // This plan fails without the file `safe`. Like memoir's command line, it exits with 0 if its output is closed.
-  'node_modules/memoir/plan.js': `
-    console.error('plan:', ...process.execArgv, process.env.MAIL_KEY, ...process.argv.slice(6));
-    if (process.env.${NO_OVERLAP_VARIABLE}) console.error('no overlap');
-    const { existsSync } = process.getBuiltinModule('fs');
-    if (existsSync('pause-plan')) setInterval(() => {}, 1000);
-    else if (!existsSync('safe')) process.stdout.write('unsafe', (error) => process.exit(error ? 0 : 3));`,
-};
-
-const compiled = suiteFolder();
-let command: string;
-let dir: string;
 let supervisor: Program;
 
-type Program = ReturnType<typeof run>;
-
-function write(path: string, text = ''): void {
-  mkdirSync(dirname(join(dir, path)), { recursive: true });
-  writeFileSync(join(dir, path), text);
-}
-
-const remove = (path: string) => rmSync(join(dir, path));
-
-/** @param controls the names of the files that control the fake server */
-function createRelease(name: string, ...controls: string[]): void {
-  write(join(name, 'server/main.js'), fakeServer);
-  symlinkSync('main.js', join(dir, name, 'server/main.ts'));
-  for (const control of controls) write(join(name, control));
-}
-
-/** Runs a line in a shell, as npm does. */
-function run(release: string, line: string) {
-  const env = {
-    PATH: dirname(process.execPath) + delimiter + process.env['PATH'],
-    NODE_COMPILE_CACHE: compiled,
-    DEPLOY_DIR: dir,
-    DATA_DIR: join(dir, 'data'),
-    HOST: '127.0.0.1',
-    PORT: '0',
-  };
-  const child = spawn('sh', ['-c', line.replace('exec memoir', `exec node $FLAGS ${command}`)], {
-    cwd: join(dir, release),
-    env,
-  });
-  let output = '';
-  for (const stream of [child.stdout, child.stderr]) stream.on('data', (chunk) => (output += chunk));
-  // `close` also waits for the processes that share the output.
-  const ended = once(child, 'close').then(() => ({ code: child.exitCode, output }));
-  const stop = (signal: NodeJS.Signals) => {
-    child.kill(signal);
-    return ended;
-  };
-  onTestFinished(async () => void (await stop('SIGKILL')));
-  return {
-    child,
-    ended,
-    stop,
-    output: () => output,
-    prints: (wanted: string) => vi.waitFor(() => expect(output).toContain(wanted), PATIENCE),
-    closeOutput: () => [child.stdout, child.stderr].forEach((stream) => stream.destroy()),
-  };
-}
-
-const DEPLOY = `${starter.scripts['deploy']} --skip-plan`;
-const deploy = (release: string) => run(release, DEPLOY);
 /** The outer shell stands for npm: it stays as the command's parent. */
 const deployWithParent = (release: string, variables = '') => run(release, `sh -c '${variables} ${DEPLOY}'; exit`);
 
-async function startSupervisor(): Promise<void> {
-  supervisor = run(
-    'old',
-    `FLAGS='--max-old-space-size=900 --no-warnings'; MAIL_KEY=key ${starter.scripts['supervise']}`,
-  );
-  await supervisor.prints('The supervisor listens');
-  await supervisor.prints(' serves ');
+async function start(): Promise<void> {
+  supervisor = await startSupervisor(`FLAGS='--max-old-space-size=900 --no-warnings'; MAIL_KEY=key ${SUPERVISE}`);
 }
 
-async function serving(): Promise<{ name: string; pid: number }> {
-  const response = await fetch(/http:\S+/.exec(supervisor.output())![0]);
-  return (await response.json()) as { name: string; pid: number };
-}
-
-async function expectEnd({ ended }: Program, exitCode: number | null, message = ''): Promise<void> {
-  const { code, output } = await ended;
-  expect(output).toContain(message);
-  expect(code, output).toBe(exitCode);
-}
-
-beforeAll(async () => {
-  command = await buildProgram('cli/src/memoir.ts');
-}, 240_000);
-
-beforeEach(async () => {
-  dir = realpathSync(testFolder());
-  for (const [path, text] of Object.entries(PROJECT)) write(path, text);
-  mkdirSync(join(dir, 'data'));
-  createRelease('old');
-  await startSupervisor();
-}, 240_000);
+useProject();
+beforeEach(start, 240_000);
 
 it('permits one supervisor and one deploy, only to its user, and finishes a handover despite a signal', async () => {
   createRelease('new', 'pause-takeOver');
   const deploying = deploy('new');
   await deploying.prints('takes over');
   await expectEnd(deploy('old'), 1, 'Another deploy is running');
-  await expectEnd(run('old', starter.scripts['supervise']!), 1, 'Another supervisor');
-  expect(statSync(join(dir, 'deploy.sock')).mode & 0o077).toBe(0);
+  await expectEnd(run('old', SUPERVISE), 1, 'Another supervisor');
+  expect(statSync(pathOf('deploy.sock')).mode & 0o077).toBe(0);
 
   deploying.child.kill('SIGINT');
   await Promise.race([deploying.prints('Cancelling'), deploying.ended]);
@@ -157,7 +65,7 @@ it('obeys the plan and deploys when the output of the supervisor and of the comm
     program.child.stdin.end('\n');
     return program;
   };
-  await expectEnd(runWithoutOutput(starter.scripts['deploy']!), 3);
+  await expectEnd(runWithoutOutput(DEPLOY_WITH_PLAN), 3);
   await expectEnd(runWithoutOutput(DEPLOY), 0);
   expect(await serving()).toMatchObject({ name: 'new' });
 });
@@ -165,7 +73,7 @@ it('obeys the plan and deploys when the output of the supervisor and of the comm
 it('gives the server and the plan its memory flags and variables, and can cancel the plan', async () => {
   createRelease('new', 'pause-plan');
   await supervisor.prints('server: --max-old-space-size=900 --import tsx key');
-  const planning = run('new', `${starter.scripts['deploy']} --require-safe`);
+  const planning = run('new', `${DEPLOY_WITH_PLAN} --require-safe`);
   await planning.prints('plan: --max-old-space-size=900 --import tsx key --check-projections --require-safe');
   await planning.prints('--require-equal-projections\nno overlap');
   planning.child.kill('SIGINT');
@@ -178,21 +86,21 @@ it('runs the plan in the command if a supervisor of 0.10 would ignore --require-
   await supervisor.stop('SIGTERM');
   const requests: string[] = [];
   const earlier = createServer((socket) => {
-    socket.write(`${JSON.stringify({ kind: 'accepted', dataDir: join(dir, 'data'), runsPlan: true })}\n`);
+    socket.write(`${JSON.stringify({ kind: 'accepted', dataDir: pathOf('data'), runsPlan: true })}\n`);
     socket.on('data', (line) => {
       requests.push(String(line).trim());
       socket.end('{"kind":"deployed"}\n');
     });
   });
-  await once(earlier.listen(join(dir, 'deploy.sock')), 'listening');
+  await once(earlier.listen(pathOf('deploy.sock')), 'listening');
   onTestFinished(() => void earlier.close());
   createRelease('new');
 
-  await expectEnd(run('new', starter.scripts['deploy']!), 3, '--check-projections --require-equal-projections');
+  await expectEnd(run('new', DEPLOY_WITH_PLAN), 3, '--check-projections --require-equal-projections');
   expect(requests).toEqual([]);
   write('new/safe');
-  await expectEnd(run('new', starter.scripts['deploy']!), 0, 'The supervisor is too old');
-  expect(requests).toEqual([join(dir, 'new')]);
+  await expectEnd(run('new', DEPLOY_WITH_PLAN), 0, 'The supervisor is too old');
+  expect(requests).toEqual([pathOf('new')]);
 
   // Without the flag, the plan keeps the supervisor's variables.
   await expectEnd(run('new', 'exec memoir deploy --require-safe'), 0);
@@ -225,7 +133,7 @@ it('kills and forgets a cancelled release, and returns to the old one if it stop
   cancelled.child.kill('SIGTERM');
   await expectEnd(cancelled, 1, 'is still serving');
   expect(cancelled.output()).not.toContain('ignored SIGTERM');
-  expect(existsSync(join(dir, 'unfinished'))).toBe(false);
+  expect(existsSync(pathOf('unfinished'))).toBe(false);
   expect(await serving()).toEqual(old);
 
   createRelease('new', 'pause-warmUp');
@@ -234,7 +142,7 @@ it('kills and forgets a cancelled release, and returns to the old one if it stop
   await supervisor.stop('SIGKILL');
   await expectEnd(deploying, 1, 'The supervisor has stopped');
   remove('new/pause-warmUp');
-  await startSupervisor();
+  await start();
   expect(await serving()).toMatchObject({ name: 'old' });
 });
 
@@ -243,10 +151,11 @@ it('remembers the release that has migrated the data when a fix fails', async ()
   createRelease('fix', 'migrates', 'fail-warmUp');
   await expectEnd(deploy('migrated'), 1, 'the data have been migrated');
   await expectEnd(deploy('fix'), 1, 'NO RELEASE IS SERVING');
+  expect(await health()).toBe(503);
   await supervisor.stop('SIGKILL');
   remove('migrated/fail-takeOver');
   remove('fix/fail-warmUp');
-  await startSupervisor();
+  await start();
   expect(await serving()).toMatchObject({ name: 'migrated' });
 });
 
@@ -275,16 +184,60 @@ it('falls back while the old process has not exited yet', async () => {
 
 it('starts no release on unknown data, not even as a fallback, until a deploy succeeds', async () => {
   await supervisor.stop('SIGTERM');
-  await (await openStore({ tables: sessionTables(), log: fileLog({ dir: join(dir, 'data') }) })).close();
+  await (await openStore({ tables: sessionTables(), log: fileLog({ dir: pathOf('data') }) })).close();
   createRelease('other', 'fail-takeOver');
-  supervisor = run('other', starter.scripts['supervise']!);
-  await supervisor.prints('has no record');
+  supervisor = await startSupervisor(SUPERVISE, 'other', 'has no record');
+  expect(await health()).toBe(503);
   await expectEnd(deploy('other'), 1, 'NO RELEASE IS SERVING');
   remove('other/fail-takeOver');
   await expectEnd(deploy('other'), 0);
-  expect(supervisor.output()).not.toContain(`Starting ${join(dir, 'old')}`);
+  expect(supervisor.output()).not.toContain(`Starting ${pathOf('old')}`);
 
   await supervisor.stop('SIGTERM');
-  await startSupervisor();
+  await start();
   expect(await serving()).toMatchObject({ name: 'other' });
+});
+
+it('lets /health wait during a recovery, and answers 503 as soon as no release can start', async () => {
+  write('old/pause-takeOver');
+  process.kill((await serving()).pid, 'SIGKILL');
+  await supervisor.prints('paused');
+  const waiting = health();
+  expect(await Promise.race([waiting, sleep(300, 'waits')])).toBe('waits');
+  write('old/fail-takeOver');
+  remove('old/pause-takeOver');
+  expect([await waiting, await health()]).toEqual([503, 503]);
+  remove('old/fail-takeOver');
+  await expect.poll(health, PATIENCE).toBe(200);
+});
+
+it.each(['erase', 'restore'])('lets a deploy wait while a real server runs %s, and can cancel it', async (work) => {
+  createRealRelease('real', work);
+  await expectEnd(deploy('real'), 0);
+  createRelease('new', 'safe');
+  const planning = run('new', DEPLOY_WITH_PLAN);
+  await planning.prints('Waiting for an erasure or a restore');
+  planning.child.kill('SIGINT');
+  await expectEnd(planning, 1, 'was cancelled');
+  expect(planning.output()).not.toContain('plan:');
+
+  const deploying = deploy('new');
+  await deploying.prints('Waiting for an erasure or a restore');
+  expect(await serving()).toMatchObject({ name: 'real' });
+  remove(`real/${work}`);
+  await expectEnd(deploying, 0);
+});
+
+it('hands over after an erasure only when the standby is warm again', async () => {
+  write('old/rewrites');
+  createRelease('new', 'pause-reload');
+  const deploying = deploy('new');
+  await deploying.prints('Waiting for an erasure');
+  write('new/cools');
+  await deploying.prints('is not warm');
+  remove('old/rewrites');
+  await sleep(2000);
+  expect(deploying.output()).not.toContain('takes over');
+  remove('new/pause-reload');
+  await expectEnd(deploying, 0);
 });

@@ -70,6 +70,7 @@ export { recoverRaft } from '../fsm/raft/recover.js';
 export { newestEdition, withEdition } from '../core/edition.js';
 export { adoptReleases } from '../tenants/restored-releases.js';
 export { isSameLog } from '../log/lineage.js';
+export { IDLE_MS_MAX, pathOf } from '../tools/lifecycle/public-http.js';
 export { ignoreClosedOutput } from '../tools/lifecycle/process-output.js';
 export { DRAIN_MS_MAX, RESTARTS_VARIABLE, type ServerMessage } from '../tools/lifecycle/supervisor-channel.js';
 export { diskProblem } from '../tools/lifecycle/trial-write.js';

@@ -61,6 +61,7 @@ export {
   DEVELOPMENT_WARN,
   HISTOGRAMS,
   internalsOf,
+  IS_REWRITING,
   IS_ASYNC,
   OLD_EVENTS,
   PAST,

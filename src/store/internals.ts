@@ -35,6 +35,7 @@ export const DEVELOPMENT_WARN = Symbol.for('memoir.developmentWarn');
 export const HISTOGRAMS = Symbol.for('memoir.histograms');
 /** The key of a property of stores, which is true if `transact` returns a promise. */
 export const IS_ASYNC = Symbol.for('memoir.isAsync');
+export const IS_REWRITING = Symbol.for('memoir.isRewriting');
 export const OLD_EVENTS = Symbol.for('memoir.oldEvents');
 export const PAST = Symbol.for('memoir.past');
 export const REQUIRE_CONFIRMATION = Symbol.for('memoir.requireConfirmation');
@@ -67,6 +68,8 @@ export interface PastReads {
 /** The internals of the stores that run transactions. */
 export interface WriterInternals extends HasWrittenBatches {
   readonly [IS_ASYNC]: boolean;
+  /** True while a call of `erase` or `restore` is pending, which delays `close`. Absent before version 0.11. */
+  readonly [IS_REWRITING]: boolean;
   /** As `lastBatch`, without a copy of its changes. */
   [STORED_LAST_BATCH](): AnyBatch | undefined;
   [COMMAND_STACKS](names: CommandNames): CommandStacks;

@@ -39,6 +39,7 @@ import {
   COMMAND_STACKS,
   DEVELOPMENT_WARN,
   IS_ASYNC,
+  IS_REWRITING,
   OLD_EVENTS,
   STORED_LAST_BATCH,
   type WriterInternals,
@@ -73,6 +74,8 @@ export class WritableStore<S extends Tables, E extends Events, IsAsync extends b
   /** Undefined if no rows expire. */
   #expiryAlarm: Alarm | undefined;
   readonly #timers: TimerRunner;
+  /** The number of pending erasures and restores. */
+  #rewrites = 0;
 
   constructor({ parts, writer, effects, ...reading }: WritableStoreParts) {
     super({ ...reading, parts, close: () => writer.close() });
@@ -86,6 +89,10 @@ export class WritableStore<S extends Tables, E extends Events, IsAsync extends b
 
   get [IS_ASYNC](): boolean {
     return this.#writer.isAsync === true;
+  }
+
+  get [IS_REWRITING](): boolean {
+    return this.#rewrites > 0;
   }
 
   get effects(): StoreEffects {
@@ -167,7 +174,7 @@ export class WritableStore<S extends Tables, E extends Events, IsAsync extends b
 
   async restore(snapshot: Uint8Array | VerifiedSnapshot, options: RestoreOptions = {}): Promise<void> {
     this.#parts.bodyReads.noteCall('restore');
-    return this.#writer.restore(snapshot, options);
+    return this.#countRewrite(this.#writer.restore(snapshot, options));
   }
 
   confirmClock(): void {
@@ -190,7 +197,7 @@ export class WritableStore<S extends Tables, E extends Events, IsAsync extends b
     this.#parts.bodyReads.noteCall('erase');
     this.#writer.checkWritable();
     if (this.#writer.erasureLog === undefined) throw refusedError();
-    return eraseRow(this.#parts, this.#writer.erasureLog, copyGraph(target), copyGraph(options));
+    return this.#countRewrite(eraseRow(this.#parts, this.#writer.erasureLog, copyGraph(target), copyGraph(options)));
   }
 
   // These methods return `this`. The public interface derives its new type from the arguments.
@@ -216,6 +223,13 @@ export class WritableStore<S extends Tables, E extends Events, IsAsync extends b
   async rebuild<O extends Tables>(projection: Projection<O>, options: RebuildOptions<O> = {}): Promise<Rebuilt<O>> {
     this.#parts.bodyReads.noteCall('rebuild');
     return new ProjectionRebuilder(this.#parts, this.#writer).rebuild(projection, options);
+  }
+
+  #countRewrite<A>(rewrite: Promise<A>): Promise<A> {
+    const end = () => this.#rewrites--;
+    this.#rewrites++;
+    rewrite.then(end, end);
+    return rewrite;
   }
 
   #startExpiryAlarm(): void {

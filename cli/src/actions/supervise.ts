@@ -16,7 +16,12 @@ import { Supervisor } from '../supervisor/supervisor.js';
 /** How long stalled clients may delay the exit. */
 const LAST_ANSWERS_MS_MAX = 5000;
 
-export async function runSupervise(_: Terminal, project: string, options: { readonly folder: string }): Promise<void> {
+interface Options {
+  readonly folder: string;
+  readonly restartHung?: boolean;
+}
+
+export async function runSupervise(_: Terminal, project: string, options: Options): Promise<void> {
   const { DATA_DIR, HOST = '0.0.0.0', PORT = 3000 } = process.env;
   const folder = new DeployFolder();
   const main = join(options.folder, 'main.ts');
@@ -28,7 +33,7 @@ export async function runSupervise(_: Terminal, project: string, options: { read
   const own = realpathSync(project);
   const dataDir = realpathSync(DATA_DIR);
   const doubt = folder.current() && (await doubtAboutCurrent(folder, dataDir, own));
-  const supervisor = new Supervisor(folder, { main, dataDir }, doubt);
+  const supervisor = new Supervisor(folder, { main, dataDir, restartsHung: options.restartHung === true }, doubt);
   const stopRequested = new Promise((resolve) => process.on('SIGINT', resolve).on('SIGTERM', resolve));
 
   const deploys = await listenForDeploys(folder.socket, supervisor, dataDir);

@@ -9,6 +9,7 @@ export function superviseCommand(terminal: Terminal): Command {
     .description('Run a server as a child process, which "memoir deploy" replaces without a failed request.')
     .argument('[project]', 'the release to start if DEPLOY_DIR has no link "current"', '.')
     .option('--folder <name>', 'the subfolder of each release that has main.ts', 'server')
+    .option('--restart-hung', 'kill and restart a server that has served, and then does not respond for a minute')
     .addHelpText(
       'after',
       examples({ 'With DEPLOY_DIR, DATA_DIR and the other variables of the server set': 'memoir supervise' }),

@@ -1,60 +1,71 @@
 // The public HTTP server. It owns the clients' connections, so they stay open while the releases change.
 // A client never delays a deploy: a release gets only complete requests, and can always finish its answers.
-import { createServer, type IncomingHttpHeaders, type IncomingMessage, type ServerResponse } from 'node:http';
+import { createServer, type ClientRequest, type IncomingMessage, type ServerResponse } from 'node:http';
 
-import type { ReleaseProcess } from './release-process.js';
+import { IDLE_MS_MAX, pathOf } from 'memoir/internal';
+
+import { relay, relayInterim, requestHeaders, sendBody } from './forwarding.js';
 import type { Supervisor } from './supervisor.js';
 
 /** The default of `limits.bodyBytes` in `serve`. */
 const BODY_BYTES_MAX = 2 ** 20;
 /** How long a request waits for a release, before it gets 503. */
 const WAIT_MS_MAX = 60_000;
-/** How long a connection may be idle. Your HTTPS proxy should close it earlier. */
-const IDLE_MS_MAX = 120_000;
-
-/** These describe one connection (RFC 9110, section 7.6.1), except for `expect`, which Node has already answered. */
-const NOT_FORWARDED = new Set([
-  'connection',
-  'expect',
-  'keep-alive',
-  'proxy-connection',
-  'te',
-  'transfer-encoding',
-  'upgrade',
-]);
+/** Node's default of 16 KiB is meant for the heads that strangers send. */
+const ANSWER_HEAD_BYTES_MAX = 2 ** 20;
 
 /** Waiting requests continue 16 at a time. All together could exceed `limits.connectionsPerUser`, and get 429. */
 const queues = Array.from({ length: 16 }, (): Promise<unknown> => Promise.resolve());
 
 export function createProxy(supervisor: Supervisor) {
-  return createServer({ keepAliveTimeout: IDLE_MS_MAX }, (request, response) => {
-    // After a crash, nobody knows whether the request has run, so the client must decide whether to repeat it.
-    forward(supervisor, request, response).catch(() => refuse(response, 503));
+  const server = createServer({ keepAliveTimeout: IDLE_MS_MAX }, (request, response) => {
+    const cancelled = new AbortController();
+    const cancel = () => cancelled.abort();
+    response.on('close', () => response.writableFinished || cancel()).on('error', cancel);
+    const isHealthCheck = pathOf(request) === '/health';
+    if (isHealthCheck && supervisor.isDown) return refuse(response, 503);
+    const stopListening = isHealthCheck ? supervisor.onDown(cancel) : undefined;
+    forward(supervisor, response, cancelled)
+      // After a crash, nobody knows whether the request has run, so the client must decide whether to repeat it.
+      .catch(() => refuse(response, 503))
+      .finally(stopListening);
   });
+  server.maxHeadersCount = 0; // Node would silently drop the headers above its limit
+  return server.on('connection', (socket) => socket.setDefaultEncoding('latin1'));
 }
 
-async function forward(supervisor: Supervisor, request: IncomingMessage, response: ServerResponse): Promise<void> {
-  const gone = new AbortController();
-  response.on('close', () => response.writableFinished || gone.abort());
-  const body = await readBody(request);
+async function forward(supervisor: Supervisor, response: ServerResponse, cancelled: AbortController): Promise<void> {
+  const body = await readBody(response.req);
   if (body === undefined) return refuse(response, 413);
-  const headers = { ...forwarded(request.headers), ...(body.length > 0 && { 'content-length': body.length }) };
-  const options = { method: request.method, path: request.url, headers, signal: gone.signal };
-  const attempt = async (): Promise<boolean> => {
-    const release = supervisor.serving;
-    if (release === undefined) return false;
-    const answer = await release.send(options, body);
-    // The next release gets what a stopping one has refused. Commands have ids, so none runs twice.
-    const isRefused = answer.statusCode === 503 && release.stopping.aborted;
-    if (isRefused) answer.resume();
-    else relay(answer, response, release);
-    return !isRefused;
-  };
-  let isAnswered = await attempt();
+  let isAnswered = await attempt(supervisor, body, response, cancelled.signal);
   while (!isAnswered) {
-    await supervisor.waitForRelease(WAIT_MS_MAX);
-    isAnswered = await throttled(attempt);
+    const timer = setTimeout(() => cancelled.abort(), WAIT_MS_MAX);
+    await supervisor.waitForRelease(cancelled.signal).finally(() => clearTimeout(timer));
+    isAnswered = await throttled(() => attempt(supervisor, body, response, cancelled.signal));
   }
+}
+
+/** Sends a request to the release that serves. Returns false if the request must wait for the next release. */
+async function attempt(
+  { serving: release }: Supervisor,
+  body: Buffer,
+  response: ServerResponse,
+  signal: AbortSignal,
+): Promise<boolean> {
+  if (release === undefined) return false;
+  const { req: request } = response;
+  const head = { method: request.method, path: request.url, headers: requestHeaders(request) };
+  const write = (outgoing: ClientRequest) => {
+    outgoing.maxHeadersCount = 0;
+    outgoing.on('information', (interim) => relayInterim(interim, response));
+    sendBody(request, body, outgoing);
+  };
+  const answer = await release.send({ ...head, maxHeaderSize: ANSWER_HEAD_BYTES_MAX, signal }, write);
+  // The next release gets what a stopping one has refused. Commands have ids, so none runs twice.
+  const isRefused = answer.statusCode === 503 && release.stopping.aborted;
+  if (isRefused) answer.resume();
+  else relay(answer, response.setTimeout(IDLE_MS_MAX), release.stopping);
+  return !isRefused;
 }
 
 function throttled<T>(work: () => Promise<T>): Promise<T> {
@@ -75,21 +86,6 @@ function readBody(request: IncomingMessage): Promise<Buffer | undefined> {
     });
     request.on('end', () => resolve(Buffer.concat(chunks))).on('error', reject);
   });
-}
-
-/** Sends the answer at the client's pace. When the release stops, this process buffers the rest. */
-function relay(answer: IncomingMessage, response: ServerResponse, { stopping }: ReleaseProcess): void {
-  const resume = () => answer.resume();
-  stopping.addEventListener('abort', resume);
-  answer.on('close', () => stopping.removeEventListener('abort', resume));
-  answer.on('data', (chunk: Buffer) => response.write(chunk) || stopping.aborted || answer.pause());
-  answer.on('end', () => response.end()).on('error', () => response.destroy());
-  response.on('drain', resume).setTimeout(IDLE_MS_MAX);
-  response.writeHead(answer.statusCode!, forwarded(answer.headers)).flushHeaders();
-}
-
-function forwarded(headers: IncomingHttpHeaders): IncomingHttpHeaders {
-  return Object.fromEntries(Object.entries(headers).filter(([name]) => !NOT_FORWARDED.has(name)));
 }
 
 function refuse(response: ServerResponse, status: 413 | 503): void {

@@ -1,12 +1,15 @@
 import { spawn, type ChildProcess } from 'node:child_process';
 import { setMaxListeners } from 'node:events';
-import { Agent, request, type IncomingMessage, type RequestOptions } from 'node:http';
+import { Agent, request, type ClientRequest, type IncomingMessage, type RequestOptions } from 'node:http';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 
 import { DRAIN_MS_MAX, RESTARTS_VARIABLE, type ServerMessage } from 'memoir/internal';
 
+import { Watchdog } from './watchdog.js';
+
 const STOP_MS_MAX = 30_000;
+const NO_ANSWER = new Error('The server has closed the connection without an answer.');
 
 export type Report = (line: string) => void;
 
@@ -14,6 +17,8 @@ export interface ServerSettings {
   /** The server's module, relative to a release. */
   readonly main: string;
   readonly dataDir: string;
+  /** Whether a server that hangs is killed, so that it starts again. */
+  readonly restartsHung: boolean;
 }
 
 /** V8 also accepts underscores in its flags. */
@@ -30,8 +35,6 @@ export class ReleaseProcess {
   readonly release: string;
   /** True when the process waits for `open`. False if it exits first. */
   readonly ready: Promise<boolean>;
-  /** True when the process can take over the folder, or has opened it. False if it exits first. */
-  readonly warm: Promise<boolean>;
   /** True when the process takes requests. False if it exits first. */
   readonly listening: Promise<boolean>;
   /** True when the process asks for a restart, because its log has failed. False if it exits first. */
@@ -46,6 +49,9 @@ export class ReleaseProcess {
   readonly #unanswered = new Set<Promise<unknown>>();
   readonly #stopping = new AbortController();
   #port: number | undefined;
+  #isWarm = false;
+  #answersPings = false;
+  #watchdog: Watchdog | undefined;
 
   /** @param report gets the errors and the progress of the process until it listens */
   constructor(release: string, { main, dataDir }: ServerSettings, restarts: number, report: Report) {
@@ -61,10 +67,12 @@ export class ReleaseProcess {
     createInterface(child.stderr!).on('line', print);
     child.on('error', (error) => print(`${release}: ${error.message}`));
     child.on('message', (message: ServerMessage) => {
+      if (message.kind === 'warm' || message.kind === 'notWarm') this.#isWarm = message.kind === 'warm';
       if (message.kind === 'notWarm') print(`The standby is not warm: ${message.reason}`);
       if (message.kind === 'listening') {
         this.#port = message.port;
         this.lineage = message.lineage;
+        this.#answersPings = message.answersPings === true;
       }
       if (message.kind === 'tooOld') this.isTooOld = true;
     });
@@ -76,7 +84,6 @@ export class ReleaseProcess {
     this.ready = this.#reports('ready');
     this.listening = this.#reports('listening');
     this.needsRestart = this.#reports('restart');
-    this.warm = Promise.race([this.#reports('warm'), this.listening]);
   }
 
   get pid(): number | undefined {
@@ -91,18 +98,39 @@ export class ReleaseProcess {
     return this.#stopping.signal;
   }
 
+  get isHung(): boolean {
+    return this.#watchdog?.isHung === true;
+  }
+
+  /** Whether an erasure or a restore is running. A release of 0.10 does not tell. */
+  async isRewriting(): Promise<boolean> {
+    return (await this.#watchdog?.ping()) === true;
+  }
+
+  /** Call once the process listens. `onChange` is called when `isHung` changes, but never for a release of 0.10. */
+  watch(onChange: () => void): void {
+    if (this.#answersPings && this.isServing) this.#watchdog = new Watchdog(this.#child, onChange);
+  }
+
+  /** True when the process can take over the folder, or has opened it. False if it exits first. */
+  async whenWarm(): Promise<boolean> {
+    if (!this.#child.connected) return false;
+    return this.#isWarm || Promise.race([this.#reports('warm'), this.listening]);
+  }
+
   /** Lets the process open the folder, as a standby if another one has it. */
   open(): void {
     void this.ready.then((isReady) => isReady && this.#child.send('open', () => {}));
   }
 
-  /** Resolves when the head of the answer has arrived. */
-  send(options: RequestOptions, body: Buffer): Promise<IncomingMessage> {
+  /** Resolves when the head of the answer has arrived. @param write sends the rest of the request */
+  send(options: RequestOptions, write: (outgoing: ClientRequest) => void): Promise<IncomingMessage> {
     const answer = new Promise<IncomingMessage>((resolve, reject) => {
       const target = { host: '127.0.0.1', port: this.#port, agent: this.#agent };
-      request({ ...options, ...target }, resolve)
-        .on('error', reject)
-        .end(body);
+      const outgoing = request({ ...options, ...target }, resolve).on('error', reject);
+      // After an answer that switches protocols, Node closes the connection without an error.
+      outgoing.on('close', () => reject(NO_ANSWER));
+      write(outgoing);
     });
     this.#unanswered.add(answer);
     return answer.finally(() => this.#unanswered.delete(answer));
@@ -112,6 +140,7 @@ export class ReleaseProcess {
   async stop(): Promise<void> {
     if (this.stopping.aborted) return this.exited;
     this.#stopping.abort();
+    this.#watchdog?.stop();
     // An idle connection would delay the exit.
     this.#agent.maxFreeSockets = 0;
     for (const socket of Object.values(this.#agent.freeSockets).flat()) socket?.destroy();
@@ -129,7 +158,12 @@ export class ReleaseProcess {
 
   #reports(kind: ServerMessage['kind']): Promise<boolean> {
     return new Promise((resolve) => {
-      this.#child.on('message', (message: ServerMessage) => message.kind === kind && resolve(true));
+      const listener = (message: ServerMessage) => {
+        if (message.kind !== kind) return;
+        this.#child.off('message', listener);
+        resolve(true);
+      };
+      this.#child.on('message', listener);
       void this.exited.then(() => resolve(false));
     });
   }

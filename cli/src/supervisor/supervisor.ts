@@ -4,6 +4,7 @@
 // - A deploy takes its turn only when its process is ready to open the folder. If it hangs earlier, restarts continue.
 // - The handover begins when the new release is warm, or when the old process has exited, since the new one then takes
 //   the folder anyway. Until then, a deploy can be cancelled.
+// - A deploy waits for a running erasure or restore, because the old release could not close its store before the end.
 // - The release of a failed deploy starts again only if the current one cannot.
 // - On data that were restored or replaced, only a deploy starts a release.
 import { EventEmitter, once } from 'node:events';
@@ -22,6 +23,9 @@ const START_MS_MAX = 10 * 60_000;
 const RETRY_MS = 5000;
 /** If a server has run this long before its log fails, the backoff of restarts begins again. */
 const STABLE_MS = 5 * 60_000;
+const REWRITE_POLL_MS = 250;
+/** Enough for a standby, which polls the log every 100 ms, to report that a rewrite has made its state useless. */
+const AFTER_REWRITE_MS = 1000;
 
 export interface DeployRequest {
   /** The absolute path of the release's folder. */
@@ -41,6 +45,8 @@ export class Supervisor {
   #doubt: string | undefined;
   /** How many servers in a row have restarted because their log failed. */
   #restarts = 0;
+  /** Whether the last attempt to start a release has failed, or was not allowed. */
+  #cannotStart = false;
 
   constructor(folder: DeployFolder, settings: ServerSettings, doubt: string | undefined) {
     this.#folder = folder;
@@ -53,22 +59,36 @@ export class Supervisor {
     return this.#active?.isServing ? this.#active : undefined;
   }
 
-  /** Rejects after the time limit, or when the supervisor stops. */
-  async waitForRelease(ms: number): Promise<void> {
+  /** True while the server hangs, or no release can start. A handover and a recovery do not count. */
+  get isDown(): boolean {
+    return this.serving?.isHung ?? this.#cannotStart;
+  }
+
+  /** Calls the listener when `isDown` becomes true. Returns a function that removes it. */
+  onDown(listener: () => void): () => void {
+    this.#events.on('down', listener);
+    return () => void this.#events.off('down', listener);
+  }
+
+  /** Rejects when the signal is aborted, or when the supervisor stops. */
+  async waitForRelease(signal: AbortSignal): Promise<void> {
     this.#stopping.signal.throwIfAborted();
-    if (this.serving === undefined) await once(this.#events, 'change', { signal: AbortSignal.timeout(ms) });
+    if (this.serving === undefined) await once(this.#events, 'change', { signal });
   }
 
   /** Starts a release unless one is serving, and tries again until that succeeds. */
   keepServing(): void {
-    if (this.#doubt !== undefined) return console.error(askForDeploy(this.#doubt));
+    if (this.#doubt !== undefined) {
+      this.#noteFailedStart();
+      return console.error(askForDeploy(this.#doubt));
+    }
     const restart = async () => {
       for (const release of [this.#folder.current()!, ...this.#folder.unfinished()])
         if (this.serving === undefined) await this.#start(release, console.error);
     };
     void this.#inTurn(restart)
       .catch((error: unknown) => this.#stopping.signal.aborted || console.error(error))
-      .then(() => this.serving ?? setTimeout(() => this.keepServing(), RETRY_MS).unref());
+      .then(() => this.serving ?? this.#retryLater());
   }
 
   /**
@@ -79,14 +99,17 @@ export class Supervisor {
   async deploy({ release, plan }: DeployRequest, report: Report, cancelled: AbortSignal): Promise<void> {
     if (release === this.serving?.release)
       throw new Error(`${release} is already serving. Put each release into a folder of its own.`);
+    const cancellation = once(cancelled, 'abort').then(() => false);
     const problem = await this.#diskProblem();
     if (problem !== undefined)
       throw new Error(`${problem} Nothing was deployed, and the old release is still serving.`);
     const signal = AbortSignal.any([cancelled, this.#stopping.signal]);
-    if (plan) await checkPlan(release, plan, { dataDir: this.#settings.dataDir, report, signal });
+    if (plan) {
+      await this.#waitForRewrite(report, cancellation); // it replaces the files that the plan reads
+      await checkPlan(release, plan, { dataDir: this.#settings.dataDir, report, signal });
+    }
     if (cancelled.aborted) throw new Error('The deploy was cancelled before it started a release.');
     const next = this.#spawn(release, report);
-    const cancellation = once(cancelled, 'abort').then(() => false);
     const isReady = await Promise.race([next.ready, cancellation]);
     await this.#inTurn(async () => {
       try {
@@ -110,13 +133,26 @@ export class Supervisor {
     this.#folder.addUnfinished(next.release);
     next.open();
     const isFolderFree = this.#active?.exited.then(() => true) ?? true;
-    if (!(await Promise.race([next.warm, isFolderFree, cancellation]))) return false;
-    const problem = await this.#diskProblem(); // the disk may have filled during the warm-up
-    if (problem !== undefined) throw new Error(problem);
+    do {
+      if (!(await Promise.race([cancellation, next.whenWarm(), isFolderFree]))) return false;
+      const problem = await this.#diskProblem(); // the disk may have filled during the warm-up
+      if (problem !== undefined) throw new Error(problem);
+    } while (await this.#waitForRewrite(report, cancellation));
     report(this.serving ? 'The new release is warm, and takes over.' : 'No release serves, so the new one takes over.');
     // The next process waits only for the folder's lock. The old one can take much longer to exit.
     void this.#active?.stop();
     return this.#activate(next, report);
+  }
+
+  /** Waits while the serving release erases or restores. Returns whether it has waited. */
+  async #waitForRewrite(report: Report, cancellation: Promise<unknown>): Promise<boolean> {
+    const refusal = cancellation.then(() => Promise.reject(new Error('The deploy was cancelled.')));
+    const isRewriting = () => Promise.race([refusal, this.serving?.isRewriting()]);
+    if (!(await isRewriting())) return false;
+    report('Waiting for an erasure or a restore to end. The old release serves meanwhile.');
+    while (await isRewriting()) await sleep(REWRITE_POLL_MS);
+    await sleep(AFTER_REWRITE_MS);
+    return true;
   }
 
   /** On a full disk, a serving release still answers reads, but no other could open the log. */
@@ -136,6 +172,7 @@ export class Supervisor {
     }
     const old = await this.#start(release, report);
     if (old === this.#active) return `The new release did not take over, and ${release} is serving again.`;
+    this.#noteFailedStart();
     const cause = old.isTooOld ? 'cannot start, because the data have been migrated' : 'does not start either';
     return `NO RELEASE IS SERVING: ${release} ${cause}. Deploy a fix, or restore a backup.`;
   }
@@ -165,6 +202,8 @@ export class Supervisor {
     }
     this.#active = child;
     this.#doubt = undefined;
+    this.#cannotStart = false;
+    child.watch(() => this.#handleHang(child));
     this.#events.emit('change');
     void child.exited.then(() => this.keepServing());
     void this.#stopIfLogFails(child);
@@ -191,6 +230,25 @@ export class Supervisor {
     if (!needsRestart) return;
     this.#restarts++;
     await child.stop();
+  }
+
+  #handleHang(child: ReleaseProcess): void {
+    if (!child.isHung) return console.error(`Process ${child.pid} responds again.`);
+    const { restartsHung } = this.#settings;
+    const action = restartsHung ? 'It is killed, and starts again.' : 'To have it restarted, pass --restart-hung.';
+    console.error(`Process ${child.pid} hangs: it has not responded for a minute. ${action}`);
+    this.#events.emit('down');
+    if (restartsHung) void child.kill();
+  }
+
+  #retryLater(): void {
+    this.#noteFailedStart();
+    setTimeout(() => this.keepServing(), RETRY_MS).unref();
+  }
+
+  #noteFailedStart(): void {
+    this.#cannotStart = true;
+    this.#events.emit('down');
   }
 
   #inTurn(work: () => Promise<void>): Promise<void> {

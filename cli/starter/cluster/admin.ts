@@ -12,11 +12,12 @@ interface Node {
 /** Serves the probes and the metrics. They need no login, so keep their port private. */
 export function adminHandler(node: Node, metrics: StoreMetrics): RequestListener {
   return ({ url }, response) => {
+    const [path] = url!.split('?');
     const answer = (isOk: boolean) =>
       response.writeHead(isOk ? 200 : 503, { 'content-type': 'application/json' }).end(JSON.stringify(node.status()));
-    if (url === '/health') answer(isAlive(node));
-    else if (url === '/ready') isReady(node).then(answer, () => answer(false));
-    else if (url === '/metrics') response.setHeader('content-type', metrics.contentType).end(metrics.text());
+    if (path === '/health') answer(isAlive(node));
+    else if (path === '/ready') isReady(node).then(answer, () => answer(false));
+    else if (path === '/metrics') response.setHeader('content-type', metrics.contentType).end(metrics.text());
     else response.writeHead(404).end();
   };
 }

@@ -25,9 +25,11 @@ const control = await openControlSocket(node, { dir: join(config.dir, 'state') }
 if (config.tlsDir) watchCertificates(node.consensus, config.tlsDir);
 const backup = await backUpNode(config);
 
+// A load balancer must close an idle connection before the server does, and many do so after a minute.
+const httpOptions = { keepAliveTimeout: 120_000 };
 const servers = [
-  createServer(nodeHandler(handler)).listen(config.port, config.host),
-  createServer(adminHandler(node, metrics({ tasks: node, ...(backup && { backup }) }))).listen(
+  createServer(httpOptions, nodeHandler(handler)).listen(config.port, config.host),
+  createServer(httpOptions, adminHandler(node, metrics({ tasks: node, ...(backup && { backup }) }))).listen(
     config.adminPort,
     config.host,
   ),

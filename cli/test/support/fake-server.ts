@@ -1,5 +1,7 @@
 // Replaces the starter's main.ts in tests of the supervisor. It has no store. Files in the release's folder control it:
 // `pause-<step>` and `fail-<step>` act while they exist, and `migrates` makes the data too new for other releases.
+// `block-<step>` blocks the event loop. `rewrites` stands for a running erasure, `cools` for its effect on a standby,
+// and `is-0.10` makes it ignore pings.
 import { once } from 'node:events';
 import { existsSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
@@ -7,9 +9,20 @@ import type { AddressInfo } from 'node:net';
 import { basename, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 
-import { stopWithSupervisor, tellSupervisor, waitForTurn } from '../../../src/tools/lifecycle/supervisor-channel.js';
+import {
+  answerPings,
+  stopWithSupervisor,
+  tellSupervisor,
+  waitForTurn,
+} from '../../../src/tools/lifecycle/supervisor-channel.js';
 
-async function step(name: 'start' | 'warmUp' | 'takeOver'): Promise<void> {
+function block(name: string): void {
+  if (existsSync(`block-${name}`)) console.error('blocked');
+  while (existsSync(`block-${name}`)) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 10);
+}
+
+async function step(name: 'start' | 'warmUp' | 'reload' | 'takeOver'): Promise<void> {
+  block(name);
   if (existsSync(`pause-${name}`)) console.error('paused');
   while (existsSync(`pause-${name}`)) await sleep(10);
   if (existsSync(`fail-${name}`)) process.exit(1);
@@ -22,6 +35,12 @@ await step('start');
 await waitForTurn();
 await step('warmUp');
 await tellSupervisor({ kind: 'warm' });
+if (existsSync('pause-reload')) {
+  while (!existsSync('cools')) await sleep(10);
+  await tellSupervisor({ kind: 'notWarm', reason: 'the log was erased' });
+  await step('reload');
+  await tellSupervisor({ kind: 'warm' });
+}
 
 const migrated = join(process.env['DATA_DIR']!, 'is-migrated');
 if (existsSync('migrates')) writeFileSync(migrated, '');
@@ -32,6 +51,12 @@ else if (existsSync(migrated)) {
 await step('takeOver');
 
 const identity = JSON.stringify({ name: basename(process.cwd()), pid: process.pid });
-const server = createServer((_request, response) => response.end(identity));
+const server = createServer((request, response) => {
+  if (request.url === '/block') block('request');
+  response.end(identity);
+});
+const isCurrent = !existsSync('is-0.10');
+if (isCurrent) answerPings(() => existsSync('rewrites'));
 await once(server.listen(0, '127.0.0.1'), 'listening');
-await tellSupervisor({ kind: 'listening', port: (server.address() as AddressInfo).port });
+const { port } = server.address() as AddressInfo;
+await tellSupervisor({ kind: 'listening', port, ...(isCurrent && { answersPings: true }) });

@@ -6,6 +6,7 @@ import { settlesWithin } from '../../core/facade.js';
 import { nodeHandler, type NodeHandler } from '../../web/server/node/node-handler.js';
 import { onExpressPromise } from './express-promises.js';
 import { healthChecks } from './health.js';
+import { IDLE_MS_MAX, pathOf } from './public-http.js';
 import type { ServerApp, ServerBackup } from './server-types.js';
 import { DRAIN_MS_MAX, isSupervised } from './supervisor-channel.js';
 
@@ -30,7 +31,7 @@ export class DrainingServer {
     this.#server = createServer((request, response) => this.#accept(request, response));
     onExpressPromise((request, settled) => this.#requests.has(request) && this.#track(settled));
     // Closing an idle connection could reset the supervisor's next request.
-    if (isSupervised()) this.#server.keepAliveTimeout = 0;
+    this.#server.keepAliveTimeout = isSupervised() ? 0 : IDLE_MS_MAX;
   }
 
   /** Returns the port. */
@@ -77,7 +78,7 @@ export class DrainingServer {
   }
 
   async #route(request: IncomingMessage, response: ServerResponse): Promise<void> {
-    const check = this.#checks.get(request.url!);
+    const check = this.#checks.get(pathOf(request));
     const next = (error?: unknown): void =>
       error ? this.#fail(response, error, statusOf(error)) : this.#api(request, response);
     if (check !== undefined) response.writeHead((await check()) ? 200 : 503).end();

@@ -6,12 +6,14 @@
 import { once, setMaxListeners } from 'node:events';
 
 import { checkOptions, MemoirError, messageOf, settlesWithin } from '../../core/facade.js';
+import { internalsOf, IS_REWRITING } from '../../store/facade.js';
 import { openControlSocket, type ControlSocket } from '../control/control-socket.js';
 import { DrainingServer } from './draining-server.js';
 import { waitUntilRestartHelps } from './failed-log.js';
 import { flushOutput, ignoreClosedOutput } from './process-output.js';
 import type { RunServerOptions, ServerApp, ServerBackup } from './server-types.js';
 import {
+  answerPings,
   DRAIN_MS_MAX,
   isSupervised,
   standbyOptions,
@@ -55,6 +57,8 @@ const ORIGINS = {
  * After a failed write, as on a full disk, the server refuses commands, starts no effects, and keeps answering reads.
  * It tries to write and sync 4 MiB in `dir`, at intervals that grow from 1 to 30 seconds. Under the supervisor,
  * requests wait during the restart that follows.
+ *
+ * It closes a connection that has been idle for two minutes. Your load balancer must close it earlier.
  *
  * It runs one store from `openStore`. For a cluster or many stores, use `nodeHandler`.
  *
@@ -151,7 +155,9 @@ class ServerProcess<L extends ServerBackup> {
     }
     if (isSupervised()) {
       process.on('message', (message) => message === 'drain' && this.#drain());
-      await tellSupervisor({ kind: 'listening', port: await server.listen(LOOPBACK, 0), lineage: app.store.lineage });
+      answerPings(() => internalsOf(app.store)[IS_REWRITING] === true);
+      const ownPort = await server.listen(LOOPBACK, 0);
+      await tellSupervisor({ kind: 'listening', port: ownPort, lineage: app.store.lineage, answersPings: true });
     } else console.log(`Listening on http://${host}:${await server.listen(host, port)} (process ${process.pid})`);
     await this.#stopRequested;
   }

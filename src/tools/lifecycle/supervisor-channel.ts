@@ -1,16 +1,22 @@
 // The server's side of a deploy. The supervisor starts it with `--supervised`, and with a channel for messages.
 // Either side can be the copy in a starter of 0.9. Such a supervisor ignores unknown messages, but such a server takes
-// every message for `drain` once it listens.
+// every message for `drain` once it listens. So only a server that announces `answersPings` gets a `ping`.
 import { on } from 'node:events';
 
 import type { StandbyOptions } from '../../store/facade.js';
 
-/** What a server tells its supervisor, which sends only the strings `open` and `drain`. */
+/** What a server tells its supervisor, which sends only the strings `open`, `ping` and `drain`. */
 export type ServerMessage =
   | { readonly kind: 'ready' }
   | { readonly kind: 'warm' }
   | { readonly kind: 'notWarm'; readonly reason: string }
-  | { readonly kind: 'listening'; readonly port: number; readonly lineage?: string | undefined }
+  | {
+      readonly kind: 'listening';
+      readonly port: number;
+      readonly lineage?: string | undefined;
+      readonly answersPings?: true;
+    }
+  | { readonly kind: 'pong'; readonly isRewriting: boolean }
   | { readonly kind: 'tooOld' }
   | { readonly kind: 'restart' };
 
@@ -36,6 +42,13 @@ export async function waitForTurn(): Promise<void> {
   const messages = on(process, 'message');
   await tellSupervisor({ kind: 'ready' });
   for await (const [message] of messages) if (message === 'open') break;
+}
+
+/** Shows the supervisor that the event loop runs, and whether a deploy must wait for an erasure or a restore. */
+export function answerPings(isRewriting: () => boolean): void {
+  process.on('message', (message) => {
+    if (message === 'ping') void tellSupervisor({ kind: 'pong', isRewriting: isRewriting() });
+  });
 }
 
 /** The option `standby` of `openStore`: loads the data while the old release still has the folder. */

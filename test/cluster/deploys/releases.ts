@@ -102,7 +102,7 @@ export const earlierStarter = all(
   ...['supervise', 'deploy'].map((name) =>
     replace('../package.json', `memoir ${name} --folder server`, `node --import tsx server/scripts/${name}.ts`),
   ),
-  replace('../package.json', ' --require-equal-projections', ''),
+  ...[' --require-equal-projections', ' --restart-hung'].map((flag) => replace('../package.json', flag, '')),
   replace('main.ts', 'else api(', 'else return api('),
   testRoutes,
 );

@@ -19,7 +19,7 @@ async function start(routes: ServerRoutes) {
     process.argv.pop();
     server.drain();
   });
-  const send = (method: string) => fetch(`http://127.0.0.1:${port}`, { method });
+  const send = (method: string, path = '') => fetch(`http://127.0.0.1:${port}${path}`, { method });
   return {
     send,
     drain() {
@@ -57,6 +57,15 @@ it('waits for an Express route that starts during the drain, and answers before 
   expect(await hasFinished()).toBe(false);
   work.reject(new Error('failed'));
   expect(await hasFinished()).toBe(true);
+});
+
+it('answers health checks with HEAD and a query string, and keeps idle connections for two minutes', async () => {
+  const { send } = await start((_request, response) => response.writeHead(404).end());
+  expect((await send('HEAD', '/health?probe=1')).status).toBe(200);
+  expect((await send('HEAD', '/health/backup?')).status).toBe(503);
+  const answer = await send('GET', '/health/effects?a?b');
+  expect([answer.status, answer.headers.get('keep-alive')]).toEqual([200, 'timeout=120']);
+  expect((await send('GET', '/healthy?/health')).status).toBe(404);
 });
 
 it.each([
