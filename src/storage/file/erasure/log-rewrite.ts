@@ -1,4 +1,6 @@
 import { assert } from '../../../platform/assert.js';
+import { platform } from '../../../platform/platform.js';
+import { TimeSlice } from '../../../platform/scheduling/time-slices.js';
 import { ByteWriter } from '../../../codecs/bytes/byte-writer.js';
 import { writeBlock } from '../../../codecs/bytes/avro-container.js';
 import type { LogChange, RewrittenFiles, WrittenSchema } from '../../../log/byte-log.js';
@@ -170,7 +172,7 @@ export class FolderRewrite {
     try {
       const changes = new Map<number, Uint8Array>();
       for await (const block of blocksOf(file, old)) {
-        this.#collect(block, old.header.schema, changes);
+        await this.#collect(block, old.header.schema, changes);
         await host.pause();
       }
       if (!this.#isMigration && !isLast && changes.size === 0) return this.#add(old);
@@ -226,15 +228,20 @@ export class FolderRewrite {
     return canContinue(this.#headerFor(old, old.erasure), next);
   }
 
-  /** Finds the entries of a block that change. */
-  #collect(block: SegmentBlock, schema: WrittenSchema, changes: Map<number, Uint8Array>): void {
+  /** Finds the entries of a block that change. A block can hold thousands, so this works in time slices. */
+  async #collect(block: SegmentBlock, schema: WrittenSchema, changes: Map<number, Uint8Array>): Promise<void> {
+    const frames: Frame[] = [];
     forEachFrame(block, (at) => {
       const frame = readFrame(block.bytes, at, block.end);
-      const { offset, body } = frame;
-      const changed = this.#parts.change.entry({ offset, body, schema });
-      if (changed !== undefined) changes.set(offset, changed);
+      frames.push(frame);
       return frame;
     });
+    const slice = new TimeSlice(platform);
+    for (const { offset, body } of frames) {
+      const changed = this.#parts.change.entry({ offset, body, schema });
+      if (changed !== undefined) changes.set(offset, changed);
+      if (slice.isDue()) await slice.pause();
+    }
   }
 
   #rewriteBlock(block: SegmentBlock, changes: ReadonlyMap<number, Uint8Array>, made: Segment): Uint8Array {
