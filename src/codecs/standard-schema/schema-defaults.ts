@@ -82,7 +82,7 @@ function ifAccepted(node: unknown, value: unknown): unknown {
   return 'issues' in result && result.issues !== undefined ? undefined : value;
 }
 
-/** The default of a field as source text, or `…` if it varies, is invalid or is not JSON. Undefined if there is none. */
+/** The default of a field as source text, if it has one. It is `…` if it varies, is invalid or is not JSON. */
 export function defaultSource(schema: StandardSchema, path: readonly string[]): string | undefined {
   const compute = schemaDefaultAt(schema, path);
   if (compute === undefined) return undefined;
