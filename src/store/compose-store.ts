@@ -31,14 +31,15 @@ export function memoryStore<S extends Tables, E extends Events>(parts: FullParts
   });
 }
 
-/** Makes a store that commits to a log outside the process. */
+/** Makes a store that commits to a log outside the process. @param isAfterCrash as `ByteLog.wasAbandoned` */
 export function durableStore(
   parts: FullParts,
   writer: DurableWriter | SyncWriter,
   consumers: NamedConsumers | undefined,
+  isAfterCrash = false,
 ): DurableStore<Tables, Events> | SyncStore<Tables, Events> {
   prepareForWrites(parts);
-  const effects = effectsOfStore(parts, writer);
+  const effects = effectsOfStore(parts, writer, isAfterCrash);
   const project: LoggedStoreParts['project'] = (...given) => followStore(parts, writer, ...given);
   const all = { parts, writer, consumers, effects, project, openFork };
   return writer instanceof SyncWriter
@@ -47,8 +48,12 @@ export function durableStore(
 }
 
 /** Starts effects, except in a state machine: there they must not write to the store, so `MachineSetup` has them. */
-function effectsOfStore(parts: FullParts, writer: Pick<StoreWriter, 'commit'>): OutboxProcessor | undefined {
-  return parts.settings.machine === undefined ? startEffects(parts, writer) : undefined;
+function effectsOfStore(
+  parts: FullParts,
+  writer: Pick<StoreWriter, 'commit'>,
+  isAfterCrash = false,
+): OutboxProcessor | undefined {
+  return parts.settings.machine === undefined ? startEffects(parts, writer, true, isAfterCrash) : undefined;
 }
 
 /** Makes a store that only reads from these parts. Its batches come from elsewhere. */

@@ -16,6 +16,8 @@ import type { StoresSettings } from './stores-settings.js';
 export const WAKE_AHEAD_MS = 1000;
 /** A store that has closed with work which it could not do wakes up after this time, in ms. */
 export const WAKE_AGAIN_MS = 60_000;
+/** The wake-up time of a store that closes with due deliveries. It is not 0, which a store has while it is open. */
+const WAKE_AT_ONCE = 1;
 /** A store with deliveries that nobody runs sleeps for at most this time, in ms. */
 const ORPHAN_SLEEP_MS_MAX = 3_600_000;
 /** Work that has been due for this long without any commit is stuck, in ms. */
@@ -39,6 +41,11 @@ function reportWakeAt(oldest: number, now: number): number {
   return age < REPORTED_AFTER_MS
     ? oldest + REPORTED_AFTER_MS + WAKE_AHEAD_MS
     : now + Math.min(age, ORPHAN_SLEEP_MS_MAX);
+}
+
+/** False if the store's previous owner is known to have closed it. */
+function mayHaveCrashed({ wakeAtBefore }: Claim): boolean {
+  return wakeAtBefore === 0;
 }
 
 /** True if this process is a script that must not fire timers, because their events would miss effects it lacks. */
@@ -90,7 +97,7 @@ export class ResidentStore {
     const { parts, effects } = resident.#internals;
     // Setting the name here is early enough, since effect handlers start in a later turn of the event loop.
     if (parts.settings.outbox !== undefined) parts.settings.outbox.store = name;
-    if (resident.buildFailure === undefined) effects?.setActive(claim.isOwner);
+    if (resident.buildFailure === undefined) effects?.setActive(claim.isOwner, mayHaveCrashed(claim));
     else await resident.setClaim(claim).catch(onError);
     return resident;
   }
@@ -99,7 +106,7 @@ export class ResidentStore {
   async setClaim(claim: Claim): Promise<void> {
     this.claim = claim;
     if (claim.isOwner) await (this.buildFailure === undefined ? this.sync() : this.#resign());
-    this.#internals.effects?.setActive(this.claim.isOwner);
+    this.#internals.effects?.setActive(this.claim.isOwner, mayHaveCrashed(this.claim));
   }
 
   /** Defined while the store refuses writes, because this process could not build its projections. */
@@ -169,7 +176,7 @@ export class ResidentStore {
       await this.store.close({ handover });
       if (hasFailed || parts.committer.pending.length > 0 || this.#hasScriptWritten()) return;
       const later = now + WAKE_AGAIN_MS;
-      const deliverAt = isEvicted && this.claim.isOwner ? later : 0;
+      const deliverAt = isEvicted && this.claim.isOwner ? later : WAKE_AT_ONCE;
       const dueTimes = this.#dueTimes().map((at) => (isStuck && at <= now ? later : at));
       const timerAt = this.leavesTimers ? parts.timerQueue.next() : Infinity;
       const foreignAt = effects?.hasForeignWork === true ? later : Infinity;

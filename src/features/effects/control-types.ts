@@ -33,7 +33,7 @@ export interface StoreEffects {
    */
   parked(effect?: string): readonly Delivery[];
   /**
-   * Retries a parked delivery, with its count of attempts reset.
+   * Retries a parked delivery, with its counts of attempts and of crashes reset.
    *
    * @throws (rejects) `OptionInvalid`
    */

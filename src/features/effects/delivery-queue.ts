@@ -143,6 +143,13 @@ export class DeliveryQueue {
     }
   }
 
+  /** As `take`, for a given delivery. Undefined if that cannot run. */
+  takeByKey(key: string): QueuedDelivery | undefined {
+    const delivery = this.#deliveries.get(key);
+    if (delivery === undefined || delivery.lane.isBusy || delivery.lane.first !== delivery) return undefined;
+    return canRun(delivery) ? this.retake(delivery) : undefined;
+  }
+
   /** Marks a delivery that is already running as taken, after the queue was rebuilt. */
   retake({ key, attempts }: QueuedDelivery): QueuedDelivery | undefined {
     const delivery = this.#deliveries.get(key);

@@ -58,18 +58,19 @@ export class DeliveryRecorder {
     await Promise.resolve();
     while (this.#waiting.length > 0) {
       const group = this.#waiting.splice(0);
-      const isRecorded = await this.#commit(group.map(({ outcome }) => outcome));
+      const isRecorded = await this.commit(() => changeFor(group.map(({ outcome }) => outcome)));
       for (const { resolve } of group) resolve(isRecorded);
     }
     this.#isWriting = false;
   }
 
-  async #commit(outcomes: readonly DeliveryOutcome[]): Promise<boolean> {
+  /** Writes a change, and retries after failures. Resolves with false if it will not be written here. */
+  async commit(change: () => OutboxChange): Promise<boolean> {
     const { effect, writer, isActive, onError } = this.#parts;
     let isReported = false;
     for (let failures = 0; !this.#isStopped && isActive(); failures++) {
       try {
-        await writer.commit(effect, () => changeFor(outcomes));
+        await writer.commit(effect, change);
         return true;
       } catch (error) {
         const isExpected = writer.isExpected?.(error) === true;

@@ -27,13 +27,15 @@ export class EffectLease {
   /** By effect: how many deliveries were left to a newer release when this process last gave it up. */
   readonly #offered = new Map<string, number>();
   #watching: Promise<void> = Promise.resolve();
+  #onClaim: (effect: string, isAfterCrash: boolean) => void = () => undefined;
 
   constructor(parts: EffectLeaseParts) {
     this.#parts = parts;
     this.#silence = new SilenceDetector(parts.takeoverMs);
   }
 
-  start(): void {
+  start(onClaim: (effect: string, isAfterCrash: boolean) => void): void {
+    this.#onClaim = onClaim;
     this.#watching = this.#watch();
   }
 
@@ -103,6 +105,7 @@ export class EffectLease {
     }
     // Claim the effect: a process of a newer release would have done so by now.
     this.#offered.set(effect, runner === undefined ? left : 0);
+    this.#onClaim(effect, runner !== undefined);
     await this.#pass(effect, runner, log.process);
     this.#silence.forget(effect);
     // Deleting the old runner's heartbeat is only cleanup.

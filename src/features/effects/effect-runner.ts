@@ -9,6 +9,9 @@ import type { AnyEvent } from '../../log/batch.js';
 import type { EffectDefinition } from './effect.js';
 import { LEFT_PREFIX, storedEvent } from '../events/stored-event.js';
 import type { Erasures, ErasuresSince } from '../../log/erasure/erasures.js';
+import type { AttemptMark } from '../../log/system-catalog/attempts.js';
+import { attemptGate, type Leave } from './attempt-gate.js';
+import { isGuilty, type CrashGuard } from './crash-guard.js';
 import type { DeliveryQueue, QueuedDelivery } from './delivery-queue.js';
 import type { DeliveryRecorder } from './delivery-recorder.js';
 import type { EffectHealth } from './effect-health.js';
@@ -23,6 +26,7 @@ export interface EffectRunnerParts {
   readonly reader: OutboxReader;
   readonly recorder: DeliveryRecorder;
   readonly health: EffectHealth;
+  readonly guard: CrashGuard;
   readonly transactions: HandlerTransactions;
   readonly erasures: Erasures;
   /** The name, in messages, of the object that has the property `effects`. */
@@ -43,6 +47,8 @@ interface Run {
   delivery: QueuedDelivery | undefined;
   readonly stopping: AbortController;
   ended: Promise<void>;
+  /** Undefined until the attempt has passed the gate. */
+  leave: Leave | undefined;
 }
 
 /** Why an attempt failed. */
@@ -96,14 +102,14 @@ export class EffectRunner {
 
   /** Cancels the retry delays. Resolves when no handler is running. */
   async finish(): Promise<void> {
-    this.#retries.end();
+    this.#endWaits();
     await Promise.all(Array.from(this.#runs, ({ ended }) => ended));
   }
 
   /** Aborts the signals of all running handlers, and cancels the retry delays. */
   stop(): void {
     this.#parts.health.endFailures();
-    this.#retries.end();
+    this.#endWaits();
     for (const { stopping } of this.#runs) detached(() => stopping.abort());
   }
 
@@ -116,6 +122,13 @@ export class EffectRunner {
     return this.#parts.reader.queueOf(this.#parts.definition.name);
   }
 
+  #endWaits(): void {
+    this.#retries.end();
+    this.#parts.guard.stop();
+    // A handler that ignores its signal may never end, and must not make other stores wait.
+    for (const { leave } of this.#runs) leave?.();
+  }
+
   async #beginLater(): Promise<void> {
     await platform.pause();
     this.#isScheduled = false;
@@ -123,7 +136,7 @@ export class EffectRunner {
   }
 
   #begin(): void {
-    const { definition, mayRun, onEnd } = this.#parts;
+    const { definition, guard, mayRun, onEnd } = this.#parts;
     const missedFrom = this.#parts.missedFrom();
     if (missedFrom !== this.#deferredFor && this.#deferred.length > 0) {
       for (const delivery of this.#deferred.splice(0)) this.#queue.release(delivery);
@@ -131,25 +144,54 @@ export class EffectRunner {
     }
     this.#deferredFor = missedFrom;
     while (this.#runs.size < definition.concurrency && mayRun()) {
-      const delivery = this.#queue.take();
+      const delivery = guard.take();
       if (delivery === undefined) return;
       if (delivery.offset >= missedFrom && delivery.lane.stream !== undefined) {
         this.#deferred.push(delivery);
         continue;
       }
       const { key } = delivery;
-      const run: Run = { key, delivery, stopping: new AbortController(), ended: Promise.resolve() };
+      const run: Run = { key, delivery, stopping: new AbortController(), ended: Promise.resolve(), leave: undefined };
       this.#runs.add(run);
       run.ended = detached(() => this.#run(run));
     }
   }
 
   async #run(run: Run): Promise<void> {
+    const mark = this.#parts.guard.examine(run.delivery!);
+    if (mark === undefined) run.leave = attemptGate.tryEnter();
+    const waitMs = await (run.leave === undefined ? this.#deliverGuarded(run, mark) : this.#deliver(run));
+    run.leave?.();
+    this.#runs.delete(run);
+    const { delivery } = run;
+    if (delivery === undefined || waitMs === undefined) return this.#release(delivery);
+    this.#retries.add(delivery, waitMs);
+    this.wake();
+  }
+
+  /** Runs a delivery that may have crashed the process, or that has to wait for one. Returns as `#deliver`. */
+  async #deliverGuarded(run: Run, mark: AttemptMark | undefined): Promise<number | undefined> {
+    const { guard, health, erasures, mayRun } = this.#parts;
+    let waitMs: number | undefined;
+    if (mark !== undefined && isGuilty(mark)) {
+      const error = new Error(`the process has crashed ${mark.count} times in a row while the handler was running`);
+      health.noteError(error.message);
+      await this.#park(run.key, { error, isFinal: false }, mark.count, erasures.fromNow());
+    } else {
+      if (!(await guard.admit(run.key, mark, (leave) => (run.leave = leave)))) return undefined;
+      if (run.delivery !== undefined && !run.stopping.signal.aborted && mayRun()) waitMs = await this.#deliver(run);
+    }
+    const isDue = run.delivery !== undefined && !run.delivery.isRemoved && !run.delivery.isParked;
+    if (mark !== undefined) await guard.acquit(run.key, isDue);
+    return mayRun() ? waitMs : undefined;
+  }
+
+  /** Makes one attempt, and records its outcome. Returns the wait before the next attempt, in ms, if there is one. */
+  async #deliver(run: Run): Promise<number | undefined> {
     const { recorder, health, mayRun } = this.#parts;
     const attempt = run.delivery!.attempts + 1;
     const erased = this.#parts.erasures.fromNow();
     const failure = await this.#attempt(run, attempt);
-    let waitMs: number | undefined;
     if (failure === undefined) {
       health.endFailures();
       await recorder.record({ key: run.key, parked: undefined });
@@ -159,14 +201,10 @@ export class EffectRunner {
       if (this.#canRetry(failure, attempt)) {
         if (run.delivery !== undefined) health.noteRetry(run.delivery, erased().length > 0 ? undefined : failure.error);
         // Back off only if this process may retry, so that closing the store is not delayed.
-        if (mayRun()) waitMs = this.#waitAfter(attempt);
+        if (mayRun()) return this.#waitAfter(attempt);
       } else await this.#park(run.key, failure, attempt, erased);
     }
-    this.#runs.delete(run);
-    const { delivery } = run;
-    if (delivery === undefined || waitMs === undefined) return this.#release(delivery);
-    this.#retries.add(delivery, waitMs);
-    this.wake();
+    return undefined;
   }
 
   /** Lets the next delivery of the stream run, or this one again. */

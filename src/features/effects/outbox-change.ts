@@ -3,10 +3,11 @@
 
 import { DELIVERIES_TABLE, EFFECTS_TABLE } from '../../codecs/schema/table-roles.js';
 import { isSameLog } from '../../log/lineage.js';
+import { attemptMarks, setAttemptMark, type AttemptMark, type StoredMark } from '../../log/system-catalog/attempts.js';
 import type { OpenTransaction } from '../../txn/transaction.js';
 import type { Limits } from '../../txn/writes/write-context.js';
 import { effectLineage } from './environment.js';
-import type { DeliveryRow, EffectRow } from './outbox-tables.js';
+import { deliveryAt, type DeliveryRow, type EffectRow } from './outbox-tables.js';
 import type { Outbox } from './outbox.js';
 
 interface Outcome {
@@ -27,6 +28,7 @@ export type OutboxChange =
   | { readonly kind: 'outcomes'; readonly outcomes: readonly Outcome[] }
   | { readonly kind: 'retry'; readonly key: string }
   | { readonly kind: 'skip'; readonly key: string }
+  | ({ readonly kind: 'mark'; readonly key: string } & AttemptMark)
   | Resumption;
 
 export const NO_LIMITS: Limits = { rowBytesMax: Infinity, batchChangesMax: Infinity, batchBytesMax: Infinity };
@@ -41,7 +43,9 @@ export function applyOutboxChange(tx: OpenTransaction, outbox: Outbox, effect: s
       return;
     case 'retry':
       if (deliveries.has(change.key)) deliveries.update(change.key, { parked: undefined });
-      return;
+      return unmark(tx, change.key);
+    case 'mark':
+      return mark(tx, change.key, change);
     case 'skip':
       deliveries.delete(change.key);
       return;
@@ -55,7 +59,30 @@ function recordOutcome(tx: OpenTransaction, { key, parked }: Outcome): void {
   const row = deliveries.get(key) as DeliveryRow | undefined;
   if (row === undefined) return;
   if (parked === null) deliveries.delete(key);
-  else if (row.parked === undefined) deliveries.update(key, { parked: { at: tx.at, ...parked } });
+  else if (row.parked === undefined) {
+    deliveries.update(key, { parked: { at: tx.at, ...parked } });
+    unmark(tx, key);
+  }
+}
+
+/** Sets the mark of a delivery. The mark of a deleted delivery needs no removal: its slot counts as free. */
+function mark(tx: OpenTransaction, key: string, { count, overlap }: AttemptMark): void {
+  const deliveries = tx.writer(DELIVERIES_TABLE);
+  const row = deliveries.get(key) as DeliveryRow | undefined;
+  if (row === undefined || (count > 0 && row.parked !== undefined)) return;
+  const { effect, offset, place } = row;
+  const marks = attemptMarks(tx.storedSequences, effect);
+  const own = marks.findIndex((one) => one.offset === offset && one.place === place);
+  if (own < 0 && count === 0) return;
+  const isFree = (one: StoredMark): boolean => one.count === 0 || deliveryAt(deliveries, effect, one) === undefined;
+  const slot = [own, marks.findIndex(isFree), marks.length].find((index) => index >= 0)!;
+  // The previous process may have removed its mark after this one has read it. Then the count starts again.
+  const countMax = (marks[own]?.count ?? 0) + 1;
+  setAttemptMark(tx, effect, slot, { offset, place, count: Math.min(count, countMax), overlap });
+}
+
+function unmark(tx: OpenTransaction, key: string): void {
+  mark(tx, key, { count: 0, overlap: 'none' });
 }
 
 function resume(tx: OpenTransaction, outbox: Outbox, effect: string, { lineage, from }: Resumption): void {

@@ -5,6 +5,7 @@ import { settlesWithin } from '../../platform/async/settles-within.js';
 import type { AnyBatch } from '../../log/batch.js';
 import type { Listener } from '../../log/memory/feed.js';
 import { erasesOf } from '../../log/erasure/erasure-batch.js';
+import { CrashGuard } from './crash-guard.js';
 import { DeliveryRecorder } from './delivery-recorder.js';
 import { EffectCatchUp } from './effect-catch-up.js';
 import { EffectHealth } from './effect-health.js';
@@ -31,7 +32,8 @@ const HANDOVER_MS = 5000;
 
 /** Decides which process runs an effect. */
 interface EffectLease {
-  start(): void;
+  /** @param onClaim called before this process claims an effect */
+  start(onClaim: (effect: string, isAfterCrash: boolean) => void): void;
   stop(): void;
   close(): Promise<void>;
 }
@@ -42,6 +44,7 @@ interface Effect {
   readonly recorder: DeliveryRecorder;
   readonly catchUp: EffectCatchUp;
   readonly health: EffectHealth;
+  readonly guard: CrashGuard;
 }
 
 /** Runs the effects of a store. */
@@ -82,9 +85,10 @@ export class OutboxProcessor implements Listener {
       const catchUp = new EffectCatchUp({ parts, outbox: reader.outbox, definition, writer: direct, isActive });
       const missedFrom = (): number => catchUp.missedFrom;
       const health = new EffectHealth(definition, parts.settings);
+      const guard = new CrashGuard({ definition, reader, recorder, writer });
       const shared = { reader, erasures, owner, transactions: this.transactions, onError, onEnd };
-      const runner = new EffectRunner({ ...shared, definition, recorder, health, mayRun, missedFrom });
-      return { name, recorder, catchUp, health, runner };
+      const runner = new EffectRunner({ ...shared, definition, recorder, health, guard, mayRun, missedFrom });
+      return { name, recorder, catchUp, health, guard, runner };
     });
     reader.lastErrorOf = (effect) => this.#effects.find(({ name }) => name === effect)?.health.lastError;
     reader.isRunning = (effect) =>
@@ -115,11 +119,16 @@ export class OutboxProcessor implements Listener {
     return Math.min(...waiting.map(({ name }) => this.#reader.queueOf(name).oldest ?? Infinity));
   }
 
-  /** Starts or stops running the effects in this process. */
-  setActive(isActive: boolean): void {
+  /**
+   * Starts or stops running the effects in this process.
+   *
+   * @param isAfterCrash true unless the process that ran them before is known to have stopped cleanly
+   */
+  setActive(isActive: boolean, isAfterCrash = false): void {
     if (isActive === this.#isActive || this.#parts.settings.importing) return;
     this.#isActive = isActive;
     if (!isActive) return this.#stop();
+    for (const { guard } of this.#effects) guard.takeOver(isAfterCrash);
     // Report asynchronously: `onError` may use the store, which the application has only after opening.
     void platform.pause().then(() => this.#reportWaiting());
     this.#wake();
@@ -128,7 +137,9 @@ export class OutboxProcessor implements Listener {
   /** Runs an effect only while this process has the lease for it. */
   useLease(lease: EffectLease): void {
     this.#lease = lease;
-    lease.start();
+    lease.start((effect, isAfterCrash) =>
+      this.#effects.find(({ name }) => name === effect)!.guard.takeOver(isAfterCrash),
+    );
   }
 
   deliver(batch: AnyBatch): void {

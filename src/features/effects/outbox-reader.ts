@@ -2,6 +2,7 @@ import type { AnyBatch } from '../../log/batch.js';
 import type { Feed, Listener } from '../../log/memory/feed.js';
 import { isSameLog } from '../../log/lineage.js';
 import type { Log } from '../../log/log.js';
+import { attemptMarks, type AttemptMark } from '../../log/system-catalog/attempts.js';
 import { isForeign } from '../../log/system-catalog/environment.js';
 import { firstAfterRestore } from '../../log/system-catalog/restores.js';
 import { getOrInsert } from '../../platform/collections/maps.js';
@@ -11,7 +12,7 @@ import { DELIVERIES_TABLE, EFFECTS_TABLE } from '../../codecs/schema/table-roles
 import { effectLineage, environmentMismatch } from './environment.js';
 import type { NewerEffects } from './missed-events.js';
 import type { Outbox } from './outbox.js';
-import type { DeliveryRow, EffectRow } from './outbox-tables.js';
+import { deliveryAt, type DeliveryRow, type EffectRow } from './outbox-tables.js';
 import { DeliveryQueue } from './delivery-queue.js';
 
 export interface OutboxReaderParts {
@@ -70,6 +71,10 @@ export class OutboxReader implements Listener {
     return this.#parts.outbox;
   }
 
+  get head(): number {
+    return this.#parts.log.head;
+  }
+
   /** The lineage that the row of an effect must have for it to run. */
   get lineage(): string {
     return effectLineage(this.#parts.log.lineage, this.#parts.metadata.sequences);
@@ -101,6 +106,14 @@ export class OutboxReader implements Listener {
 
   delivery(key: string): DeliveryRow | undefined {
     return this.read(DELIVERIES_TABLE, (rows) => rows.get(key)) as DeliveryRow | undefined;
+  }
+
+  /** The due deliveries of an effect that have attempts which have not ended. */
+  marksOf(effect: string): readonly (readonly [key: string, mark: AttemptMark])[] {
+    return attemptMarks(this.#parts.metadata.sequences, effect).flatMap((mark) => {
+      const row = mark.count > 0 ? this.read(DELIVERIES_TABLE, (rows) => deliveryAt(rows, effect, mark)) : undefined;
+      return row === undefined || row.parked !== undefined ? [] : [[row.key, mark] as const];
+    });
   }
 
   /** The effect's row in the effects table. Undefined if the effect never had a delivery. */

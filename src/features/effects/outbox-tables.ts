@@ -38,6 +38,16 @@ const DeliveryRow = t.strict({
 export type EffectRow = t.TypeOf<typeof EffectRow>;
 export type DeliveryRow = t.TypeOf<typeof DeliveryRow>;
 
+/** Finds a delivery in its table by the position of its event. */
+export function deliveryAt(
+  rows: { scan(index: string, range: { readonly prefix: readonly unknown[] }): Iterable<unknown> },
+  effect: string,
+  { offset, place }: { readonly offset: number; readonly place: number },
+): DeliveryRow | undefined {
+  const [row] = rows.scan('inOrder', { prefix: [effect, offset, place] });
+  return row as DeliveryRow | undefined;
+}
+
 /** Compiled when the first store needs them. */
 let own: Tables | undefined;
 

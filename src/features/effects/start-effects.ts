@@ -16,22 +16,26 @@ interface Sharing {
    * nothing. With `manual`, effects start paused, and the caller turns them on with `setActive`.
    */
   readonly plan: SharedLogPlan & { readonly runsEffects?: false | 'manual' };
-  /** Tells whether this process writes. */
-  readonly election: { readonly changes: Observable<{ readonly role: string }> };
+  /** Tells whether this process writes, and whether its predecessor has resigned. */
+  readonly election: { readonly changes: Observable<{ readonly role: string }>; readonly hasDeposed: boolean };
 }
 
 const CLOSE_WAITS = { finishMs: 5000, stopMs: 1000 };
 
-/** @param isActive false if another process runs the effects for now */
+/**
+ * @param isActive false if another process runs the effects for now
+ * @param isAfterCrash true if the previous writer has not closed the log
+ */
 export function startEffects(
   parts: EffectParts,
   writer: Pick<StoreWriter, 'commit'>,
   isActive = true,
+  isAfterCrash = false,
 ): OutboxProcessor | undefined {
   if (parts.outbox === undefined) return undefined;
   const host = { owner: 'store', writer: new OutboxWriter(parts, writer), closeWaits: CLOSE_WAITS } as const;
   const processor = new OutboxProcessor(parts, parts.outbox, host);
-  processor.setActive(isActive);
+  processor.setActive(isActive, isAfterCrash);
   return processor;
 }
 
@@ -48,7 +52,7 @@ export function startSharedEffects(
   const isShared = plan.writers === 'many';
   if (isShared) reader.outbox.process = log.process;
   const effects = startEffects(parts, writer, false)!;
-  election.changes.subscribe(({ role }) => effects.setActive(role === 'writer'));
+  election.changes.subscribe(({ role }) => effects.setActive(role === 'writer', !isShared && election.hasDeposed));
   if (isShared) {
     const { takeoverMs } = plan;
     effects.useLease(new EffectLease({ log, takeoverMs, reader, writer: new OutboxWriter(parts, writer) }));

@@ -34,6 +34,16 @@ const CLOSE_WAITS = { finishMs: 200, stopMs: 50 };
 /** The codes with which proposals fail while the leader or the machine is replaced. */
 const EXPECTED = ['LogRefused', 'OutcomeUnknown', 'StoreClosed'];
 
+/** Nodes of version 0.10 know no marks. So a mark is sent as a `skip` of a key that no delivery has: its JSON. */
+function toEntry(change: OutboxChange): OutboxChange {
+  return change.kind === 'mark' ? { kind: 'skip', key: JSON.stringify(change) } : change;
+}
+
+/** The key of a delivery begins with a percent-encoded name, so never with a brace. */
+function fromEntry(change: OutboxChange): OutboxChange {
+  return change.kind === 'skip' && change.key.startsWith('{') ? (JSON.parse(change.key) as OutboxChange) : change;
+}
+
 /** The effects of a state machine. Every node has the outbox, and only entries change it. */
 export class MachineEffects {
   readonly control: StoreEffects;
@@ -49,7 +59,7 @@ export class MachineEffects {
       closeWaits: CLOSE_WAITS,
       wait,
       writer: {
-        commit: async (effect, change) => propose({ effect, change: change() }),
+        commit: async (effect, change) => propose({ effect, change: toEntry(change()) }),
         isExpected: (error) => error instanceof MemoirError && EXPECTED.includes(error.code),
       },
     });
@@ -57,8 +67,8 @@ export class MachineEffects {
   }
 
   /** Starts or stops calling handlers on this node. At first, it calls none. */
-  setActive(isActive: boolean): void {
-    this.#processor.setActive(isActive);
+  setActive(isActive: boolean, isAfterCrash = false): void {
+    this.#processor.setActive(isActive, isAfterCrash);
   }
 
   /** Gives running handlers a moment to finish. What is not recorded by then is delivered again. */
@@ -72,7 +82,7 @@ export class MachineEffects {
    */
   apply({ effect, change }: OutboxEntry, id: string, meta: Meta): number {
     const work = (tx: OpenTransaction) => {
-      applyOutboxChange(tx, this.#reader.outbox, effect, change);
+      applyOutboxChange(tx, this.#reader.outbox, effect, fromEntry(change));
       return tx.engine.changes(changeOf);
     };
     return this.#parts.transactions.append(work, meta, id).offset;

@@ -2,6 +2,7 @@
 // knows its names and encoding; both are stored data. This file has the rules that span kinds. See ADR 084.
 //
 //   active-release.ts           the release that a cluster runs
+//   attempts.ts                 the attempts of deliveries that have begun after a crash
 //   deleted-history.ts          how much history all nodes delete
 //   environment.ts              the environment that a log belongs to
 //   erased-lineages.ts          where erasures in a cluster have ended lineages
@@ -23,6 +24,7 @@
 //   upgrade-facts.ts            what a finished upgrade has read, and which release ran it
 //   upgrade-progress.ts         which upgrades have run, and how far
 
+import { ATTEMPT_PREFIX } from './attempts.js';
 import { ENVIRONMENT_PREFIX } from './environment.js';
 import { dependencySequences, rebuildsIn } from './projection-dependencies.js';
 import { projectionsIn, projectionStatus, VERSION_PREFIX } from './projection-versions.js';
@@ -31,8 +33,11 @@ import { isHashedSequence, isSetting, type BatchSequences, type SequenceEntry, t
 import { UPGRADE_FACT_PREFIX } from './upgrade-facts.js';
 import { isUpgradeProgress } from './upgrade-progress.js';
 
+/** The kinds outside the state hash that an outbox writes while the store runs. */
+const OF_OUTBOX = [RESTORE_PREFIX, ATTEMPT_PREFIX];
+
 /** The kinds outside the state hash that do not describe a projection. */
-const OTHER_UNHASHED = [UPGRADE_FACT_PREFIX, ENVIRONMENT_PREFIX, RESTORE_PREFIX];
+const OTHER_UNHASHED = [UPGRADE_FACT_PREFIX, ENVIRONMENT_PREFIX, ...OF_OUTBOX];
 
 /** True if a batch records the version or a dependency of a projection. */
 export function recordsProjection(sequences: BatchSequences, projection: string): boolean {
@@ -60,7 +65,8 @@ export function withoutUnknownProjections(sequences: Sequences, projections: rea
 export function catalogChanges(entries: readonly SequenceEntry[]) {
   const sequences = new Map(entries);
   const projections = new Map(projectionsIn(sequences).map((name) => [name, projectionStatus(sequences, name)!]));
-  const isDependency = (name: string): boolean => !isHashedSequence(name) && !name.startsWith(RESTORE_PREFIX);
+  const isDependency = (name: string): boolean =>
+    !isHashedSequence(name) && !OF_OUTBOX.some((prefix) => name.startsWith(prefix));
   const hasOthers = entries.some(([name]) => isUpgradeProgress(name) || isSetting(name) || isDependency(name));
   const converted = rebuildsIn(sequences).flatMap(([name]) => (projections.has(name) ? [] : name));
   return { projections, converted, isOfOpening: projections.size > 0 || hasOthers };

@@ -1,4 +1,4 @@
-import type { StandbyLog } from '../../log/byte-log.js';
+import type { ByteLog, StandbyLog } from '../../log/byte-log.js';
 import { toMemoirError } from './files/file-errors.js';
 import type { FileLogSettings } from './file-log-settings.js';
 import { FileLog } from './file-log-writer.js';
@@ -21,7 +21,7 @@ export async function openFileLog(
   settings: FileLogSettings,
   admit?: (log: RecoveredLog, lock: WriterLock) => Promise<RecoveredLog>,
   standby?: StandbyLog,
-): Promise<FileLog> {
+): Promise<FileLog & Pick<ByteLog, 'wasAbandoned'>> {
   const { host, isCopy, takeOver, node, lockWatcher } = settings;
   let { dir } = settings;
   try {
@@ -37,7 +37,8 @@ export async function openFileLog(
         ? recoverFolder(fenced.host, dir, settings.codecs, found, verifiedBy(standby))
         : recoverNodeFolder(fenced, found));
       await lock.settle();
-      return new FileLog(fenced, admit === undefined ? log : await admit(log, lock), lock, warning);
+      const opened = new FileLog(fenced, admit === undefined ? log : await admit(log, lock), lock, warning);
+      return Object.assign(opened, { wasAbandoned: lock.wasAbandoned });
     } catch (error) {
       // the first error is the one to report
       await lock.release().catch(() => undefined);

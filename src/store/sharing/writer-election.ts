@@ -50,6 +50,7 @@ export class WriterElection {
   readonly #changes: BehaviorSubject<WriterInfo>;
   readonly #closed = new AbortController();
   #isPrepared = false;
+  #hasDeposed = false;
   #preparing: Promise<void> | undefined;
   #failure: Failure | undefined;
   #running: Promise<void> = Promise.resolve();
@@ -65,6 +66,11 @@ export class WriterElection {
 
   get changes(): Observable<WriterInfo> {
     return this.#changes.asObservable();
+  }
+
+  /** True if the last claim of this process has replaced a writer that had not resigned. */
+  get hasDeposed(): boolean {
+    return this.#hasDeposed;
   }
 
   /** Defined from a failed attempt to prepare until one succeeds. */
@@ -202,6 +208,7 @@ export class WriterElection {
 
   async #claim(): Promise<void> {
     const { log, plan } = this.#parts;
+    this.#hasDeposed = log.writer !== '';
     await this.#append(() => log.claim(plan.writers === 'many' ? ANY_PROCESS : log.process));
   }
 

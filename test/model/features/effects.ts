@@ -1,6 +1,8 @@
 // Each event of a committed batch is delivered, in the order of its stream, whatever the receiver has done before.
 import { effects as defineEffects, MemoirError } from '../../../src/entries/index.js';
 import { isSameLog } from '../../../src/log/lineage.js';
+import { STORE_PARTS } from '../../../src/store/store-reader.js';
+import type { WritableStoreParts } from '../../../src/store/writable-store.js';
 import { feature } from '../harness/feature.js';
 import { WRITABLE } from '../harness/kinds.js';
 import { expectMatch, expectTrue, Pattern } from '../harness/match.js';
@@ -49,6 +51,18 @@ export const effects = feature({
       for (const { key } of world.writer.effects.parked()) await world.writer.effects.retry(key);
     }
 
+    /** Makes the due deliveries suspects, so that their attempts are marked in the log. None may be parked for that. */
+    async function takeOver(): Promise<void> {
+      await setReceiver('down');
+      const { effects: processor } = (world.writer as unknown as { [STORE_PARTS](): WritableStoreParts })[
+        STORE_PARTS
+      ]();
+      processor!.setActive(false);
+      for (const { key } of world.writer.effects.parked()) await world.writer.effects.retry(key);
+      receiver = 'up';
+      processor!.setActive(true, true);
+    }
+
     function checkDeliveries(): void {
       const all = model.events();
       for (const one of unchecked.splice(0)) {
@@ -77,6 +91,7 @@ export const effects = feature({
       for (const { event, parked } of world.share(world.writer.effects.parked(), 'copy')) {
         const { data } = model.events().find((one) => one.data['no'] === event.data['no'])!;
         expectMatch('a parked event', event.data, data);
+        expectTrue('a delivery is parked without a crash', !parked!.error.includes('has crashed'), parked);
         if (data['text'] instanceof Pattern) expectMatch('the error of a parked event', parked!.error, data['text']);
       }
     }
@@ -111,6 +126,7 @@ export const effects = feature({
           draw: (random) => random.pick<Receiver>(['up', 'down', 'slow']),
           run: setReceiver,
         }),
+        'run the effect as after a crash': step({ weight: 2, run: takeOver }),
       },
       async settle() {
         if (receiver !== 'slow' && pause === undefined) await world.writer.effects.idle();

@@ -2,6 +2,7 @@
 import { describe, expect, it } from 'vitest';
 
 import { activeReleaseIn, releaseSequences } from '../../../src/log/system-catalog/active-release.js';
+import { attemptMarks, setAttemptMark } from '../../../src/log/system-catalog/attempts.js';
 import { deletionSequences } from '../../../src/log/system-catalog/deleted-history.js';
 import { environmentIn, sequencesToName } from '../../../src/log/system-catalog/environment.js';
 import { correctionSequences, recordErasureOffset } from '../../../src/log/system-catalog/erasures.js';
@@ -79,6 +80,21 @@ function expectStored(actual: Iterable<SequenceEntry>, expected: BatchSequences)
   expect([...actual]).toEqual(Object.entries(expected));
   return state(expected);
 }
+
+it('stores the marks of attempts in slots, which say nothing of projections or of an opening', () => {
+  const mark = { offset: 5, place: 2, count: 3, overlap: 'overtaken' } as const;
+  const stored = expectStored(
+    written((tx) => setAttemptMark(tx, 'a.b', 0, mark)),
+    {
+      'memoir.dependency.attempt.0.offset.a.b': 5,
+      'memoir.dependency.attempt.0.place.a.b': 2,
+      'memoir.dependency.attempt.0.count.a.b': 3,
+      'memoir.dependency.attempt.0.overlap.a.b': 2,
+    },
+  );
+  expect([attemptMarks(stored, 'a.b'), attemptMarks(stored, 'b')]).toEqual([[mark], []]);
+  expect([withoutUnknownProjections(stored, []), catalogChanges([...stored]).isOfOpening]).toEqual([stored, false]);
+});
 
 describe('projections', () => {
   const sums = { name: 'a.b', version: 3 };

@@ -53,6 +53,8 @@ export class Leader {
   #skewedSince = Infinity;
   #hasReportedClock = false;
   #hasNewMember = false;
+  /** True until effects have run in this term. Raft does not tell whether the previous leader has crashed. */
+  #mayFollowCrash = true;
   /** The index of the last entry on which this leader has appended a verdict. */
   #decided = 0;
   #announced: unknown;
@@ -309,7 +311,8 @@ export class Leader {
     const isPaused = this.#parts.state.isRestoring || this.#activator.isRunning;
     this.#ready = this.#ended.aborted || isPaused ? undefined : machine;
     if (this.#ready !== undefined && !this.#parts.state.agreement.hasDiverged) {
-      this.#ready.fsm.setup.effects?.setActive(true);
+      this.#ready.fsm.setup.effects?.setActive(true, this.#mayFollowCrash);
+      this.#mayFollowCrash = false;
       startRebuilds(this.#ready, (work) => this.runExclusive(work, this.#ended), this.#parts.state);
     }
     this.#announceChanges();

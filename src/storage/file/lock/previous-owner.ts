@@ -29,17 +29,22 @@ export interface LockOptions {
   readonly silentLock?: Uint8Array | undefined;
 }
 
+export interface InspectedLock extends FoundFolder {
+  /** True if the owner has not released it. */
+  readonly wasAbandoned: boolean;
+}
+
 /**
  * Finds out whether the owner of a lock file is alive, and how it has left the folder.
  *
  * @throws `LogLocked` if it is alive, or if it could not notice that it was taken over
  */
-export async function inspectLock(host: Host, path: string, options: LockOptions = {}): Promise<FoundFolder> {
+export async function inspectLock(host: Host, path: string, options: LockOptions = {}): Promise<InspectedLock> {
   const { takesOver = false, silentLock } = options;
   const identity = await host.disk.identity?.(path).catch(() => undefined);
   for (let waited = 0, first: Uint8Array | undefined; ; waited += POLL_MS) {
     const bytes = await readIfExists(host.disk, path);
-    if (bytes === undefined) return { hasSilentWriter: false, isCopy: false };
+    if (bytes === undefined) return { hasSilentWriter: false, isCopy: false, wasAbandoned: false };
     const record = decodeLockRecord(bytes);
     if (record?.released === true) return foundBy(record, identity, false);
     const isAlive = record && (await isOwnerAlive(host, record, identity));
@@ -60,13 +65,14 @@ function foundBy(
   record: LockRecord | undefined,
   identity: FileIdentity | undefined,
   hasSilentWriter: boolean,
-): FoundFolder {
+): InspectedLock {
   const { found, releasedAt } = record ?? {};
   const isChanged = releasedAt === undefined || (identity?.changedAt ?? 0) - releasedAt > COPY_MS;
   const other = record && identity && otherFile(record, identity);
   return {
     hasSilentWriter: hasSilentWriter || found?.hasSilentWriter === true,
     isCopy: other === 'certain' || (other === 'possible' && isChanged) || found?.isCopy === true,
+    wasAbandoned: record?.released !== true,
   };
 }
 

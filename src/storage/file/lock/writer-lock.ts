@@ -30,13 +30,16 @@ export async function acquireWriterLock(host: Host, dir: string, options?: LockO
     const highest = lockNumbersIn(names).at(-1) ?? 0;
     // Writers leave their last lock file, so a log without one was copied in part, or somebody has removed it.
     const isUnlocked = highest === 0 && [...segmentsIn(names), ...snapshotsIn(names)].length > 0;
-    const found = isUnlocked
-      ? { hasSilentWriter: true, isCopy: true }
+    const { wasAbandoned, ...found } = isUnlocked
+      ? { hasSilentWriter: true, isCopy: true, wasAbandoned: false }
       : await inspectLock(host, lockPath(dir, highest), options);
     const record: LockRecord = { ...host.me, token, beat: 0, found };
     const isCreated = await createLock(host.disk, dir, highest + 1, record);
     const file = isCreated ? await openLock(host, dir, highest + 1) : undefined;
-    if (file !== undefined) return await WriterLock.start(host, lockPath(dir, highest + 1), file, record);
+    if (file === undefined) continue;
+    const lock = await WriterLock.start(host, lockPath(dir, highest + 1), file, record);
+    lock.wasAbandoned = wasAbandoned;
+    return lock;
   }
   throw new MemoirError('LogLocked', `several processes are opening ${dir} for writing: try again later`, {
     file: dir,
@@ -101,6 +104,8 @@ async function giveUp({ disk }: Host, path: string, file: DiskFile | undefined):
 /** The right to write to a folder, until it is released or another process takes over. */
 export class WriterLock {
   readonly found: FoundFolder;
+  /** True if the previous owner has not released the lock. */
+  wasAbandoned = false;
   readonly #host: Host;
   readonly #path: string;
   readonly #file: DiskFile;

@@ -1,0 +1,43 @@
+import type { CatalogWriter, Sequences } from './sequences.js';
+
+/** Outside the state hash, so that the nodes of a cluster agree with those of version 0.10, which record nothing. */
+export const ATTEMPT_PREFIX = 'memoir.dependency.attempt.';
+
+/** Stored by index. */
+const OVERLAPS = ['none', 'joined', 'overtaken'] as const;
+
+/** Whether other handlers ran during an attempt. `overtaken`: it had its turn, and others began when that was over. */
+export type Overlap = (typeof OVERLAPS)[number];
+
+/** Says that attempts of a delivery have begun, and have not ended. */
+export interface AttemptMark {
+  /** The number of such attempts in a row. A mark with 0 is unused. */
+  readonly count: number;
+  /** Of the last attempt. */
+  readonly overlap: Overlap;
+}
+
+/** A mark, with the `offset` and `place` of its delivery. */
+export interface StoredMark extends AttemptMark {
+  readonly offset: number;
+  readonly place: number;
+}
+
+/** The marks of an effect, by slot. Sequences cannot be deleted, so marks reuse numbered slots. */
+export function attemptMarks(sequences: Sequences, effect: string): readonly StoredMark[] {
+  const marks: StoredMark[] = [];
+  for (let slot = 0; sequences.has(nameOf(effect, slot, 'count')); slot++) {
+    const get = (field: keyof StoredMark): number => sequences.get(nameOf(effect, slot, field))!;
+    marks.push({ offset: get('offset'), place: get('place'), count: get('count'), overlap: OVERLAPS[get('overlap')]! });
+  }
+  return marks;
+}
+
+export function setAttemptMark(tx: CatalogWriter, effect: string, slot: number, mark: StoredMark): void {
+  for (const field of ['offset', 'place', 'count'] as const) tx.setSequence(nameOf(effect, slot, field), mark[field]);
+  tx.setSequence(nameOf(effect, slot, 'overlap'), OVERLAPS.indexOf(mark.overlap));
+}
+
+function nameOf(effect: string, slot: number, field: keyof StoredMark): string {
+  return `${ATTEMPT_PREFIX}${slot}.${field}.${effect}`;
+}
