@@ -43,6 +43,8 @@ it('shows the members, and marks the list as old without a leader', async () => 
     code: 0,
     out: expect.stringMatching(/^a +leader +running +0 +1 +1 +\S+ ms$/m),
   });
+  const { node: version } = process.versions;
+  expect((await b.run()).out).toContain(`Node.js  a ${version}, b ${version}\n`);
   cluster.elect(undefined);
   expect(await b.run()).toMatchObject({ ...failure(1, 'no leader'), out: expect.stringContaining('out of date') });
   expect(valuesIn(await b.run('--json'))).toMatchObject([{ id: 'b', leader: null, hasCurrentMembers: false }]);
@@ -96,6 +98,22 @@ it('restores a snapshot file only on the leader, and only when confirmed', async
   expect(await a.run('restore', backup, '--yes')).toMatchObject({ code: 0, err: '' });
   expect(await b.node.read((db) => db.jobs.size)).toBe(2);
   expect((await a.run()).out).toContain('leader   a');
+});
+
+it('repairs only on the chosen node, and only when confirmed', async () => {
+  const { cluster, a, b } = await twoNodes();
+  const { lineage } = b.node.store;
+  cluster.elect('b');
+  expect(await b.run('repair', 'a', '--yes')).toMatchObject(failure(2, 'to keep the state of a, run the repair there'));
+  expect(await b.run('repair', 'b', '--yes')).toMatchObject(failure(2, 'needs a node with a `log`'));
+  expect(await a.run('repair', 'a')).toMatchObject({
+    ...failure(2, 'add --yes'),
+    out: expect.stringContaining('lost'),
+  });
+  expect([cluster.leader, b.node.store.lineage]).toEqual(['b', lineage]);
+  expect(await a.run('repair', 'a', '--yes')).toMatchObject({ code: 0, out: expect.stringContaining('history of a') });
+  expect(b.node.store.lineage).not.toBe(lineage);
+  expect(await b.node.read((db) => db.jobs.size)).toBe(2);
 });
 
 it('manages consumers through a node, and refuses import', async () => {
@@ -171,6 +189,7 @@ it('refuses the socket of a store', async () => {
 it.each([
   ['status', 1, 'no node is listening'],
   ['remove', 2, 'needs the id'],
+  ['repair', 2, 'needs the id'],
   ['activate 2', 2, 'takes no argument'],
   ['status --binary raftd', 2, 'only for recover'],
   ['resume emails', 2, 'needs --from'],

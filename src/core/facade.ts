@@ -21,7 +21,7 @@ export {
   type ErrorCode,
   type ErrorFields,
 } from '../platform/errors.js';
-export { platform, startTimer } from '../platform/platform.js';
+export { nodeVersion, platform, startTimer } from '../platform/platform.js';
 export { recognizeAcrossCopies } from '../platform/runtime/copies.js';
 export { knownHeapLimit } from '../platform/runtime/heap.js';
 export { purely, watchPurity } from '../platform/runtime/purity-guard.js';

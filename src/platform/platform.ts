@@ -54,6 +54,12 @@ export const platform: Platform = {
   after,
 };
 
+/** The version of Node, such as `24.1.0`. Bun and Deno name the version that they imitate, and browsers none. */
+export function nodeVersion(): string | undefined {
+  return (globalThis as { readonly process?: { readonly versions?: { readonly node?: string } } }).process?.versions
+    ?.node;
+}
+
 const fakeOrigins = new WeakMap<object, number>();
 
 /** The time at which `performance.now()` was 0. It does not change with the clock (High Resolution Time, section 4). */

@@ -1,4 +1,4 @@
-import { rmSync } from 'node:fs';
+import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 
 import { expect, it } from 'vitest';
@@ -83,6 +83,49 @@ it('gives the snapshot of a diverged leader neither to a lagging member nor to a
     expect(await node.call('count', 'counter', 60_000)).toBe(3);
     expect(await node.call('jobsAt', index)).toEqual([]);
   }
+});
+
+it('ignores the wording of errors, and repairs a dispute from a follower under writes and timers', async () => {
+  const cluster = await Cluster.found({ onDivergence: 'stop', parksTimers: true });
+  await cluster.elect('a');
+  await cluster.node('a').call('add', 'broken', 60_000);
+  await until(async () =>
+    expect(await cluster.node('c').call('parkedErrors')).toEqual([expect.stringContaining('new')]),
+  );
+  const writers = new Writers(cluster);
+  await writers.during(() => untilDiverged(cluster));
+  expect(cluster.reports.filter(({ reason }) => reason === 'NodeDiverged')).toEqual([]);
+
+  const miscount = (step: number) =>
+    Promise.all(FOUNDERS.map((id, i) => cluster.node(id).call('miscount', 1 + step * i)));
+  await writers.stop();
+  await miscount(1);
+  await cluster.node('a').call('increment', 'counter');
+  await cluster.all('rows');
+  await miscount(0);
+  const alarm = `is note. Versions of Node: a ${process.versions.node}, b ${process.versions.node}`;
+  await until(() =>
+    expect(cluster.reports.map(({ message }) => message)).toContainEqual(expect.stringContaining(alarm)),
+  );
+  const ids: string[] = [];
+  const repaired = { isDone: false };
+  const repair = cluster
+    .node('b')
+    .call('repair')
+    .finally(() => (repaired.isDone = true));
+  while (!repaired.isDone) {
+    ids.push(`during ${ids.length}`);
+    await cluster.node('c').call('add', ids.at(-1)!, 60_000);
+  }
+  await repair;
+
+  await untilDiverged(cluster);
+  for (const { jobs, notes } of await cluster.all('rows')) {
+    expect(notes).toContainEqual({ id: 'counter', runs: 2 });
+    expect(jobs).toEqual(expect.arrayContaining(ids.map((id) => ({ id, runs: 1 }))));
+  }
+  await until(() => expect(readFileSync(cluster.inbox, 'utf8').split('\n')).toEqual(expect.arrayContaining(ids)));
+  expect(await cluster.hashes()).toHaveLength(1);
 });
 
 it.runIf(IS_LONG)('erases despite a member on 0.9 that differs, only if a majority confirms the leader', async () => {

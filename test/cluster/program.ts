@@ -3,7 +3,7 @@ import { appendFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { join } from 'node:path';
 
-import { effects } from 'memoir';
+import { effects, listTimers, projection } from 'memoir';
 import { openControlSocket } from 'memoir/control';
 import { openNode } from 'memoir/fsm';
 import { fileLog } from 'memoir/log/file';
@@ -23,6 +23,8 @@ export interface Order {
   readonly onDivergence?: 'stop' | undefined;
   /** The edition of each release, by its number. */
   readonly editions?: Readonly<Record<number, number>> | undefined;
+  /** Parks the timers of jobs whose ids begin with `broken`. The error of c differs, unless the id has `alike`. */
+  readonly parksTimers?: boolean | undefined;
   readonly dir: string;
   readonly port: number;
   /** The file to which the effect appends the ids of jobs. */
@@ -37,14 +39,21 @@ const {
   inbox,
   onDivergence,
   editions,
+  parksTimers,
   activation = 'automatic',
 } = JSON.parse(process.argv[2]!) as Order;
 const on = { Due: ({ data }: { readonly data: { readonly id: string } }) => appendFileSync(inbox, `${data.id}\n`) };
+function refuseBroken(_tx: unknown, { data: { id } }: { readonly data: { readonly id: string } }): void {
+  if (id.startsWith('broken')) throw new Error(raft.id === 'c' && !id.includes('alike') ? 'new words' : 'old words');
+}
+const parking = () =>
+  projection({ name: 'parking', events, tables: { parking: v1.tables.notes }, on: { Due: refuseBroken } });
 // The releases are chosen at run time, so all get the types of one.
 const [newest, previous] = releases.map((number) => ({
   ...([v1, v2, v3][number! - 1] as unknown as typeof v2),
   effects: [effects({ name: 'inbox', events, on })],
   ...(editions && { edition: editions[number!]! }),
+  ...((parksTimers === true && { projections: [parking()] }) as object),
 }));
 
 const onError = reporter(raft.id);
@@ -79,7 +88,7 @@ const calls = {
     node.consensus.transferLeadershipTo = (id) =>
       isBlocked ? Promise.reject(new Error('blocked')) : node.consensus.transferLeadership(id);
   },
-  miscount: () => void (settings.step = 100),
+  miscount: (step = 100) => void (settings.step = step),
   compact: () => node.consensus.compact(node.appliedIndex),
   remove: (id: string) => node.consensus.remove(id),
   run: (name: keyof typeof noteCommands, id: string) => node.run(name, id, { timeoutMs: 60_000 }),
@@ -99,6 +108,8 @@ const calls = {
   jobsAt: (index: number) => [...node.store.asOf(node.offsetOf(index)).jobs.scan()],
   deleteHistory: (before: number) => node.deleteHistory(before),
   erase: (key: string) => node.erase({ table: 'notes', key }),
+  repair: () => node.repair(),
+  parkedErrors: () => node.read((db) => listTimers(db, { parked: true }).map(({ parked }) => parked?.error)),
   resumeEffect: () => node.effects.resume('inbox', { from: 'latest' }),
   backUp: async (to: string) => void (await log.updateBackup(to)),
   restore: (from: string) => node.restore(fileLog({ dir: from })),

@@ -31,9 +31,12 @@ type Arguments = [dir: string, action: Action, target: string | undefined, optio
 const TARGETS = {
   remove: 'the id of a member',
   restore: 'a backup',
+  repair: 'the id of the member whose state all are to get',
   resume: 'the name of an effect',
   'delete-history': 'the offset of the last batch to delete',
 };
+
+const LONG_ACTIONS: readonly Action[] = ['activate', 'restore', 'repair', 'delete-history'];
 
 /** Extra time for the node to report its own timeout, which names the cause. */
 const GRACE_MS = 1000;
@@ -43,7 +46,7 @@ export async function runCluster(terminal: Terminal, ...[dir, action, target, op
   checkArguments(action, target, options);
   if (action === 'restore' && target !== undefined && isS3Url(target))
     return withBackupFolder(terminal, target, (folder) => runCluster(terminal, dir, action, folder, options));
-  const dryRun = !yes && ['remove', 'restore', 'delete-history', 'recover'].includes(action);
+  const dryRun = !yes && ['remove', 'restore', 'repair', 'delete-history', 'recover'].includes(action);
   const print = (facts: object, lines: readonly string[]): Promise<void> =>
     terminal.write(`${json ? JSON.stringify({ action, ...facts, dryRun }) : lines.map(printable).join('\n')}\n`);
   if (action !== 'recover') {
@@ -92,6 +95,7 @@ function requestOf(
     if (!/^[1-9]\d*$/.test(target)) throw new Failure(EXIT.usage, `${action} needs ${TARGETS[action]}, got ${target}`);
     return { action, offset: Number(target), dryRun, ...(force && { force }) };
   }
+  if (action === 'repair') return { action, id: target, dryRun };
   if (action === 'remove') return { action, id: target, dryRun, ...(force && { force }) };
   // The node has its own working directory.
   return { action, backup: resolve(target), dryRun, ...(keepHistory && { keepHistory }), ...(force && { force }) };
@@ -105,7 +109,7 @@ function startOf(from: string | undefined): 'earliest' | 'restore' | 'latest' | 
 
 async function askNode(dir: string, request: ClusterAction, seconds: number | undefined): Promise<ClusterStatus> {
   const timeoutMs = seconds === undefined ? undefined : Math.ceil(seconds * 1000);
-  const waitMs = timeoutMs ?? (['activate', 'restore', 'delete-history'].includes(request.action) ? 60_000 : 10_000);
+  const waitMs = timeoutMs ?? (LONG_ACTIONS.includes(request.action) ? 60_000 : 10_000);
   const signal = AbortSignal.timeout(waitMs + GRACE_MS);
   const answer = await askProgram(dir, { kind: 'cluster', ...request, timeoutMs }, { signal }).catch(
     (error: unknown) => {

@@ -47,6 +47,7 @@ function headLines(status: ClusterStatus): readonly string[] {
     next:
       activation && [`release ${activation.release}, ${activation.state}`, activation.problem ?? []].flat().join(': '),
     agree: agreeing.length > 0 ? agreeing.join(', ') : undefined,
+    'Node.js': nodeVersions(status),
     dispute: status.dispute?.problem,
     cluster: raft?.clusterId,
     raft: raft && `term ${raft.term}, last index ${raft.lastIndex}`,
@@ -58,6 +59,12 @@ function headLines(status: ClusterStatus): readonly string[] {
   const lines = Object.entries(facts).flatMap(([name, text]) => (text === undefined ? [] : name.padEnd(9) + text));
   if (members.length === 0) return [...lines, '', 'No leader has listed the members since this node started.'];
   return [...lines, '', ...(hasCurrentMembers ? [] : ['This is the last list from a leader. It may be out of date.'])];
+}
+
+/** Members with memoir 0.10 or earlier report none. */
+function nodeVersions(status: ClusterStatus): string {
+  const members = status.members.length > 0 ? status.members : [status];
+  return members.map(({ id, nodeVersion = '?' }) => `${id} ${nodeVersion}`).join(', ');
 }
 
 function rowOf(member: MemberStatus, leader: string | undefined): readonly string[] {

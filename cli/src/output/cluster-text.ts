@@ -10,6 +10,7 @@ export function changeLines(request: ClusterAction, status: ClusterStatus): read
     const majority = Math.floor(voters.length / 2) + 1;
     return [`This would remove ${request.id}. The cluster would then need ${majority} of ${voters.join(', ')}.`];
   }
+  if (request.action === 'repair') return repairLines(request.id, request.dryRun === true);
   if (request.action === 'resume') return [`resumed ${request.effect}`];
   if (request.action === 'delete-history') {
     const what = `the batches up to ${request.offset} on every member`;
@@ -32,6 +33,19 @@ export function changeLines(request: ClusterAction, status: ClusterStatus): read
     request.keepHistory === true
       ? 'Every member would get its history. All writes since that backup would be lost. Run "memoir backup" first.'
       : 'All writes since that backup, and the history on every member, would be lost. Run "memoir backup" first.',
+  ];
+}
+
+function repairLines(id: string, isDryRun: boolean): readonly string[] {
+  if (!isDryRun)
+    return [
+      `every member has the state and the history of ${id}`,
+      'Check "memoir consumers" for subscriptions that need a seek.',
+    ];
+  return [
+    `This would make ${id} the leader, and give every member its state and history. Writes would pause meanwhile.`,
+    'What the others have computed differently would be lost, also in their backups at the next update.',
+    'First activate the fix, and run "memoir backup" to a new folder for each state that you may need.',
   ];
 }
 

@@ -26,6 +26,7 @@ import { checkReferencesInSlices } from '../references/check-stored-references.j
 import type { LoadedTables } from '../snapshots/loaded-tables.js';
 import { digestsOf, type DigestedDefinitions, type DigestedSettings } from './active-release.js';
 import { ConversionChecks } from './conversion-checks.js';
+import { ErrorTexts } from './error-texts.js';
 import { keptTables } from './kept-tables.js';
 import type { PurityWatch } from './purity-watch.js';
 import { MemoirError } from '../../platform/errors.js';
@@ -50,10 +51,12 @@ export interface InternalWrites {
 export class HostedState {
   readonly erasedLineages: ErasedLineages;
   readonly #parts: HostedParts;
+  readonly #errorTexts: ErrorTexts;
   #release: { readonly value: ActiveRelease; readonly of: unknown } | undefined;
 
   constructor(parts: HostedParts) {
     this.#parts = parts;
+    this.#errorTexts = new ErrorTexts(parts);
     this.erasedLineages = new ErasedLineages(parts);
   }
 
@@ -121,7 +124,12 @@ export class HostedState {
 
   /** 32 bits of the hash of the present state. */
   get shortHash(): number {
-    return this.#parts.metadata.hash!.firstWord;
+    return this.#parts.metadata.hash!.firstWord | 0;
+  }
+
+  /** What `shortHash` would be if the errors of all parked timers were empty. The hash is a sum over the rows. */
+  get shortHashWithoutTexts(): number {
+    return (this.shortHash - this.#errorTexts.firstWord) | 0;
   }
 
   /** As `writeStall`, for a snapshot that the consensus library is saving. */

@@ -62,6 +62,8 @@ export interface Check {
   readonly digests: readonly number[];
   /** The sum of digests of those entries that omit the answers. Absent up to version 0.9. */
   readonly sum?: number;
+  /** Replaces both while the comparison leaves out error texts. Absent if it is the same, and up to version 0.10. */
+  readonly withoutTexts?: { readonly digests: readonly number[]; readonly sum: number };
   /** The members no longer need the entries up to this index, which belong to earlier releases. */
   readonly obsolete: number;
 }

@@ -16,9 +16,9 @@ export type NodeErasedRow<S extends Tables, N extends keyof S & string = keyof S
 
 /** What a member reports about erasures. */
 export interface MemberErasureStatus {
-  /** The index of the last erasure whose values the member has removed from all its files. */
+  /** The index of the last erasure or repair whose old values the member has removed from all its files. */
   readonly erasedBefore?: number;
-  /** Present while an erasure is prepared. */
+  /** Present while an erasure or a repair is prepared. */
   readonly erasure?: {
     /** Only on the leader: the end of the erased history. */
     readonly offered?: Position;
@@ -77,4 +77,29 @@ export interface NodeEraseMethod<S extends Tables> {
    *   `OutcomeUnknown` if no leader confirms the switch, or a member has yet to delete its old files
    */
   erase<N extends keyof S & string>(row: ErasedRow<S, N>, options?: NodeEraseOptions<S, N>): Promise<ErasureReceipt>;
+}
+
+export interface NodeRepairMethod {
+  /**
+   * Gives every member the state and the history of this node, which ends all disputes and verdicts. What the other
+   * members have computed differently is lost. Activate the fix first, or the members diverge again.
+   *
+   * The node takes the leadership. Commands, timers and effects then pause while its history is copied, with the same
+   * needs of memory and disk as `erase`. A failure, a timeout or a change of the leader ends the pause. Afterwards:
+   *
+   * - Timers and effects continue. A delivery that the pause interrupts is repeated, with the same key.
+   * - The lineage is new. Streams and saved positions fail with `LineageChanged`, and clients reload.
+   * - The cluster's subscriptions continue from their positions, and reload copies with `initial`. Events that another
+   *   member has delivered are not repeated.
+   * - Backups replace their files at the next update, as after an erasure.
+   *
+   * This node needs a `log`, a vote, all commands, and no verdict. All members must be running. If one has older
+   * history than this node, delete that first, with `deleteHistory`. A leader with memoir 0.10 or earlier does not
+   * hand over: transfer the leadership yourself.
+   *
+   * @param options `timeoutMs` limits the call, and so the pause. Default: 60,000
+   * @throws (rejects) `LogRefused` or `WaitAborted` if nothing was changed; `OptionInvalid` without a `log`;
+   *   `OutcomeUnknown` as for `erase`
+   */
+  repair(options?: WaitOptions & { readonly timeoutMs?: number }): Promise<void>;
 }

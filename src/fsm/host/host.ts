@@ -18,6 +18,7 @@ import {
   type LocalConsensus,
   type PlanWithNote,
 } from './consensus.js';
+import { circumstancesOf } from './divergence/alarms.js';
 import { toJson } from './envelope.js';
 import { Leader } from './leader/leader.js';
 import type { LeaderSettings } from './leader/leader-parts.js';
@@ -83,7 +84,7 @@ export class Host {
   private constructor(settings: HostSettings) {
     this.settings = settings;
     this.runtime = runtimeUntil(this.#ended, settings.runtime);
-    this.state = new NodeState(this.runtime, settings.onError);
+    this.state = new NodeState(this.runtime, settings.onError, circumstancesOf(this));
     this.#health = new Health(this.state, this.runtime, settings.staleAfterMs);
     this.#proposals = new Proposals(this.state, this.runtime);
     this.#window = new CommandWindow(this.#proposals, this.state, this.runtime);
@@ -215,9 +216,11 @@ export class Host {
       return { projection, state: 'waiting', progress: 0, ...ofLeader };
     });
     const { id } = this.consensus;
+    const { nodeVersion } = this.runtime;
     const listed = members.find((member) => member.id === id);
     return {
       id,
+      ...(nodeVersion !== undefined && { nodeVersion }),
       ...this.#health.status(this.isStopped ? agreement.problemOf('it') : undefined),
       ...(halted && { halted: halted.message }),
       ...(waiting && { waitingFor: waiting.what }),

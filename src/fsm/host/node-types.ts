@@ -16,7 +16,7 @@ import type { Fsm, WaitOptions } from '../types.js';
 import type { Consensus, ConsensusPlan, Member } from './consensus.js';
 import type { CorrectionMethods } from './correction-types.js';
 import type { ClusterDispute, MemberAgreement } from './divergence/divergence-types.js';
-import type { MemberErasureStatus, NodeEraseMethod } from './erasure-types.js';
+import type { MemberErasureStatus, NodeEraseMethod, NodeRepairMethod } from './erasure-types.js';
 
 /** The options of a state machine that each node chooses for itself, for all releases. */
 export const LOCAL_OPTIONS = [
@@ -205,6 +205,8 @@ export interface Committed<A> {
 export interface MemberStatus extends Member, MemberAgreement, MemberErasureStatus {
   /** False if the leader has not heard from the member for some seconds. Other fields are then missing or outdated. */
   readonly isReachable: boolean;
+  /** The version of Node that runs the member. Absent if it has memoir 0.10 or earlier. */
+  readonly nodeVersion?: string;
   readonly state?: NodeStatus['state'];
   readonly problem?: string;
   readonly certificateExpiresAt?: number;
@@ -242,6 +244,8 @@ export interface NodeRebuild {
 /** The state of a node, as plain data. */
 export interface NodeStatus extends MemberAgreement {
   readonly id: string;
+  /** The version of Node that runs this node, such as `24.1.0`. */
+  readonly nodeVersion?: string;
   /**
    * `starting`: it has not caught up with a leader yet. `stale`: it has not caught up for `staleAfterMs`, its disk is
    * stalled, or `onDivergence` has stopped it. `halted`: it applies no entries, for the reason in `halted`.
@@ -322,6 +326,7 @@ export interface ClusterNode<
     ReleaseMethods<S, C, E>,
     CorrectionMethods<S, E>,
     NodeEraseMethod<S>,
+    NodeRepairMethod,
     Pick<Fsm<S, C, E>, 'appliedIndex' | 'offsetOf' | 'indexOf' | 'waitFor' | 'watch' | 'stateHash'>,
     AsyncDisposable {
   /** The node of the consensus library, for example to remove a member. */

@@ -1,4 +1,13 @@
-import { Cancellation, MemoirError, onAbort, platform, show, startTimer, type Abort } from '../../core/facade.js';
+import {
+  Cancellation,
+  MemoirError,
+  nodeVersion,
+  onAbort,
+  platform,
+  show,
+  startTimer,
+  type Abort,
+} from '../../core/facade.js';
 import type { RequestOptions } from './node-types.js';
 
 /** The hidden option of `openNode` that lets a simulation replace the `Runtime`. */
@@ -14,6 +23,8 @@ export interface Runtime {
   readonly after: (ms: number, act: () => void) => () => void;
   /** 32 random hexadecimal digits. */
   readonly randomId: () => string;
+  /** Undefined in a simulation, and outside Node. */
+  readonly nodeVersion?: string | undefined;
 }
 
 export const REAL_RUNTIME: Runtime = {
@@ -21,6 +32,7 @@ export const REAL_RUNTIME: Runtime = {
   elapsed: () => platform.elapsed(),
   after: startTimer,
   randomId: () => platform.lineage(),
+  nodeVersion: nodeVersion(),
 };
 
 /**

@@ -29,6 +29,7 @@ export interface WholeNode extends ControlledNode {
   read<A>(query: () => A, options?: RequestOptions): Promise<A>;
   indexOf(offset: number): number;
   deleteHistory(before: number, options?: DeleteHistoryOptions): Promise<void>;
+  repair(options?: RequestOptions): Promise<void>;
   undo(offset: number, options?: never): Promise<unknown>;
 }
 
@@ -75,6 +76,10 @@ export async function actOnCluster(
           ...(request.keepHistory && { keepHistory: true }),
           ...(request.force && { force: true }),
         });
+      break;
+    case 'repair':
+      checkChosen(node, request.id);
+      if (request.dryRun !== true) await node.repair(options);
       break;
     case 'resume':
       await node.effects.resume(request.effect, { from: request.from });
@@ -137,6 +142,12 @@ async function checkRemoval(node: ControlledNode, removed: string, isForced = fa
   const silent = voters.filter((voter) => !status.members.some(({ id, isReachable }) => id === voter && isReachable));
   if (!isForced && 2 * silent.length >= voters.length)
     throw invalid(`removing ${removed} would leave no majority: the leader has not heard from ${silent.join(', ')}`);
+}
+
+/** The request names the member, so that an operator on the wrong machine does not spread the wrong state. */
+function checkChosen(node: ControlledNode, chosen: string): void {
+  const { id } = node.consensus;
+  if (id !== chosen) throw invalid(`this is the node ${id}: to keep the state of ${chosen}, run the repair there`);
 }
 
 function checkLeader(node: ControlledNode, what: string): void {

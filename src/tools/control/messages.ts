@@ -21,6 +21,8 @@ export type ClusterAction =
   | { readonly action: 'status' | 'activate' }
   | { readonly action: 'transfer'; readonly id?: string | undefined }
   | { readonly action: 'remove'; readonly id: string; readonly dryRun?: boolean; readonly force?: boolean }
+  /** Gives all members the state of the member `id`, which must be the node that gets the request. */
+  | { readonly action: 'repair'; readonly id: string; readonly dryRun?: boolean }
   | { readonly action: 'resume'; readonly effect: string; readonly from: 'earliest' | 'restore' | 'latest' | Date }
   /** Deletes the batches up to `offset`. Without `force`, it first waits for the named subscribers. */
   | { readonly action: 'delete-history'; readonly offset: number; readonly dryRun?: boolean; readonly force?: boolean }

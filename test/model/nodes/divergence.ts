@@ -77,7 +77,7 @@ function handOver({ cluster }: World): false {
   return false;
 }
 
-function untilAllAgree(world: World): Promise<void> {
+export function untilAllAgree(world: World): Promise<void> {
   const all = world.cluster.names.join();
   return world.until('the agreement of all', () => world.all((node) => idsWith(node, 'agrees') === all));
 }

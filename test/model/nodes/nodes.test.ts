@@ -4,6 +4,7 @@ import { randomSeed, seedCount } from '../../support/random/random-seed.js';
 import { liveWithCorrections } from './corrections.js';
 import { liveWithDivergence } from './divergence.js';
 import { deploy, live, type Life } from './life.js';
+import { liveWithRepair } from './repairs.js';
 import { World } from './world.js';
 
 const SEEDS = Number(process.env['MEMOIR_SEEDS'] ?? seedCount({ usual: 6, few: 2 }));
@@ -37,6 +38,11 @@ describe('a simulated cluster of nodes', () => {
   it.each(Array.from({ length: Math.ceil(SEEDS / 6) }, (_, i) => randomSeed + i).filter((seed) => seed % 3 !== 0))(
     'keeps the state of the majority if a node has another handler (MEMOIR_SEED=%i)',
     async (seed) => void verdicts.push(await liveWithDivergence(seed)),
+  );
+
+  it.each(Array.from({ length: Math.ceil(SEEDS / 6) + 1 }, (_, i) => randomSeed + i).filter((seed) => seed % 3 !== 0))(
+    'ignores the wording of errors, and repairs a dispute (MEMOIR_SEED=%i)',
+    (seed) => liveWithRepair(seed),
   );
 
   it('activates a release in place in some life', async () => {

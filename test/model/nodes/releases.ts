@@ -63,6 +63,20 @@ const recent = (version: number) =>
       ),
   });
 
+const BROKEN = 'broken';
+
+const breaking = (machine: string) =>
+  projection({
+    name: 'breaking',
+    events,
+    tables: { broken: table(Counter, { primaryKey: 'key' }) },
+    on: {
+      Rang(_tx, { data }) {
+        if (data.id === BROKEN) throw new SyntaxError(`in the words of ${machine}`);
+      },
+    },
+  });
+
 export const AMOUNTS = { few: 1, some: 10, many: 100 };
 export type Amount = keyof typeof AMOUNTS;
 
@@ -75,9 +89,11 @@ export interface Program {
   readonly wrongId: string | undefined;
   /** Whether this program stores other emails than it is given. */
   readonly hasWrongEmails?: boolean;
+  /** A word that this program adds to emails, and to the error that parks the timers of the command `break`. */
+  readonly machine?: string | undefined;
 }
 
-function commandsOf(release: number, { wrongId, hasWrongEmails = false }: Program) {
+function commandsOf(release: number, { wrongId, hasWrongEmails = false, machine = '' }: Program) {
   const command = commandOn([tables1, tables2, tables3][Math.min(release, 3) - 1]!, events);
   // Avro writes the position of a value, so the old release would take `many` for `few`.
   const amount = z.enum(release < 3 ? ['few', 'some'] : ['many', 'few', 'some']);
@@ -99,8 +115,9 @@ function commandsOf(release: number, { wrongId, hasWrongEmails = false }: Progra
     ),
     register: command(
       User,
-      (tx, user) => void tx.users.put(hasWrongEmails ? { ...user, email: `wrong ${user.email}` } : user),
+      (tx, { id, email }) => void tx.users.put({ id, email: hasWrongEmails ? `wrong ${email}` : email + machine }),
     ),
+    break: command(z.string(), (tx, key, { at }) => schedule(tx, 'Rang', { id: BROKEN, dueAt: at }, { key, at })),
     unregister: command(z.string(), (tx, id) => void tx.users.delete(id)),
     ...(release === 4 && { revoke: command(z.string(), (tx, id) => void tx.leases.delete(id)) }),
   };
@@ -134,6 +151,7 @@ function definitionsOf(release: number, program: Program): object {
     ...(release === 1 ? { tables: tables1 } : { tables: release === 2 ? tables2 : tables3, migrate }),
     ...(release === 2 && { drop: ['leases.holder'] }),
     ...(release >= 3 && { projections: [sums, recent(1)], skipBackfill: ['recent'] }),
+    ...(program.machine !== undefined && { projections: [sums, recent(1), breaking(program.machine)] }),
     ...(release === 5 && { projections: [sums, recent(2)], skipBackfill: [], rebuild: 'online' }),
     ...((release >= 3 || program.hasAvro) && { codec: avro }),
   };

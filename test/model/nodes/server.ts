@@ -34,6 +34,7 @@ export class Server {
   releases: readonly number[] = [1];
   wrongId: string | undefined;
   hasWrongEmails = false;
+  machine: string | undefined;
   onDivergence = 'continue';
   skewMs = 0;
   /** The release of the newest snapshot that the node has given to Raft, or has got from it. */
@@ -106,7 +107,8 @@ export class Server {
       await new Promise<void>((resolve) => void runtime.after(this.#random.below(EFFECT_MS), resolve));
       if (!stopped.aborted) await this.#program.onRang(id, earlyMs);
     };
-    const program = { ...this.#program, onRang, wrongId: this.wrongId, hasWrongEmails: this.hasWrongEmails };
+    const { wrongId, hasWrongEmails, machine } = this;
+    const program = { ...this.#program, onRang, wrongId, hasWrongEmails, machine };
     stopped.addEventListener('abort', () => this.#cutPower());
     const consensus: ConsensusPlan = {
       start: (listener) => given.consensus.start(this.#watched(listener, stopped, runtime)),

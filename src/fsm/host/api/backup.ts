@@ -122,7 +122,7 @@ function checkHasAllCommands({ machines, settings, state }: Host, backupHead: nu
   if (offset === undefined) return;
   const problem = `the backup ends with batch ${backupHead}, and lacks the commands up to batch ${offset}`;
   if (settings.onDivergence === 'stop') {
-    const advice = 'Stop all writes and update the backup, or pass `force` to discard them';
+    const advice = 'Use `repair`, which pauses commands, timers and effects, or pass `force` to discard them';
     throw divergenceRefusal('nothing was restored', `${problem}. ${advice}`);
   }
   state.report(new MemoirError('ImpureFold', problem, { reason: 'NodeDiverged', isWarning: true }));

@@ -26,6 +26,7 @@ import { restoreBackup } from './backup.js';
 import { checkSessionTables, encodeWithId } from './call-with-id.js';
 import { eraseInCluster } from './erase.js';
 import { nodeEffects } from './node-effects.js';
+import { repairCluster } from './repair.js';
 import { correct, waitForRebuilds } from './corrections.js';
 
 /** Implements `ClusterNode`, without its type parameters. */
@@ -242,6 +243,10 @@ export class Node {
 
   erase(rows: unknown, options: RequestOptions = {}): Promise<unknown> {
     return eraseInCluster(this.#host, rows, options);
+  }
+
+  repair(options: RequestOptions = {}): Promise<void> {
+    return this.#request(withLongTimeout(options), (deadline) => repairCluster(this.#host, deadline));
   }
 
   async deleteHistory(before: number, options: DeleteHistoryOptions = {}): Promise<void> {

@@ -2,10 +2,10 @@ import { binarySearch, isPlainObject } from '../../../core/facade.js';
 import type { HostedState } from '../../../store/facade.js';
 import type { ReplicatedFsm } from '../../replicated-fsm.js';
 import type { Answer } from '../../types.js';
-import type { Sample } from '../divergence/findings.js';
+import type { Hashes, Sample } from '../divergence/findings.js';
 import type { Check } from '../envelope.js';
 
-/** The maximum number of digests in one entry: about 100 kB. */
+/** The maximum number of digests in one entry: about 100 kB, or twice that with parked timers. */
 const CHECK_MAX = 8192;
 
 /** Results are hashed only to this depth, so that cyclic results can be hashed too. */
@@ -20,12 +20,22 @@ const CHECKS_KEPT = 8192;
 /** The newest samples that each report has. */
 const CHECKS_REPORTED = 8;
 
-interface Outcome extends Sample {
+interface Digests extends Hashes {
   /** Covers the state, the events and the answer. */
   readonly digest: number;
   /** Covers the state and the events. `sum` adds these up. */
   readonly stored: number;
 }
+
+interface Outcome {
+  readonly index: number;
+  /** As memoir 0.10 computes them. */
+  readonly whole: Digests;
+  /** Without the error texts of parked timers. The same object if that makes no difference. */
+  readonly withoutTexts: Digests;
+}
+
+const NO_SUMS = { whole: { sum: 0 }, withoutTexts: { sum: 0 } };
 
 /** The digests of the entries that this node has applied since it started, or since its state was replaced. */
 export class OutcomeDigests {
@@ -36,7 +46,7 @@ export class OutcomeDigests {
   #samples: Sample[] = [];
   /** The samples of the last report. They stay for as long as the leader asks for them. */
   #reported: readonly Sample[] = [];
-  #sum = 0;
+  #last: Readonly<Record<'whole' | 'withoutTexts', Pick<Hashes, 'sum'>>> = NO_SUMS;
 
   get size(): number {
     return this.#unchecked.length;
@@ -56,35 +66,30 @@ export class OutcomeDigests {
     this.#unchecked = [];
     this.#checked = [];
     this.#reported = [];
-    this.#samples = isActive ? [{ index: fsm.appliedIndex, state: fsm.setup.hosted.shortHash | 0, sum: 0 }] : [];
-    this.#sum = 0;
+    this.#samples = isActive ? [firstSample(fsm.appliedIndex, fsm.setup.hosted)] : [];
+    this.#last = NO_SUMS;
   }
 
-  /** Records the digest of an entry that was just applied. Omits error messages, which vary between Node versions. */
-  add(answer: Answer<unknown>, { shortHash, newestBatch }: HostedState): void {
-    const { index } = answer;
-    let stored = mix(shortHash, index);
-    let digest = mix(shortHash, hashOf(answer.status));
-    if (answer.status === 'accepted') digest = mix(digest, hashOf(answer.value));
-    if (answer.status === 'rejected') digest = mix(digest, hashOf(answer.code));
-    for (const { type, stream, data } of newestBatch?.events ?? []) {
-      const event = hashOf([type, stream, data]);
-      digest = mix(digest, event);
-      stored = mix(stored, event);
-    }
-    // Mix once more, or small differences in two entries could cancel out in the sum.
-    stored = mix(stored, stored >>> 15);
-    this.#sum = (this.#sum + stored) | 0;
-    this.#unchecked.push({ index, state: shortHash | 0, sum: this.#sum, digest, stored });
+  /** Records the digests of an entry that was just applied. Omits error messages, which vary between Node versions. */
+  add(answer: Answer<unknown>, { shortHash, shortHashWithoutTexts, newestBatch }: HostedState): void {
+    const events = (newestBatch?.events ?? []).map(({ type, stream, data }) => hashOf([type, stream, data]));
+    const last = this.#last;
+    const whole = digestsOf(answer, events, shortHash, last.whole.sum);
+    const isSame = shortHashWithoutTexts === shortHash && last.withoutTexts.sum === last.whole.sum;
+    const withoutTexts = isSame ? whole : digestsOf(answer, events, shortHashWithoutTexts, last.withoutTexts.sum);
+    const outcome = { index: answer.index, whole, withoutTexts };
+    this.#unchecked.push(outcome);
+    this.#last = outcome;
   }
 
   /** The oldest digests, for the leader's next check entry. */
-  toCheck(): Pick<Check, 'steps' | 'digests' | 'sum'> {
+  toCheck(omitsTexts: boolean): Pick<Check, 'steps' | 'digests' | 'sum' | 'withoutTexts'> {
     const outcomes = this.#unchecked.slice(0, CHECK_MAX);
+    const hasTexts = outcomes.some(({ whole, withoutTexts }) => whole.state !== withoutTexts.state);
     return {
       steps: outcomes.map(({ index }, i) => index - (outcomes[i - 1]?.index ?? 0)),
-      digests: outcomes.map(({ digest }) => digest),
-      sum: outcomes.reduce((sum, { stored }) => (sum + stored) | 0, 0),
+      ...listOf(outcomes.map(({ whole }) => whole)),
+      ...(omitsTexts && hasTexts && { withoutTexts: listOf(outcomes.map(({ withoutTexts }) => withoutTexts)) }),
     };
   }
 
@@ -93,6 +98,7 @@ export class OutcomeDigests {
    * differ, or if the leader runs memoir 0.9. Other differences are for the majority to judge.
    */
   compare(check: Check): number | undefined {
+    const leaders = check.withoutTexts ?? check;
     let mismatchAt: number | undefined;
     let index = 0;
     let count = 0;
@@ -102,11 +108,12 @@ export class OutcomeDigests {
       while (count < this.size && this.#unchecked[count]!.index <= index) count++;
       const own = this.#unchecked[count - 1];
       if (own?.index !== index) continue;
-      sum = (sum + own.stored) | 0;
-      if (own.digest !== check.digests[i]) mismatchAt ??= index;
+      const { stored, digest } = check.withoutTexts === undefined ? own.whole : own.withoutTexts;
+      sum = (sum + stored) | 0;
+      if (digest !== leaders.digests[i]) mismatchAt ??= index;
     }
     if (count > 0) this.#markChecked(count, mismatchAt);
-    return check.sum === undefined || check.sum === sum ? mismatchAt : undefined;
+    return leaders.sum === undefined || leaders.sum === sum ? mismatchAt : undefined;
   }
 
   #markChecked(count: number, mismatchAt: number | undefined): void {
@@ -129,11 +136,36 @@ export class OutcomeDigests {
   }
 }
 
-function sampleOf({ index, state, sum }: Outcome): Sample {
-  return { index, state, sum };
+/** @param events their hashes @param state 32 bits of the state hash @param before the sum up to the previous entry */
+function digestsOf(answer: Answer<unknown>, events: readonly number[], state: number, before: number): Digests {
+  let stored = mix(state, answer.index);
+  let digest = mix(state, hashOf(answer.status));
+  if (answer.status === 'accepted') digest = mix(digest, hashOf(answer.value));
+  if (answer.status === 'rejected') digest = mix(digest, hashOf(answer.code));
+  for (const event of events) {
+    digest = mix(digest, event);
+    stored = mix(stored, event);
+  }
+  // Mix once more, or small differences in two entries could cancel out in the sum.
+  stored = mix(stored, stored >>> 15);
+  return { state, sum: (before + stored) | 0, digest, stored };
 }
 
-function find<S extends Sample>(samples: readonly S[], index: number): S | undefined {
+function listOf(all: readonly Digests[]): NonNullable<Check['withoutTexts']> {
+  return { digests: all.map(({ digest }) => digest), sum: all.reduce((sum, { stored }) => (sum + stored) | 0, 0) };
+}
+
+function firstSample(index: number, { shortHash, shortHashWithoutTexts }: HostedState): Sample {
+  const withoutTexts = { state: shortHashWithoutTexts, sum: 0 };
+  return { index, state: shortHash, sum: 0, ...(shortHashWithoutTexts !== shortHash && { withoutTexts }) };
+}
+
+function sampleOf({ index, whole, withoutTexts }: Outcome): Sample {
+  const { state, sum } = withoutTexts;
+  return { index, state: whole.state, sum: whole.sum, ...(withoutTexts !== whole && { withoutTexts: { state, sum } }) };
+}
+
+function find<S extends Pick<Sample, 'index'>>(samples: readonly S[], index: number): S | undefined {
   const found = samples[binarySearch(0, samples.length, (at) => samples[at]!.index >= index)];
   return found?.index === index ? found : undefined;
 }

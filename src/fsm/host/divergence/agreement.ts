@@ -4,11 +4,9 @@ import { OutcomeDigests } from '../applying/outcome-digests.js';
 import type { Check } from '../envelope.js';
 import type { Runtime } from '../runtime.js';
 import type { LoadedMachine } from '../state/node-machines.js';
+import type { Alarms } from './alarms.js';
 import type { ClusterDispute, MemberAgreement } from './divergence-types.js';
 import {
-  divergedFromLeader,
-  divergedFromMajority,
-  divergenceAlarm,
   divergenceRefusal,
   isParty,
   isSameState,
@@ -19,7 +17,7 @@ import {
 } from './findings.js';
 
 /** The content of the file `memoir-agreement`. See docs/internals/format.md. */
-interface Stored extends Omit<Evidence, 'samples'> {
+interface Stored extends Omit<Evidence, 'samples' | 'canOmitTexts'> {
   /** The verdict on this node. */
   readonly divergedAt?: number;
 }
@@ -30,8 +28,8 @@ const DISPUTE_MS = 1000;
 /** What a node knows of the agreement between its own state and those of the other members. */
 export class Agreement {
   readonly digests = new OutcomeDigests();
+  readonly alarms: Alarms;
   readonly #runtime: Runtime;
-  readonly #report: (error: unknown) => void;
   readonly #saves = new SerialQueue();
   #file: AgreementFile | undefined;
   #stored: Stored = { lineage: '', stateId: '', findings: NO_FINDINGS };
@@ -42,9 +40,9 @@ export class Agreement {
   #disputedSince = Infinity;
   #reportedDispute: 'awaits voters' | 'no majority' | undefined;
 
-  constructor(runtime: Runtime, report: (error: unknown) => void) {
+  constructor(runtime: Runtime, alarms: Alarms) {
     this.#runtime = runtime;
-    this.#report = report;
+    this.alarms = alarms;
   }
 
   async open(machine: LoadedMachine, file: AgreementFile | undefined): Promise<void> {
@@ -54,7 +52,7 @@ export class Agreement {
     this.#stored = stored;
     this.#savedText = JSON.stringify(stored);
     this.digests.reset(machine);
-    if (stored.divergedAt !== undefined) this.#report(divergedFromMajority('this node', stored.divergedAt));
+    if (stored.divergedAt !== undefined) this.alarms.divergedFromMajority('this node', stored.divergedAt);
   }
 
   /** Call when the state was replaced, or has a new lineage. It ends the findings about this node. */
@@ -96,7 +94,7 @@ export class Agreement {
 
   get evidence(): Evidence {
     const { divergedAt: _, ...stored } = this.#stored;
-    return { ...stored, samples: this.digests.samples(this.judgement.wanted) };
+    return { ...stored, samples: this.digests.samples(this.judgement.wanted), canOmitTexts: true };
   }
 
   get hasDiverged(): boolean {
@@ -156,7 +154,7 @@ export class Agreement {
     const index = this.digests.compare(check);
     if (index === undefined || this.#mismatch !== undefined || this.hasDiverged) return;
     this.#mismatch = { index, isOfResult: check.sum !== undefined };
-    this.#report(divergedFromLeader('this node', index));
+    this.alarms.divergedFromLeader('this node', index);
   }
 
   /** Call when a majority agrees with this node. That overrules a leader with memoir 0.9. */
@@ -178,7 +176,7 @@ export class Agreement {
     this.#judgement = judgement;
     // The next judgement repeats a save that has failed.
     if (this.digests.checkedIndex !== undefined) ignoreRejection(this.#save());
-    if (isNew) this.#report(divergedFromMajority('this node', verdict.index));
+    if (isNew) this.alarms.divergedFromMajority('this node', verdict.index);
     this.#reportDispute();
   }
 
@@ -198,8 +196,7 @@ export class Agreement {
     this.#disputedSince = Math.min(this.#disputedSince, now);
     if (now - this.#disputedSince < DISPUTE_MS || kind === this.#reportedDispute) return;
     this.#reportedDispute = kind;
-    const advice = kind === 'no majority' ? 'Activate a fix, and restore a backup of one node' : 'Start all voters';
-    this.#report(divergenceAlarm(dispute.problem, dispute.index, advice));
+    this.alarms.disputed(dispute);
   }
 
   #save(): Promise<void> {

@@ -24,6 +24,7 @@ export interface ComparedMember extends Member {
 export class Comparison {
   readonly #lineage: string;
   readonly #members: readonly ComparedMember[];
+  readonly #omitsTexts: boolean;
   readonly #witnesses: readonly Witness[];
   readonly #diverged = new Map<string, Diverged>();
   readonly #confirmed: readonly Witness[] = [];
@@ -38,7 +39,10 @@ export class Comparison {
     );
     this.#merge(known);
     for (const { evidence } of reported) this.#merge(evidence.findings);
-    this.#witnesses = reported.map(({ member, evidence }) => new Witness(member, evidence, this.#disputes));
+    // A dispute is decided by the rule that has found it, since its parties may have no other hashes left.
+    const omitsTexts = members.every(canOmitTexts) && this.#disputes.every((one) => one.omitsTexts === true);
+    this.#omitsTexts = omitsTexts;
+    this.#witnesses = reported.map(({ member, evidence }) => new Witness(member, evidence, this.#disputes, omitsTexts));
     this.#confirmed = this.#unjudged.filter((one) => !this.#counts(one) && this.#canConfirm(one));
     const differences = pairsOf(this.#unjudged).flatMap(([a, b]) => a.differencesFrom(b));
     const spans = [...this.#disputes.map(({ span }) => span), ...differences];
@@ -55,6 +59,7 @@ export class Comparison {
       confirmed: this.#confirmed.map(({ state }) => state),
       awaited: this.#awaited(),
       wanted: [...new Set([...ends, ...disputed])],
+      omitsTexts: this.#omitsTexts,
     };
   }
 
@@ -108,7 +113,8 @@ export class Comparison {
     }
     const partyOf = (one: Witness): Party => ({ ...one.state, hash: one.hashOf(span)! });
     for (const [a, b] of pairsOf(present))
-      if (!a.agreesWith(b, span)) this.#addDispute({ parties: [partyOf(a), partyOf(b)], span, index });
+      if (!a.agreesWith(b, span))
+        this.#addDispute({ parties: [partyOf(a), partyOf(b)], span, index, omitsTexts: this.#omitsTexts });
   }
 
   /** The voters that agree in a span, if they are a majority. */
@@ -188,6 +194,11 @@ export class Comparison {
 
 export function isOutdated({ report }: ComparedMember): boolean {
   return report !== undefined && report.evidence === undefined;
+}
+
+/** True also for a member that has not reported, or each election would bring the texts back into the comparison. */
+function canOmitTexts({ report }: ComparedMember): boolean {
+  return report === undefined || report.evidence?.canOmitTexts === true;
 }
 
 function areOpposed(disputes: readonly Dispute[], a: Witness, b: Witness): boolean {

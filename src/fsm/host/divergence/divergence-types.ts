@@ -20,6 +20,8 @@
  *
  * The comparison has these limits:
  *
+ * - It leaves out the `parked.error` of timers, whose wording varies with Node, unless a member runs memoir 0.10 or
+ *   earlier. `stateHash` and `bisect` include that text, so they can differ between members that agree.
  * - Two voters have no majority against each other. Run three or five.
  * - A voter that has stopped within half a second of a difference in events cannot decide it after the others have
  *   restarted. Replacing the wrong node ends that dispute.
@@ -50,7 +52,7 @@ export interface MemberAgreement {
 export interface ClusterDispute {
   /** The index of the first entry that is known to differ. */
   readonly index: number;
-  /** The absent voters that could decide. If there are none, an operator must choose a state. */
+  /** The absent voters that could decide. If there are none, an operator must choose a state: see `repair`. */
   readonly awaited: readonly string[];
   /** The same in words, which may change. */
   readonly problem: string;

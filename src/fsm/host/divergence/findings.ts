@@ -6,13 +6,18 @@
 
 import { MemoirError } from '../../../core/facade.js';
 
-/** The hashes of a node after an entry. */
-export interface Sample {
-  readonly index: number;
+export interface Hashes {
   /** 32 bits of the state hash. */
   readonly state: number;
   /** A running sum of digests of states and events. Nodes begin it at different entries, so compare its growth. */
   readonly sum: number;
+}
+
+/** The hashes of a node after an entry. */
+export interface Sample extends Hashes {
+  readonly index: number;
+  /** The hashes without the error texts of parked timers. Absent if they are the same, and up to version 0.10. */
+  readonly withoutTexts?: Hashes;
   /** The first entry whose digest was not the leader's, in the check that ends at this index. */
   readonly mismatchAt?: number;
 }
@@ -45,6 +50,8 @@ export interface Party extends MemberState {
 export interface Dispute {
   readonly parties: readonly Party[];
   readonly span: Span;
+  /** True if the hashes of the parties leave out error texts. */
+  readonly omitsTexts?: boolean;
   /** The first entry that is known to differ. */
   readonly index: number;
 }
@@ -65,6 +72,8 @@ export interface Evidence {
   readonly findings: Findings;
   /** By ascending index. */
   readonly samples: readonly Sample[];
+  /** True if the samples have `withoutTexts` where it matters. Absent up to version 0.10. */
+  readonly canOmitTexts?: boolean;
 }
 
 /** The leader's conclusions from the evidence of all members. */
@@ -77,6 +86,8 @@ export interface Judgement {
   readonly awaited: readonly string[];
   /** The indexes whose samples the members are to report. */
   readonly wanted: readonly number[];
+  /** True if the comparison leaves out the error texts of parked timers. See ADR 127. */
+  readonly omitsTexts?: boolean;
 }
 
 export function hasFindings({ diverged, disputes }: Findings): boolean {
@@ -98,20 +109,4 @@ export function divergenceRefusal(what: string, problem: string): MemoirError {
 
 export function isDivergenceRefusal(error: unknown): boolean {
   return error instanceof MemoirError && error.reason === 'NodeDiverged';
-}
-
-export function divergedFromMajority(who: string, index: number): MemoirError {
-  const problem = `${who} has diverged from the majority at entry ${index}`;
-  return divergenceAlarm(problem, index, 'Deploy the right code there, and replace the node');
-}
-
-/** For a difference in a result only, or with memoir 0.9 on either side. */
-export function divergedFromLeader(who: string, index: number): MemoirError {
-  const problem = `${who} has diverged from the leader: the outcome of entry ${index} is the first that differs`;
-  return divergenceAlarm(problem, index, 'node.status().members shows which nodes differ: deploy the right code');
-}
-
-export function divergenceAlarm(problem: string, index: number, advice: string): MemoirError {
-  const cause = 'A handler is not deterministic, or was changed without a new release';
-  return new MemoirError('ImpureFold', `${problem}. ${cause}. ${advice}`, { reason: 'NodeDiverged', offset: index });
 }

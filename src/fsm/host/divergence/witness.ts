@@ -10,13 +10,17 @@ export class Witness {
   readonly #samples: ReadonlyMap<number, Sample>;
   readonly #disputes: readonly Dispute[];
 
-  constructor({ id, isVoter }: Member, evidence: Evidence, disputes: readonly Dispute[]) {
+  /** @param omitsTexts whether to leave out the error texts of parked timers */
+  constructor({ id, isVoter }: Member, evidence: Evidence, disputes: readonly Dispute[], omitsTexts: boolean) {
     this.id = id;
     this.isVoter = isVoter;
     this.state = { id, stateId: evidence.stateId };
     this.evidence = evidence;
-    this.#samples = new Map(evidence.samples.map((sample) => [sample.index, sample]));
-    this.#disputes = disputes;
+    this.#samples = new Map(
+      evidence.samples.map((one) => [one.index, omitsTexts ? { ...one, ...one.withoutTexts } : one]),
+    );
+    // A hash without the texts cannot be compared with one that has them.
+    this.#disputes = disputes.filter((one) => (one.omitsTexts === true) === omitsTexts);
   }
 
   /** The indexes of its samples, ascending. */

@@ -58,8 +58,12 @@ export function replaceByCopy({ machines, state }: CopyParts, copy: Copy, work: 
   });
 }
 
-/** An erasure adds a batch for each row, and one that moves the subscriptions. Without a record, it had one row. */
+/**
+ * An erasure adds a batch for each row, and one that moves the subscriptions. Without a record, it had one row. A
+ * repair adds only the last of these batches.
+ */
 function addsOnlyErasure({ lineage, offset, sequences }: Snapshot, last: Position): boolean {
+  if (offset === last.offset + 1) return true;
   const end = endBeforeErasure(last.lineage, lineage, sequences) ?? offset - 2;
   return end === last.offset && erasureOffset(sequences) === offset - 1;
 }

@@ -30,8 +30,9 @@ export class Checks {
 
   async propose(machine: NodeMachine, obsolete = 0): Promise<void> {
     const { state, runtime, propose } = this.#parts;
-    const { digests } = state.agreement;
-    await propose({ kind: 'check', lineage: machine.fsm.store.lineage, obsolete, ...digests.toCheck() }, machine);
+    const { digests, judgement } = state.agreement;
+    const listed = digests.toCheck(judgement.omitsTexts === true);
+    await propose({ kind: 'check', lineage: machine.fsm.store.lineage, obsolete, ...listed }, machine);
     this.#checkedAt = runtime.elapsed();
   }
 

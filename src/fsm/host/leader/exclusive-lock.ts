@@ -8,7 +8,7 @@ import type { NodeMachine } from '../state/node-machines.js';
 import type { TaskParts } from './leader-parts.js';
 import { REPORT_MS } from './members.js';
 
-export const WRITES_BLOCKED = 'the leader holds all writes for an undo, a merge, a rebuild or an erasure';
+export const WRITES_BLOCKED = 'the leader holds all writes for an undo, a merge, a rebuild, an erasure or a repair';
 
 interface ExclusiveLockParts extends TaskParts {
   readonly ended: Abort;
@@ -30,11 +30,14 @@ export class ExclusiveLock {
     this.#parts = parts;
   }
 
-  /** @throws (rejects) `LogRefused` if the work was not run */
-  async run<A>(work: (proposer: Proposer) => Promise<A>, deadline: Abort): Promise<A> {
+  /**
+   * @param endsDispute true for the only work that may run while members differ without a majority
+   * @throws (rejects) `LogRefused` if the work was not run
+   */
+  async run<A>(work: (proposer: Proposer) => Promise<A>, deadline: Abort, endsDispute: boolean): Promise<A> {
     const { state, machines, ended, refusal, drain, onChange } = this.#parts;
-    await state.until(() => !state.agreement.awaitsVoters || ended.aborted, deadline);
-    state.agreement.refuseIfInDoubt('nothing was changed');
+    if (!endsDispute) await state.until(() => !state.agreement.awaitsVoters || ended.aborted, deadline);
+    this.#checkTrusted(endsDispute);
     await this.#checkMembers();
     // Recheck in a loop, since another task may take the lock before this one resumes.
     while (refusal() !== undefined) {
@@ -46,7 +49,7 @@ export class ExclusiveLock {
     onChange();
     try {
       const drained = await state.settle(drain(), deadline);
-      this.#checkLeading(machine);
+      this.#checkLeading(machine, endsDispute);
       if (drained?.status !== 'fulfilled') throw notRun(drained?.reason ?? 'no majority has answered in time');
       return await work(this.#proposer(machine, deadline));
     } finally {
@@ -91,10 +94,16 @@ export class ExclusiveLock {
     return { at, meta, propose };
   }
 
-  #checkLeading({ retired }: NodeMachine): void {
+  #checkTrusted(endsDispute: boolean): void {
+    const { agreement } = this.#parts.state;
+    if (endsDispute) agreement.refuseIfDiverged('nothing was changed');
+    else agreement.refuseIfInDoubt('nothing was changed');
+  }
+
+  #checkLeading({ retired }: NodeMachine, endsDispute = false): void {
     const { state, ended } = this.#parts;
     state.checkRunning();
-    state.agreement.refuseIfInDoubt('nothing was changed');
+    this.#checkTrusted(endsDispute);
     if (ended.aborted) throw notRun(this.#leaderChanged());
     if (retired.aborted || state.isRestoring) throw notRun('the state was replaced');
   }

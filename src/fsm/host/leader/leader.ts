@@ -113,8 +113,8 @@ export class Leader {
   }
 
   /** Runs work while no entry makes a batch, once all members support `WRITE_SET_RULES`. See `ExclusiveLock`. */
-  runExclusive<A>(work: (proposer: Proposer) => Promise<A>, deadline: Abort): Promise<A> {
-    return this.#exclusiveLock.run(work, deadline);
+  runExclusive<A>(work: (proposer: Proposer) => Promise<A>, deadline: Abort, endsDispute = false): Promise<A> {
+    return this.#exclusiveLock.run(work, deadline, endsDispute);
   }
 
   /** Has the members check all entries now. Call it while writes are paused. */

@@ -1,6 +1,6 @@
 import { backoffMs, type Backoff } from '../../../core/facade.js';
 import { Comparison, isOutdated } from '../divergence/comparison.js';
-import { divergedFromLeader, divergedFromMajority, divergenceRefusal } from '../divergence/findings.js';
+import { divergenceRefusal } from '../divergence/findings.js';
 import type { MemberStatus } from '../node-types.js';
 import type { TaskParts } from './leader-parts.js';
 import type { Report } from './members.js';
@@ -35,7 +35,8 @@ export class Referee {
     const isNew = divergedAt !== undefined && divergedAt !== before?.divergedAt;
     if (!isNew || id === consensus.id || agreement.isDisputed(id)) return;
     const hasVerdict = agreement.findings.diverged.some((one) => one.id === id);
-    state.report((hasVerdict ? divergedFromMajority : divergedFromLeader)(`the node ${id}`, divergedAt));
+    if (hasVerdict) agreement.alarms.divergedFromMajority(`the node ${id}`, divergedAt);
+    else agreement.alarms.divergedFromLeader(`the node ${id}`, divergedAt);
   }
 
   /**
@@ -62,10 +63,16 @@ export class Referee {
     if (successors.length === 0) return;
     const { id } = successors[this.#handovers % successors.length]!;
     try {
-      await (consensus.transferLeadershipTo?.(id) ?? consensus.transferLeadership());
+      await this.handOver(id);
     } finally {
       this.#handoverAt = runtime.elapsed() + backoffMs(HANDOVER, this.#handovers++);
     }
+  }
+
+  /** A consensus library without `transferLeadershipTo` may choose another voter. */
+  handOver(to: string): Promise<void> {
+    const { consensus } = this.#parts;
+    return consensus.transferLeadershipTo?.(to) ?? consensus.transferLeadership();
   }
 }
 

@@ -30,6 +30,7 @@ interface Exchanges {
   readonly report: [Report, Acknowledgement];
   readonly read: [{ readonly kind: 'read' }, LogPosition];
   readonly activate: [{ readonly kind: 'activate'; readonly release: number }, undefined];
+  readonly 'hand-over': [{ readonly kind: 'hand-over'; readonly to: string }, undefined];
   readonly 'list-history': [ListHistory, HistoryListing];
   readonly 'read-history': [ReadHistory, Uint8Array];
   readonly 'find-head': [FindHead, number];
@@ -72,6 +73,8 @@ async function resultOf(leader: Leader, bytes: Uint8Array): Promise<unknown> {
       return leader.readIndex();
     case 'activate':
       return leader.activate(request.release);
+    case 'hand-over':
+      return leader.referee.handOver(request.to);
     case 'list-history':
     case 'read-history':
     case 'find-head':

@@ -1,6 +1,7 @@
 import { Cancellation, MemoirError, messageOf, SerialQueue, type Abort, type Position } from '../../../core/facade.js';
 import type { BackupHistory, HistorySource } from '../../../store/facade.js';
 import { Agreement } from '../divergence/agreement.js';
+import { Alarms, type Circumstances } from '../divergence/alarms.js';
 import type { MemberStatus, NodeRebuild } from '../node-types.js';
 import { Wakeup, type Runtime } from '../runtime.js';
 import { ActivationProgress } from './activation-progress.js';
@@ -48,7 +49,7 @@ export class NodeState {
   backup: { readonly lineage: string; readonly offset: number; readonly history: BackupHistory } | undefined;
   /** Serializes the operations on the subfolders that erasures create. */
   readonly erasures = new SerialQueue();
-  /** The erased history that this node, as the leader, offers to the members. */
+  /** The erased or repaired history that this node, as the leader, offers to the members. */
   erasedCopy: { readonly end: Position; readonly history: HistorySource } | undefined;
   /** The index up to which the log is to be compacted, because a later program may be unable to apply it. */
   obsolete = 0;
@@ -58,12 +59,12 @@ export class NodeState {
   /** True once the consensus library has failed. Unlike other halts, this one is not cleared by a snapshot. */
   hasLostConsensus = false;
 
-  constructor(runtime: Runtime, onError: (error: unknown) => void) {
+  constructor(runtime: Runtime, onError: (error: unknown) => void, circumstances: Circumstances) {
     this.changed = new Wakeup(runtime);
     this.askAgain = new Wakeup(runtime);
     this.freshness = new Freshness(runtime, () => this.askAgain.notify());
     this.activation = new ActivationProgress(runtime);
-    this.agreement = new Agreement(runtime, (error) => this.report(error));
+    this.agreement = new Agreement(runtime, new Alarms(circumstances, (error) => this.report(error)));
     this.#onError = onError;
   }
 

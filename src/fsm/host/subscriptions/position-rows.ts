@@ -91,8 +91,8 @@ export function rowOf(fsm: ReplicatedFsm, name: string): PositionRow {
   const adopted = adoptedOffset(setup.hosted.settings, name);
   const isNew = adopted === undefined;
   const offset = adopted ?? listedAt;
-  const unclaimed = { owner: null, token: '', checkpoint: null, hasAfter: false, lateAcks: 0 };
-  return { subscription: name, listedAt, lineage: store.lineage, offset, isNew, ...unclaimed };
+  const unused = { owner: null, token: '', checkpoint: null, hasAfter: false, lateAcks: 0 };
+  return { subscription: name, listedAt, lineage: store.lineage, offset, isNew, ...unused };
 }
 
 /** The rows that an entry writes. Caught-up subscriptions skip its batch, or each save would trigger another. */
@@ -127,11 +127,21 @@ export function rowsInLineage(
   lineage: string,
   keepsClaims: boolean,
 ): InternalWrites {
-  const rows = names
-    .map((name) => rowOf(fsm, name))
-    .filter((row) => positionOf(fsm, row).status !== 'invalid')
-    .map((row) => ({ ...inLineage(row, fsm.store.lineage, lineage), ...(!keepsClaims && { owner: null, token: '' }) }));
-  return { rows: { [SUBSCRIPTIONS_TABLE]: rows } };
+  const moved = validRows(fsm, names).map((row) => inLineage(row, fsm.store.lineage, lineage));
+  return { rows: { [SUBSCRIPTIONS_TABLE]: keepsClaims ? moved : moved.map(unclaimed) } };
+}
+
+/** As `rowsInLineage`, but the checkpoints stay in the old lineage, which makes the subscribers reload their copies. */
+export function rowsAfterRepair(fsm: ReplicatedFsm, names: readonly string[], lineage: string): InternalWrites {
+  return { rows: { [SUBSCRIPTIONS_TABLE]: validRows(fsm, names).map((row) => unclaimed({ ...row, lineage })) } };
+}
+
+function validRows(fsm: ReplicatedFsm, names: readonly string[]): readonly PositionRow[] {
+  return names.map((name) => rowOf(fsm, name)).filter((row) => positionOf(fsm, row).status !== 'invalid');
+}
+
+function unclaimed(row: PositionRow): PositionRow {
+  return { ...row, owner: null, token: '' };
 }
 
 /** Moves a position from the lineage that an erasure has ended to a later one. */

@@ -248,7 +248,7 @@ describe('a cluster without a majority', () => {
     await expect(n1.waitForRebuilds()).rejects.toThrow('no majority agrees');
   });
 
-  it('stops no node, refuses to spread a state, and is repaired as the manual says', async () => {
+  it('stops no node, refuses to spread a state, and is repaired by a restore', async () => {
     const settings = ['one', 'two', 'three'];
     const { nodes, start, errors, root, cluster } = await divergingCluster(settings, STOP);
     const { index, offset } = await nodes[0].run('name', 'b');

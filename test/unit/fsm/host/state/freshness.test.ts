@@ -8,7 +8,10 @@ function setUp() {
   const time = { now: 0 };
   const errors: unknown[] = [];
   const runtime = { ...REAL_RUNTIME, elapsed: () => time.now };
-  const state = new NodeState(runtime, (error) => void errors.push(error));
+  const state = new NodeState(runtime, (error) => void errors.push(error), {
+    commandAt: () => undefined,
+    members: () => [],
+  });
   /** The node takes this long to reach the index that the leader has now. */
   const catchUp = (ms: number): boolean => {
     state.freshness.onLeaderIndex(time.now, time.now);
