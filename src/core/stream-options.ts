@@ -43,6 +43,9 @@ export interface FollowOptions {
    * Keeps the store from removing batches that the iterator has not read yet. Without a `name`, writes throw
    * `HistoryFull` once these take more memory than `pinnedBytesMax`. In a folder that retains everything they stay on
    * the disk, so `hold` only keeps `compact` from deleting them. Default: false.
+   *
+   * Without a `name`, other processes do not know of the hold, and can delete the batches from the log. If one of them
+   * then erases values, this store drops its copies, which may contain those, and the iterator gets `OffsetCompacted`.
    */
   readonly hold?: boolean;
   /**

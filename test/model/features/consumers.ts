@@ -23,7 +23,8 @@ interface Start {
 interface Position {
   /** The offsets that may come next, ascending. Empty if a restore has replaced the batches that it has read. */
   next: readonly number[];
-  isHeld: boolean;
+  /** The oldest batch that is held for it; Infinity if none is. */
+  heldFrom: number;
   wasRestored?: boolean;
 }
 
@@ -57,7 +58,7 @@ class Follower {
     const outcome = await inTime('the next batch of a follower', this.#answer!);
     this.#answer = undefined;
     if (outcome.value === undefined || outcome.value.done === true) {
-      const isOvertaken = position.next[0]! < this.world.oldestCertain(this.store) && !position.isHeld;
+      const isOvertaken = position.next[0]! < Math.min(this.world.oldestCertain(this.store), position.heldFrom);
       const endings = [
         ...(isClosed ? [undefined, 'StoreClosed'] : []),
         ...(isOvertaken ? ['OffsetCompacted'] : []),
@@ -100,6 +101,7 @@ function consumersOf(isNamed: boolean): Feature {
       const running = new Map<string, Follower>();
       const positions = new Map<string, Position>();
       let hasSkippedRestore = false;
+      let hasReaderReloaded = false;
       const listed = (): string[] =>
         world.writer
           .consumers()
@@ -116,9 +118,10 @@ function consumersOf(isNamed: boolean): Feature {
       async function start({ id, back, hold, holdLimit }: Start): Promise<void> {
         const store = isNamed ? world.writer : world.reader;
         const from = Math.max(store.floor, model.head + 1 - back);
-        if (!isNamed || !positions.has(id)) positions.set(id, { next: [from], isHeld: isNamed || hold });
+        if (!isNamed || !positions.has(id))
+          positions.set(id, { next: [from], heldFrom: isNamed || hold ? 0 : Infinity });
         const position = positions.get(id)!;
-        if (holdLimit !== undefined) position.isHeld = false;
+        if (holdLimit !== undefined) position.heldFrom = Infinity;
         const options = isNamed ? { from, hold: true, name: id, ...(holdLimit && { holdLimit }) } : { from, hold };
         const outcome = attempt(() => void running.set(id, new Follower(world, store, position, options)));
         if (outcome.code === undefined) return;
@@ -184,6 +187,14 @@ function consumersOf(isNamed: boolean): Feature {
         },
         check() {
           if (isNamed) expectMatch('the names of consumers', listed(), expected());
+          if (!hasReaderReloaded) return;
+          hasReaderReloaded = false;
+          // See `hold`: after an erasure, a reader has only the batches that the writer's log still has.
+          for (const position of positions.values())
+            position.heldFrom = Math.max(position.heldFrom, world.writer.retainedFrom);
+        },
+        onErased() {
+          hasReaderReloaded = !isNamed && world.kind === 'read-only';
         },
         async onClosed() {
           for (const follower of running.values()) while (await follower.take(true));
