@@ -253,8 +253,12 @@ export {
   type RecordedOutcome,
 } from '../features/recorded-commands/recorded-command.js';
 export type { CommandRun, IncompleteReason } from '../features/recorded-commands/stored-record.js';
+export { handleMessages } from '../features/subscriptions/handle-messages.js';
 export type {
   ChangeMessage,
+  HandleOptions,
+  MessageContext,
   SavedPosition,
   SubscriptionOptions,
+  SubscriptionStats,
 } from '../features/subscriptions/subscription-types.js';

@@ -37,8 +37,8 @@ export function lagOf(position: ConsumerPosition, log: LogBounds): Omit<Consumer
   return { name, status, offset, lag: Math.max(0, log.head + 1 - first), oldest: Math.max(first, log.floor) };
 }
 
-/** The time of a batch; undefined if the log does not have it. */
-export async function readTime(parts: StoreParts, from: number): Promise<number | undefined> {
+/** Reads a batch from memory or from the stored log; undefined if neither has it. */
+export async function readBatch(parts: StoreParts, from: number): Promise<AnyBatch | undefined> {
   const { floor, head } = boundsOf(parts);
   if (from < floor || from > head) return undefined;
   const cursor = new Cursor(parts.streams.source, { from, narrow: (batch) => batch, progressEvery: undefined });
@@ -46,7 +46,7 @@ export async function readTime(parts: StoreParts, from: number): Promise<number 
     for (;;) {
       parts.streams.checkOpen();
       const batch = cursor.take() as AnyBatch | undefined;
-      if (batch !== undefined) return batch.at;
+      if (batch !== undefined) return batch;
       await new Promise<void>((resolve) => (cursor.onLoaded = resolve));
     }
   } catch (error) {
@@ -99,7 +99,7 @@ export class ConsumerLag {
     if (time.batch === batch || time.isReading === true || !streams.isOpen) return;
     time.isReading = true;
     try {
-      time.at = retained.find(offset)?.at ?? (await readTime(this.#parts, offset));
+      time.at = retained.find(offset)?.at ?? (await readBatch(this.#parts, offset))?.at;
       time.batch = batch;
     } catch {
       // The next call tries again. The consumer gets the error when it reads the batch.

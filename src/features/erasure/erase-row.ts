@@ -5,6 +5,7 @@ import type { LogRewrite, RewrittenFiles } from '../../log/byte-log.js';
 import { guardBatch, batchForCaller } from '../../log/batches/defensive-copies.js';
 import { MemoirError, show } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
+import { watchSubscriptions } from '../subscriptions/subscription-status.js';
 import type { ErasureParts } from './erasure-parts.js';
 import type { ErasureReceipt } from './erasure-types.js';
 import { eraseFromMemory, erasureOf } from './storage/erase-from-memory.js';
@@ -175,7 +176,7 @@ function receiptOf(
     kept: cloneData(findings.kept),
     historyFrom: history.floor,
     holders: parts.retention.holders().filter((holder) => holder.kind === 'view' && holder.offset < offset),
-    notReached: [...notReached, ...tables, ...followers.notReached],
+    notReached: [...notReached, ...tables, ...followers.notReached, ...watchSubscriptions(parts)()],
   };
 }
 

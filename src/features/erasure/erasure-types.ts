@@ -147,7 +147,9 @@ export interface ErasureReceipt {
   /** Open views of older states, which show the old values until they are closed. */
   readonly holders: readonly Holder[];
   /**
-   * Descriptions of other places that may still hold the values, such as backups and background projections.
+   * Descriptions of other places that may still hold the values, such as backups and background projections. It
+   * names each subscription of this store that has earlier messages unacknowledged; one with `handleMessages` only
+   * while its handler is running. In a cluster, these are the subscriptions on the leader.
    *
    * In PostgreSQL, `vacuum (full, analyze)` blocks the log while it runs. If the server logs statements, as with
    * `log_statement` or `log_min_duration_statement`, its log has the written batches too: set

@@ -16,6 +16,8 @@ import type { TableState } from '../../engine/tables/table-state.js';
 import type { RebuildStats, RebuildStatus } from '../../projections/rebuild-status.js';
 import type { Scrub } from '../scrub/scrub.js';
 import type { ScrubStats } from '../scrub/scrub-types.js';
+import { subscriptionStats } from '../subscriptions/subscription-status.js';
+import type { SubscriptionStats } from '../subscriptions/subscription-types.js';
 import type { Committer } from '../../txn/commit/committer.js';
 import type { WriteMetrics } from './write-metrics.js';
 import { timerStats, type TimerStatsParts } from '../timers/timer-stats.js';
@@ -79,6 +81,8 @@ export interface StoreStats<S extends Tables = Tables> {
   readonly subscribers: readonly Subscriber[];
   /** What each named consumer has yet to acknowledge. Absent if there is none, and in a read-only store. */
   readonly consumers?: readonly ConsumerStats[];
+  /** The subscriptions that have failed, or are in a load. Absent if there is none. */
+  readonly subscriptions?: readonly SubscriptionStats[];
   /** Indexes that are being built. */
   readonly builds: readonly BuildStats[];
   /** Projections that cannot be read until they are rebuilt. Absent if there is none. */
@@ -169,6 +173,7 @@ export function statsOf(parts: StatsParts): StoreStats {
   const timers = timerStats(parts);
   const rebuilds = parts.rebuilds.stats();
   const scrub = parts.scrub.stats();
+  const subscriptions = subscriptionStats(parts);
   const unused = timers === undefined ? timerTableIn(engine.tables) : undefined;
   const tables = [...engine.tables.values()].filter((table) => table !== unused);
   return {
@@ -188,6 +193,7 @@ export function statsOf(parts: StatsParts): StoreStats {
     pins: pinStats(parts),
     pinnedBytes: retention.pinnedBytes,
     subscribers: subscribers.list(head),
+    ...(subscriptions.length > 0 && { subscriptions }),
     builds: [...engine.tables.values()].flatMap(buildStats),
     ...(rebuilds.length > 0 && { rebuilds }),
     ...(scrub.length > 0 && { scrub }),

@@ -77,6 +77,13 @@ export class AckWindow {
     return true;
   }
 
+  /** Forgets all messages. Their acknowledgements then do nothing. */
+  clear(): void {
+    for (let entry = this.#first; entry !== undefined; entry = entry.next) entry.isAcked = true;
+    this.#first = this.#last = undefined;
+    this.size = this.bytes = 0;
+  }
+
   #advance(first: Entry): Mark {
     let acked = first;
     for (let entry: Entry | undefined = first; entry?.isAcked === true; entry = this.#first) {
@@ -105,6 +112,6 @@ export class AckWindow {
   }
 }
 
-function rowOf({ table, key }: AnyChange): string {
+export function rowOf({ table, key }: AnyChange): string {
   return plainToJson([table, key]);
 }

@@ -3,7 +3,7 @@ import type { Marker } from '../../log/streams/cursor.js';
 import { show } from '../../platform/errors.js';
 import type { ConsumerRegistry, ConsumerRequest } from '../consumers/consumer-registry.js';
 import { emptyCheckpoint, inLineage, readCheckpoint, writeCheckpoint } from './checkpoint.js';
-import type { SubscriptionParts } from './emitter.js';
+import type { SubscriptionParts } from './subscription-parts.js';
 import { checkFollowerEnvironment } from './required-environment.js';
 import { Selection } from './selection.js';
 

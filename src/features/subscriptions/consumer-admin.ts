@@ -8,7 +8,7 @@ import {
   currentTime,
   firstUnacknowledged,
   lagOf,
-  readTime,
+  readBatch,
   type LogBounds,
 } from '../consumers/consumer-lag.js';
 import { checkConsumerName, type EditablePositions, type PositionEdit } from '../consumers/consumer-registry.js';
@@ -58,7 +58,7 @@ export function consumerAdmin({ positions, bounds, timeOf, clock }: AdminParts):
 /** @throws `StoreClosed` */
 export function storeConsumerAdmin(parts: StoreParts, positions: EditablePositions): ConsumerAdmin {
   parts.streams.checkOpen();
-  const timeOf = (offset: number) => readTime(parts, offset);
+  const timeOf = async (offset: number) => (await readBatch(parts, offset))?.at;
   return consumerAdmin({ positions, bounds: () => boundsOf(parts), timeOf, clock: () => currentTime(parts.settings) });
 }
 

@@ -7,7 +7,7 @@ import { codeOf } from '../../projections/definition/fold-indexes.js';
 import type { Mark } from './ack-window.js';
 import { checkpointWriter, UNFINISHED, type Checkpoint, type CheckpointWriter, type Load } from './checkpoint.js';
 import { tablesOutdatedBy, tableVersions } from './copy-validity.js';
-import type { SubscriptionParts } from './emitter.js';
+import type { SubscriptionParts } from './subscription-parts.js';
 import { changedAfter, parentsFirst, parentsOf, withChildren } from './related-tables.js';
 import type { Selection } from './selection.js';
 import type { SubscriptionSettings } from './subscription-settings.js';

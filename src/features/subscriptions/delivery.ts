@@ -20,10 +20,11 @@ import type { Mark } from './ack-window.js';
 import type { Checkpoint } from './checkpoint.js';
 import { CopyState } from './copy-state.js';
 import type { History } from './copy-validity.js';
-import { batchAt, type Emitter, type SubscriptionParts } from './emitter.js';
+import { batchAt, type Emitter } from './emitter.js';
 import { ErasureCapture } from './erasure-capture.js';
 import { findContinuation } from './failover.js';
 import { childrenFirst } from './related-tables.js';
+import type { SubscriptionParts } from './subscription-parts.js';
 import { lostHistoryError, type Loss, type Reports } from './subscription-reports.js';
 import type { SubscriptionSettings } from './subscription-settings.js';
 import { TableLoad } from './table-load.js';
@@ -106,9 +107,9 @@ export class Delivery {
     const { emitter } = this.#parts;
     while (emitter.unacked > 0) yield emitter.nextChange();
     const isReplaced = this.#loss === 'replaced' || this.#stamp.hasDiverged;
-    const { previous } = emitter;
+    const { previous, reached, isWithdrawn } = emitter;
     return {
-      position: this.#copy.mark.position,
+      position: isWithdrawn ? reached! : this.#copy.mark.position,
       previous,
       isReplaced,
       isSaved: this.#isSaved,
@@ -280,6 +281,7 @@ export class Delivery {
         load: load.id,
       } as const;
       if (++this.#loads > LOADS_MAX) reports.onLoadsRepeated();
+      reports.status.onReset();
       emitter.emit(marker, copy.mark, reset, hasRows ? reports.watched(reset) : reset);
       yield* emitter.whenReady(1);
       if (!(yield* this.#emitRows(load))) return;

@@ -7,33 +7,15 @@ import { platform } from '../../platform/platform.js';
 import { heap } from '../../platform/runtime/heap.js';
 import { HangWatch } from '../../platform/scheduling/hang-watch.js';
 import { TimeSlice } from '../../platform/scheduling/time-slices.js';
-import type { Erasures } from '../../log/erasure/erasures.js';
-import type { ConsumerTerm } from '../consumers/consumer-registry.js';
-import type { ProjectionParts } from '../../projections/projections-feature.js';
 import { approximateBytes } from '../encoding/stored-batches.js';
-import type { EnvironmentSettings } from '../effects/environment.js';
-import type { ReferenceSettings } from '../references/references-feature.js';
 import { AckWindow, type Content, type Mark } from './ack-window.js';
 import { tagged } from './checkpoint.js';
 import { firstStale } from './copy-validity.js';
-import type { ErasureRules } from './erasure-rules.js';
-import type { Reports } from './subscription-reports.js';
-import type { SubscriptionSettings } from './subscription-settings.js';
 import type { AnyMessage, Extra } from './subscription-types.js';
-import type { PastStateParts } from '../past-states/past-states-feature.js';
+import { WaitingMessages, type TermParts } from './waiting-messages.js';
 
-export type SubscriptionParts = PastStateParts &
-  ProjectionParts & {
-    readonly erasures: Erasures;
-    readonly settings: EnvironmentSettings & ReferenceSettings & ErasureRules;
-  };
-
-export interface EmitterParts {
-  readonly parts: SubscriptionParts;
-  readonly settings: SubscriptionSettings;
-  readonly term: ConsumerTerm;
+export interface EmitterParts extends TermParts {
   readonly sink: SafeSink<AnyMessage>;
-  readonly reports: Reports;
   /** Holds back all messages while it returns true. It is called again after each batch. */
   readonly isPaused?: (() => boolean) | undefined;
   /** Gets the position whenever acknowledgements or skipped batches move it. */
@@ -62,12 +44,15 @@ const UNACKED_BYTES_MIN = 2 ** 18;
 
 const NOTHING = Object.freeze([]);
 
-const ignore = (): void => undefined;
-
 /** Emits the messages of one term, and applies backpressure. */
 export class Emitter {
   /** The position of the last message, or the one that the subscriber has saved. */
   previous: string | undefined;
+  /** The position up to which all messages are acknowledged. */
+  reached: string | undefined;
+  /** True if `handleMessages` has dropped the unacknowledged messages. */
+  isWithdrawn = false;
+  readonly waiting: WaitingMessages;
   readonly #parts: EmitterParts;
   readonly #window: AckWindow;
   readonly #slice = new TimeSlice(platform);
@@ -95,14 +80,26 @@ export class Emitter {
       },
       onOvertaken: settings.needsOrder ? ({ table }) => parts.reports.onOvertaken(table) : undefined,
     });
-    this.#acks = new HangWatch(settings.ackWaitMs, (_, ms) => parts.reports.onAckMissing(ms, this.oldestUnacked));
+    const waiting = (this.waiting = new WaitingMessages(parts, (first) => this.#withdraw(first)));
+    this.#acks = new HangWatch(settings.ackWaitMs, (_, ms) => {
+      if (waiting.isManaged) parts.reports.onHandlerStuck(ms, this.oldestUnacked, waiting.hasFailed);
+      else parts.reports.onAckMissing(ms, this.oldestUnacked);
+    });
     const onTermEnded = (): void => {
       if (this.unacked > 0) onLeaseLost();
       this.stop();
     };
     const { wake } = this;
     term.watchLateAcks(wake);
-    this.#ends = [parts.parts.feed.add({ deliver: wake, reset: wake, end: wake }), onAbort(term.ending, onTermEnded)];
+    const deliver = (batch: AnyBatch): void => {
+      waiting.onBatch(batch);
+      wake();
+    };
+    const end = (): void => {
+      waiting.onClosing(false);
+      wake();
+    };
+    this.#ends = [parts.parts.feed.add({ deliver, reset: wake, end }), onAbort(term.ending, onTermEnded)];
   }
 
   /** True while this emitter runs and its lease on the name is certainly valid. */
@@ -112,6 +109,12 @@ export class Emitter {
 
   get unacked(): number {
     return this.#window.size;
+  }
+
+  /** True if the subscriber has unacknowledged messages that an erasure cannot change. */
+  get holdsMessages(): boolean {
+    const { isManaged, running } = this.waiting;
+    return isManaged ? running !== undefined && running.marker === undefined : this.unacked > 0;
   }
 
   get oldestUnacked(): Content | undefined {
@@ -209,7 +212,7 @@ export class Emitter {
     const position =
       extra?.load === undefined ? mark.position : tagged(mark.position, `${extra.load} ${this.#count++}`);
     // `caughtUp` needs no ack: it does not move the position, and subscribers often unsubscribe on it.
-    const ack = extra?.marker === 'caughtUp' ? ignore : this.#await(batch, mark, extra);
+    const ack = extra?.marker === 'caughtUp' ? () => undefined : this.#await(batch, mark, extra);
     const message: Record<string, unknown> = {
       offset,
       at,
@@ -227,6 +230,7 @@ export class Emitter {
     if (idLineage !== undefined) message['idLineage'] = idLineage;
     if (shown !== undefined) Object.defineProperties(message, Object.getOwnPropertyDescriptors(shown));
     this.previous = position;
+    this.waiting.add(message as unknown as AnyMessage);
     this.#parts.sink.next(message as unknown as AnyMessage);
   }
 
@@ -239,6 +243,7 @@ export class Emitter {
     this.#isStopped = true;
     this.#activeAt = Math.min(this.#activeAt, platform.elapsed());
     this.#acks.stop();
+    this.waiting.onStopped();
     for (const end of this.#ends.splice(0)) end();
     this.wake();
   }
@@ -247,6 +252,15 @@ export class Emitter {
     this.#resolve?.();
     this.#resolve = this.#change = undefined;
   };
+
+  #withdraw(first: AnyMessage): void {
+    if (this.isWithdrawn) return;
+    this.isWithdrawn = true;
+    this.previous = first.previous;
+    this.#window.clear();
+    this.#onNextAck?.();
+    this.stop();
+  }
 
   #await(batch: AnyBatch, mark: Mark, extra: Extra | undefined): () => void {
     if (this.unacked === 0) this.#acks.begin(this);

@@ -1,7 +1,7 @@
 import type { AnyBatch, AnyChange } from '../../log/batch.js';
 import { erasesOf } from '../../log/erasure/erasure-batch.js';
 import { correctionOffset } from '../../log/system-catalog/erasures.js';
-import type { SubscriptionParts } from './emitter.js';
+import type { SubscriptionParts } from './subscription-parts.js';
 
 /** True for the batch with which a running erasure changes this store. Once it is scrubbed, it lacks the deletions. */
 export function hasErasedRows({ erasures, log }: SubscriptionParts, batch: AnyBatch): boolean {

@@ -11,7 +11,7 @@ import type { AnyBatch, AnyChange } from '../../log/batch.js';
 import type { Listener } from '../../log/memory/feed.js';
 import { rebuiltBy } from '../../projections/building/projection-versions.js';
 import type { CopyState } from './copy-state.js';
-import type { SubscriptionParts } from './emitter.js';
+import type { SubscriptionParts } from './subscription-parts.js';
 import { hasErasedRows, withoutOldRow } from './erased-changes.js';
 
 interface Captured {

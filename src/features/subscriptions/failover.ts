@@ -2,7 +2,7 @@ import { streamFloor } from '../../log/streams/cursor.js';
 import { isCopySince } from '../effects/environment.js';
 import type { Checkpoint } from './checkpoint.js';
 import { isInHistory, type History } from './copy-validity.js';
-import type { SubscriptionParts } from './emitter.js';
+import type { SubscriptionParts } from './subscription-parts.js';
 import type { SubscriptionSettings } from './subscription-settings.js';
 
 interface FailoverParts {

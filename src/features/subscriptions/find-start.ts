@@ -17,6 +17,8 @@ import { firstPosition } from './subscription-settings.js';
 export interface SubscribedStore extends History {
   /** Only stores on a shared log have this method. */
   readonly sync?: () => Promise<void>;
+  /** Only stores that write to a log have this method. */
+  consumers?(): readonly { readonly name: string }[];
 }
 
 /** The position that an Observable without a name has reached. */

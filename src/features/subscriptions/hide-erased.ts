@@ -6,7 +6,7 @@ import { batchForCaller } from '../../log/batches/defensive-copies.js';
 import type { AnyFilter } from '../../log/streams/change-filter.js';
 import { detached } from '../../platform/async/async-context.js';
 import { ignoreRejection } from '../../platform/async/promises.js';
-import type { SubscriptionParts } from './emitter.js';
+import type { SubscriptionParts } from './subscription-parts.js';
 import { hasErasedRows, withoutOldRow } from './erased-changes.js';
 import { LOAD_ADVICE, Selection } from './selection.js';
 

@@ -4,7 +4,7 @@
 import type { StoreParts } from '../../core/store-parts.js';
 import { invalidDefinition, MemoirError, show } from '../../platform/errors.js';
 import { environmentMismatch, requireEnvironmentFor, type EnvironmentSettings } from '../effects/environment.js';
-import type { SubscriptionParts } from './emitter.js';
+import type { SubscriptionParts } from './subscription-parts.js';
 import { isDurable } from './subscription-settings.js';
 
 /** The store that has the stored log: the subscribed one, or the source of a background projection. */

@@ -11,9 +11,10 @@ import type { Content, Mark } from './ack-window.js';
 import { firstStale } from './copy-validity.js';
 import { Delivery } from './delivery.js';
 import type { Attempts, DurableSubscribers } from './durable-subscribers.js';
-import { Emitter, type SubscriptionParts } from './emitter.js';
+import { Emitter } from './emitter.js';
 import { findStart, type Remembered, type StartParts, type SubscribedStore } from './find-start.js';
 import type { StoredSource } from './required-environment.js';
+import type { SubscriptionParts } from './subscription-parts.js';
 import { closedEarlyError, leaseLostError } from './subscription-reports.js';
 import { firstPosition, locateStart, type SubscriptionSettings } from './subscription-settings.js';
 import type { AnyMessage } from './subscription-types.js';
@@ -42,6 +43,7 @@ export interface Source extends SubscriptionHost, Attempts {
   readonly settings: SubscriptionSettings;
   readonly readers: Readers;
   readonly relay: Relay<Delivery> | undefined;
+  readonly currentLineage: Relay['currentLineage'];
   readonly isPaused: (() => boolean) | undefined;
   /** The newest subscriber. Undefined unless each subscriber resumes from the previous one's position. */
   latest?: ChangeSubscriber;
@@ -113,6 +115,7 @@ export class ChangeSubscriber {
   /** Stops emitting, and ends the stream. If `isWorking`, it first waits for the outstanding acknowledgements. */
   async close(isHandover: boolean): Promise<void> {
     this.#isClosing = true;
+    this.#emitter?.waiting.onClosing(isHandover);
     if (this.isWorking) await this.#waitForHandlers(this.#emitter!, isHandover);
     if (this.#end() && !this.#isQueueDropped) this.#endStream();
   }
@@ -129,6 +132,8 @@ export class ChangeSubscriber {
 
   #endStream(): void {
     const unacked = this.#emitter?.unacked ?? 0;
+    // A node does not pass the error on, since the stream continues on its next store.
+    if (unacked > 0) this.#emitter!.waiting.revoke();
     if (this.#storeFailure !== undefined) return this.#sink.error(this.#storeFailure);
     // The next owner gets the unacknowledged messages, and only an error makes RxJS operators drop them here.
     if (unacked > 0) this.#sink.error(closedEarlyError(this.#source.settings, unacked));
@@ -169,6 +174,7 @@ export class ChangeSubscriber {
     const { parts, settings, remembered } = source;
     let stamp = parts.log.stamp();
     const onProgress = ({ offset, position }: Mark): void => {
+      emitter.reached = position;
       // An offset from a replaced history must not be saved.
       if (stamp.hasDiverged) return;
       term.advance(offset, position);
@@ -181,12 +187,21 @@ export class ChangeSubscriber {
     };
     const onLateAck = (content: Content): void => this.#onLateAck(term, content);
     const onLeaseLost = (): void => {
-      if (this.#end()) this.#sink.error(this.#storeFailure ?? leaseLostError(settings));
+      if (!this.#end()) return;
+      const error = this.#storeFailure ?? leaseLostError(settings);
+      source.reports.status.onError(error);
+      emitter.waiting.revoke();
+      this.#sink.error(error);
     };
-    const emitter = new Emitter({ ...source, term, sink: this.#sink, onProgress, onLateAck, onLeaseLost });
+    const emitter: Emitter = new Emitter({ ...source, term, sink: this.#sink, onProgress, onLateAck, onLeaseLost });
     this.#emitter = emitter;
     source.owner.emitter = emitter;
-    await emitter.drive(this.#steps({ ...source, remembered, term, emitter, moveTo }));
+    const endTerm = source.reports.status.beginTerm(emitter);
+    try {
+      await emitter.drive(this.#steps({ ...source, remembered, term, emitter, moveTo }));
+    } finally {
+      endTerm();
+    }
   }
 
   *#steps(parts: StartParts): Steps<void> {

@@ -6,6 +6,7 @@ import { platform } from '../../platform/platform.js';
 import { showDuration } from '../../platform/scheduling/hang-watch.js';
 import type { Content } from './ack-window.js';
 import type { SubscriptionSettings } from './subscription-settings.js';
+import type { SubscriptionStatus } from './subscription-status.js';
 import type { Extra } from './subscription-types.js';
 
 /** Why a position is unusable: later batches were `replaced` or `deleted`, or the copy is unverified (`unsure`). */
@@ -28,6 +29,7 @@ type Unacked = Pick<Content, 'offset'> & { readonly load?: string | undefined };
 export class Reports {
   /** The offset up to which all messages are acknowledged; undefined until the subscription has found its start. */
   position: number | undefined;
+  readonly status: SubscriptionStatus;
   readonly #parts: StoreParts;
   readonly #settings: SubscriptionSettings;
   /** Loads count separately: an unnamed subscriber reloads on each retry, which must not count as progress. */
@@ -39,7 +41,8 @@ export class Reports {
   #hasFailed = false;
   #isResetUnread = false;
 
-  constructor(parts: StoreParts, settings: SubscriptionSettings) {
+  constructor(parts: StoreParts, settings: SubscriptionSettings, status: SubscriptionStatus) {
+    this.status = status;
     this.#parts = parts;
     this.#settings = settings;
   }
@@ -65,13 +68,16 @@ export class Reports {
   /** Returns true if the previous attempt also failed. */
   onFailed(error: unknown): boolean {
     const isRepeated = this.#hasFailed;
+    this.status.onError(error);
     if (isRepeated) this.stuck(`fails again: ${messageOf(error)}`);
     this.#hasFailed = true;
     return isRepeated;
   }
 
   /** Called when an acknowledgement advances the position. */
-  onAcknowledged({ marker, load }: Extra): void {
+  onAcknowledged(content: Extra): void {
+    const { marker, load } = content;
+    this.status.onAcknowledged(content);
     // The warning waits for the next message, because a handler may acknowledge a reset before reading it.
     if (this.#isResetUnread && marker !== 'reset') this.#warnOfUnreadReset();
     if (load === undefined || marker === 'loaded') this.#failures[load === undefined ? 'batch' : 'load'].count = 0;
@@ -82,6 +88,14 @@ export class Reports {
     const advice = 'Call `ack()` of every message, also of markers and of those that you leave out';
     const what = `has waited ${showDuration(ms)} for an acknowledgement. ${advice}`;
     this.#warnAt('AckMissing', `${what}. If one may take so long, raise \`ackWaitMs\``, message);
+  }
+
+  /** Replaces `onAckMissing` for `handleMessages`. */
+  onHandlerStuck(ms: number, message: Unacked | undefined, hasFailed: boolean): void {
+    const cause = hasFailed
+      ? `its handler fails: ${this.status.lastError?.message}`
+      : 'its handler has not returned, or an earlier operator has left out a message';
+    this.#warnAt('SubscriptionStuck', `has got no further for ${showDuration(ms)}, because ${cause}`, message);
   }
 
   onOvertaken(table: string): void {
@@ -126,6 +140,7 @@ export class Reports {
   }
 
   onCaughtUp(): void {
+    this.status.onCaughtUp();
     this.#hasFailed = false;
   }
 

@@ -11,7 +11,7 @@ interface SubscriptionFields extends Pick<FollowOptions, 'holdLimit'> {
    * The log stores the position under this name, so that the subscription continues after a restart. One subscriber at
    * a time owns the name, even across processes. Needs a store from `openStore` that can write. If the owner
    * may have lost the name while messages wait for their `ack`, it fails with `Conflict` and the reason `LeaseLost`.
-   * That makes `concatMap` drop them, and `retry` waits until the name is free again.
+   * That makes `concatMap` drop them, and `retry` waits until the name is free again. `handleMessages` does both.
    *
    * After another process takes over a subscription, the former owner may still finish a message, and overwrite newer
    * rows in the target. memoir detects this from the late `ack`. It then sends all current rows to the new owner again,
@@ -94,7 +94,7 @@ interface SubscriptionFields extends Pick<FollowOptions, 'holdLimit'> {
  * With `name` or `after`, closing the store waits for up to 10 s while at least one message is acknowledged each second
  * (on a shared log, every 5 s). If messages are left then, the subscription fails with `StoreClosed`.
  *
- * Close the store before the target. A short job stops at the marker `caughtUp`, and gives `retry` a `count`, so that
+ * Close the store before the target. A short job stops at the marker `caughtUp`, and limits its retries, so that
  * it also ends when the target is down.
  */
 export type SubscriptionOptions<
@@ -154,6 +154,42 @@ interface PlainMarker<M> {
 export type ChangeMessage<S extends Tables, E extends Events = NoEvents> = Batch<S, E> &
   MessageFields &
   MessageKind<keyof S & string>;
+
+/** Options of `handleMessages`. */
+export interface HandleOptions {
+  /** Exponential backoff with jitter, for a failed call and for a failed subscription. */
+  readonly retry?: {
+    /** The number of retries in a row, after which the stream fails with the last error. Default: no limit. */
+    readonly times?: number;
+    /** The longest delay before the first retry, in ms. It doubles with each retry. Default: 100. */
+    readonly firstMs?: number;
+    /** The upper limit of the delay, in ms. Default: 10,000. */
+    readonly maxMs?: number;
+  };
+  /** Gets each error that is followed by a retry, for example to log it. If it throws, the stream fails. */
+  readonly onError?: (error: unknown) => void;
+}
+
+/** The second argument of the handler of `handleMessages`. */
+export interface MessageContext {
+  /** Counts the calls for this message, from 1. It starts again if the message is redelivered. */
+  readonly attempt: number;
+  /** Aborts when you unsubscribe, when another process may have taken over, and when `close` stops waiting. */
+  readonly signal: AbortSignal;
+}
+
+/** A subscription of this process that has failed, or is in a load. It stays listed between two attempts. */
+export interface SubscriptionStats {
+  /** Its `name`, or else its `label`. */
+  readonly label: string;
+  /**
+   * The last failure of the subscription, or of its handler in `handleMessages`: the time, in milliseconds since 1970,
+   * and the message of the error. An erasure or a restore replaces the message with `erased`.
+   */
+  readonly lastError?: { readonly at: number; readonly message: string };
+  /** During a load: the time since it last got further, in ms. A restarted load must first pass its earlier attempts. */
+  readonly loadStalledMs?: number;
+}
 
 export type AnyMessage = AnyBatch & MessageFields & MessageKind<string>;
 

@@ -11,6 +11,7 @@ import { checkSubscriptionEnvironment } from './required-environment.js';
 import { ChangeSubscriber, type Source, type SubscriptionHost } from './subscriber.js';
 import { Reports } from './subscription-reports.js';
 import { subscriptionSettings, type AnyChangesOptions } from './subscription-settings.js';
+import { SubscriptionStatus } from './subscription-status.js';
 import type { AnyMessage } from './subscription-types.js';
 
 /** The key of an internal option of `changes`: a registry that keeps the position outside the store. */
@@ -46,13 +47,23 @@ export function subscription(host: SubscriptionHost, given: AnyChangesOptions): 
     throw new MemoirError('OptionInvalid', `\`name\` needs a store from \`openStore\` that can write. ${advice}`);
   }
   if (host.stored !== undefined) checkSubscriptionEnvironment(parts.settings, options);
-  const create = (): Attempts => ({ reports: new Reports(parts, settings), owner: {} });
+  const create = (): Attempts => {
+    const status = new SubscriptionStatus(parts, settings.label, () => isOnlyDeliverer(host, name));
+    return { reports: new Reports(parts, settings, status), owner: {} };
+  };
   const attempts = name === undefined ? create() : getOrInsert(durable!.attempts, name, create);
   const readers = { epoch: 0, lateAcks: 0 };
-  const source: Source = { ...host, ...(registry && { registry }), ...attempts, settings, relay, readers, isPaused };
+  const node = { ...(registry && { registry }), relay, isPaused, currentLineage: handover?.currentLineage };
+  const source: Source = { ...host, ...node, ...attempts, settings, readers };
   return new GuardedObservable<AnyMessage>(parts.settings.onError, (sink) => {
     const subscriber = new ChangeSubscriber(source, sink);
     detached(() => void subscriber.run());
     return () => subscriber.unsubscribe();
   });
+}
+
+/** True if the store has a consumer with this name, and no other process can take it over. */
+function isOnlyDeliverer({ store, canLag, registry }: SubscriptionHost, name: string | undefined): boolean {
+  if (registry === undefined || canLag || store.sync !== undefined) return false;
+  return store.consumers!().some((one) => one.name === name);
 }

@@ -7,6 +7,8 @@ export const RELAY = Symbol('relay');
  */
 export interface Relay<Reader = unknown> {
   reader?: Reader;
+  /** Only for `changes`: the lineage of the newest store, while the stream may still read an older one. */
+  readonly currentLineage?: (() => string) | undefined;
   /** Only for `consume`: called after the consumer has ended, with its error, if any, which is then not reported. */
   readonly onEnd?: (error: unknown) => void;
 }

@@ -3,6 +3,7 @@ import type { NamedConsumers } from '../../features/consumers/named-consumers.js
 import { checkErasure } from '../../features/erasure/targets/plan-erasure.js';
 import { storeConsumerAdmin, type ConsumerAdmin } from '../../features/subscriptions/consumer-admin.js';
 import type { DurableSubscribers } from '../../features/subscriptions/durable-subscribers.js';
+import { watchSubscriptions } from '../../features/subscriptions/subscription-status.js';
 import type { NodeFolder, NodeLog } from '../../log/stored/node-log.js';
 import type { FullParts } from '../full-parts.js';
 import type { DurableWriter } from '../writers/durable-writer.js';
@@ -27,6 +28,8 @@ export interface OpenFolder extends Pick<FolderParts, 'consumers' | 'subscribers
   readonly erasure: NodeFolder['erasure'];
   /** @throws if `erase` would refuse these arguments */
   checkErasure(row: unknown, options: unknown): { readonly isDryRun: boolean };
+  /** The result lists this store's subscribers for the `notReached` of an erasure. */
+  watchSubscriptions(): () => readonly string[];
   saveSnapshot(): Promise<unknown>;
   /** See `DurableWriter.stopSnapshots`. */
   stopSnapshots(): Promise<void>;
@@ -43,6 +46,7 @@ export function openFolder({ parts, folder, log, queue, writer, consumers, subsc
       writer.runExclusive(() => queue.flush().then(() => folder.stageHistory(lineage, floor))),
     erasure: folder.erasure,
     checkErasure: (row, options) => checkErasure(parts, row, options),
+    watchSubscriptions: () => watchSubscriptions(parts),
     saveSnapshot: () => writer.saveSnapshot(),
     stopSnapshots: () => writer.stopSnapshots(),
     adminOf: (positions) => storeConsumerAdmin(parts, positions),

@@ -31,8 +31,9 @@ function isBackedUp(backup: ServerBackup): boolean {
   return state === 'empty' || (state !== 'failed' && ageMs < BACKUP_LATE_MS);
 }
 
-/** False if a restore has invalidated the position of a named subscription, or if one has stopped acknowledging. */
+/** False if a restore has invalidated the position of a named subscription, one has stopped acknowledging, or a load stalls. */
 function areSubscriptionsRunning(store: ServerApp['store']): boolean {
-  const { consumers = [] } = store.stats();
+  const { consumers = [], subscriptions = [] } = store.stats();
+  if (subscriptions.some(({ loadStalledMs = 0 }) => loadStalledMs >= SUBSCRIPTION_LATE_MS)) return false;
   return consumers.every(({ status, ageMs }) => status !== 'invalid' && ageMs < SUBSCRIPTION_LATE_MS);
 }

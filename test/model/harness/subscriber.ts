@@ -1,7 +1,22 @@
 // A subscriber that keeps a copy in Maps. Its operators delay messages, acknowledge them out of order, and fail.
-import { concatMap, defer, filter, finalize, map, retry, tap, throwError, type Subscription } from 'rxjs';
+// Or it leaves the queue, the acknowledgements and the retries to `handleMessages`.
+import {
+  concatMap,
+  defer,
+  filter,
+  finalize,
+  identity,
+  map,
+  pipe,
+  retry,
+  tap,
+  throwError,
+  type Observable,
+  type OperatorFunction,
+  type Subscription,
+} from 'rxjs';
 
-import { MemoirError } from '../../../src/entries/index.js';
+import { handleMessages, MemoirError, type MessageContext } from '../../../src/entries/index.js';
 import { readCheckpoint } from '../../../src/features/subscriptions/checkpoint.js';
 import { Emitter } from '../../../src/features/subscriptions/emitter.js';
 import type { AnyMessage } from '../../../src/features/subscriptions/subscription-types.js';
@@ -13,7 +28,7 @@ import { nextTurn, until } from './outcome.js';
 import type { Event, Row, Store } from './store-types.js';
 
 export interface Habits {
-  /** Decides which messages it delays, at which it fails, and whether it acknowledges beside the next attempt. */
+  /** Decides its operators, which messages it delays, at which it fails, and whether it acknowledges late. */
   readonly seed: number;
   readonly name?: string | undefined;
   /** It saves each position with the copy, for `after`. */
@@ -23,7 +38,8 @@ export interface Habits {
 
 /** One RxJS subscription. */
 interface Attempt {
-  readonly unacked: Set<AnyMessage>;
+  /** The markers of the unacknowledged messages, by their `ack`. */
+  readonly unacked: Map<unknown, AnyMessage['marker']>;
   last?: AnyMessage;
   hasCaughtUp?: boolean;
 }
@@ -43,7 +59,10 @@ const BACKLOG_MS = 270;
 
 class TargetFailure extends Error {}
 
-const standsAlone = ({ marker }: AnyMessage): boolean => marker === 'reset' || marker === 'loaded';
+const mayRetry = (error: unknown): boolean =>
+  error instanceof TargetFailure || (error instanceof MemoirError && error.reason === 'LeaseLost');
+
+const standsAlone = (marker: AnyMessage['marker']): boolean => marker === 'reset' || marker === 'loaded';
 
 /** The same text for equal data. */
 const textOf = (data: unknown): string =>
@@ -75,7 +94,7 @@ export class Subscriber {
   readonly #emitted: { readonly text: string; readonly lastErasure: unknown }[] = [];
   readonly #random: TestRandom;
   #position: string | undefined;
-  #attempt: Attempt = { unacked: new Set() };
+  #attempt: Attempt = { unacked: new Map() };
   #subscription: Subscription | undefined;
   #resume: (() => void) | undefined;
   #stall: ReturnType<typeof setTimeout> | undefined;
@@ -97,24 +116,56 @@ export class Subscriber {
       markers: true,
       progressEvery: 1,
     });
-    const attempt = () => {
-      const own: Attempt = (this.#attempt = { unacked: new Set() });
+    this.store = store;
+    const handled = this.habits.seed % 5 < 2 ? this.#managed(store, messages) : this.#byHand(store, messages);
+    this.#subscription = handled.subscribe({ error: (error: Error) => (this.#error ??= error) });
+  }
+
+  /** Begins an attempt for each subscription. */
+  #attempts(messages: Observable<AnyMessage>, operators: (own: Attempt) => OperatorFunction<AnyMessage, unknown>) {
+    return defer(() => {
+      const own: Attempt = (this.#attempt = { unacked: new Map() });
       this.attempts++;
       return messages.pipe(
-        // Other callers may modify the Dates of the same rows.
-        map((message) => ({ ...message, changes: structuredClone(message.changes) })),
-        tap((message) => this.#receive(store, own, message)),
-        filter((message) => !this.#leavesOut(own, message)),
-        concatMap((message) => defer(() => this.#delay()).pipe(tap(() => this.#handle(own, message)))),
+        tap((message) => this.#receive(own, message)),
+        operators(own),
         finalize(() => (own.hasCaughtUp = false)),
       );
+    });
+  }
+
+  #byHand(store: Store, messages: Observable<AnyMessage>): Observable<unknown> {
+    return this.#attempts(messages, (own) =>
+      pipe(
+        // Other callers may modify the Dates of the same rows.
+        map((message) => ({ ...message, changes: structuredClone(message.changes) })),
+        tap((message) => this.#noteTexts(store, message)),
+        filter((message) => !this.#leavesOut(own, message)),
+        concatMap((message) => defer(() => this.#delay()).pipe(tap(() => this.#handle(own, message)))),
+      ),
+    ).pipe(retry({ delay: (error) => (mayRetry(error) ? nextTurn() : throwError(() => error)) }));
+  }
+
+  /** Each call is checked for erased texts, however long its message has waited. */
+  #managed(store: Store, messages: Observable<AnyMessage>): Observable<unknown> {
+    const handle = async (given: AnyMessage, { signal }: MessageContext): Promise<void> => {
+      const message = { ...given, changes: structuredClone(given.changes) };
+      const hasStalled = this.allowance === 0;
+      this.#noteTexts(store, message);
+      await this.#delay();
+      const fate = this.#random.below(hasStalled ? 4 : 40);
+      if (signal.aborted || fate === 0) throw new TargetFailure();
+      this.allowance = Math.max(0, this.allowance - 1);
+      this.#apply(message);
+      // A call that fails after it has saved the position is not repeated.
+      if (fate > 1 || this.habits.keepsPosition) this.#attempt.unacked.delete(message.ack);
+      if (fate === 1) throw new TargetFailure();
     };
-    const mayRetry = (error: unknown): boolean =>
-      error instanceof TargetFailure || (error instanceof MemoirError && error.reason === 'LeaseLost');
-    this.store = store;
-    this.#subscription = defer(attempt)
-      .pipe(retry({ delay: (error) => (mayRetry(error) ? nextTurn() : throwError(() => error)) }))
-      .subscribe({ error: (error: Error) => (this.#error ??= error) });
+    const onError = (error: unknown): void => {
+      if (!mayRetry(error)) throw error;
+    };
+    const attempts = this.#attempts(messages, () => identity) as Observable<AnyMessage>;
+    return attempts.pipe(handleMessages(handle, { retry: { firstMs: 0 }, onError }));
   }
 
   unsubscribe(): void {
@@ -181,15 +232,16 @@ export class Subscriber {
     expectTrue('a message has an erased text', left.length === 0, { left, texts });
   }
 
-  #receive({ lastErasure }: Store, attempt: Attempt, message: AnyMessage): void {
-    const { changes, events, meta } = message;
+  #receive(attempt: Attempt, message: AnyMessage): void {
     // `caughtUp` needs no `ack`.
-    const together = [...attempt.unacked.add(message)].filter(({ marker }) => marker !== 'caughtUp');
-    const markers = together.map(({ marker }) => marker);
-    expectTrue('a reset or an end mark does not come alone', !together.some(standsAlone) || !together[1], markers);
-    expectTrue('too many messages are not acknowledged', together.length <= this.habits.maxUnacked, markers);
+    const markers = [...attempt.unacked.set(message.ack, message.marker).values()].filter((one) => one !== 'caughtUp');
+    expectTrue('a reset or an end mark does not come alone', !markers.some(standsAlone) || markers.length < 2, markers);
+    expectTrue('too many messages are not acknowledged', markers.length <= this.habits.maxUnacked, markers);
     attempt.last = message;
     if (message.marker === 'caughtUp') attempt.hasCaughtUp = true;
+  }
+
+  #noteTexts({ lastErasure }: Store, { changes, events, meta }: AnyMessage): void {
     // An erasure gives the keys of the rows that it deletes.
     const shown = changes.map(({ isErased, key, before, after }) =>
       isErased === true
@@ -202,7 +254,7 @@ export class Subscriber {
   /** It acknowledges what it has no use for at once, before the earlier messages are applied. */
   #leavesOut({ unacked }: Attempt, message: AnyMessage): boolean {
     if (message.marker !== 'progress' || this.habits.keepsPosition) return false;
-    unacked.delete(message);
+    unacked.delete(message.ack);
     message.ack();
     return true;
   }
@@ -218,7 +270,7 @@ export class Subscriber {
       const isLate = attempt !== this.#attempt || this.store === undefined;
       if (isLate && this.habits.seed % 4 > 0) return;
       this.hasAckedLate ||= isLate;
-      attempt.unacked.delete(message);
+      attempt.unacked.delete(message.ack);
       message.ack();
     };
     const fate = this.#random.below(40);

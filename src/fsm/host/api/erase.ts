@@ -36,6 +36,7 @@ const NOT_REACHED = [
   'backups until their next update, and other snapshots and copies of a folder that were made earlier',
   'the folders of nodes that are no longer members',
   'open views, forks and background projections of any node, until they are closed or rebuilt',
+  'messages that subscriptions on other nodes have got and not acknowledged, unless they wait in `handleMessages`',
   'what subscribers have stored. The lineage is new, so streams of rows without `initial` or `markers` fail with ' +
     'LineageChanged, as do other streams if a member runs memoir 0.8. Named ones continue when they subscribe again',
   'free space of the disks, which keeps removed data until it is written again',
@@ -60,10 +61,11 @@ export async function eraseInCluster(host: Host, rows: unknown, given: RequestOp
   if (first === undefined) return [];
   const kind = targets.length === 1 ? ERASURE : { ...ERASURE, needsNewer: 'several rows need' };
   const rewrite = new HistoryRewrite(host, leader, kind, deadline);
-  const { receipts } = await (first.isDryRun
+  const { receipts, notReached } = await (first.isDryRun
     ? rewrite.withCopy((copy) => dryRun(rewrite, copy, targets))
     : rewrite.run((copy) => erase(rewrite, copy, targets)));
-  return Array.isArray(rows) ? receipts.map(clusterReceipt) : clusterReceipt(receipts[0]!);
+  const all = receipts.map((receipt) => clusterReceipt(receipt, notReached()));
+  return Array.isArray(rows) ? all : all[0];
 }
 
 function targetsOf(rows: unknown, options: object): readonly Target[] {
@@ -76,10 +78,14 @@ function targetsOf(rows: unknown, options: object): readonly Target[] {
   });
 }
 
-function clusterReceipt(receipt: ErasureReceipt): ErasureReceipt {
+function clusterReceipt(receipt: ErasureReceipt, subscriptions: readonly string[]): ErasureReceipt {
   const tables = receipt.undefinedTables.map((table) => `the table ${table}, which is not defined here`);
   // List no files: every member has replaced all of its own, and the copy's file names would be meaningless.
-  return { ...receipt, files: { rewritten: [], removed: [] }, notReached: [...NOT_REACHED, ...tables] };
+  return {
+    ...receipt,
+    files: { rewritten: [], removed: [] },
+    notReached: [...NOT_REACHED, ...tables, ...subscriptions],
+  };
 }
 
 async function dryRun(rewrite: HistoryRewrite, copy: ErasableCopy, targets: readonly Target[]) {
@@ -90,7 +96,7 @@ async function dryRun(rewrite: HistoryRewrite, copy: ErasableCopy, targets: read
     // Erase the row in the copy, since that can change what the next erasure finds.
     if (receipts.length < targets.length) await copy.erase(row, { ...options, dryRun: false });
   }
-  return { receipts };
+  return { receipts, notReached: rewrite.host.machines.current.folder!.watchSubscriptions() };
 }
 
 async function erase(rewrite: HistoryRewrite, copy: ErasableCopy, targets: readonly Target[]) {
@@ -112,5 +118,7 @@ async function erase(rewrite: HistoryRewrite, copy: ErasableCopy, targets: reado
     rewrite.checkCanContinue();
   }
   const snapshot = await copy.finish(writes, metaAt(index), String(index));
-  return { receipts, snapshot, offset: receipts.at(-1)!.offset + 1, index };
+  // The switch closes this store, and its subscribers can keep their messages beyond that.
+  const notReached = host.machines.current.folder!.watchSubscriptions();
+  return { receipts, notReached, snapshot, offset: receipts.at(-1)!.offset + 1, index };
 }

@@ -17,7 +17,7 @@ interface LiveOptions {
 /** Implements `changes` so that the stream continues when the node's store is replaced. */
 export function resumingChanges(stores: StoreSwitch, onError: OnError, options: () => object): Observable<unknown> {
   return resuming(stores, onError, () => {
-    const relay: Relay = {};
+    const relay: Relay = { currentLineage: () => stores.current.store.lineage };
     return (store) => store.changes({ ...options(), [RELAY]: relay } as object);
   });
 }
