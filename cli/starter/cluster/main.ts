@@ -14,6 +14,7 @@ import { backUpNode } from './backup.js';
 import { nodeConfig } from './node-config.js';
 import { raftOf, watchCertificates } from './raft.js';
 import { loadDraft, loadFrozen } from './releases.js';
+import { startSubscriptions } from './subscriptions.js';
 
 process.umask(0o077); // only this user can read the data
 const isDevelopment = process.argv.includes('--dev');
@@ -24,6 +25,7 @@ const stopRequested = new Promise((resolve) => process.on('SIGINT', resolve).on(
 const control = await openControlSocket(node, { dir: join(config.dir, 'state') }); // for `memoir cluster`
 if (config.tlsDir) watchCertificates(node.consensus, config.tlsDir);
 const backup = await backUpNode(config);
+startSubscriptions(node);
 
 // A load balancer must close an idle connection before the server does, and many do so after a minute.
 const httpOptions = { keepAliveTimeout: 120_000 };

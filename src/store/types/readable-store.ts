@@ -215,7 +215,8 @@ export interface CheckReport {
 export interface CheckableStore<S extends Tables, E extends Events = NoEvents> extends ReadableStore<S, E, Date> {
   /**
    * With `name`, `initial` or `after`: a subscription, whose position advances past a message when you call its `ack`.
-   * Subscribing again redelivers the unacknowledged messages. It never delays the writer.
+   * Subscribing again redelivers the unacknowledged messages. It never delays the writer. The operator
+   * `handleMessages` acknowledges and retries for you.
    *
    * @example
    * ```ts
