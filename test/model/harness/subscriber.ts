@@ -5,7 +5,6 @@ import {
   defer,
   filter,
   finalize,
-  identity,
   map,
   pipe,
   retry,
@@ -63,6 +62,14 @@ const mayRetry = (error: unknown): boolean =>
   error instanceof TargetFailure || (error instanceof MemoirError && error.reason === 'LeaseLost');
 
 const standsAlone = (marker: AnyMessage['marker']): boolean => marker === 'reset' || marker === 'loaded';
+
+const copies = new WeakMap<AnyMessage, AnyMessage>();
+
+/** A message as it was at the first call. Other callers may modify the Dates of the same rows. */
+function copyOf(message: AnyMessage): AnyMessage {
+  if (!copies.has(message)) copies.set(message, { ...message, changes: structuredClone(message.changes) });
+  return copies.get(message)!;
+}
 
 /** The same text for equal data. */
 const textOf = (data: unknown): string =>
@@ -137,8 +144,7 @@ export class Subscriber {
   #byHand(store: Store, messages: Observable<AnyMessage>): Observable<unknown> {
     return this.#attempts(messages, (own) =>
       pipe(
-        // Other callers may modify the Dates of the same rows.
-        map((message) => ({ ...message, changes: structuredClone(message.changes) })),
+        map(copyOf),
         tap((message) => this.#noteTexts(store, message)),
         filter((message) => !this.#leavesOut(own, message)),
         concatMap((message) => defer(() => this.#delay()).pipe(tap(() => this.#handle(own, message)))),
@@ -149,7 +155,7 @@ export class Subscriber {
   /** Each call is checked for erased texts, however long its message has waited. */
   #managed(store: Store, messages: Observable<AnyMessage>): Observable<unknown> {
     const handle = async (given: AnyMessage, { signal }: MessageContext): Promise<void> => {
-      const message = { ...given, changes: structuredClone(given.changes) };
+      const message = copyOf(given);
       const hasStalled = this.allowance === 0;
       this.#noteTexts(store, message);
       await this.#delay();
@@ -164,7 +170,7 @@ export class Subscriber {
     const onError = (error: unknown): void => {
       if (!mayRetry(error)) throw error;
     };
-    const attempts = this.#attempts(messages, () => identity) as Observable<AnyMessage>;
+    const attempts = this.#attempts(messages, () => tap(copyOf)) as Observable<AnyMessage>;
     return attempts.pipe(handleMessages(handle, { retry: { firstMs: 0 }, onError }));
   }
 
