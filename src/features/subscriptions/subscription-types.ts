@@ -187,7 +187,7 @@ export interface SubscriptionStats {
    * and the message of the error. An erasure or a restore replaces the message with `erased`.
    */
   readonly lastError?: { readonly at: number; readonly message: string };
-  /** During a load: the time since it last got further, in ms. A restarted load must first pass its earlier attempts. */
+  /** During a load: the time since it last got further, in ms. A restart must first pass the earlier attempts. */
   readonly loadStalledMs?: number;
 }
 

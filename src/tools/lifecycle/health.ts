@@ -31,7 +31,7 @@ function isBackedUp(backup: ServerBackup): boolean {
   return state === 'empty' || (state !== 'failed' && ageMs < BACKUP_LATE_MS);
 }
 
-/** False if a restore has invalidated the position of a named subscription, one has stopped acknowledging, or a load stalls. */
+/** False if a restore has invalidated a named subscription, one has stopped acknowledging, or a load stalls. */
 function areSubscriptionsRunning(store: ServerApp['store']): boolean {
   const { consumers = [], subscriptions = [] } = store.stats();
   if (subscriptions.some(({ loadStalledMs = 0 }) => loadStalledMs >= SUBSCRIPTION_LATE_MS)) return false;

@@ -4,7 +4,13 @@ import { afterEach, expect, it, onTestFinished, vi } from 'vitest';
 
 import { commandOn } from '../../../../src/entries/commands.js';
 import { openNode } from '../../../../src/entries/fsm.js';
-import { openStore, table, type CloseOptions, type DurableStore } from '../../../../src/entries/index.js';
+import {
+  handleMessages,
+  openStore,
+  table,
+  type CloseOptions,
+  type DurableStore,
+} from '../../../../src/entries/index.js';
 import { fileLog } from '../../../../src/entries/log-file.js';
 import { sharedLog } from '../../../../src/entries/log-shared.js';
 import { fileLogs, openStores } from '../../../../src/entries/stores.js';
@@ -129,6 +135,11 @@ it.each(Object.entries(DEPLOYMENTS))('leaves the backlog to the successor on %s'
     next: BACKLOG - 2,
     error: { code: 'StoreClosed' },
   });
+});
+
+it.each(Object.entries(DEPLOYMENTS))('finishes only the running call of `handleMessages` on %s', async (_, deploy) => {
+  const managed: Pipe = (messages, handle) => messages.pipe(handleMessages(handle));
+  expect(await replace(deploy(), HANDOVER, managed)).toEqual({ old: 1, next: BACKLOG, error: undefined });
 });
 
 const folder = DEPLOYMENTS['a folder'];
