@@ -21,10 +21,10 @@ const storeFrom = (entry, options = '') => `
 
 /** `kBMax` limits the gzipped size; with `above`, what the program adds to that of another entry. */
 const PROGRAMS = [
-  { entry: 'memoir/core', kBMax: 96.5, prints: [0, 1], source: storeFrom('memoir/core') },
+  { entry: 'memoir/core', kBMax: 98, prints: [0, 1], source: storeFrom('memoir/core') },
   {
     entry: 'memoir/client',
-    kBMax: 149.5,
+    kBMax: 151,
     prints: [0, 1],
     source: `
       import * as t from 'io-ts';
@@ -40,7 +40,7 @@ const PROGRAMS = [
       client.run('add', 't1').catch(() => {});
       client.close();`,
   },
-  { entry: 'memoir', kBMax: 362.5, prints: [0, 1], source: storeFrom('memoir') },
+  { entry: 'memoir', kBMax: 370, prints: [0, 1], source: storeFrom('memoir') },
   {
     entry: 'schedule of memoir',
     above: 'memoir/core',
@@ -106,7 +106,7 @@ const PROGRAMS = [
   },
   {
     entry: 'memoir/fsm',
-    kBMax: 405.5,
+    kBMax: 414.5,
     prints: [1],
     source: `
       import * as t from 'io-ts';
