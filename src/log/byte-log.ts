@@ -219,7 +219,7 @@ export interface ByteLog extends ReadableLog {
   readonly positions?: PositionStore;
   /** A warning from opening the log, if the log has lost entries and continues without them. */
   readonly warning?: MemoirError | undefined;
-  /** True if the previous writer has not closed the log. Without it, a delivery that crashes the process is not parked. */
+  /** True if the previous writer has not closed the log. Without it, no delivery is parked for its crashes. */
   readonly wasAbandoned?: boolean;
   readonly caps: LogCaps;
   /** The mean size of the entries of all processes, if the log knows it. Checkpoints are spaced by it. */

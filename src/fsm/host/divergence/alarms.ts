@@ -26,8 +26,12 @@ export function circumstancesOf(node: AlarmedNode): Circumstances {
     commandAt: (index) => commandAt(node.machines.current, index),
     members() {
       // The leader's own list is newer, which matters for a member that has just restarted with another version.
-      const members = node.leader?.referee.statuses() ?? node.state.members;
-      return members.length > 0 ? members : [{ id: 'this node', nodeVersion: node.runtime.nodeVersion }];
+      // Just after an election, it is empty, or lacks the reports of some members.
+      const known = node.state.members;
+      const own = node.leader?.referee.statuses() ?? [];
+      if (own.length === 0)
+        return known.length > 0 ? known : [{ id: 'this node', nodeVersion: node.runtime.nodeVersion }];
+      return own.map((one) => (one.nodeVersion === undefined ? (known.find(({ id }) => id === one.id) ?? one) : one));
     },
   };
 }

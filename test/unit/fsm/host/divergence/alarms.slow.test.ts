@@ -25,6 +25,16 @@ it('names the command and the versions of Node in a verdict, also after a restar
   expect(errors[2]!.message).toContain(`${facts} this node ${own}.`);
 });
 
+it('names the versions of all members in the alarm of a new leader', async () => {
+  const { cluster, nodes, errors } = await divergingCluster(['right', 'right', 'wrong']);
+  await nodes[0].run('name', 'b');
+  await untilListed(nodes, 'agrees', 'agrees', 'diverged');
+  await until(() => expect(errors).toHaveLength(2));
+  cluster.elect('n2');
+  await until(() => expect(errors).toHaveLength(3));
+  expect(errors[2]!.message).toContain(`Versions of Node: n1 ${own}, n2 ${own}, n3 ${own}.`);
+});
+
 it('names the command and the repair in a dispute', async () => {
   const { nodes, errors } = await divergingCluster(['one', 'two']);
   await nodes[0].run('announce', null);
