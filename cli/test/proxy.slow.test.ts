@@ -24,7 +24,9 @@ const NAMES = [
   'X-A',
   '__proto__',
 ];
-const IGNORED = /^(date|connection|keep-alive|transfer-encoding):/i;
+const IGNORED_IN_REQUESTS = /^connection:/i;
+/** An answer that ends with its connection reaches the client in chunks. */
+const IGNORED_IN_ANSWERS = /^(date|connection|keep-alive|transfer-encoding):/i;
 const GET = lines(['GET / HTTP/1.1', 'Host: a']);
 const OK = `${lines(['HTTP/1.1 200 OK', 'Content-Length: 2'])}ok`;
 
@@ -58,8 +60,12 @@ function open(target: Server) {
 async function exchange({ reader, send }: ReturnType<typeof open>, request: string, answer: string) {
   answers.push(answer);
   send(request);
-  const messages = [...(await reader.answers(request.split(' ')[0]!)), ...received.splice(0)];
-  return messages.map((message) => ({ ...message, headers: message.headers.filter((line) => !IGNORED.test(line)) }));
+  const answered = await reader.answers(request.split(' ')[0]!);
+  return [...without(IGNORED_IN_ANSWERS, answered), ...without(IGNORED_IN_REQUESTS, received.splice(0))];
+}
+
+function without(ignored: RegExp, messages: readonly RawMessage[]): RawMessage[] {
+  return messages.map((message) => ({ ...message, headers: message.headers.filter((line) => !ignored.test(line)) }));
 }
 
 class Messages {
@@ -149,7 +155,7 @@ afterAll(async () => {
 
 it.each(testSeeds)('passes random requests and answers with the same bytes (seed %i)', async (seed) => {
   const messages = new Messages(seed);
-  const methods = ['GET', 'HEAD', 'POST', 'PUT', 'DELETE', 'OPTIONS'];
+  const methods = ['GET', 'HEAD', 'POST', 'PUT', 'PATCH', 'DELETE', 'OPTIONS', 'PROPFIND'];
   const proxied = open(proxy);
   for (let round = 0; round < 600; round++) {
     const method = methods[round % methods.length]!;

@@ -1,6 +1,6 @@
 // Passes HTTP messages on with the bytes that they arrived with, apart from the headers that describe one connection.
 // Node parses each byte of a head as one character, so heads must be written as Latin-1.
-import type { ClientRequest, IncomingMessage, InformationEvent, ServerResponse } from 'node:http';
+import { ClientRequest, type IncomingMessage, type InformationEvent, type ServerResponse } from 'node:http';
 
 type Field = [name: string, value: string];
 
@@ -8,6 +8,17 @@ type Field = [name: string, value: string];
 const HOP_BY_HOP = ['connection', 'keep-alive', 'proxy-connection', 'te', 'upgrade'];
 /** Node refuses to send `Trailer` in a message that has no chunks. */
 const ONLY_WITH_CHUNKS = ['trailer', 'transfer-encoding'];
+
+/**
+ * A request that has a length or chunks only if its headers say so. For POST, PUT and most other methods, Node would
+ * add `Transfer-Encoding`, by which frameworks decide that there is a body. Its constructor sets the property below
+ * and then writes the head: see `ClientRequest` in Node's lib/_http_client.js.
+ */
+export class ForwardedRequest extends ClientRequest {
+  static {
+    Object.defineProperty(this.prototype, 'useChunkedEncodingByDefault', { get: () => false, set() {} });
+  }
+}
 
 /** The headers of a request for the release, in the form of `rawHeaders`. */
 export function requestHeaders(request: IncomingMessage): string[] {

@@ -1,11 +1,12 @@
 import { spawn, type ChildProcess } from 'node:child_process';
 import { setMaxListeners } from 'node:events';
-import { Agent, request, type ClientRequest, type IncomingMessage, type RequestOptions } from 'node:http';
+import { Agent, type ClientRequest, type IncomingMessage, type RequestOptions } from 'node:http';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 
 import { DRAIN_MS_MAX, RESTARTS_VARIABLE, type ServerMessage } from 'memoir/internal';
 
+import { ForwardedRequest } from './forwarding.js';
 import { Watchdog } from './watchdog.js';
 
 const STOP_MS_MAX = 30_000;
@@ -127,7 +128,7 @@ export class ReleaseProcess {
   send(options: RequestOptions, write: (outgoing: ClientRequest) => void): Promise<IncomingMessage> {
     const answer = new Promise<IncomingMessage>((resolve, reject) => {
       const target = { host: '127.0.0.1', port: this.#port, agent: this.#agent };
-      const outgoing = request({ ...options, ...target }, resolve).on('error', reject);
+      const outgoing = new ForwardedRequest({ ...options, ...target }, resolve).on('error', reject);
       // After an answer that switches protocols, Node closes the connection without an error.
       outgoing.on('close', () => reject(NO_ANSWER));
       write(outgoing);
