@@ -57,11 +57,13 @@ export async function runInit(
     writeFileSync(join(target, path), withScriptNames(text), { flag: 'wx' });
   }
   writeFileSync(manifestPath, formatLike(original, manifest));
+  const gitNotes = ignorePackages(project);
 
   const lines = [
     `Created ${target}, and added its scripts and dependencies to ${manifestPath}.`,
     ...[...renamed].map(([name, other]) => `Kept your script "${name}"; the starter's is "${other}".`),
     ...tarballNotes,
+    ...gitNotes,
     '\nNext, run in the project:',
     ...starter.nextSteps.map((step) => `  ${withScriptNames(step)}`),
     `\n${join(target, 'README.md')} shows how to send a request, and how to deploy.`,
@@ -118,6 +120,19 @@ function addPackages(manifest: Manifest, { packages }: Starter): void {
   for (const section of ['dependencies', 'devDependencies'] as const)
     for (const name of packages[section])
       if (!dependsOn(manifest, name)) (manifest[section] ??= {})[name] = memoirManifest.devDependencies[name];
+}
+
+/** The packages are installed above the starter's folder, so its own .gitignore cannot name them. Returns notes. */
+function ignorePackages(project: string): readonly string[] {
+  const path = join(project, '.gitignore');
+  if (lstatSync(path, { throwIfNoEntry: false }) === undefined) {
+    writeFileSync(path, 'node_modules/\n', { flag: 'wx' });
+    return [`Created ${path}, which ignores node_modules.`];
+  }
+  const isNamed = existsSync(path) && readFileSync(path, 'utf8').includes('node_modules');
+  return isNamed
+    ? []
+    : [`Kept your ${path}, which does not name node_modules: make sure that git ignores that folder.`];
 }
 
 /** Keeps the file's indentation and line endings. */
