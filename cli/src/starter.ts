@@ -15,6 +15,7 @@ const SHARED_FILES = new Set([
   'config.ts',
   'login.ts',
   'package.json',
+  join('scripts', 'parked.ts'),
   'stop-early.mjs',
   'tsconfig.json',
   'vitest.config.ts',
@@ -47,7 +48,7 @@ export function serverStarter(folder: string): Starter {
     packages: STARTER_PACKAGES,
     scripts: {
       dev: `tsx watch ${folder}/main.ts --dev`,
-      ...scriptsOf(folder, ['seed', 'reset', 'plan', 'resume']),
+      ...scriptsOf(folder, ['seed', 'reset', 'plan', 'resume', 'parked']),
       // npm passes SIGTERM only to its shell, and dash does not pass it on. These two never run on Windows.
       supervise: `exec memoir supervise --folder ${folder} --restart-hung`,
       // The shell knows npm's process id even if npm is killed while Node starts.
@@ -70,7 +71,7 @@ export function clusterStarter(folder: string, hasPrebuiltRaftd: boolean): Start
     packages: STARTER_PACKAGES,
     scripts: {
       dev: `memoir-raftd build --unless-prebuilt && node --import tsx ${folder}/scripts/dev.ts`,
-      ...scriptsOf(folder, ['freeze', 'certificates']),
+      ...scriptsOf(folder, ['freeze', 'certificates', 'parked']),
     },
     nextSteps: ['npm install', 'npm run test', 'npm run dev'],
   };

@@ -27,7 +27,7 @@ describe('memoir init', () => {
   it('writes into one folder, and leaves the module type of the project alone', async () => {
     const { dir, read } = projectWith(installed());
     expect(await memoir('init', dir, '--folder', 'api')).toMatchObject({ code: 0, err: '' });
-    expect(readdirSync(dir).toSorted()).toEqual(['api', 'package.json']);
+    expect(readdirSync(dir).toSorted()).toEqual(['.gitignore', 'api', 'package.json']);
     expect(read('api/.gitignore')).toBe('.env\ndata/\n');
     expect(read('api/Dockerfile')).toContain('COPY api api');
     expect(readdirSync(join(dir, 'api'))).not.toContain('cluster');
@@ -35,6 +35,23 @@ describe('memoir init', () => {
     expect(manifest).toMatchObject({ dependencies, scripts: { test: 'vitest run --root api' } });
     expect(manifest).toHaveProperty('devDependencies.vitest');
     expect(manifest).not.toHaveProperty('type');
+  });
+
+  it.each([[[]], [['--cluster']]])('ignores node_modules, and adds the script parked, with %j', async (flags) => {
+    const { dir, read } = projectWith(installed());
+    await memoir('init', dir, ...flags);
+    expect(read('.gitignore')).toBe('node_modules/\n');
+    expect(JSON.parse(read('package.json'))).toHaveProperty('scripts.parked');
+    expect(read('server/scripts/parked.ts')).toContain('listParked');
+  });
+
+  it.each([
+    ['dist\n', true],
+    ['/node_modules\n', false],
+  ])('keeps the .gitignore %j, and says whether it lacks node_modules', async (text, isLacking) => {
+    const { dir, read } = projectWith({ ...installed(), '.gitignore': text });
+    expect((await memoir('init', dir)).out.includes('does not name node_modules')).toBe(isLacking);
+    expect(read('.gitignore')).toBe(text);
   });
 
   it.each([[[]], [['--cluster']]])('pins an AWS client that runs on Node 20, with the flags %j', async (flags) => {

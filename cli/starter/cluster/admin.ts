@@ -1,11 +1,13 @@
 import type { RequestListener } from 'node:http';
 
+import type { StoreStats } from 'memoir';
 import type { NodeStatus } from 'memoir/fsm';
 import type { StoreMetrics } from 'memoir/metrics';
 import type { RaftConsensus } from 'memoir/raft';
 
 interface Node {
   readonly consensus: RaftConsensus;
+  readonly store: { stats(): StoreStats };
   status(): NodeStatus;
 }
 
@@ -16,6 +18,7 @@ export function adminHandler(node: Node, metrics: StoreMetrics): RequestListener
     const answer = (isOk: boolean) =>
       response.writeHead(isOk ? 200 : 503, { 'content-type': 'application/json' }).end(JSON.stringify(node.status()));
     if (path === '/health') answer(isAlive(node));
+    else if (path === '/health/deliveries') answer(node.store.stats().effects.every(({ parked }) => parked === 0));
     else if (path === '/ready') isReady(node).then(answer, () => answer(false));
     else if (path === '/metrics') response.setHeader('content-type', metrics.contentType).end(metrics.text());
     else response.writeHead(404).end();

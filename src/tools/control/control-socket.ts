@@ -6,7 +6,7 @@ import { DEFER_CONSTRAINTS, equalPlain, MemoirError, messageOf, type DefersConst
 import { internalsOf, SETUP, type MergePreview } from '../../store/facade.js';
 import { actOnCluster, isNode, type ControlledNode, type WholeNode } from './cluster.js';
 import { adminOf } from './consumers.js';
-import { resumeEffects } from './effects.js';
+import { effectsOf, listParked, resumeEffects } from './effects.js';
 import type { AnyTables, ControlAnswer, ControlRequest, KeyedRow, Reply } from './messages.js';
 import { systemEndpoint } from './system-endpoint.js';
 
@@ -202,6 +202,12 @@ export async function performRequest(
       return { codec: internalsOf(state)[SETUP]?.().codec, ...unchanged() };
     case 'resumeEffects':
       return { resumed: await resumeEffects(state, request.from), ...unchanged() };
+    case 'listParked':
+      return { parked: listParked(store, state), ...unchanged() };
+    case 'retryDelivery':
+      return effectsOf(store).retry(request.key).then(unchanged);
+    case 'skipDelivery':
+      return effectsOf(store).skip(request.key).then(unchanged);
     case 'listConsumers':
       return { consumers: await adminOf(state).list(), ...unchanged() };
     case 'changeConsumer':

@@ -5,6 +5,7 @@ import type {
   ConsumerChangeReport,
   ConsumerStats,
   MergePreview,
+  StoreEffects,
   UndoRange,
 } from '../../store/facade.js';
 
@@ -60,6 +61,10 @@ export type ControlRequest =
   | { readonly kind: 'listConsumers' }
   /** Resumes all effects of a store that wait after a restore. */
   | { readonly kind: 'resumeEffects'; readonly from: 'earliest' | 'restore' | 'latest' | Date }
+  /** Lists the parked deliveries of all effects, of a store or a node. */
+  | { readonly kind: 'listParked' }
+  /** Calls `effects.retry` or `effects.skip` with the key of a delivery. */
+  | { readonly kind: 'retryDelivery' | 'skipDelivery'; readonly key: string }
   | { readonly kind: 'changeConsumer'; readonly change: ConsumerChange }
   | {
       readonly kind: 'write';
@@ -101,6 +106,8 @@ export interface ControlAnswer {
   readonly consumers?: readonly ConsumerStats[];
   /** For `resumeEffects`: the names of the effects. */
   readonly resumed?: readonly string[];
+  /** Only in the answer to `listParked`. */
+  readonly parked?: ReturnType<StoreEffects['parked']>;
   /** Only in the answer to `changeConsumer`. */
   readonly report?: ConsumerChangeReport;
   /** Only in the answer to the dry run of an undo: its `MergePreview`, with the messages of the violations. */

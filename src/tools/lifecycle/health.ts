@@ -11,6 +11,7 @@ export function healthChecks({ store }: ServerApp, backup: ServerBackup | undefi
   return new Map<string, Check>([
     ['/health', () => isWritable(store)],
     ['/health/backup', () => backup !== undefined && isBackedUp(backup)],
+    ['/health/deliveries', () => store.stats().effects.every(({ parked }) => parked === 0)],
     ['/health/effects', () => store.stats().effects.every(({ state }) => state !== 'waiting')],
     ['/health/subscriptions', () => areSubscriptionsRunning(store)],
   ]);
