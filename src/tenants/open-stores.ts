@@ -45,6 +45,16 @@ export function openStores<
  * store, and so runs it everywhere. Check the `failures` that it returns. A request runs in the release of the process
  * that owns its store. So publish pages that need new tables or commands only when the old processes have stopped.
  *
+ * Waking a store costs as much as opening it, so do not schedule the nightly timers of all tenants for the same minute.
+ *
+ * To change another tenant's store, emit an event, and let an effect make the change. Its handler gets the sender's
+ * name as `store`, and calls `use` for the receiver. A delivery can be repeated, so insert its `key` into a table in
+ * the same transaction, and skip keys that the table already has.
+ *
+ * An `expires` that a new release has added waits until the store next opens. Visit all stores with `forEach` if that
+ * is too late. `close` and `delete` wait for the callers of a store, so they hang if you await them inside `use`,
+ * `forEach` or an effect of that store.
+ *
  * @param options the tables, the `logs`, and other settings; see {@link StoresOptions}
  * @throws (rejects) `DefinitionInvalid`; `LogLocked` if another process has the folder open; `LogRefused`;
  *   `SchemaIncompatible` if the types of a new release cannot read the existing stores

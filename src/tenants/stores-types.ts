@@ -156,6 +156,8 @@ export interface Stores<Store> extends AsyncDisposable {
   /**
    * Calls `work` for each store, without closing others to make room. A store that fails does not stop the rest.
    *
+   * The call does not reject for such a store, so check the `failures` in the result.
+   *
    * @throws (rejects) the reason of the `signal`; `StoreClosed`, `OptionInvalid`; `LogRefused` if the catalog fails
    */
   forEach(work: (store: Store, name: string) => unknown, options?: ForEachOptions): Promise<ForEachResult>;

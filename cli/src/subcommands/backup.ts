@@ -53,6 +53,12 @@ export function restoreCommand(terminal: Terminal): Command {
     .addOption(jsonOption())
     .addHelpText(
       'after',
+      `
+With --at or --store, a download from S3 needs room in the system's temporary folder. So does one
+for "verify", "repair --from" or "cluster restore".`,
+    )
+    .addHelpText(
+      'after',
       examples({
         'Go back to a backup, and keep the present data':
           'mv ./data ./data-old && memoir restore /backup/data-2026-03-01 ./data',

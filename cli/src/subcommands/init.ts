@@ -12,6 +12,13 @@ export function initCommand(terminal: Terminal): Command {
     .option('--cluster', 'write a server for three Raft nodes, with files for Compose and Kubernetes')
     .addHelpText(
       'after',
+      `
+If a script such as "test" exists, the new one is named "server:test". If memoir was installed from
+a tarball in another folder, that is copied next to package.json, where the Dockerfile finds it, and
+the dependency then points to the copy.`,
+    )
+    .addHelpText(
+      'after',
       examples({
         'Start a project, after installing the tarball of memoir': 'memoir init',
         'The project already has a folder named server': 'memoir init --folder backend',

@@ -15,6 +15,12 @@ export function repairCommand(terminal: Terminal): Command {
     .addOption(jsonOption())
     .addHelpText(
       'after',
+      `
+If a repair is interrupted, repeat it. If the file "consumers" is damaged, consumers continue from
+the backup's positions, or else start again. For damaged batches in PostgreSQL, restore a backup.`,
+    )
+    .addHelpText(
+      'after',
       examples({
         'See first what a repair would keep': 'memoir verify ./data',
         'Lose nothing, with a backup': 'memoir repair ./data --from /backup/data',

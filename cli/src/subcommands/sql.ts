@@ -26,6 +26,13 @@ export function sqlCommand(terminal: Terminal): Command {
     .addOption(definitionsOption())
     .addOption(recordedOption())
     .addOption(jsonOption())
+    .addHelpText(
+      'after',
+      `
+A log records only primary keys. Pass --definitions to use your other indexes too. They are built
+each time the log is opened, so they help most in "memoir studio". In its charts, text columns name
+the lines. With --time-zone, times are still printed in UTC.`,
+    )
     .addHelpText('after', `\n${SQL_HELP}`)
     .addHelpText(
       'after',

@@ -12,6 +12,20 @@ export function superviseCommand(terminal: Terminal): Command {
     .option('--restart-hung', 'kill and restart a server that has served, and then does not respond for a minute')
     .addHelpText(
       'after',
+      `
+Each server and each plan gets the supervisor's variables, and its flags for the sizes of the heap
+and the stack. Put other flags of Node into NODE_OPTIONS.
+
+In a container, keep DEPLOY_DIR and the releases on a volume. Replacing the container restarts the
+supervisor, so deploy inside it, as with "docker exec".
+
+The supervisor restarts a server that exits, or whose log has failed. If the supervisor is killed,
+its servers stop too. After a crash, running requests get 503. While no release serves, the
+supervisor tries "current" every five seconds, and then the failed deploys in the file "unfinished".
+After a restore or a repair, it starts no release until you deploy one.`,
+    )
+    .addHelpText(
+      'after',
       examples({ 'With DEPLOY_DIR, DATA_DIR and the other variables of the server set': 'memoir supervise' }),
     )
     .action(lazyAction(terminal, async () => (await import('../actions/supervise.js')).runSupervise));
@@ -25,6 +39,24 @@ export function deployCommand(terminal: Terminal): Command {
     .option('--require-safe', 'exit with 7 unless going back is safe, and no projection differs')
     .option('--require-equal-projections', 'exit with 7 if a projection differs, as after a forgotten version')
     .option('--skip-plan', 'run no plan, even with --require-equal-projections')
+    .addHelpText(
+      'after',
+      `
+Only the server's user can deploy, and a second deploy is refused while one runs. Interrupting or
+killing the command, or its parent, cancels the deploy until it prints "takes over".
+
+The warm-up has no time limit, and the command prints why a standby is not warm. The takeover fails
+after ten minutes, so connect to other services before runServer.
+
+- If the plan fails, the old process keeps serving. The exit code is the plan's.
+- If the disk is full, or the new release exits before it is warm, the old process keeps serving.
+  The exit code is 1.
+- If the takeover fails, the old release starts again, if it can read the data. The exit code is 1.
+- If the old process crashes before the warm-up, it starts again. During it, the handover begins.
+  The exit code is 0.
+- If the supervisor stops, its next start tries "current", and then the new release. The exit code
+  is 1, or 0 if the handover ends first.`,
+    )
     .addHelpText(
       'after',
       examples({

@@ -229,6 +229,10 @@ export interface TableOptions<R, P, I> {
    *
    * An expired row can get stuck if `setNull` is refused, for example by a unique index without `sparse: 'null'`.
    * `onError` gets `ExpiredRowStuck`, and transactions that read the row fail. Change or delete its children.
+   *
+   * Expiry ignores a clock jump above `clockJumpMax`, so that a wrong date does not delete all sessions. A projection
+   * that throws on an expired row's deletion fails every transaction until you fix it. If many rows expire together,
+   * transactions wait until all of them are deleted.
    */
   readonly expires?: NoInfer<TimeField<R>>;
 }

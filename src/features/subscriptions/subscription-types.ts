@@ -118,7 +118,18 @@ interface MessageFields {
    * saved equals `previous`.
    */
   readonly previous: string | undefined;
-  /** Marks the message as handled. Call it for every message. Repeated calls do not move the position. */
+  /**
+   * Marks the message as handled. Call it for every message. Repeated calls do not move the position.
+   *
+   * `handleMessages` calls it for you. With other operators, call it for markers too, and end with `retry`. At most
+   * `maxUnacked` messages wait. What happens to your copy depends on the operators:
+   *
+   * - With `concatMap`, `map` and `delay`, it stays correct.
+   * - With `bufferTime(ms, null, count)` and then `concatMap`, it stays correct, and is written in bulk.
+   * - With `mergeMap`, or an async function in `subscribe` or `tap`, it can end up with stale rows.
+   * - With `share`, it can miss messages, since one `ack` counts for all subscribers.
+   * - With `filter`, `switchMap`, `debounceTime` or `bufferCount`, it stalls, because an `ack` never comes.
+   */
   readonly ack: () => void;
 }
 

@@ -70,6 +70,9 @@ export interface TimerOptions {
   /**
    * Functions that give the next time of a repeating timer, by the names that `schedule` takes as `repeat`. Default:
    * none.
+   *
+   * With the cron library Croner, write `repeats: { nightly: (after) => cron.nextRun(after) }`, and give the timer
+   * `repeat: 'nightly'`.
    */
   readonly repeats?: Readonly<Record<string, NextTime>>;
   /**

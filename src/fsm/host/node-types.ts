@@ -149,6 +149,11 @@ export interface NodeOptions<
   /**
    * Entries that halt all nodes, as `index:term`, separated by commas. Their commands are rejected without running,
    * once every member has this setting, and unless one has applied them. Default: the variable `MEMOIR_REJECT_ENTRIES`.
+   *
+   * A handler that overflows the stack halts its node, because another node might succeed. The error names the entry.
+   * One that exhausts the memory or hangs does so at every start: after two such ends, the next start reports
+   * `EntryUnfinished`, with the setting. Restart every member with it, and remove those that cannot start. Unset it
+   * once all are `running`. If any member has applied the entry, replace the halted nodes instead.
    */
   readonly rejectEntries?: string | undefined;
 }
@@ -375,6 +380,10 @@ export interface ClusterNode<
   /**
    * Replaces the state of the cluster by a backup, under a new lineage. Call it on the leader. If that fails meanwhile,
    * repeat it on the next one: if only one node received the backup, it reports `NodeStale`, or halts.
+   *
+   * From a single store, timers, due deliveries and the positions of names in `subscriptions` carry over; transaction
+   * ids do not. Stop that store first, and afterwards resume each effect with `from: 'earliest'`.
+   *
    * @param backup the bytes of a snapshot, or `fileLog({ dir })` for the folder or backup of a node, or of a single
    *   store with the same definitions. The offsets of that store's batches serve as their indexes
    * @throws (rejects) `LogRefused` on another node; `Damaged`; `SchemaIncompatible` if this node lacks its release;

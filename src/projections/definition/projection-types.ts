@@ -82,6 +82,13 @@ export interface ProjectionSources<S extends Tables, E extends Events> extends S
    * How the projection is built if the store already has data. `'log'`, the default, folds every batch from the first.
    * `'rows'` folds each row of its sources as if it had just been inserted. This is faster and needs no old batches,
    * but is correct only if there are no folds of events, and the result depends only on the current rows.
+   *
+   * A reader of a rebuilt projection that cannot be rebuilt itself folds the changed rows instead, and warns with
+   * `ReaderNotRebuilt`. At a cluster's activation, a reader with `'rows'` also only folds the changed rows of its
+   * source. If the scrub then reports that reader, or a `topN` after a rename, raise its `version`.
+   *
+   * After a rollback, or if the table loses a field, the batch of a rebuild also lists the unchanged rows. If only
+   * those exceed the log's limit, the writer warns with `RebuildTooLarge`, and saves a snapshot instead.
    */
   readonly from?: 'log' | 'rows';
   /**

@@ -71,6 +71,9 @@ export interface SharedLogOptions {
   /**
    * How often a snapshot is written. Default: when the log has grown by the size of the last snapshot, and by at least
    * 1,000 appends or 8 MiB.
+   *
+   * Old batches are removed after each snapshot. In any database, plan for five times the size of a snapshot, plus the
+   * history that you retain.
    */
   readonly snapshotEvery?: SnapshotEvery;
 }
@@ -107,6 +110,9 @@ const ADDRESS_LENGTH_MAX = 1000;
 
 /**
  * Defines a shared log in a database of your choice. You supply the adapter, as a `BlockStore`.
+ *
+ * Any database with a unique key or a conditional write can hold a log. Test your adapter with `byteLogContract` from
+ * `memoir/testing`.
  *
  * @param connect connects to the database; called each time the log is opened
  * @throws `OptionInvalid`

@@ -205,6 +205,9 @@ const SEGMENT_BYTES = 2 ** 26;
  * `storedDefinitions`, and with `readLog`, which reads batches without loading the state. The log files and snapshots
  * are also standard Avro files.
  *
+ * Unless you set `snapshotEvery` or a reader holds history, the folder takes at most this much space, plus what you
+ * write while a snapshot is being saved: 6 × (2 × size of a snapshot + size of the retained batches) + 20 MiB.
+ *
  * @throws `OptionInvalid`
  * @example
  * ```ts

@@ -21,6 +21,9 @@ export interface PostgresOptions {
    * `error` event, and opens one more connection with its options for `LISTEN`. Through a pooler, or with a pool of
    * one, it polls instead: every 100 ms while the logs are idle, and up to a second apart if the pool has hundreds of
    * logs. Default: none.
+   *
+   * **Give the pool `connectionTimeoutMillis`.** Without it, pg never gives up connecting to a server that hangs. Such
+   * attempts fill the pool, and writes keep failing after a failover.
    */
   readonly pool?: PostgresPool | undefined;
   /**

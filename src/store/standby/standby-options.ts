@@ -54,6 +54,9 @@ export type StandbyState = { readonly isWarm: true } | { readonly isWarm: false;
  * After a takeover, the history is on the disk and not in memory, as after opening from a fresh snapshot. The first
  * read of an event stream or of a row's history may have to index the newest log file, and `stateHash` has no hashes of
  * earlier offsets.
+ *
+ * `memoir supervise` replaces processes for you. If something else does, pass this option in every release. Start the
+ * new process, wait until `onChange` reports `isWarm: true`, and stop the old one. `openStore` then resolves.
  */
 export interface StandbyOptions {
   /**

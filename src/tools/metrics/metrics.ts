@@ -13,6 +13,8 @@ export interface StoreMetrics {
    * Registers the same metrics with OpenTelemetry, which reads them whenever it exports. Labels begin with `memoir.`,
    * except `error.type`. While no delivery is due, `memoir.effect.oldest` is the present time.
    *
+   * OpenTelemetry cannot end a time series, so the series of a removed pin, subscriber or index reports 0.
+   *
    * @param meter from `metrics.getMeter('memoir')` of `@opentelemetry/api`, after the program has set up its SDK
    * @returns a function that stops the reporting; the next export then sets all series but the counters to 0
    */

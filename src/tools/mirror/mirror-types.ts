@@ -15,6 +15,9 @@ export interface MirrorOptions<S extends Tables, E extends EventSchemas = NoEven
   /**
    * An open database of better-sqlite3 or node:sqlite, through which nothing else writes. The mirrors of one process
    * that write to one file must share it. Default: none.
+   *
+   * Both drivers block the event loop while a statement runs. For large tables, run the mirror in another process, on a
+   * read-only store.
    */
   readonly sqlite?: SqliteDatabase;
   /** The tables to mirror. Default: none. */
@@ -44,7 +47,12 @@ export interface MirrorOptions<S extends Tables, E extends EventSchemas = NoEven
 
 /** A running mirror. */
 export interface Mirror extends AsyncDisposable {
-  /** The newest batch that the database is known to have; undefined at first. */
+  /**
+   * The newest batch that the database is known to have; undefined at first.
+   *
+   * The mirror's lag is `store.head` minus its `offset`. While the database is down, `failure` and `onError` have the
+   * error. The mirror keeps trying, and then catches up.
+   */
   readonly position: Position | undefined;
   /** Why the last attempt to update the database has failed; undefined if it has succeeded. */
   readonly failure: MemoirError | undefined;

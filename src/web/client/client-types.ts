@@ -215,6 +215,10 @@ export interface Client<S extends Tables, C> extends Disposable {
    * Undoes the user's newest command that has the option `canUndo`. It is queued like a command, and takes effect when
    * the server has run it. If that command is still queued, the undo takes back no other, even if it is rejected.
    *
+   * The undo of a queued command resolves with null if that is rejected or changes nothing. An undo is rejected with
+   * `UndoNotAllowed` if `canUndo` refuses, and with `Conflict` if any field of its rows has changed since. The command
+   * then leaves the stack, so the next undo reaches the one before it.
+   *
    * @returns the name of the command, or null if there is nothing to undo
    * @throws (rejects) a `Rejection` with the code `Conflict`, `UndoNotAllowed` or `UndoUnavailable`; and as `run` does
    */

@@ -100,6 +100,10 @@ export interface ServeOptions<
    * `propagation.inject(context.active(), carrier)`. Without a server, pass that object as the `meta` of `transact`. A
    * timer has only the `meta` that `schedule` gives it. A command gets its `trace` in its third argument, so pass that
    * on as `{ meta: trace }`.
+   *
+   * An effect can run days after its request, and in another process. To keep both in one trace, let its handler start
+   * a span whose parent is `propagation.extract(ROOT_CONTEXT, meta)`. With `true`, callers choose the trace id and
+   * whether it is sampled, so pass a function if you do not trust them.
    */
   readonly trace?: boolean | ((request: RequestHead) => Partial<TraceContext> | undefined);
   /**

@@ -113,6 +113,9 @@ export function serve<
  * Makes a store available over HTTP. The returned handler works in any runtime or framework that uses the standard
  * `Request` and `Response`; for node:http and Express, pass it to `nodeHandler` of `memoir/server/node`.
  *
+ * Reading a very large batch from the past blocks all users, about as long as writing it did. So write large imports in
+ * transactions of a few thousand rows.
+ *
  * @param served any store, a replica, or a state machine
  * @throws `DefinitionInvalid` if an option is invalid, or if the store lacks the `sessionTables` that `commands` need
  *

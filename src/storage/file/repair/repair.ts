@@ -28,7 +28,13 @@ export interface RepairOptions {
    * the newer batches stay. If a batch is in neither folder, the repair is refused.
    */
   readonly from?: string | undefined;
-  /** The latest valid commit time. Batches with a later time, for example from a wrong clock, get this time instead. */
+  /**
+   * The latest valid commit time. Batches with a later time, for example from a wrong clock, get this time instead.
+   *
+   * Batch timestamps never decrease, so after a batch that is dated in the future, later ones get at least the same
+   * date. A batch that is more than an hour ahead is reported to `onError`. To correct a folder, stop the program, and
+   * call `await fileLog({ dir }).repair({ latest: new Date() })`.
+   */
   readonly latest?: Date;
 }
 
