@@ -1,12 +1,12 @@
 // Finds a delivery that crashes the process. See ADR 129.
 //
 // Ordinary attempts write nothing before they begin. After a crash, the deliveries that may have been running are
-// suspects. Each attempt of a suspect is marked in the log before its handler is called, and the mark is removed when
-// the attempt ends, or when this process stops running the effect. So a mark that the next process finds is a crash.
+// suspects. A suspect is marked in the log before its handler is called, and the mark is removed when the delivery ends,
+// some time after it has failed, or when this process stops running the effect. So a mark that the next process finds is
+// a crash. It may have another cause, so the process must survive without the suspect before the attempt that can park it.
 
 import type { AttemptMark, Overlap } from '../../log/system-catalog/attempts.js';
 import { Cancellation, type Abort } from '../../platform/async/abort.js';
-import { ignoreRejection } from '../../platform/async/promises.js';
 import { settlesWithin } from '../../platform/async/settles-within.js';
 import { platform } from '../../platform/platform.js';
 import { STUCK_MS } from '../../platform/scheduling/hang-watch.js';
@@ -16,6 +16,7 @@ import type { DeliveryRecorder } from './delivery-recorder.js';
 import type { EffectDefinition } from './effect.js';
 import type { OutboxReader } from './outbox-reader.js';
 import type { OutboxLog } from './outbox-writer.js';
+import { SuspectWatch, UNMARKED } from './suspect-watch.js';
 
 /** The crashes in a row that park a delivery, if no other handler was running at the last one. */
 const CRASHES_MAX = 3;
@@ -26,7 +27,14 @@ const TURN_MS = 5000;
 /** The factor by which the turn of a suspect grows after each crash that has left its cause open. */
 const TURN_GROWTH = 4;
 
-const UNMARKED: AttemptMark = { count: 0, overlap: 'none' };
+/** A suspect is held back for this many of the turns within which the process has crashed. */
+const HELD_TURNS = 3;
+
+/** How many new suspects keep their marks while they wait for a retry. In an outage, all deliveries may fail. */
+const WAITING_MAX = 10;
+
+/** The order of marked deliveries at a start. The first can run alone, however long the handlers of the others take. */
+const RANKS: Record<Overlap, number> = { none: 0, shared: 0, joined: 1, overtaken: 2 };
 
 export interface CrashGuardParts {
   readonly definition: EffectDefinition;
@@ -56,12 +64,20 @@ export class CrashGuard {
   #lanes = new WeakSet<object>();
   /** Until when suspects run singly, by the monotonic clock. */
   #singlyUntil: number | undefined;
-  /** By key, the last write of each mark that this process has to remove. */
-  readonly #marking = new Map<string, Promise<unknown>>();
+  /** The suspects that have been held back, and whose next attempt has not begun. */
+  readonly #held = new Set<string>();
+  /** By key, the marks that this process has to remove. */
+  readonly #watches = new Map<string, SuspectWatch>();
   #stopped = new Cancellation();
 
   constructor(parts: CrashGuardParts) {
     this.#parts = parts;
+  }
+
+  /** Whether a suspect is held back. Closing the store would forget its crashes. */
+  get isHolding(): boolean {
+    const { reader } = this.#parts;
+    return [...this.#held].some((key) => reader.delivery(key) !== undefined);
   }
 
   /** Call before this process begins to run the effect. */
@@ -86,8 +102,9 @@ export class CrashGuard {
     return queue.take();
   }
 
-  /** Call once for each run of a delivery. Returns its mark if it is a suspect. */
+  /** Call once for each run of a delivery. Returns its mark if it is a suspect that this process has not tried. */
   examine({ key, offset, lane }: QueuedDelivery): AttemptMark | undefined {
+    this.#watches.get(key)?.noteRetry();
     const known = this.#suspects?.get(key);
     const mayHaveRun = this.#unknown > 0 && offset <= this.#takeover.head && !this.#lanes.has(lane);
     if (known === undefined && !mayHaveRun) return undefined;
@@ -98,6 +115,13 @@ export class CrashGuard {
     return UNMARKED;
   }
 
+  /** How long the process must survive without a suspect before its attempt, in ms; undefined if it may begin. */
+  holdBack(key: string, mark: AttemptMark): number | undefined {
+    if (!isDecisive(mark) || mark.overlap === 'shared' || this.#held.delete(key)) return undefined;
+    this.#held.add(key);
+    return HELD_TURNS * turnMs(mark.count - 1);
+  }
+
   /**
    * Waits until an attempt may begin, and marks that of a suspect. Returns whether the handler may be called.
    *
@@ -105,15 +129,16 @@ export class CrashGuard {
    */
   async admit(key: string, mark: AttemptMark | undefined, onEntered: (leave: Leave) => void): Promise<boolean> {
     const stopped = this.#stopped;
-    const turn = { exists: false, isOver: false };
+    const isDeciding = mark !== undefined && isDecisive(mark);
+    const turn = { isOver: false };
+    const onOvertaken = async (): Promise<void> => {
+      turn.isOver = true;
+      await this.#endSolitude(key);
+    };
     const request = (): TurnRequest | undefined => {
-      const ms = mark === undefined ? 0 : this.#turnMs(mark);
-      turn.exists = ms > 0;
-      const onOvertaken = async (): Promise<void> => {
-        turn.isOver = true;
-        if (this.#marking.has(key)) await settlesWithin(TURN_MS, this.#mark(key, mark!, 'overtaken'));
-      };
-      return turn.exists ? { ms, onOvertaken } : undefined;
+      if (mark === undefined) return undefined;
+      const ms = isDeciding ? turnMs(mark.count) : this.#singlyMs();
+      return ms > 0 ? { ms, onOvertaken } : undefined;
     };
     // The suspects that began later go first, since this one had survived its turn.
     if (mark?.overlap === 'overtaken') await platform.wait(this.#singlyMs(), stopped);
@@ -121,27 +146,58 @@ export class CrashGuard {
     if (leave === undefined) return false;
     onEntered(leave);
     if (mark === undefined) return !isAborted(stopped);
-    if (isDecisive(mark)) await attemptGate.waitForOthers(stopped);
+    const enteredAt = platform.elapsed();
+    if (isDeciding) await attemptGate.waitForOthers(stopped);
     if (isAborted(stopped)) return false;
-    const isAlone = turn.exists && !turn.isOver && attemptGate.isAlone;
-    return (await this.#mark(key, mark, isAlone ? 'none' : 'joined')) && !isAborted(stopped);
+    const { definition, recorder, writer } = this.#parts;
+    const watch = new SuspectWatch({ effect: definition.name, recorder, writer }, key, mark.count);
+    this.#watches.set(key, watch);
+    const isAlone = isDeciding && !turn.isOver && attemptGate.isAlone;
+    if (isAlone) watch.aloneUntil = enteredAt + turnMs(mark.count);
+    const isMarked = await watch.mark(isAlone ? 'none' : isDeciding ? 'shared' : 'joined');
+    // The longest turn has no end of its own, so that a handler is found however long it takes to crash.
+    if (turnMs(mark.count) < STUCK_MS) void watch.markSurvival(turnMs(mark.count));
+    return isMarked && !isAborted(stopped);
   }
 
-  /** Call when the run of a suspect is over, and its outcome, if any, is recorded. */
-  async acquit(key: string, isDue: boolean): Promise<void> {
+  /**
+   * Call when an attempt has failed. A suspect that runs alone keeps its turn, since the crash may still come. Resolves
+   * with the rest of the wait for its retry, in ms, or with undefined if the retry is due within the turn.
+   */
+  async waitInTurn(key: string, waitMs: number): Promise<number | undefined> {
+    const watch = this.#watches.get(key);
+    if (watch?.aloneUntil === undefined) return waitMs;
+    const leftMs = Math.max(0, Math.min(watch.aloneUntil - platform.elapsed(), watch.remainingMs));
+    const isInTurn = waitMs < Math.min(leftMs, watch.retriesUntil - platform.elapsed());
+    await platform.wait(isInTurn ? waitMs : leftMs, this.#stopped);
+    return isInTurn ? undefined : Math.max(0, waitMs - leftMs);
+  }
+
+  /** Call when the first run of a suspect is over, before it leaves the gate. */
+  async endFirstRun(key: string, isDue: boolean): Promise<void> {
     this.#suspects?.delete(key);
+    if (!isDue) return;
     // The previous process, too, will have gone on to another delivery while this one waited for a retry.
-    if (isDue && this.#takeover.isAfterCrash) this.#unknown++;
-    // Recording an outcome has removed the mark.
-    if (isDue) await this.#unmark(key);
-    else this.#marking.delete(key);
+    if (this.#takeover.isAfterCrash) this.#unknown++;
+    await this.#endSolitude(key);
   }
 
-  /** Ends all waits, and removes the marks of the running attempts: a clean stop is no crash. */
+  /** Call when any run is over, and its outcome, if any, is recorded. */
+  endRun(key: string, isDue: boolean): void {
+    const watch = this.#watches.get(key);
+    if (watch === undefined) return;
+    if (!isDue) return this.#acquit(key, false);
+    void watch.expire(() => this.#acquit(key, true));
+    const waiting = [...this.#watches].filter(([, { isWaiting, crashes }]) => isWaiting && crashes === 0);
+    if (waiting.length > WAITING_MAX) this.#acquit(waiting[0]![0], true);
+  }
+
+  /** Ends all waits, and removes the marks that this process has written: a clean stop is no crash. */
   stop(): void {
     this.#stopped.abort();
     this.#stopped = new Cancellation();
-    for (const key of this.#marking.keys()) ignoreRejection(this.#unmark(key));
+    this.#held.clear();
+    for (const key of this.#watches.keys()) this.#acquit(key, true);
   }
 
   #readMarks(): Map<string, AttemptMark> {
@@ -150,8 +206,7 @@ export class CrashGuard {
     const marks = reader
       .marksOf(definition.name)
       .map(([key, mark]) => [key, this.#takeover.isAfterCrash ? mark : UNMARKED] as const);
-    const rank = ({ overlap }: AttemptMark): number => (overlap === 'overtaken' ? 1 : 0);
-    this.#first = marks.toSorted(([, a], [, b]) => rank(a) - rank(b)).map(([key]) => key);
+    this.#first = marks.toSorted(([, a], [, b]) => RANKS[a.overlap] - RANKS[b.overlap]).map(([key]) => key);
     return new Map(marks);
   }
 
@@ -161,27 +216,15 @@ export class CrashGuard {
     return Math.max(0, this.#singlyUntil - platform.elapsed());
   }
 
-  #turnMs(mark: AttemptMark): number {
-    const singlyMs = this.#singlyMs();
-    return isDecisive(mark) ? Math.min(TURN_MS * TURN_GROWTH ** (mark.count + 1 - CRASHES_MAX), STUCK_MS) : singlyMs;
+  /** Call before other handlers begin, so that a crash of theirs does not park the suspect. */
+  async #endSolitude(key: string): Promise<void> {
+    const watch = this.#watches.get(key);
+    if (watch?.aloneUntil !== undefined) await settlesWithin(TURN_MS, watch.mark('overtaken'));
   }
 
-  /** Resolves with false if the mark will not be written here. */
-  #mark(key: string, { count }: AttemptMark, overlap: Overlap): Promise<boolean> {
-    const write = () => this.#parts.recorder.commit(() => ({ kind: 'mark', key, count: count + 1, overlap }));
-    const written = this.#marking.get(key)?.then(write) ?? write();
-    this.#marking.set(key, written);
-    return written;
-  }
-
-  async #unmark(key: string): Promise<void> {
-    const { writer, definition } = this.#parts;
-    const written = this.#marking.get(key);
-    if (written === undefined) return;
-    this.#marking.delete(key);
-    await written;
-    // One try, also if another process runs the effect by now. The log reports its own failures.
-    await writer.commit(definition.name, () => ({ kind: 'mark', key, ...UNMARKED })).catch(() => undefined);
+  #acquit(key: string, isDue: boolean): void {
+    void this.#watches.get(key)?.end(isDue);
+    this.#watches.delete(key);
   }
 }
 
@@ -190,9 +233,17 @@ export function isGuilty({ count, overlap }: AttemptMark): boolean {
   return count >= CRASHES_MAX && overlap === 'none';
 }
 
-/** True if a crash during the next attempt can park the delivery, so that attempt must run alone. */
-function isDecisive({ count }: AttemptMark): boolean {
-  return count + 1 >= CRASHES_MAX;
+/**
+ * True if a crash during the next attempt can park the delivery, so that attempt must run alone. The last crash must
+ * have come within the turn: otherwise it is not known how long the process has to survive without the delivery.
+ */
+function isDecisive({ count, overlap }: AttemptMark): boolean {
+  return count + 1 >= CRASHES_MAX && overlap !== 'overtaken';
+}
+
+/** The turn of a suspect after a number of crashes, in ms. */
+function turnMs(crashes: number): number {
+  return Math.min(TURN_MS * TURN_GROWTH ** Math.max(0, crashes + 1 - CRASHES_MAX), STUCK_MS);
 }
 
 /** A function, so that the compiler does not assume that the signal is unchanged after an await. */

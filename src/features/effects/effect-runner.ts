@@ -77,7 +77,7 @@ export class EffectRunner {
 
   /** Whether a handler is running, or about to. */
   get isDelivering(): boolean {
-    return this.#runs.size > 0 || (this.#isScheduled && !this.#queue.isIdle);
+    return this.#runs.size > 0 || this.#parts.guard.isHolding || (this.#isScheduled && !this.#queue.isIdle);
   }
 
   /**
@@ -163,6 +163,7 @@ export class EffectRunner {
     const waitMs = await (run.leave === undefined ? this.#deliverGuarded(run, mark) : this.#deliver(run));
     run.leave?.();
     this.#runs.delete(run);
+    this.#parts.guard.endRun(run.key, isDue(run));
     const { delivery } = run;
     if (delivery === undefined || waitMs === undefined) return this.#release(delivery);
     this.#retries.add(delivery, waitMs);
@@ -178,12 +179,25 @@ export class EffectRunner {
       health.noteError(error.message);
       await this.#park(run.key, { error, isFinal: false }, mark.count, erasures.fromNow());
     } else {
+      const heldMs = mark && guard.holdBack(run.key, mark);
+      if (heldMs !== undefined) return heldMs;
       if (!(await guard.admit(run.key, mark, (leave) => (run.leave = leave)))) return undefined;
-      if (run.delivery !== undefined && !run.stopping.signal.aborted && mayRun()) waitMs = await this.#deliver(run);
+      waitMs = await this.#deliverInTurn(run);
     }
-    const isDue = run.delivery !== undefined && !run.delivery.isRemoved && !run.delivery.isParked;
-    if (mark !== undefined) await guard.acquit(run.key, isDue);
+    if (mark !== undefined) await guard.endFirstRun(run.key, isDue(run));
     return mayRun() ? waitMs : undefined;
+  }
+
+  /** Makes one attempt, and the retries that fall into the turn of a suspect. Returns as `#deliver`. */
+  async #deliverInTurn(run: Run): Promise<number | undefined> {
+    const { guard, mayRun } = this.#parts;
+    while (run.delivery !== undefined && !run.stopping.signal.aborted && mayRun()) {
+      const waitMs = await this.#deliver(run);
+      if (waitMs === undefined) break;
+      const restMs = await guard.waitInTurn(run.key, waitMs);
+      if (restMs !== undefined) return restMs;
+    }
+    return undefined;
   }
 
   /** Makes one attempt, and records its outcome. Returns the wait before the next attempt, in ms, if there is one. */
@@ -275,6 +289,10 @@ export class EffectRunner {
     const advice = `Call ${owner}.effects.retry or skip with its key, ${key}`;
     onError(new MemoirError('ProjectionFailed', `${what}. ${advice}`, fields));
   }
+}
+
+function isDue({ delivery }: Run): boolean {
+  return delivery !== undefined && !delivery.isRemoved && !delivery.isParked;
 }
 
 /** @throws if the release cannot read the event of a delivery, or if the effect has no handler for it */

@@ -4,16 +4,23 @@ import type { CatalogWriter, Sequences } from './sequences.js';
 export const ATTEMPT_PREFIX = 'memoir.dependency.attempt.';
 
 /** Stored by index. */
-const OVERLAPS = ['none', 'joined', 'overtaken'] as const;
+const OVERLAPS = ['none', 'joined', 'overtaken', 'shared'] as const;
 
-/** Whether other handlers ran during an attempt. `overtaken`: it had its turn, and others began when that was over. */
+/**
+ * What a crash says about a delivery.
+ *
+ * - `joined`: the crash came within its turn, but may have another cause.
+ * - `overtaken`: the process survived its turn.
+ * - `shared`: a process had survived without it, but other handlers were running during its turn.
+ * - `none`: a process had survived without it, and it ran alone.
+ */
 export type Overlap = (typeof OVERLAPS)[number];
 
-/** Says that attempts of a delivery have begun, and have not ended. */
+/** Says that a delivery was running, or had just failed, in processes that have not stopped cleanly. */
 export interface AttemptMark {
-  /** The number of such attempts in a row. A mark with 0 is unused. */
+  /** The number of such processes in a row. A mark with 0 is unused. */
   readonly count: number;
-  /** Of the last attempt. */
+  /** Of the last process. */
   readonly overlap: Overlap;
 }
 

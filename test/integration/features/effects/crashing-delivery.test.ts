@@ -10,7 +10,8 @@ beforeAll(async () => {
 });
 afterAll(() => processes.remove());
 
-it.each(['folder', 'one writer', 'many writers', 'tenants in folders', 'tenants in PostgreSQL'])(
+// The delivery is held back for 15 s before its last attempt.
+it.concurrent.each(['folder', 'one writer', 'many writers', 'tenants in folders', 'tenants in PostgreSQL'])(
   'parks the delivery that kills its process, and no other: %s',
   { timeout: 90_000 },
   async (kind) => {

@@ -18,6 +18,10 @@ const commands = {
 interface Behavior {
   readonly ms: number;
   readonly ending?: 'crash' | 'fail';
+  /** The process crashes this long after the handler has failed. */
+  readonly crashAfterMs?: number;
+  /** The attempt of each process that crashes instead of failing. */
+  readonly crashingAttempt?: number;
 }
 
 const NEVER = 2 ** 30;
@@ -28,18 +32,26 @@ class Scenario {
   readonly sent: string[] = [];
   readonly errors: string[] = [];
   crashes = 0;
+  /** If set, a leader crashes this long after it is first seen, whatever its handlers do. */
+  lifeMs: number | undefined;
+  #life = { leader: undefined as unknown, since: 0 };
   readonly cluster;
 
   constructor(
     readonly behaviors: Record<string, Behavior>,
-    { seed = 1, concurrency = 10 } = {},
+    { seed = 1, concurrency = 10, firstMs = 600_000 } = {},
   ) {
     this.cluster = simulateNodes({
       seed,
       faults: { crashes: 0, partitions: 0, lost: 0 },
       open: ({ onError, ...options }, { name, stopped }) => {
-        const retry = { firstMs: 600_000 };
-        const effects = [mailsTo((id) => this.#handle(id, name, stopped), { concurrency, retry })];
+        const retry = { firstMs };
+        const attempts = new Map<string, number>();
+        const handle = (id: string) => {
+          attempts.set(id, (attempts.get(id) ?? 0) + 1);
+          return this.#handle(id, attempts.get(id)!, name, stopped);
+        };
+        const effects = [mailsTo(handle, { concurrency, retry })];
         const report = (error: unknown) =>
           String(error).includes('has parked') ? void this.errors.push(String(error)) : onError(error);
         return openNode({ tables, events, commands, effects, ...options, onError: report });
@@ -67,27 +79,42 @@ class Scenario {
 
   /** @param act called twice a second */
   async until(isDone: () => boolean, act?: () => void): Promise<void> {
-    for (const end = this.cluster.now + 240_000; !isDone();) {
+    for (const end = this.cluster.now + 300_000; !isDone();) {
       expect(this.cluster.now, JSON.stringify(this.begun.slice(0, 40))).toBeLessThan(end);
       act?.();
+      this.#endLife();
       for (const name of this.cluster.names) await this.cluster.restart(name);
       await this.cluster.run(500);
     }
   }
 
-  async #handle(id: string, node: string, stopped: AbortSignal): Promise<void> {
-    if (stopped.aborted) return;
-    this.begun.push({ id, at: this.cluster.now });
-    const { ms, ending } = this.behaviors[id] ?? { ms: 50 };
-    await platform.wait(ms, stopped);
-    if (stopped.aborted as boolean) return;
-    if (ending === 'fail') throw new Error('down');
-    if (ending === undefined) return void this.sent.push(id);
+  #endLife(): void {
+    const { leader, now } = this.cluster;
+    if (leader === undefined || this.lifeMs === undefined) return;
+    if (this.#life.leader !== this.leader) this.#life = { leader: this.leader, since: now };
+    if (now - this.#life.since >= this.lifeMs) this.#crash(leader);
+  }
+
+  #crash(node: string): void {
     this.crashes++;
     this.cluster.crash(node);
   }
+
+  async #handle(id: string, attempt: number, node: string, stopped: AbortSignal): Promise<void> {
+    if (stopped.aborted) return;
+    this.begun.push({ id, at: this.cluster.now });
+    const { ms, ending, crashAfterMs, crashingAttempt } = this.behaviors[id] ?? { ms: 50 };
+    await platform.wait(ms, stopped);
+    if (stopped.aborted as boolean) return;
+    if (ending === undefined) return void this.sent.push(id);
+    if (ending === 'crash' || attempt === crashingAttempt) return this.#crash(node);
+    if (crashAfterMs !== undefined)
+      void platform.wait(crashAfterMs, stopped).then(() => stopped.aborted || this.#crash(node));
+    throw new Error('down');
+  }
 }
 
+const FAIL: Behavior = { ms: 20, ending: 'fail' };
 const CRASH: Behavior = { ms: 20, ending: 'crash' };
 
 describe('a delivery that crashes one leader after the other', { timeout: 60_000 }, () => {
@@ -140,11 +167,62 @@ describe('a delivery that crashes one leader after the other', { timeout: 60_000
   });
 
   it('is found behind more failing deliveries than can run at once', async () => {
-    const fail: Behavior = { ms: 20, ending: 'fail' };
-    const scenario = new Scenario({ a1: fail, b1: fail, c1: fail, p1: CRASH }, { concurrency: 2 });
+    const scenario = new Scenario({ a1: FAIL, b1: FAIL, c1: FAIL, p1: CRASH }, { concurrency: 2 });
     await scenario.open('a1', 'b1', 'c1', 'p1');
     await scenario.until(() => scenario.errors.length > 0);
     expect([scenario.crashes, scenario.parked]).toEqual([4, ['p1']]);
+  });
+
+  it.each([
+    ['just after its handler has failed', { crashAfterMs: 180 }, 600_000, 4],
+    ['long after its handler has failed', { crashAfterMs: 8000 }, 600_000, 6],
+    ['in a retry', { crashingAttempt: 2 }, 1000, 4],
+    ['in a late retry', { crashingAttempt: 2 }, 15_000, 6],
+  ])('is parked if it crashes %s, unlike one that only fails', async (_, crash, firstMs, crashes) => {
+    const scenario = new Scenario({ a1: FAIL, p1: { ...FAIL, ...crash } }, { firstMs, concurrency: 2 });
+    await scenario.open('a1', 'p1');
+    await scenario.until(() => scenario.errors.length > 0);
+    expect([scenario.crashes, scenario.parked]).toEqual([crashes, ['p1']]);
+  });
+
+  it('is held back before its last attempt, while the others run', async () => {
+    const scenario = new Scenario({ p1: CRASH }, { concurrency: 1 });
+    await scenario.open('p1');
+    await scenario.until(() => scenario.crashes === 3);
+    await scenario.until(() => scenario.cluster.leader !== undefined);
+    scenario.leader!.run('open', ['a1']).catch(() => undefined);
+    await scenario.until(() => scenario.sent.includes('a1'));
+    expect(scenario.attempts('p1')).toBe(3);
+  });
+});
+
+describe('crashes with another cause', { timeout: 60_000 }, () => {
+  it.each([
+    ['runs', 1000, { ms: NEVER }],
+    ['runs', 17_000, { ms: NEVER }],
+    ['waits for its retry', 1000, FAIL],
+    ['waits for its retry', 30_000, FAIL],
+  ])('park no delivery that %s, if each leader lives for %i ms', async (_, lifeMs, behavior) => {
+    const scenario = new Scenario({ a1: behavior });
+    await scenario.open('a1', 'a2');
+    await scenario.until(() => scenario.attempts('a1') > 0);
+    scenario.lifeMs = lifeMs;
+    await scenario.until(() => scenario.crashes === 8);
+    scenario.lifeMs = undefined;
+    scenario.behaviors['a1'] = { ms: 20 };
+    await scenario.until(() => scenario.sent.length === 2 || scenario.errors.length > 0);
+    expect([scenario.sent, scenario.errors]).toEqual([['a1', 'a2'], []]);
+  });
+
+  it('do not count against a delivery that has failed for over a minute', async () => {
+    const scenario = new Scenario({ a1: FAIL }, { firstMs: 1000 });
+    await scenario.open('a1');
+    scenario.lifeMs = 70_000;
+    await scenario.until(() => scenario.crashes === 4);
+    const { now } = scenario.cluster;
+    scenario.behaviors['a1'] = { ms: 20 };
+    await scenario.until(() => scenario.sent.length === 1);
+    expect(scenario.cluster.now - now).toBeLessThan(10_000);
   });
 });
 

@@ -11,10 +11,10 @@ const IDS = ['a1', 'b1', 'c1', 'a2'];
 const retry = { firstMs: 600_000 };
 
 /** Opens a store whose receiver is down, and leaves deliveries due in it. */
-async function leaveDue(log: LogPlan) {
+async function leaveDue(log: LogPlan, ids = IDS) {
   const effects = [mailsTo(() => Promise.reject(new Error('down')), { retry })];
   const store = await openStore({ tables, events, effects, log, retain: 'all' });
-  await store.transact((tx) => IDS.forEach((id) => tx.emit('Opened', { id }, { stream: id[0]! })));
+  await store.transact((tx) => ids.forEach((id) => tx.emit('Opened', { id }, { stream: id[0]! })));
   await settle();
   return store;
 }
@@ -43,6 +43,23 @@ it('runs the first delivery of each stream singly after a crash, and marks no ot
   const next = folder.copy();
   await store.close().catch(() => undefined);
   expect(await deliver(next.log, (opening) => next.host.fireTimersUntil(opening))).toEqual({ atOnce: 1, marks: 3 });
+});
+
+it('keeps the marks of only ten suspects that wait for their retry', async () => {
+  const folder = new SimulatedFolder();
+  const before = await leaveDue(folder.log, Array.from('abcdefghijklm'));
+  const { log, host } = folder.copy();
+  await before.close().catch(() => undefined);
+  const ready = gate();
+  const effects = [mailsTo(() => ready.passed.then(() => Promise.reject(new Error('down'))), { retry })];
+  await using store = await host.fireTimersUntil(openStore({ tables, events, effects, log, retain: 'all' }));
+  let writes = 0;
+  store.changes().subscribe(() => writes++);
+  ready.open();
+  // Each is marked, and three marks are removed.
+  await expect.poll(() => writes).toBe(13 + 3);
+  await settle();
+  expect(writes).toBe(13 + 3);
 });
 
 it('marks no attempt after a folder was closed', async () => {
