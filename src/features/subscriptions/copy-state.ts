@@ -86,7 +86,7 @@ export class CopyState {
   /**
    * Finds the tables that must be loaded before a batch. Without `initial`, warns if whole rows are erased.
    *
-   * @param captured the changes of an erasure, from `ErasureCapture`
+   * @param captured the changes that an erasure has rewritten, from `ErasureCapture`
    */
   inspect(batch: AnyBatch, captured?: readonly AnyChange[]): void {
     this.#findAddedTables();

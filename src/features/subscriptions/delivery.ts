@@ -5,7 +5,7 @@
 // - The position marks a table as loading from before its `reset` is emitted until its `loaded` is acknowledged.
 // - A table is loaded from the newest state, so its changes are removed from the batches up to that state.
 // - Rows and batches are read in the same turn in which they are emitted, so an erasure cannot come in between.
-//   The exception is an erasure's own changes: see `ErasureCapture`.
+//   The exception is the changes that an erasure rewrites: see `ErasureCapture`.
 
 import type { AnyBatch } from '../../log/batch.js';
 import { changesForCaller } from '../../log/batches/defensive-copies.js';
@@ -122,7 +122,7 @@ export class Delivery {
     const { parts, settings, term, emitter, moveTo } = this.#parts;
     const copy = this.#copy;
     const unregister = parts.subscribers.add('changes', settings.label, () => copy.offset);
-    const capture = parts.settings.incrementalErasure ? new ErasureCapture(parts, copy) : undefined;
+    const capture = parts.settings.incrementalErasure ? new ErasureCapture(this.#parts, copy) : undefined;
     const stopCapture = capture && parts.feed.add(capture);
     const isAtSource = reachesSource(parts.streams.progress);
     try {
@@ -154,12 +154,13 @@ export class Delivery {
     const copy = this.#copy;
     const batch = this.#read();
     if (batch === undefined) return this.#loss === undefined ? settled(emitter.nextChange()) : undefined;
-    const captured = capture?.take(batch.offset);
+    const captured = capture?.changesOf(batch);
     copy.inspect(batch, captured);
     if (copy.outdated.length > 0) return undefined;
     const event = settings.selection.newerEventIn(batch, copy.ignored);
     if (event !== undefined) return this.#waitForRelease(event, batch.offset);
     const selected = copy.pass(batch, captured);
+    capture?.forgetPassed();
     if (selected !== undefined) {
       this.#skipped = 0;
       emitter.emit(selected, copy.mark);

@@ -113,8 +113,7 @@ export class Emitter {
 
   /** True if the subscriber has unacknowledged messages that an erasure cannot change. */
   get holdsMessages(): boolean {
-    const { isManaged, running } = this.waiting;
-    return isManaged ? running !== undefined && running.marker === undefined : this.unacked > 0;
+    return !this.waiting.isManaged && this.unacked > 0;
   }
 
   get oldestUnacked(): Content | undefined {

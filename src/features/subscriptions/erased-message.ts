@@ -16,15 +16,24 @@ import type { AnyMessage } from './subscription-types.js';
 /** @param stored the message's batch, as the log has it after the erasure */
 export function erasedMessage(parts: SubscriptionParts, message: AnyMessage, stored: AnyBatch): AnyMessage {
   const { id, meta, changes, events } = batchForCaller(stored, parts.settings.development);
-  const byRow = new Map(changes.map((change) => [rowOf(change), change]));
   const types = new Set(message.events.map(({ type }) => type));
   return {
     ...message,
     id,
     meta,
-    changes: message.changes.flatMap((change) => erasedChange(parts, change, byRow.get(rowOf(change))) ?? []),
+    changes: erasedChanges(parts, message.changes, changes),
     events: events.filter(({ type }) => types.has(type)),
   };
+}
+
+/** @param stored the changes of the batch from which `selected` was taken, after the erasure */
+export function erasedChanges(
+  parts: SubscriptionParts,
+  selected: readonly AnyChange[],
+  stored: readonly AnyChange[],
+): readonly AnyChange[] {
+  const byRow = new Map(stored.map((change) => [rowOf(change), change]));
+  return selected.flatMap((change) => erasedChange(parts, change, byRow.get(rowOf(change))) ?? []);
 }
 
 /** Returns a change of the same kind, or undefined if the erasure has removed the row that the change wrote. */

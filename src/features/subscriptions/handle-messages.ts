@@ -1,11 +1,20 @@
-import { Subscription, type MonoTypeOperatorFunction, type Observable, type Subscriber } from 'rxjs';
+import {
+  from,
+  isObservable,
+  Subscription,
+  type MonoTypeOperatorFunction,
+  type Observable,
+  type Subscriber,
+} from 'rxjs';
 
 import { isCount } from '../../core/store-settings.js';
 import { detached } from '../../platform/async/async-context.js';
-import { Cancellation } from '../../platform/async/abort.js';
+import { Cancellation, unlessAborted } from '../../platform/async/abort.js';
+import { deferred, isThenable } from '../../platform/async/promises.js';
 import { checkOptions, MemoirError, show } from '../../platform/errors.js';
 import { platform, TIMER_MS_MAX } from '../../platform/platform.js';
 import { backoffMs, type Backoff } from '../../platform/scheduling/backoff.js';
+import { isBeyondRetry } from './subscription-reports.js';
 import type { AnyMessage, HandleOptions, MessageContext } from './subscription-types.js';
 import { ticketOf, type Outcome, type Ticket } from './waiting-messages.js';
 
@@ -24,12 +33,16 @@ interface Settings {
  * and acknowledges and emits each message when the call has resolved. It repeats a failed call with backoff, and
  * subscribes again if the subscription fails. `stats().subscriptions` has the last error.
  *
+ * - **If the handler returns an Observable,** the call lasts until that completes. The signal unsubscribes from it.
+ * - **After `EventsLost`,** it retries until you seek, or `after` returns another position. With neither a `name` nor
+ *   a function as `after`, it fails.
  * - **After an erasure,** each call gets the erased form of its message, also a retry. That lacks the inserts and
  *   updates of removed rows, but keeps all deletions. A load restarts if a waiting chunk may have erased rows. If the
  *   log has deleted a waiting batch, or in a cluster, the subscription continues after its last acknowledged message.
  *   An erasure cannot change a call that is running, so its receipt names the subscription in `notReached`.
  * - **When the store closes,** it completes. It handles waiting messages while `close` waits, but repeats no failed
- *   call. At a handover, after the loss of its name, and when you unsubscribe, it begins no further call.
+ *   call. Without `name` and `after`, or in memory, `close` does not wait, and it completes after its last call.
+ *   At a handover, after the loss of its name, and when you unsubscribe, it begins no further call.
  * - **With a function as `after`,** it reads the saved position before each retry. So it does not repeat a call that
  *   failed after its commit, and subscribes again if the target has another position.
  *
@@ -95,12 +108,15 @@ class Inbox {
   failure: { readonly error: unknown; readonly isFinal: boolean } | undefined;
   isClosed = false;
   readonly #subscription = new Subscription();
+  readonly #onEnd: (error?: unknown) => void;
   #wake: (() => void) | undefined;
 
-  constructor(source: Observable<unknown>) {
+  /** @param onEnd is called when the stream must end, even if a call still runs */
+  constructor(source: Observable<unknown>, onEnd: (error?: unknown) => void) {
+    this.#onEnd = onEnd;
     const subscription = source.subscribe({
       next: (item) => this.#add(item),
-      error: (error: unknown) => this.#fail(error, error instanceof MemoirError && error.code === 'StoreClosed'),
+      error: (error: unknown) => this.#fail(error, isStoreClosed(error) || isBeyondRetry(error)),
       complete: () => {
         this.isComplete = true;
         this.#wake?.();
@@ -127,7 +143,7 @@ class Inbox {
     if (this.isClosed) return;
     const ticket = ticketOf(item);
     if (ticket === undefined) return this.#fail(notAMessageError(), true);
-    ticket.waiting.isManaged = true;
+    ticket.waiting.endStream = this.#onEnd;
     this.tickets.push(ticket);
     this.#wake?.();
   }
@@ -135,6 +151,7 @@ class Inbox {
   #fail(error: unknown, isFinal: boolean): void {
     this.failure ??= { error, isFinal };
     this.close();
+    if (isFinal) this.#onEnd(error);
   }
 }
 
@@ -167,6 +184,13 @@ class MessageLoop {
     }
   }
 
+  /** Ends the stream without waiting for a running call. The pause lets a call that has just ended emit its message. */
+  async #end(error: unknown): Promise<void> {
+    await platform.pause();
+    if (error === undefined || isOrderlyClose(error)) this.#sink.complete();
+    else this.#sink.error(error);
+  }
+
   stop(): void {
     this.#stopped.abort();
     this.#inbox?.close();
@@ -174,7 +198,9 @@ class MessageLoop {
 
   /** Handles the messages of one subscription. Returns the time until the next one, if another must follow. */
   async #subscribe(): Promise<number | undefined> {
-    const inbox = (this.#inbox = new Inbox(this.#source));
+    const inbox: Inbox = (this.#inbox = new Inbox(this.#source, (error) => {
+      if (error !== undefined || this.#inbox === inbox) void this.#end(error);
+    }));
     let isOutdated = false;
     try {
       for (let ticket = await inbox.first(); ticket !== undefined; ticket = await inbox.first()) {
@@ -192,8 +218,7 @@ class MessageLoop {
     if (this.#stopped.aborted) return undefined;
     if (failure === undefined) return isOutdated && !isComplete ? 0 : undefined;
     if (!failure.isFinal) return this.#delayAfter(failure.error);
-    const { code, reason } = failure.error as MemoirError;
-    if (code === 'StoreClosed' && reason !== 'StoreFailed') return undefined;
+    if (isOrderlyClose(failure.error)) return undefined;
     throw failure.error;
   }
 
@@ -201,25 +226,46 @@ class MessageLoop {
     const { handler } = this.#settings;
     for (let attempt = 1; ; attempt++) {
       try {
-        const call = (message: AnyMessage, signal: AbortSignal): unknown => handler(message, { attempt, signal });
+        const call = (message: AnyMessage, signal: AbortSignal): unknown =>
+          whenDone(handler(message, { attempt, signal }), signal);
         const outcome = await ticket.waiting.attempt(ticket, call, attempt > 1);
         if (outcome === 'handled') this.#failures = 0;
         return outcome;
       } catch (error) {
         // A call that fails because its signal has aborted is no failure of the target.
-        if (!this.#inbox!.isClosed) await ticket.waiting.pause(this.#delayAfter(error));
+        if (!this.#inbox!.isClosed && !ticket.waiting.isAborted)
+          await ticket.waiting.pause(await this.#delayAfter(error));
       }
     }
   }
 
   /** Counts a failure, and returns the time until the retry, in ms. @throws the error if no retry is left */
-  #delayAfter(error: unknown): number {
+  async #delayAfter(error: unknown): Promise<number> {
     const { times, backoff, onError } = this.#settings;
     if (this.#failures >= times) throw error;
-    onError?.(error);
+    await onError?.(error);
     // An unlimited exponent would make the power infinite, and its product with 0 NaN.
     return backoffMs(backoff, Math.min(this.#failures++, 32));
   }
+}
+
+/** Waits for the result of a handler. An Observable or an async generator does its work only once it is read. */
+function whenDone(result: unknown, signal: AbortSignal): unknown {
+  if (isThenable(result)) return Promise.resolve(result).then((value) => whenDone(value, signal));
+  if (!isObservable(result) && Object.prototype.toString.call(result) !== '[object AsyncGenerator]') return undefined;
+  signal.throwIfAborted();
+  const { promise, resolve, reject } = deferred();
+  const done = unlessAborted(promise, signal, () => signal.reason as Error);
+  const subscription = from(result as Observable<unknown>).subscribe({ error: reject, complete: resolve });
+  return done.finally(() => subscription.unsubscribe());
+}
+
+function isStoreClosed(error: unknown): error is MemoirError {
+  return error instanceof MemoirError && error.code === 'StoreClosed';
+}
+
+function isOrderlyClose(error: unknown): boolean {
+  return isStoreClosed(error) && error.reason !== 'StoreFailed';
 }
 
 function notAMessageError(): MemoirError {

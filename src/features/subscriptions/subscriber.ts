@@ -118,6 +118,7 @@ export class ChangeSubscriber {
     this.#emitter?.waiting.onClosing(isHandover);
     if (this.isWorking) await this.#waitForHandlers(this.#emitter!, isHandover);
     if (this.#end() && !this.#isQueueDropped) this.#endStream();
+    this.#emitter?.waiting.onClosed();
   }
 
   #waitForHandlers(emitter: Emitter, isHandover: boolean): Promise<void> {

@@ -201,10 +201,17 @@ export class Reports {
   }
 }
 
+const finalErrors = new WeakSet<object>();
+
+/** True for `EventsLost` if nothing can move the position of the subscription, so that every retry fails too. */
+export function isBeyondRetry(error: unknown): boolean {
+  return finalErrors.has(error as object);
+}
+
 /** The error for a subscriber that needs lost batches, which reloading its rows cannot replace. */
 export function lostHistoryError(
   parts: StoreParts,
-  { name, label: holder, initial, hasAfter }: SubscriptionSettings,
+  { name, label: holder, initial, hasAfter, after }: SubscriptionSettings,
   loss: 'replaced' | 'deleted',
   offset: number,
 ): MemoirError {
@@ -225,7 +232,9 @@ export function lostHistoryError(
     `${cause}. ${seek}To begin again at \`from\`, or at the present, ${restart}: that skips all earlier batches. ` +
     `If it only keeps a copy of rows, ${alternative}`;
   const fields = { reason: 'EventsLost', holder, requested: offset + 1, lineage, floor, head } as const;
-  return new MemoirError(loss === 'replaced' ? 'LineageChanged' : 'OffsetCompacted', message, fields);
+  const error = new MemoirError(loss === 'replaced' ? 'LineageChanged' : 'OffsetCompacted', message, fields);
+  if (name === undefined && typeof after !== 'function') finalErrors.add(error);
+  return error;
 }
 
 export function leaseLostError({ label: holder }: SubscriptionSettings): MemoirError {

@@ -34,6 +34,8 @@ export class SubscriptionStatus {
   readonly #label: string;
   readonly #isWaitedFor: () => boolean;
   readonly #terms = new Set<Holder>();
+  /** The running calls of `handleMessages` that have data. A call can outlast its term. */
+  #calls = 0;
   /** When a term last ended, or an attempt failed. */
   #activeAt = -Infinity;
   #error: { readonly at: number; readonly message: string; readonly stamp: HistoryStamp } | undefined;
@@ -65,11 +67,11 @@ export class SubscriptionStatus {
   watch(): () => readonly string[] {
     const terms = [...this.#terms];
     const text = `the subscription ${show(this.#label)}, until it has acknowledged the messages that it got earlier`;
-    return () => (terms.some((term) => term.holdsMessages) ? [text] : []);
+    return () => (this.#calls > 0 || terms.some((term) => term.holdsMessages) ? [text] : []);
   }
 
   get isListed(): boolean {
-    if (this.#terms.size > 0) return true;
+    if (this.#terms.size > 0 || this.#calls > 0) return true;
     if (this.#error === undefined && this.#load === undefined) return false;
     return platform.elapsed() - this.#activeAt < LINGER_MS || this.#isWaitedFor();
   }
@@ -83,6 +85,16 @@ export class SubscriptionStatus {
       this.#activeAt = platform.elapsed();
       if (!this.isListed) statuses.get(this.#parts.subscribers)!.delete(this);
     };
+  }
+
+  async whileCalling(call: () => unknown): Promise<void> {
+    if (this.#terms.size === 0) this.#list();
+    this.#calls++;
+    try {
+      await call();
+    } finally {
+      this.#calls--;
+    }
   }
 
   /** @param stamp from before the failed work read its data, which the error may quote */

@@ -177,8 +177,11 @@ export interface HandleOptions {
     /** The upper limit of the delay, in ms. Default: 10,000. */
     readonly maxMs?: number;
   };
-  /** Gets each error that is followed by a retry, for example to log it. If it throws, the stream fails. */
-  readonly onError?: (error: unknown) => void;
+  /**
+   * Gets each error that is followed by a retry, for example to log it. The retry waits for its promise. If it
+   * throws or rejects, the stream fails.
+   */
+  readonly onError?: (error: unknown) => unknown;
 }
 
 /** The second argument of the handler of `handleMessages`. */

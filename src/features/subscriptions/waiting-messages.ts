@@ -55,12 +55,10 @@ export function ticketOf(item: unknown): Ticket | undefined {
 
 /** The unacknowledged messages of one term. */
 export class WaitingMessages {
-  /** True if `handleMessages` takes the messages. */
-  isManaged = false;
+  /** Set if `handleMessages` takes the messages. It ends that operator's stream. */
+  endStream: (() => void) | undefined;
   /** True if the last call has failed. */
   hasFailed = false;
-  /** The message whose handler is running. */
-  running: AnyMessage | undefined;
   readonly #parts: TermParts;
   readonly #withdraw: (first: AnyMessage) => void;
   /** For each table, the newest batch that has outdated it. Undefined once batches are not watched any more. */
@@ -80,6 +78,14 @@ export class WaitingMessages {
     this.#stamp = parts.parts.log.stamp();
   }
 
+  get isManaged(): boolean {
+    return this.endStream !== undefined;
+  }
+
+  get isAborted(): boolean {
+    return this.#stopping?.signal.aborted === true;
+  }
+
   add(message: AnyMessage): void {
     if (!this.#stamp.isValid) this.#stamp = this.#parts.parts.log.stamp();
     (message.ack as Ticketed)![TICKET] = { waiting: this, emitted: message, message, stamp: this.#stamp };
@@ -97,6 +103,11 @@ export class WaitingMessages {
     this.#isClosing = true;
     this.#isRevoked ||= isHandover;
     this.#pause?.abort();
+  }
+
+  /** Called when `close` has stopped waiting. The stream of a node continues on its next store. */
+  onClosed(): void {
+    if (this.#parts.currentLineage === undefined) this.endStream?.();
   }
 
   /** Lets no further call begin, and tells a running one to stop. */
@@ -134,8 +145,6 @@ export class WaitingMessages {
       this.hasFailed = true;
       reports.status.onError(error, stamp);
       throw error;
-    } finally {
-      this.running = undefined;
     }
   }
 
@@ -149,7 +158,7 @@ export class WaitingMessages {
   }
 
   async #call(ticket: Ticket, handler: Handler): Promise<Outcome> {
-    const { parts, term } = this.#parts;
+    const { parts, term, reports } = this.#parts;
     for (;;) {
       if (this.#isRevoked || this.#isReplaced) return this.drop(ticket);
       if (parts.erasures.isRunning) await parts.erasures.whenIdle();
@@ -157,8 +166,9 @@ export class WaitingMessages {
       else if (this.#isCurrent(ticket)) break;
       else if (!(await this.#readAgain(ticket))) return 'outdated';
     }
-    this.running = ticket.message;
-    await handler(ticket.message, (this.#stopping ??= new AbortController()).signal);
+    const { message } = ticket;
+    const call = (): unknown => handler(message, (this.#stopping ??= new AbortController()).signal);
+    await (message.marker === undefined ? reports.status.whileCalling(call) : call());
     return 'handled';
   }
 

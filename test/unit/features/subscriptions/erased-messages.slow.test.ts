@@ -186,6 +186,17 @@ it('names the subscriptions that it cannot reach in the receipt', async () => {
   for (const one of [running, holding, unnamed]) one.resume();
 });
 
+it('names a call that outlasts its subscriber, until it ends', async () => {
+  const { store, join } = await open();
+  await join('ada');
+  const target = new TestTarget(messagesOf(store, BROKER), 'hanging');
+  await target.isCalled(0);
+  target.unsubscribe();
+  expect(named(await store.erase(ADA, { dryRun: true }))).toEqual(['broker']);
+  target.resume();
+  expect(named(await store.erase(ADA))).toEqual([]);
+});
+
 it('applies the erasure of another process', async () => {
   const log = shared();
   const opened = await open(log);

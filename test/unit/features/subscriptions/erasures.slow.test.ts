@@ -1,5 +1,5 @@
 import * as t from 'io-ts';
-import { describe, expect, expectTypeOf, it, onTestFinished } from 'vitest';
+import { describe, expect, expectTypeOf, it, onTestFinished, vi } from 'vitest';
 import * as z from 'zod';
 
 import { toDebezium } from '../../../../src/entries/formats.js';
@@ -15,11 +15,13 @@ import {
 import { fileLog } from '../../../../src/entries/log-file.js';
 import { sharedLog } from '../../../../src/entries/log-shared.js';
 import type { AnyBatch, AnyChange } from '../../../../src/log/batch.js';
+import { Emitter } from '../../../../src/features/subscriptions/emitter.js';
 import { NetChanges } from '../../../../src/log/streams/net-changes.js';
+import { deferred } from '../../../../src/platform/async/promises.js';
 import { SETUP, internalsOf } from '../../../../src/store/internals.js';
 import { testFolder } from '../../../support/folders/temporary-folders.js';
 import { BlockMedium } from '../../../support/logs/memory-block-store.js';
-import { subscribe } from '../../../support/stores/subscribers.js';
+import { describeMessage, subscribe } from '../../../support/stores/subscribers.js';
 
 const tables = { users: table(t.strict({ id: t.string, email: t.string }), { primaryKey: 'id' }) };
 const ADA = { table: 'users', key: 'u1' } as const;
@@ -121,6 +123,34 @@ describe.each(LOGS)('incrementalErasure on %s', (_, createLog) => {
       await Promise.all([put(`other${i % 5}`, `${i}`), new Promise((resolve) => setTimeout(resolve))]);
     await erasing;
     await expect.poll(() => new Set(copy.values())).toEqual(new Set(store.now().users.scan()));
+  });
+
+  it('sends the batches that are unsent at an erasure in their erased form, with all deletions', async () => {
+    const { store, put, warnings } = await open(createLog());
+    const copy = await loaded(store);
+    const from = (await put('u3')).offset;
+    const plain = subscribe(store, { name: 'plain', tables: ['users'], from });
+    for (const reader of [copy, plain]) await reader.gets(`${from}: insert u3`);
+    // The emitters pause, as they do at the end of a time slice.
+    const { promise, resolve } = deferred();
+    const obstacle = vi.spyOn(Emitter.prototype, 'obstacle').mockReturnValue(promise);
+    onTestFinished(() => obstacle.mockRestore());
+    await put('u1', 'secret 1');
+    const expected = [`${(await put('u2', 'secret 2')).offset}: update u2`];
+    expected.push(`${(await store.transact((tx) => tx.users.delete('u3'))).offset}: delete u3`);
+    expected.push(`${(await store.erase(ADA)).offset}: delete u1`);
+    expected.push(`${(await store.erase({ ...ADA, key: 'u2' }, FIELDS)).offset}: update u2`);
+    await store.erase({ ...ADA, key: 'u3' });
+    expected.push(`${(await put('u4')).offset}: insert u4`);
+    const seen = [copy, plain].map(({ messages }) => messages.length);
+    obstacle.mockRestore();
+    resolve();
+    for (const [i, { messages }] of [copy, plain].entries()) {
+      const sent = () => messages.slice(seen[i]).filter(({ marker, changes }) => marker ?? changes.length > 0);
+      await expect.poll(() => sent().map(describeMessage)).toEqual(expected);
+      expect(JSON.stringify(messages.slice(seen[i]))).not.toMatch(/secret|@example.org|u[23]@/);
+    }
+    expect([new Set(copy.copy.values()), warnings]).toEqual([new Set(store.now().users.scan()), []]);
   });
 
   it('reloads after lag', async () => {

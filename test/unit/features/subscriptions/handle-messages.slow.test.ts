@@ -1,4 +1,18 @@
-import { bufferTime, lastValueFrom, map, take, takeWhile, tap, toArray, type Observable } from 'rxjs';
+import {
+  bufferTime,
+  EMPTY,
+  finalize,
+  lastValueFrom,
+  map,
+  NEVER,
+  take,
+  takeWhile,
+  tap,
+  throwError,
+  timer,
+  toArray,
+  type Observable,
+} from 'rxjs';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import * as z from 'zod';
 
@@ -48,7 +62,81 @@ it('calls the handler for one message at a time, and acknowledges and emits each
   expect(store.stats().subscriptions).toBeUndefined();
 });
 
+describe('a handler whose result must be read', () => {
+  const later = (work: () => void) => timer(1, 1).pipe(take(2), tap({ complete: work }));
+
+  it.each<[string, (work: () => void) => unknown]>([
+    ['an Observable', later],
+    ['an empty Observable', (work) => EMPTY.pipe(tap({ complete: work }))],
+    ['a promise of an Observable', (work) => Promise.resolve(later(work))],
+    [
+      'an async generator',
+      async function* (work) {
+        yield await Promise.resolve();
+        work();
+      },
+    ],
+  ])('is done when %s completes', async (_, send) => {
+    const { store } = await filled();
+    const steps: string[] = [];
+    const handling = handleMessages<AnyMessage>(({ offset }) => send(() => steps.push(`sent ${offset}`)));
+    await messagesOf(store, NAMED)
+      .pipe(handling, take(2))
+      .forEach(({ offset }) => steps.push(`done ${offset}`));
+    expect(steps).toEqual(['sent 1', 'done 1', 'sent 2', 'done 2']);
+  });
+
+  it('is repeated after an error, and is unsubscribed without an acknowledgement', async () => {
+    const { store } = await filled();
+    const steps: string[] = [];
+    const hanging = NEVER.pipe(
+      tap({ subscribe: () => steps.push('begin') }),
+      finalize(() => steps.push('end')),
+    );
+    const handling = handleMessages((_, { attempt }) => (attempt > 1 ? hanging : throwError(() => new Error())), QUICK);
+    const subscription = store.changes(NAMED).pipe(handling).subscribe();
+    await expect.poll(() => steps).toEqual(['begin']);
+    subscription.unsubscribe();
+    await expect.poll(() => steps).toEqual(['begin', 'end']);
+    await subscribe(store, NAMED).gets(...ALL);
+  });
+});
+
+describe('lost batches', () => {
+  async function losing(options: object) {
+    const { store } = await filled();
+    const snapshot = await store.snapshot().toBytes();
+    await store.transact((tx) => tx.tasks.insert({ id: 'x' }));
+    const errors: unknown[] = [];
+    const target = new TestTarget(messagesOf(store, options), 'up', { onError: (error) => errors.push(error) });
+    await target.gets(...ALL, '4: insert x');
+    await store.restore(snapshot);
+    return { store, target, errors };
+  }
+
+  it('are retried until a seek', async () => {
+    const { store, target, errors } = await losing(NAMED);
+    await expect.poll(() => errors.at(1)).toMatchObject({ reason: 'EventsLost' });
+    await internalsOf(store)[CONSUMER_ADMIN]!().change({ name: 'broker', action: 'seek', after: store.head });
+    await target.gets(`${(await store.transact((tx) => tx.tasks.insert({ id: 'd' }))).offset}: insert d`);
+  });
+
+  it('fail the stream if nothing can move its position', async () => {
+    const { target, errors } = await losing({ initial: false, from: 1 });
+    await expect.poll(() => target.end).toMatchObject({ reason: 'EventsLost' });
+    expect(errors).toEqual([]);
+  });
+});
+
 describe('a handler that fails', () => {
+  it('fails the stream if `onError` rejects', async () => {
+    const { store } = await filled();
+    const onError = () => Promise.reject(new Error('no alert'));
+    const target = new TestTarget(messagesOf(store, NAMED), 'down', { onError });
+    await expect.poll(() => target.end).toEqual(new Error('no alert'));
+    expect(target.calls).toHaveLength(1);
+  });
+
   it('is called again after growing delays, up to `times`', async () => {
     vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
     onTestFinished(() => void vi.useRealTimers());
@@ -156,6 +244,17 @@ describe('closing the store', () => {
     await target.gets(...ALL.slice(0, handled));
     await subscribe(await open(), NAMED).gets(...ALL.slice(handled));
     expect(await warnings()).toEqual([]);
+  });
+
+  it.each(['owns its name', 'has lost its name'])('completes while a call hangs that %s', async (state) => {
+    const { store } = await filled();
+    const target = new TestTarget(messagesOf(store, NAMED), 'hanging');
+    await target.isCalled(0);
+    if (state === 'has lost its name')
+      await internalsOf(store)[CONSUMER_ADMIN]!().change({ name: 'broker', action: 'seek', after: 2 });
+    await store.close();
+    await expect.poll(() => target.end).toBe('complete');
+    expect(target.calls.map(({ signal }) => signal.aborted)).toEqual([true]);
   });
 
   it('ends the retries of a subscription without a name, with a warning', async () => {
