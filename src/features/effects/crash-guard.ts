@@ -1,9 +1,10 @@
 // Finds a delivery that crashes the process. See ADR 129.
 //
 // Ordinary attempts write nothing before they begin. After a crash, the deliveries that may have been running are
-// suspects. A suspect is marked in the log before its handler is called, and the mark is removed when the delivery ends,
-// some time after it has failed, or when this process stops running the effect. So a mark that the next process finds is
-// a crash. It may have another cause, so the process must survive without the suspect before the attempt that can park it.
+// suspects. A suspect is marked in the log before its handler is called, and the mark is removed when the delivery
+// ends, some time after it has failed, or when this process stops running the effect. So a mark that the next process
+// finds is a crash. It may have another cause, so the process must survive without the suspect before the attempt that
+// can park it.
 
 import type { AttemptMark, Overlap } from '../../log/system-catalog/attempts.js';
 import { Cancellation, type Abort } from '../../platform/async/abort.js';
