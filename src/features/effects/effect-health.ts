@@ -46,6 +46,15 @@ export class EffectHealth {
     else if (ms >= warnAfter.ms) this.#warnOfFailure(`has had no success for ${showDuration(ms)}`, delivery, cause);
   }
 
+  /** Call when a delivery is held back after crashes. A process that always ends earlier never attempts it. */
+  warnOfHold(key: string, ms: number): void {
+    const { name: effect } = this.#definition;
+    const message = (): string =>
+      `a delivery of the effect ${effect} waits for ${showDuration(ms)}, because processes have ended during or ` +
+      'just after its attempts without closing the store. Call `close` before the process exits';
+    this.#settings.warn('EffectFailing', { effect, id: key }, message);
+  }
+
   /** Redacts the last error's whole message, since it may quote an erased value in any form. */
   erase(): void {
     this.lastError &&= { at: this.lastError.at, message: 'erased' };

@@ -175,12 +175,15 @@ export class EffectRunner {
     const { guard, health, erasures, mayRun } = this.#parts;
     let waitMs: number | undefined;
     if (mark !== undefined && isGuilty(mark)) {
-      const error = new Error(`the process has crashed ${mark.count} times in a row while the handler was running`);
+      const error = new Error(`the process has crashed ${mark.count} times in a row during or just after an attempt`);
       health.noteError(error.message);
       await this.#park(run.key, { error, isFinal: false }, mark.count, erasures.fromNow());
     } else {
       const heldMs = mark && guard.holdBack(run.key, mark);
-      if (heldMs !== undefined) return heldMs;
+      if (heldMs !== undefined) {
+        health.warnOfHold(run.key, heldMs);
+        return heldMs;
+      }
       if (!(await guard.admit(run.key, mark, (leave) => (run.leave = leave)))) return undefined;
       waitMs = await this.#deliverInTurn(run);
     }

@@ -249,15 +249,24 @@ class MessageLoop {
   }
 }
 
-/** Waits for the result of a handler. An Observable or an async generator does its work only once it is read. */
+/** Waits for the result of a handler. An Observable or a generator does its work only once it is read. */
 function whenDone(result: unknown, signal: AbortSignal): unknown {
   if (isThenable(result)) return Promise.resolve(result).then((value) => whenDone(value, signal));
-  if (!isObservable(result) && Object.prototype.toString.call(result) !== '[object AsyncGenerator]') return undefined;
+  if (!isLazy(result)) return undefined;
   signal.throwIfAborted();
   const { promise, resolve, reject } = deferred();
   const done = unlessAborted(promise, signal, () => signal.reason as Error);
   const subscription = from(result as Observable<unknown>).subscribe({ error: reject, complete: resolve });
   return done.finally(() => subscription.unsubscribe());
+}
+
+/** Other iterables do not count: a handler may return a socket or a stream that it does not mean to have read. */
+function isLazy(result: unknown): boolean {
+  if (typeof result !== 'object' || result === null) return false;
+  // The key of another library's Observable, as in RxJS's `isInteropObservable`.
+  const interop = (Symbol as { readonly observable?: symbol }).observable ?? '@@observable';
+  const tag = Object.prototype.toString.call(result);
+  return isObservable(result) || interop in result || tag === '[object Generator]' || tag === '[object AsyncGenerator]';
 }
 
 function isStoreClosed(error: unknown): error is MemoirError {

@@ -24,7 +24,7 @@ it.concurrent.each(['folder', 'one writer', 'many writers', 'tenants in folders'
     }
     const printed = (start: string) => lines.filter((line) => line.startsWith(start));
     expect(printed('parked')).toEqual([
-      'parked p1: the process has crashed 3 times in a row while the handler was running',
+      'parked p1: the process has crashed 3 times in a row during or just after an attempt',
     ]);
     // Nothing is recorded of the first attempt. The later event of the stream waits.
     expect(printed('begin p')).toEqual(Array.from({ length: 4 }, () => 'begin p1'));

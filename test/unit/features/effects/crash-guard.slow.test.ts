@@ -32,6 +32,8 @@ class Scenario {
   readonly sent: string[] = [];
   readonly errors: string[] = [];
   crashes = 0;
+  /** The warnings that a delivery is held back. */
+  holds = 0;
   /** If set, a leader crashes this long after it is first seen, whatever its handlers do. */
   lifeMs: number | undefined;
   #life = { leader: undefined as unknown, since: 0 };
@@ -52,8 +54,11 @@ class Scenario {
           return this.#handle(id, attempts.get(id)!, name, stopped);
         };
         const effects = [mailsTo(handle, { concurrency, retry })];
-        const report = (error: unknown) =>
-          String(error).includes('has parked') ? void this.errors.push(String(error)) : onError(error);
+        const report = (error: unknown) => {
+          if (String(error).includes('has parked')) this.errors.push(String(error));
+          else if (String(error).includes('without closing the store')) this.holds++;
+          else onError(error);
+        };
         return openNode({ tables, events, commands, effects, ...options, onError: report });
       },
     });
@@ -212,6 +217,7 @@ describe('crashes with another cause', { timeout: 60_000 }, () => {
     scenario.behaviors['a1'] = { ms: 20 };
     await scenario.until(() => scenario.sent.length === 2 || scenario.errors.length > 0);
     expect([scenario.sent, scenario.errors]).toEqual([['a1', 'a2'], []]);
+    expect(scenario.holds).toBeGreaterThan(0);
   });
 
   it('do not count against a delivery that has failed for over a minute', async () => {

@@ -69,6 +69,13 @@ describe('a handler whose result must be read', () => {
     ['an Observable', later],
     ['an empty Observable', (work) => EMPTY.pipe(tap({ complete: work }))],
     ['a promise of an Observable', (work) => Promise.resolve(later(work))],
+    ["another library's Observable", (work) => ({ '@@observable': () => later(work) })],
+    [
+      'a generator',
+      function* (work) {
+        yield work();
+      },
+    ],
     [
       'an async generator',
       async function* (work) {

@@ -97,6 +97,8 @@ it('finds the entry of a real difference among differing texts', async () => {
 
 it('reports a result that differs among differing texts', async () => {
   const { nodes } = await withParkedTimer('wrong');
+  // A node cannot compare the results in a check that also has entries from before it joined.
+  await untilCompared(...nodes);
   const { index } = await nodes[0].run('setting', null);
   await until(() => expect(nodes[2].status()).toMatchObject({ agreement: 'agrees', divergedAt: index }));
 });
