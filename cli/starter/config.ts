@@ -34,7 +34,8 @@ export function deployedConfig(env = process.env): Config {
   const { APP_ENV, DATA_DIR, MEMOIR_SECRET, API_TOKENS, HOST = '0.0.0.0', PORT = 3000 } = env;
   if (!APP_ENV || !DATA_DIR || !MEMOIR_SECRET || !API_TOKENS)
     throw new Error('Set APP_ENV, DATA_DIR, MEMOIR_SECRET and API_TOKENS. For development, use "npm run dev".');
-  if (!existsSync(DATA_DIR)) throw new Error(`DATA_DIR does not exist: mount a volume at ${DATA_DIR}, or create it.`);
+  if (!existsSync(DATA_DIR))
+    throw new Error(`DATA_DIR does not exist: mount a volume at ${DATA_DIR}, restore a backup into it, or create it.`);
   const dir = realpathSync.native(DATA_DIR);
   if (existsSync(DEVELOPMENT_DIR) && (dir + sep).startsWith(realpathSync.native(DEVELOPMENT_DIR) + sep))
     throw new Error(`DATA_DIR must be outside ${DEVELOPMENT_DIR}, which holds disposable development data.`);

@@ -197,6 +197,7 @@ it("passes on the claim of a backup, and the command line's socket", async () =>
   await expect.poll(async () => (await fetch(`${url}/health/backup`)).status, PATIENCE).toBe(200);
   const resuming = machine.runScript('backup', 'resume', ['latest'], { DATA_DIR: machine.pathOf('data') });
   await expectFailed(resuming, 1, 'the store has no effects'); // this answer comes from the server
+  expect((await resuming.ended).output).not.toMatch(/^ +at /m);
 });
 
 it('has run every acknowledged command once, and stops on SIGTERM', async () => {

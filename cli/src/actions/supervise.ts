@@ -25,7 +25,8 @@ export async function runSupervise(_: Terminal, project: string, options: Option
   const { DATA_DIR, HOST = '0.0.0.0', PORT = 3000 } = process.env;
   const folder = new DeployFolder();
   const main = join(options.folder, 'main.ts');
-  if (!DATA_DIR || !existsSync(DATA_DIR)) throw new Failure(EXIT.usage, 'Set DATA_DIR to an existing folder.');
+  if (!DATA_DIR || !existsSync(DATA_DIR))
+    throw new Failure(EXIT.usage, 'Set DATA_DIR to an existing folder. If the data are lost, restore a backup first.');
   if (!existsSync(join(project, main)))
     throw new Failure(EXIT.usage, `${join(project, main)} does not exist: run this in a release, or pass --folder`);
   outliveOutput();

@@ -1,4 +1,5 @@
 // Resumes the effects that a restore has paused. Run it alongside the server, with its DATA_DIR.
+import { messageOf } from 'memoir';
 import { askProgram } from 'memoir/control';
 
 const dir = process.env['DATA_DIR'];
@@ -11,9 +12,11 @@ if (!dir || (from !== 'earliest' && from !== 'restore' && from !== 'latest')) {
   process.exit(2);
 }
 
-const resumed = (await askProgram(dir, { kind: 'resumeEffects', from }))?.resumed;
-if (resumed === undefined) {
-  console.error(`No server is running on ${dir}.`);
+try {
+  const resumed = (await askProgram(dir, { kind: 'resumeEffects', from }))?.resumed;
+  if (resumed === undefined) throw new Error(`No server is running on ${dir}.`);
+  console.log(resumed.length === 0 ? 'No effect is paused.' : `Resumed ${resumed.join(', ')}.`);
+} catch (error) {
+  console.error(messageOf(error));
   process.exit(1);
 }
-console.log(resumed.length === 0 ? 'No effect is paused.' : `Resumed ${resumed.join(', ')}.`);
