@@ -65,10 +65,6 @@ const EDITION_MESSAGE: readonly Difference[] = ['memoir/core', 'memoir'].flatMap
 
 const SINCE_0_10: readonly Difference[] = [
   PRIVATE_RECOVERY,
-  {
-    name: 'test/unit/store/freeze-rows.test.ts > the option is refused > for a fork whose parent has unfrozen rows',
-    reason: 'Its fork has `tables`, and so rows of its own, which it can freeze.',
-  },
   { ...NEW_METRICS, name: 'test/unit/examples/grafana.test.ts > docs/reference/metrics.md lists every metric' },
   {
     name:
