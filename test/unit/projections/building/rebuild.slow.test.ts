@@ -150,7 +150,8 @@ describe('rebuild', () => {
         on: { Paid: (sum) => (counts.folds++, sum + 1) },
       });
     const log = medium.plan({ keep: { batches: 3 } });
-    const store = await openStore({ ...options, log, projections: [counting(1)] });
+    // The scrub would fold too, in longer slices of its own.
+    const store = await openStore({ ...options, log, projections: [counting(1)], scrub: false });
     const pays = Array.from({ length: 2000 }, () =>
       store.transact((tx) => tx.emit('Paid', { customer: 'ada', cents: 1 })),
     );
