@@ -28,10 +28,15 @@ it('health() reports that a node was removed while it was down, and that quorum 
   expect(await leader.raft.health!()).toEqual({});
   await removed.raft.close();
   await leader.raft.remove(removed.raft.id);
+  // A leader makes a last, delayed attempt to replicate to a removed member (`replicate` in hashicorp/raft's
+  // replication.go). Its restart ends that attempt, so the removed node has to ask.
+  await leader.raft.close();
+  const restarted = await nodes.start(leader.raft.id as Id);
+  await leaderOf([restarted, follower]);
   await untilProblem(await nodes.start(removed.raft.id as Id), /was removed from the cluster, according to/);
   await follower.raft.close();
-  await untilProblem(leader, new RegExp(`no leader: it cannot reach "${follower.raft.id}"`));
-  const renewal = leader.raft.renewTls(certificate(nodes.folder, 'new'));
+  await untilProblem(restarted, new RegExp(`no leader: it cannot reach "${follower.raft.id}"`));
+  const renewal = restarted.raft.renewTls(certificate(nodes.folder, 'new'));
   await expect(renewal).rejects.toThrow('has started with tls');
 });
 
