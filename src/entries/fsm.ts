@@ -8,16 +8,14 @@ export type {
   ClusterNode,
   Committed,
   DeleteHistoryOptions,
-  MemberStatus,
   NodeOptions,
-  NodeRebuild,
   NodeRestoreOptions,
-  NodeStatus,
   Release,
   ReleaseMethods,
   RequestOptions,
   NodeRunOptions,
 } from '../fsm/host/node-types.js';
+export type { MemberStatus, NodeRebuild, NodeStatus } from '../fsm/host/status-types.js';
 export type { ClusterDispute, MemberAgreement } from '../fsm/host/divergence/divergence-types.js';
 export type { NodeErasedRow, NodeEraseOptions } from '../fsm/host/erasure-types.js';
 export { openNode } from '../fsm/host/open-node.js';

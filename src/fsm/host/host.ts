@@ -23,7 +23,7 @@ import { toJson } from './envelope.js';
 import { Leader } from './leader/leader.js';
 import type { LeaderSettings } from './leader/leader-parts.js';
 import type { GivenRelease } from './node-internals.js';
-import type { NodeRebuild, NodeStatus } from './node-types.js';
+import type { NodeRebuild, NodeStatus } from './status-types.js';
 import { checkConversion } from './releases/check-conversion.js';
 import { Releases, type ReleaseOptions } from './releases/releases.js';
 import { CommandWindow } from './requests/command-window.js';

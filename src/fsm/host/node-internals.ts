@@ -2,7 +2,7 @@ import type { AnyCommand } from '../../commands/command-types.js';
 import type { Tables } from '../../core/facade.js';
 import type { ReplicatedFsm } from '../replicated-fsm.js';
 import type { Answer } from '../types.js';
-import type { NodeStatus } from './node-types.js';
+import type { NodeStatus } from './status-types.js';
 
 /** The key of the `NodeInternals` of a node. */
 export const NODE = Symbol.for('memoir.node');

@@ -4,12 +4,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { MemoirError, settlesWithin, show, type LogPlan } from '../../core/facade.js';
 import type { Consensus } from '../../fsm/host/consensus.js';
 import { NODE } from '../../fsm/host/node-internals.js';
-import type {
-  DeleteHistoryOptions,
-  NodeRestoreOptions,
-  NodeStatus,
-  RequestOptions,
-} from '../../fsm/host/node-types.js';
+import type { DeleteHistoryOptions, NodeRestoreOptions, RequestOptions } from '../../fsm/host/node-types.js';
+import type { NodeStatus } from '../../fsm/host/status-types.js';
 import type { StoreEffects } from '../../store/facade.js';
 import { hasCurrentMembers } from '../metrics/node-definitions.js';
 import type { ClusterStatus, ControlRequest } from './messages.js';

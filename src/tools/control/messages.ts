@@ -1,5 +1,5 @@
 import type { ErrorCode, ErrorFields, Meta, Table } from '../../core/facade.js';
-import type { NodeStatus } from '../../fsm/host/node-types.js';
+import type { NodeStatus } from '../../fsm/host/status-types.js';
 import type {
   ConsumerChange,
   ConsumerChangeReport,

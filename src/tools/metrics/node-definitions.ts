@@ -1,4 +1,4 @@
-import type { MemberStatus, NodeStatus } from '../../fsm/host/node-types.js';
+import type { MemberStatus, NodeStatus } from '../../fsm/host/status-types.js';
 import type { MeasuredStats } from './measured-stats.js';
 import type { Sample } from './sample.js';
 

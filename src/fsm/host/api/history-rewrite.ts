@@ -12,7 +12,7 @@ import { confirmRestore } from '../history/confirm-restore.js';
 import type { Host } from '../host.js';
 import type { Leader } from '../leader/leader.js';
 import { REPORT_MS } from '../leader/members.js';
-import type { MemberStatus } from '../node-types.js';
+import type { MemberStatus } from '../status-types.js';
 import { isRefusal } from '../requests/proposals.js';
 import { ERASURE_RULES } from '../rules.js';
 import { Deadline } from '../runtime.js';

@@ -13,10 +13,10 @@ import type {
   Committed,
   DeleteHistoryOptions,
   NodeRestoreOptions,
-  NodeStatus,
   RequestOptions,
   NodeRunOptions,
 } from '../node-types.js';
+import type { NodeStatus } from '../status-types.js';
 import { InactiveReads } from '../releases/inactive-reads.js';
 import type { NodeRelease } from '../releases/releases.js';
 import { commandEncodings } from '../releases/translate-command.js';

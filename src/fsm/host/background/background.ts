@@ -1,6 +1,6 @@
 import { SerialQueue } from '../../../core/facade.js';
 import { REPORT_MS, type Acknowledgement, type Report } from '../leader/members.js';
-import type { NodeStatus } from '../node-types.js';
+import type { NodeStatus } from '../status-types.js';
 import type { Releases } from '../releases/releases.js';
 import { isRefusal } from '../requests/proposals.js';
 import { sleep } from '../runtime.js';

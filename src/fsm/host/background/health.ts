@@ -1,7 +1,7 @@
 import { MemoirError } from '../../../core/facade.js';
 import type { Consensus, ConsensusHealth } from '../consensus.js';
 import { REPORT_MS } from '../leader/members.js';
-import type { NodeStatus } from '../node-types.js';
+import type { NodeStatus } from '../status-types.js';
 import { sleep, type Runtime } from '../runtime.js';
 import { REPLACE, type NodeState } from '../state/node-state.js';
 

@@ -1,6 +1,6 @@
 import { MemoirError } from '../../../core/facade.js';
 import { metaOf } from '../../entry-applier.js';
-import type { MemberStatus } from '../node-types.js';
+import type { MemberStatus } from '../status-types.js';
 import type { Runtime } from '../runtime.js';
 import type { LoadedMachine } from '../state/node-machines.js';
 import type { ClusterDispute } from './divergence-types.js';

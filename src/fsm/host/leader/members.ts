@@ -1,7 +1,7 @@
 import type { Member } from '../consensus.js';
 import type { Evidence, Judgement } from '../divergence/findings.js';
 import type { Verdict } from '../envelope.js';
-import type { MemberStatus, NodeRebuild } from '../node-types.js';
+import type { MemberStatus, NodeRebuild } from '../status-types.js';
 import type { Runtime } from '../runtime.js';
 import type { ActivationStatus } from '../state/activation-progress.js';
 

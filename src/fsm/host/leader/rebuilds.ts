@@ -1,6 +1,6 @@
 import { MemoirError } from '../../../core/facade.js';
 import type { RunExclusive } from '../../../store/facade.js';
-import type { NodeRebuild } from '../node-types.js';
+import type { NodeRebuild } from '../status-types.js';
 import type { LoadedMachine, NodeMachine } from '../state/node-machines.js';
 import type { NodeState } from '../state/node-state.js';
 

@@ -1,7 +1,7 @@
 import { backoffMs, type Backoff } from '../../../core/facade.js';
 import { Comparison, isOutdated } from '../divergence/comparison.js';
 import { divergenceRefusal } from '../divergence/findings.js';
-import type { MemberStatus } from '../node-types.js';
+import type { MemberStatus } from '../status-types.js';
 import type { TaskParts } from './leader-parts.js';
 import type { Report } from './members.js';
 

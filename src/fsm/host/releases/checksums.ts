@@ -3,7 +3,7 @@
 
 import { MemoirError, sha256, show, toHex } from '../../../core/facade.js';
 import { toJson } from '../envelope.js';
-import type { MemberStatus } from '../node-types.js';
+import type { MemberStatus } from '../status-types.js';
 
 /** The length of a checksum is limited, because members send their checksums with each report. */
 const LENGTH_MAX = 256;

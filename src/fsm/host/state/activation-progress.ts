@@ -1,5 +1,5 @@
 import { MemoirError } from '../../../core/facade.js';
-import type { NodeStatus } from '../node-types.js';
+import type { NodeStatus } from '../status-types.js';
 import type { Trial } from '../releases/trial.js';
 import type { Runtime } from '../runtime.js';
 

@@ -2,7 +2,7 @@ import { Cancellation, MemoirError, messageOf, SerialQueue, type Abort, type Pos
 import type { BackupHistory, HistorySource } from '../../../store/facade.js';
 import { Agreement } from '../divergence/agreement.js';
 import { Alarms, type Circumstances } from '../divergence/alarms.js';
-import type { MemberStatus, NodeRebuild } from '../node-types.js';
+import type { MemberStatus, NodeRebuild } from '../status-types.js';
 import { Wakeup, type Runtime } from '../runtime.js';
 import { ActivationProgress } from './activation-progress.js';
 import { Freshness } from './freshness.js';
