@@ -66,19 +66,23 @@ export function stateBytesOf({ engine, metadata }: EstimatedParts): number {
   return engineBytes(engine) + metadata.headBytes;
 }
 
-/** The part of `stateBytes` that a start loads into the heap. Loaded rows have a copy of each value that they share. */
+/** What a start loads into the heap. Loaded rows have a copy of each value that they share. */
 export function loadedHeapBytes({ engine, metadata }: EstimatedParts): number {
   let bytes = metadata.headBytes;
   for (const table of engine.tables.values())
-    bytes += rowBytes(table) - sampledBytes(table, byteArrayBytes) + ROW_BYTES * table.rowCountAt(Infinity);
+    bytes += sampledBytes(table, (row) => ROW_BYTES + table.rowSize.of(row) + heapCorrection(row));
   return bytes;
 }
 
-/** The contents of byte arrays are outside the heap, like indexes. */
-function byteArrayBytes(value: unknown): number {
-  if (value instanceof Uint8Array) return value.length;
+/**
+ * The difference between a value's size in the heap and its size in `limits.bytes`. The contents of byte arrays are
+ * outside the heap, like indexes. V8 stores a string with two bytes for each character unless all are in Latin-1.
+ */
+function heapCorrection(value: unknown): number {
+  if (value instanceof Uint8Array) return -value.length;
+  if (typeof value === 'string') return /[\u0100-\uffff]/.test(value) ? value.length : 0;
   if (typeof value !== 'object' || value === null) return 0;
-  return Object.values(value).reduce((sum: number, one) => sum + byteArrayBytes(one), 0);
+  return Object.values(value).reduce((sum: number, one) => sum + heapCorrection(one), 0);
 }
 
 /** The memory of the cached past states. Rows that they share with the present count again. */

@@ -26,6 +26,7 @@ it.each([
   ['stores that are never closed', expect.any(Array)],
   ['a growing table', ['HeapNearlyFull']],
   ['two stores whose rows share a text', ['0 warnings for one', 'HeapNearlyFull']],
+  ['rows that share a text beyond Latin-1', ['HeapNearlyFull']],
   ['shared rows that no start loads', []],
   ['byte arrays that are larger than the heap', []],
   ['a stream for each job', expect.arrayContaining([1])],

@@ -22,9 +22,9 @@ const open = () => openStore({ ...options, log: fileLog({ dir, fsync: 'never' })
 const held: unknown[] = [];
 const hold = (count: number) => held.push(Array.from({ length: count }, (_, i) => doc(i, i, 88_000)));
 
-/** Puts rows that share one text, and would take 50 kB each after a restart. */
-async function putShared(store: DurableStore<typeof tables>, count: number): Promise<void> {
-  const shared = doc(0, 0);
+/** Puts rows that share one text, and would each take 50,000 characters after a restart. */
+async function putShared(store: DurableStore<typeof tables>, count: number, character = 'a'): Promise<void> {
+  const shared = { ...doc(0, 0), body: character.repeat(50_000) };
   for (let id = 0; id < count; id++) await store.transact((tx) => tx.docs.put({ ...shared, id }));
 }
 
@@ -60,6 +60,10 @@ const scenarios: Record<string, () => unknown> = {
     await putShared(first, 1100);
     reasons.add(`${reasons.size} warnings for one`);
     await putShared(second, 1100);
+  },
+  async 'rows that share a text beyond Latin-1'() {
+    await using store = await open();
+    await putShared(store, 1100, '’');
   },
   async 'shared rows that no start loads'() {
     await using store = await open();
