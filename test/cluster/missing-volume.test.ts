@@ -80,7 +80,11 @@ it.each([
   await expectOneTask();
   await stop();
 
-  move('data', 'volume');
+  // A second new store does not make the supervisor forget the first.
+  unmount('volume');
+  await start(REFUSAL);
+  await stop();
+  move('data', 'discarded');
   move('mount-point', 'data');
   await start(REFUSAL);
   await stop();

@@ -4,7 +4,7 @@
 //   have migrated the data, so that `current` cannot start.
 // - The file `lineage` identifies the data that `current` has served.
 // - The file `empty` says that DATA_DIR was found empty, and that the supervisor has not judged a store there since.
-// - The file `refused` has the lineage of the last store that a server has created in that empty folder.
+// - The file `refused` lists the lineages of the stores that servers have created in that empty folder.
 import * as fs from 'node:fs';
 import { join, resolve } from 'node:path';
 
@@ -37,7 +37,7 @@ export class DeployFolder {
 
   /** The oldest comes first. */
   unfinished(): readonly string[] {
-    return this.#read('unfinished')?.split('\n').filter(Boolean) ?? [];
+    return this.#readList('unfinished');
   }
 
   lineage(): string | undefined {
@@ -57,18 +57,17 @@ export class DeployFolder {
     else fs.rmSync(join(this.#dir, 'empty'), { force: true });
   }
 
-  refused(): string | undefined {
-    return this.#read('refused');
+  refused(): readonly string[] {
+    return this.#readList('refused');
   }
 
-  setRefused(lineage: string): void {
-    this.#write('refused', lineage);
+  addRefused(lineage: string): void {
+    this.#addToList('refused', lineage);
     this.setEmpty(false);
   }
 
   addUnfinished(release: string): void {
-    const releases = new Set([...this.unfinished(), release]);
-    this.#write('unfinished', [...releases].join('\n'));
+    this.#addToList('unfinished', release);
   }
 
   /** Records that a release serves, so that no unfinished one is needed. */
@@ -76,6 +75,14 @@ export class DeployFolder {
     if (this.current() !== release) this.#replace('current', (path) => fs.symlinkSync(release, path));
     fs.rmSync(join(this.#dir, 'unfinished'), { force: true });
     this.#sync();
+  }
+
+  #readList(name: string): readonly string[] {
+    return this.#read(name)?.split('\n').filter(Boolean) ?? [];
+  }
+
+  #addToList(name: string, line: string): void {
+    this.#write(name, [...new Set([...this.#readList(name), line])].join('\n'));
   }
 
   #read(name: string): string | undefined {

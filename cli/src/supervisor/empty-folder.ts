@@ -24,16 +24,16 @@ export async function refusalOfNewStore(
     folder.setEmpty(true);
     return undefined;
   }
-  if (!folder.wasEmpty() && folder.refused() === undefined) return undefined;
+  if (!folder.wasEmpty() && folder.refused().length === 0) return undefined;
   const found = server?.lineage ?? (await lineageOf(dataDir));
   if (found === '' || isSameLog(served, found)) return undefined;
   const isRestored = isCopiedLog(found) || server?.isDownloaded === true;
-  if (folder.wasEmpty() && !isRestored) folder.setRefused(found);
-  const refused = folder.refused();
-  if (refused === undefined || !isSameLog(refused, found)) return undefined;
+  if (folder.wasEmpty() && !isRestored) folder.addRefused(found);
+  if (!folder.refused().some((refused) => isSameLog(refused, found))) return undefined;
   return (
     `${dataDir} was empty, and has a new store instead of the one that was served. ` +
-    'Mount its volume, and restart the supervisor. If the data are lost, empty the folder, and restore a backup. ' +
+    'Mount its volume, and restart the supervisor. If the data are lost, empty the folder, and restore a backup, ' +
+    'or restart so that the server downloads its own. ' +
     'To serve the new store, delete the file "lineage" in DEPLOY_DIR, and restart.'
   );
 }

@@ -47,7 +47,7 @@ export async function stateAfter(settings: Settings, head: Commit | undefined): 
     if (refusal !== undefined) {
       const { lineage, head: own } = originOf(source);
       const saved = isSameLog(lineage, state.current.lineage) ? own : (endOfGeneration(head, lineage) ?? -1);
-      const remedy = 'Move the folder aside and start again, which restores the backup';
+      const remedy = "Move the folder's files aside and start again, which restores the backup";
       const message =
         own <= saved && own < state.current.head
           ? `${dir} is behind ${store.url}: it ends with batch ${own}, ` +
