@@ -9,7 +9,7 @@ import { HEADERS } from './deploys/clients.js';
 import { expectFailed, Machine, type Program } from './deploys/machine.js';
 import { earlierStarter, failureAfterWrite } from './deploys/releases.js';
 
-const REFUSAL = 'was empty, and has a new store';
+const REFUSAL = 'was once empty, and has another store';
 
 let machine: Machine;
 let supervisor: Program | undefined;
@@ -80,16 +80,30 @@ it.each([
   await expectOneTask();
   await stop();
 
-  // A second new store does not make the supervisor forget the first.
-  unmount('volume');
-  await start(REFUSAL);
-  await stop();
-  move('data', 'discarded');
+  move('data', 'volume');
   move('mount-point', 'data');
   await start(REFUSAL);
   await stop();
   rmSync(machine.pathOf('lineage'));
   await start(' serves ');
+});
+
+it('serves no store that it has never seen, once the folder has been empty', async () => {
+  machine.addRelease('first', []);
+  await serveOneTask();
+  unmount('unseen'); // as a server leaves it under the mount point if the power fails before it listens
+  rmSync(machine.pathOf('lineage'));
+  await serveOneTask();
+  unmount('volume');
+  await start(REFUSAL);
+  await stop();
+
+  move('data', 'discarded');
+  move('volume', 'data');
+  await serveOneTask();
+  move('data', 'volume');
+  move('unseen', 'data');
+  await start(REFUSAL);
 });
 
 it('serves no new store that a failed deploy has left, and serves a restored one after a deploy', async () => {

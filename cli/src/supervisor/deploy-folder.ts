@@ -3,8 +3,7 @@
 // - The file `unfinished` lists the releases that were allowed to open the data, but have not served. Any of them may
 //   have migrated the data, so that `current` cannot start.
 // - The file `lineage` identifies the data that `current` has served.
-// - The file `empty` says that DATA_DIR was found empty, and that the supervisor has not judged a store there since.
-// - The file `refused` lists the lineages of the stores that servers have created in that empty folder.
+// - The file `empty` says that DATA_DIR has once been found empty, although it should have had those data.
 import * as fs from 'node:fs';
 import { join, resolve } from 'node:path';
 
@@ -37,7 +36,7 @@ export class DeployFolder {
 
   /** The oldest comes first. */
   unfinished(): readonly string[] {
-    return this.#readList('unfinished');
+    return this.#read('unfinished')?.split('\n').filter(Boolean) ?? [];
   }
 
   lineage(): string | undefined {
@@ -52,22 +51,13 @@ export class DeployFolder {
     return this.#read('empty') !== undefined;
   }
 
-  setEmpty(wasEmpty: boolean): void {
-    if (wasEmpty) this.#write('empty', '');
-    else fs.rmSync(join(this.#dir, 'empty'), { force: true });
-  }
-
-  refused(): readonly string[] {
-    return this.#readList('refused');
-  }
-
-  addRefused(lineage: string): void {
-    this.#addToList('refused', lineage);
-    this.setEmpty(false);
+  noteEmpty(): void {
+    this.#write('empty', '');
   }
 
   addUnfinished(release: string): void {
-    this.#addToList('unfinished', release);
+    const releases = new Set([...this.unfinished(), release]);
+    this.#write('unfinished', [...releases].join('\n'));
   }
 
   /** Records that a release serves, so that no unfinished one is needed. */
@@ -75,14 +65,6 @@ export class DeployFolder {
     if (this.current() !== release) this.#replace('current', (path) => fs.symlinkSync(release, path));
     fs.rmSync(join(this.#dir, 'unfinished'), { force: true });
     this.#sync();
-  }
-
-  #readList(name: string): readonly string[] {
-    return this.#read(name)?.split('\n').filter(Boolean) ?? [];
-  }
-
-  #addToList(name: string, line: string): void {
-    this.#write(name, [...new Set([...this.#readList(name), line])].join('\n'));
   }
 
   #read(name: string): string | undefined {

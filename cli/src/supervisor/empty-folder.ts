@@ -1,5 +1,6 @@
 // If its volume is missing, DATA_DIR is an empty folder. A server may still open it, since only the server knows
-// whether it has a backup to download. But a store that it creates there must not replace the recorded one.
+// whether it has a backup to download. A store that it creates there stays under the mount point, and can reappear.
+// So once the folder has been empty, only the recorded store, a copy or a download is served.
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 
@@ -10,7 +11,7 @@ import type { ReleaseProcess } from './release-process.js';
 import { lineageOf } from './replaced-data.js';
 
 /**
- * Why no release may serve the folder, if it has a store that was created while the recorded one was missing. Call it
+ * Why no release may serve the folder, if its store may have been created while the recorded one was missing. Call it
  * before a server opens the folder, and again when that server listens.
  */
 export async function refusalOfNewStore(
@@ -21,20 +22,17 @@ export async function refusalOfNewStore(
   const served = folder.lineage();
   if (served === undefined) return undefined;
   if (!(await hasStore(dataDir))) {
-    folder.setEmpty(true);
+    folder.noteEmpty();
     return undefined;
   }
-  if (!folder.wasEmpty() && folder.refused().length === 0) return undefined;
+  if (!folder.wasEmpty() || server?.isDownloaded === true) return undefined;
   const found = server?.lineage ?? (await lineageOf(dataDir));
-  if (found === '' || isSameLog(served, found)) return undefined;
-  const isRestored = isCopiedLog(found) || server?.isDownloaded === true;
-  if (folder.wasEmpty() && !isRestored) folder.addRefused(found);
-  if (!folder.refused().some((refused) => isSameLog(refused, found))) return undefined;
+  if (found === '' || isSameLog(served, found) || isCopiedLog(found)) return undefined;
   return (
-    `${dataDir} was empty, and has a new store instead of the one that was served. ` +
+    `${dataDir} was once empty, and has another store than the one that was served. ` +
     'Mount its volume, and restart the supervisor. If the data are lost, empty the folder, and restore a backup, ' +
     'or restart so that the server downloads its own. ' +
-    'To serve the new store, delete the file "lineage" in DEPLOY_DIR, and restart.'
+    'To serve this store, delete the file "lineage" in DEPLOY_DIR, and restart.'
   );
 }
 

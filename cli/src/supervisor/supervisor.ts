@@ -235,7 +235,6 @@ export class Supervisor {
   /** A failure does not stop the release, which serves already. */
   async #record({ release, lineage }: ReleaseProcess, report: Report): Promise<void> {
     try {
-      this.#folder.setEmpty(false);
       this.#folder.settle(release);
       this.#folder.setLineage(lineage ?? (await lineageOf(this.#settings.dataDir)));
     } catch (error) {
