@@ -183,13 +183,14 @@ it('logs the signal or the exit code of each server that ends', async () => {
 });
 
 it.each([
-  ['passes on', [], 503],
-  ['repeats, for an earlier release,', ['is-0.10'], 200],
-])("%s a route's own 503 in a handover", async (_, controls, status) => {
+  ['passes on', 'POST', [], 503],
+  ['repeats', 'GET', [], 200],
+  ['repeats, for an earlier release,', 'POST', ['is-0.10'], 200],
+])("%s a route's own 503 for %s in a handover", async (_, method, controls, status) => {
   createRelease('failing', 'fails-orders', ...controls);
   createRelease('new');
   await expectEnd(deploy('failing'), 0);
-  const order = get('/order', 'POST');
+  const order = get('/order', method);
   await supervisor.prints('ordered');
   await expectEnd(deploy('new'), 0);
   expect((await order).status).toBe(status);

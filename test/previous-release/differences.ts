@@ -88,22 +88,9 @@ const EARLIER_CODEC_WARNING: Difference = {
   reason: 'It expects CodecChanged only after the opening, which checks all rows with custom codecs.',
 };
 
-const UNMARKED_REFUSAL: Difference = {
-  name:
-    'test/cluster/deploys.test.ts > ' +
-    'keeps idle connections, waiting requests and stalled clients through a deploy, and ends streams',
-  reason: "It expects the supervisor to repeat a route's own 503, which lacks the header memoir-refused (ADR 141).",
-};
-
-const SINCE_0_11: readonly Difference[] = [
-  UNMARKED_REFUSAL,
-  PRIVATE_RECOVERY,
-  ...SECOND_SUBSCRIPTION,
-  EARLIER_CODEC_WARNING,
-];
+const SINCE_0_11: readonly Difference[] = [PRIVATE_RECOVERY, ...SECOND_SUBSCRIPTION, EARLIER_CODEC_WARNING];
 
 const SINCE_0_10: readonly Difference[] = [
-  UNMARKED_REFUSAL,
   ...SECOND_SUBSCRIPTION,
   EARLIER_CODEC_WARNING,
   PRIVATE_RECOVERY,

@@ -61,7 +61,7 @@ async function attempt(
     sendBody(request, body, outgoing);
   };
   const answer = await release.send({ ...head, maxHeaderSize: ANSWER_HEAD_BYTES_MAX, signal }, write);
-  const isRefused = release.hasRefused(answer);
+  const isRefused = release.hasRefused(request.method, answer);
   if (isRefused) answer.resume();
   else relay(answer, response.setTimeout(IDLE_MS_MAX), release.stopping);
   return !isRefused;

@@ -143,9 +143,13 @@ export class ReleaseProcess {
     return answer.finally(() => this.#unanswered.delete(answer));
   }
 
-  /** Whether the next release must get the request. A release of 0.11 marks no refusal, so each 503 counts as one. */
-  hasRefused({ statusCode, headers }: IncomingMessage): boolean {
-    return this.stopping.aborted && statusCode === 503 && (REFUSED_HEADER in headers || !this.#marksRefusals);
+  /**
+   * Whether the next release must get the request. GET and HEAD change nothing (RFC 9110, 9.2.1), so they need no mark.
+   * A release of 0.11 marks no refusal, so each of its 503s counts as one.
+   */
+  hasRefused(method: string | undefined, { statusCode, headers }: IncomingMessage): boolean {
+    const needsMark = this.#marksRefusals && method !== 'GET' && method !== 'HEAD';
+    return this.stopping.aborted && statusCode === 503 && (REFUSED_HEADER in headers || !needsMark);
   }
 
   /** Sends SIGTERM only when every request has an answer, since the process then closes its store. */

@@ -45,7 +45,7 @@ export interface ServerContext<L = never> {
  * and has a `status` of 4xx.
  *
  * In a deploy, the supervisor repeats a request that the handler refuses, so code before `next` can run twice. It
- * repeats your own 503 only if that has the header `memoir-refused: 1`.
+ * repeats your own 503 only for GET and HEAD, or if that has the header `memoir-refused: 1`.
  */
 export type ServerRoutes = (
   request: IncomingMessage,
