@@ -1,10 +1,9 @@
 // If its volume is missing, DATA_DIR is an empty folder. A server may still open it, since only the server knows
 // whether it has a backup to download. A store that it creates there stays under the mount point, and can reappear.
 // So once the folder has been empty, only the recorded store, a copy or a download is served.
-import { existsSync } from 'node:fs';
-import { join } from 'node:path';
+import { existsSync, readdirSync } from 'node:fs';
 
-import { hasData, isCopiedLog, isSameLog, nodeHost, SHUTDOWN_MARKER } from 'memoir/internal';
+import { hasLogFiles, isCopiedLog, isSameLog, SHUTDOWN_MARKER } from 'memoir/internal';
 
 import type { DeployFolder } from './deploy-folder.js';
 import type { ReleaseProcess } from './release-process.js';
@@ -21,7 +20,7 @@ export async function refusalOfNewStore(
 ): Promise<string | undefined> {
   const served = folder.lineage();
   if (served === undefined) return undefined;
-  if (!(await hasStore(dataDir))) {
+  if (!hasStore(dataDir)) {
     folder.noteEmpty();
     return undefined;
   }
@@ -37,6 +36,7 @@ export async function refusalOfNewStore(
 }
 
 /** A store without batches has only the marker, which holds its lineage. */
-async function hasStore(dir: string): Promise<boolean> {
-  return existsSync(join(dir, SHUTDOWN_MARKER)) || hasData(nodeHost().disk, dir);
+function hasStore(dir: string): boolean {
+  const names = existsSync(dir) ? readdirSync(dir) : [];
+  return names.includes(SHUTDOWN_MARKER) || hasLogFiles(names);
 }

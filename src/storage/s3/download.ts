@@ -12,7 +12,7 @@ import { refuseRoot } from '../file/backup/set-releases.js';
 import { stageCopy } from '../file/backup/staged-copy.js';
 import { fillFolder, type CopyKind } from '../file/backup/write-folder.js';
 import { toMemoirError } from '../file/files/file-errors.js';
-import { isUnfinishedCopy, segmentsIn, snapshotsIn } from '../file/files/file-names.js';
+import { hasLogFiles } from '../file/files/file-names.js';
 import { listIfExists, type Disk } from '../file/host/disk.js';
 import type { Host } from '../file/host/host.js';
 import { nodeHost } from '../file/host/node-host.js';
@@ -145,5 +145,5 @@ export async function withTemporaryFolder<A>(use: (dir: string) => Promise<A>): 
 export async function hasData(disk: Disk, dir: string): Promise<boolean> {
   const names = await listIfExists(disk, dir);
   refuseRoot(dir, names);
-  return !isUnfinishedCopy(names) && segmentsIn(names).length + snapshotsIn(names).length > 0;
+  return hasLogFiles(names);
 }

@@ -83,6 +83,11 @@ export function isUnfinishedCopy(names: readonly string[]): boolean {
   return names.includes(UNFINISHED) && !names.includes(NEXT_BACKUP);
 }
 
+/** Whether a folder with these files has batches or a snapshot, not counting an interrupted restore. */
+export function hasLogFiles(names: readonly string[]): boolean {
+  return !isUnfinishedCopy(names) && segmentsIn(names).length + snapshotsIn(names).length > 0;
+}
+
 export function isRemovedFile(name: string): boolean {
   return /^removed\.[0-9a-f]{8}\.tmp$/.test(name);
 }
