@@ -26,7 +26,7 @@ export function deployingCluster(ids: readonly string[] = ['n1']) {
     const next = { ...definitions, release: (active?.release ?? 0) + 1 };
     const options = { ...next, previous: active, activation: 'manual' };
     for (const id of ids) nodes.push(await setup.open(id, { ...options, ...(id === 'n1' && { log }) }, memberOf(id)));
-    await nodes[0]!.activate();
+    if (active !== undefined) await nodes[0]!.activate(); // the first release activates itself
     for (const node of nodes) await node.waitForRelease();
     active = next;
     return nodes[0]!;
