@@ -5,7 +5,7 @@ import { feature } from '../harness/feature.js';
 import { expectMatch } from '../harness/match.js';
 import { rowsOf } from '../harness/model.js';
 import { step } from '../harness/part.js';
-import type { Row } from '../harness/store-types.js';
+import type { Row, Store } from '../harness/store-types.js';
 
 const TABLES = ['people', 'sessions', 'orders'];
 
@@ -31,13 +31,16 @@ export const mirrors = feature({
     const events = world.features.has('events') ? ['Noted'] : [];
     const errors: string[] = [];
     let running: Mirror | undefined;
+    /** The store of the running mirror. It is not always the reader, since two writers can swap their roles. */
+    let mirrored: Store;
     let isWanted = true;
 
     function start(): Mirror {
       const onError = (error: Error): unknown => errors.push(error.message);
       // After a restore, a new mirror waits for the lease of the one before it.
       const timeoutMs = 1;
-      return mirror(world.reader as never, { sqlite, tables: TABLES, events, expireEvents: true, timeoutMs, onError });
+      mirrored = world.reader;
+      return mirror(mirrored as never, { sqlite, tables: TABLES, events, expireEvents: true, timeoutMs, onError });
     }
 
     async function stop(): Promise<void> {
@@ -49,7 +52,7 @@ export const mirrors = feature({
     function checkEvents(retainedFrom: number): void {
       const found = select('select * from Noted order by _offset, _index');
       const offsets = new Set(found.map((row) => Number(row['_offset'])));
-      const floor = world.oldestCertain(world.reader);
+      const floor = world.oldestCertain(mirrored);
       const expected = model
         .events()
         .filter(({ offset }) => offset >= floor || (offset >= retainedFrom && offsets.has(offset)));
@@ -59,7 +62,7 @@ export const mirrors = feature({
 
     async function compare(): Promise<void> {
       running ??= start();
-      const { retainedFrom } = world.reader;
+      const { retainedFrom } = mirrored;
       await running.sync();
       for (const table of TABLES) {
         const found = select(`select * from ${table} order by id`).map(cellsOf);

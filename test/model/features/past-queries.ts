@@ -110,9 +110,11 @@ export function ask(world: World, { name, key, moment, store: which }: Question)
     // Concurrent reads can get the same row object, which a modifying caller changes.
     query: (db) => world.share(run(db, key, tables)),
     expected: (state) => expected(state, key),
-    mayFailWith: (code) =>
-      code === 'OffsetCompacted'
-        ? world.oldestRetained(store) > Math.max(oldest, offset)
-        : name === 'range' && world.features.has('indexes') && code.startsWith('Index'),
+    mayFailWith(code) {
+      if (code === 'OffsetCompacted') return world.oldestRetained(store) > Math.max(oldest, offset);
+      if (name !== 'range' || !world.features.has('indexes')) return false;
+      // A store that was opened after the index was dropped does not know its name.
+      return code === 'RangeInvalid' ? !('byPrice' in tables['orders']!.indexes) : code.startsWith('Index');
+    },
   };
 }
