@@ -27,15 +27,46 @@ export interface TermParts {
 /** The key of a message's `Ticket`, on its `ack` function. It is global, so that two copies of memoir work together. */
 const TICKET = Symbol.for('memoir.ticket');
 
-type Ticketed = { readonly [TICKET]?: Ticket } | undefined;
+type Ticketed = { [TICKET]?: Ticket } | undefined;
 
-/** Links a message to the term that has emitted it. */
-export interface Ticket {
-  readonly waiting: WaitingMessages;
-  readonly emitted: AnyMessage;
+/**
+ * Links a message to the term that has emitted it. It has the message as it was before any erasure, so its fields are
+ * private, which Node's `inspect` does not show. A getter on each `ack` would hide it too, but nearly halves the rate.
+ */
+export class Ticket {
+  readonly #waiting: WaitingMessages;
+  readonly #emitted: AnyMessage;
+  #message: AnyMessage;
+  #stamp: HistoryStamp;
+
+  constructor(waiting: WaitingMessages, emitted: AnyMessage, stamp: HistoryStamp) {
+    this.#waiting = waiting;
+    this.#emitted = emitted;
+    this.#message = emitted;
+    this.#stamp = stamp;
+  }
+
+  get waiting(): WaitingMessages {
+    return this.#waiting;
+  }
+
+  get emitted(): AnyMessage {
+    return this.#emitted;
+  }
+
   /** The message without the values of the erasures before `stamp`. */
-  message: AnyMessage;
-  stamp: HistoryStamp;
+  get message(): AnyMessage {
+    return this.#message;
+  }
+
+  get stamp(): HistoryStamp {
+    return this.#stamp;
+  }
+
+  replaceMessage(erased: AnyMessage, stamp: HistoryStamp): void {
+    this.#message = erased;
+    this.#stamp = stamp;
+  }
 }
 
 /**
@@ -88,9 +119,7 @@ export class WaitingMessages {
 
   add(message: AnyMessage): void {
     if (!this.#stamp.isValid) this.#stamp = this.#parts.parts.log.stamp();
-    const ticket: Ticket = { waiting: this, emitted: message, message, stamp: this.#stamp };
-    // A getter, which Node's `inspect` does not call: the ticket has the message as it was before any erasure.
-    Object.defineProperty(message.ack, TICKET, { get: () => ticket });
+    (message.ack as Ticketed)![TICKET] = new Ticket(this, message, this.#stamp);
   }
 
   onBatch(batch: AnyBatch): void {
@@ -201,8 +230,7 @@ export class WaitingMessages {
     const stamp = parts.log.stamp();
     const stored = await readBatch(parts, message.offset);
     if (stored === undefined) return false;
-    ticket.message = erasedMessage(parts, message, stored);
-    ticket.stamp = stamp;
+    ticket.replaceMessage(erasedMessage(parts, message, stored), stamp);
     return true;
   }
 }
