@@ -83,6 +83,7 @@ function mergeOf(call: MergeCall, theirs: ForkChanges): Merge {
   checkDefinitions(link, { ...theirs, events });
   const rows = changes.filter(({ table }) => roleOf(link.parts, table).owner !== 'timers');
   const timers = changes.filter(({ table }) => roleOf(link.parts, table).owner === 'timers');
+  const differs = rows.length + events.length > 0 || timers.some(changesTimer);
   return {
     refusal: 'the fork cannot be merged',
     resolve,
@@ -93,7 +94,7 @@ function mergeOf(call: MergeCall, theirs: ForkChanges): Merge {
       const warnings = warningsOf(link.parent, theirs, origin).filter(call.refuses);
       if (dryRun) tx.violations.push(...byKind(warnings).map(warningsError));
       else if (warnings.length > 0) throw warningsError(warnings);
-      if (base > origin && changes.length + events.length > 0) recordReplay(tx, base);
+      if (base > origin && differs) recordReplay(tx, base);
       return call.timers === true ? [...rows, ...renumberTimers(tx, timers)] : rows;
     },
     finish(facade) {

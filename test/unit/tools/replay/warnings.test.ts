@@ -53,6 +53,25 @@ describe('an earlier correction', () => {
     expect((await replayed(store)).report.warnings).toEqual([]);
   });
 
+  it('does not count if it has only set a timer again, at another offset', async () => {
+    const { store, send } = recordedShop();
+    await send('remind', 'tea');
+    using onto = await store.fork({ at: 0 });
+    onto.transact((tx) => tx.accounts.put({ id: 'a', owner: '', balance: 0 }));
+    onto.transact((tx) => tx.accounts.delete('a'));
+    await replay(store, { onto, commands });
+    expect((await store.merge(onto, { timers: true })).changes).toEqual([]);
+    expect((await replayed(store)).report.warnings).toEqual([]);
+  });
+
+  it('counts if it has only moved a timer', async () => {
+    const remind = command(t.string, (tx, text) => schedule(tx, 'Reminded', { text }, { at: tx.at + 200 }));
+    const { store, send } = recordedShop();
+    await send('remind', 'tea');
+    await store.merge((await replayed(store, { remind })).onto, { timers: true });
+    expect((await replayed(store)).report.warnings).toContainEqual(expect.objectContaining({ kind: 'correction' }));
+  });
+
   it('blocks the merge of a replayed fork even if the correction was merged after that replay ran', async () => {
     const { store } = await withDeposits(10);
     const [first, second] = [await replayed(store, doubling), await replayed(store, doubling)];
