@@ -9,7 +9,7 @@ import { HEADERS } from './deploys/clients.js';
 import { expectFailed, Machine, type Program } from './deploys/machine.js';
 import { earlierStarter, failureAfterWrite } from './deploys/releases.js';
 
-const REFUSAL = 'was once empty, and has another store';
+const REFUSAL = 'was once empty, and has a different store';
 
 let machine: Machine;
 let supervisor: Program | undefined;

@@ -28,7 +28,7 @@ export async function refusalOfNewStore(
   const found = server?.lineage ?? (await lineageOf(dataDir));
   if (found === '' || isSameLog(served, found) || isCopiedLog(found)) return undefined;
   return (
-    `${dataDir} was once empty, and has another store than the one that was served. ` +
+    `${dataDir} was once empty, and has a different store from the one that was served. ` +
     'Mount its volume, and restart the supervisor. If the data are lost, empty the folder, and restore a backup, ' +
     'or restart so that the server downloads its own. ' +
     'To serve this store, delete the file "lineage" in DEPLOY_DIR, and restart.'
