@@ -90,8 +90,8 @@ describe('the repository', () => {
   });
 
   it('names releases by their numbers, except where their commits are listed', () => {
-    const lists = ['docs/internals/format.md', 'docs/versions/older-upgrades.md'];
-    const pages = all.filter(({ path }) => /^(docs\/.*|\w+)\.md$/.test(path) && !lists.includes(path));
+    const list = 'docs/internals/format.md';
+    const pages = all.filter(({ path }) => /^(docs\/.*|\w+)\.md$/.test(path) && path !== list);
     const problems = pages.filter(({ text }) => /(`|commit )(?=[a-f]*\d)(?=\d*[a-f])[\da-f]{7,12}\b/.test(text));
     expectNone(
       problems.map(({ path }) => `${path} names a commit`),

@@ -5,18 +5,16 @@ import { linksIn, parse, textOf } from './markdown.js';
 import { filesIn, read, repository } from './paths.js';
 
 export const CONTENTS = 'docs/README.md';
-/** The contents of the section on earlier versions, which stands apart from the manual. */
-export const VERSIONS = 'docs/versions/README.md';
 
 export interface Part {
   readonly title: string;
   readonly pages: { readonly title: string; readonly path: string; readonly link: string; readonly summary: string }[];
 }
 
-/** The parts of a page of contents: each `##` heading, with the table rows below it that begin with a link. */
-export function contents(index = CONTENTS): Part[] {
+/** The parts of the contents: each `##` heading, with the table rows below it that begin with a link. */
+export function contents(): Part[] {
   const parts: Part[] = [];
-  const tokens = parse(read(repository, index));
+  const tokens = parse(read(repository, CONTENTS));
   for (const [at, { type, tag }] of tokens.entries()) {
     if (type === 'heading_open' && tag === 'h2') parts.push({ title: textOf(tokens[at + 1]!), pages: [] });
     if (type !== 'tr_open') continue;
@@ -24,7 +22,7 @@ export function contents(index = CONTENTS): Part[] {
     const [link] = linksIn([cell]);
     if (link === undefined) continue;
     const summary = textOf(tokens[at + 5] ?? cell);
-    parts.at(-1)?.pages.push({ title: textOf(cell), path: targetOf(link, index), link, summary });
+    parts.at(-1)?.pages.push({ title: textOf(cell), path: targetOf(link, CONTENTS), link, summary });
   }
   return parts.filter(({ pages }) => pages.length > 0);
 }
@@ -34,9 +32,7 @@ export const documents = (): string[] => filesIn(join(repository, 'docs'), '.md'
 export const isDecision = (path: string): boolean => /^docs\/adr\/\d/.test(path);
 
 export function unlistedPages(): string[] {
-  const indexes = [CONTENTS, VERSIONS];
-  const parts = indexes.flatMap((index) => contents(index));
-  const listed = new Set([...indexes, ...parts.flatMap(({ pages }) => pages.map(({ path }) => path))]);
+  const listed = new Set([CONTENTS, ...contents().flatMap(({ pages }) => pages.map(({ path }) => path))]);
   return documents()
     .filter((path) => !listed.has(path) && !isDecision(path))
     .map((path) => `${path} has no row in ${CONTENTS}`);

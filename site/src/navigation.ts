@@ -2,7 +2,7 @@ import { basename, join } from 'node:path';
 
 import type { DefaultTheme } from 'vitepress';
 
-import { CONTENTS, contents, documents, isDecision, VERSIONS } from './contents.js';
+import { CONTENTS, contents, documents, isDecision } from './contents.js';
 import { entries } from './entries.js';
 import { siteLink } from './links.js';
 import { parse, textOf } from './markdown.js';
@@ -12,23 +12,21 @@ import { filesIn, pagesFolder, read, repository } from './paths.js';
 const MAIN_TYPES = ['Store', 'DurableStore', 'SharedStore', 'Transaction', 'View', 'TableReader', 'TableWriter'];
 
 export const topNavigation: DefaultTheme.NavItem[] = [
-  { text: 'Manual', link: '/docs/', activeMatch: '^/docs/(?!versions/)' },
+  { text: 'Manual', link: '/docs/', activeMatch: '^/docs/' },
   { text: 'API reference', link: '/reference/', activeMatch: '^/reference/' },
-  { text: 'Versions', link: '/docs/versions/', activeMatch: '^/docs/versions/' },
   { text: 'Changelog', link: '/CHANGELOG' },
 ];
 
 export const sidebars = (): DefaultTheme.Sidebar => ({
   '/reference/': referenceSidebar(),
-  '/docs/versions/': partsOf(VERSIONS),
   '/': manualSidebar(),
 });
 
-function partsOf(index: string): DefaultTheme.SidebarItem[] {
-  return contents(index).map(({ title, pages }, at) => ({
+function manualParts(): DefaultTheme.SidebarItem[] {
+  return contents().map(({ title, pages }, at) => ({
     text: title,
     collapsed: at > 0,
-    items: pages.map((page) => ({ text: page.title, link: siteLink(page.link, index) })),
+    items: pages.map((page) => ({ text: page.title, link: siteLink(page.link, CONTENTS) })),
   }));
 }
 
@@ -40,7 +38,7 @@ function manualSidebar(): DefaultTheme.SidebarItem[] {
     { text: 'Overview', link: '/' },
     { text: 'Contents', link: '/docs/' },
   ];
-  return [{ items: overview }, ...partsOf(CONTENTS), { text: 'Decision records', collapsed: true, items: decisions }];
+  return [{ items: overview }, ...manualParts(), { text: 'Decision records', collapsed: true, items: decisions }];
 }
 
 function referenceSidebar(): DefaultTheme.SidebarItem[] {

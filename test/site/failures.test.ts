@@ -15,7 +15,6 @@ const SOUND = {
   'CHANGELOG.md': '# Changelog\n',
   'CONTRIBUTING.md': '# Contributing\n',
   'docs/README.md': '# Contents\n\n## Guide\n\n| page |\n| - |\n| [Keys](keys.md) |\n',
-  'docs/versions/README.md': '# Versions\n',
   'docs/keys.md': '# Keys\n\n## 1. `a.b` & c_d\n\n## Twice\n\n## Twice\n\n`{{ a` and {{ b\n',
 };
 

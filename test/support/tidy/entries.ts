@@ -33,7 +33,7 @@ export function wordProblems(entry: Parsed): string[] {
 /** Exports of an entry without a description, and public functions and classes without an example. */
 export function documentationProblems(entry: Parsed, files: readonly Parsed[]): string[] {
   const byPath = new Map(files.map((file) => [file.path, file]));
-  return entry.exports.flatMap(({ name, local, kind, from, isDeprecated }) => {
+  return entry.exports.flatMap(({ name, local, kind, from }) => {
     const path = from === undefined ? entry.path : posix.join(posix.dirname(entry.path), from.replace(/\.js$/, '.ts'));
     const file = byPath.get(path);
     if (file === undefined) return [`${name} comes from ${path}, which is not there`];
@@ -43,7 +43,7 @@ export function documentationProblems(entry: Parsed, files: readonly Parsed[]): 
     const { doc, line } = documented[0] ?? found[0]!;
     if (!/^\s*\S[^@]*[.:;!?]/.test(doc?.replaceAll('{@link', '') ?? ''))
       return [`${path}:${line} exports ${name} without a sentence that says what it is`];
-    if (isDeprecated || entry.path.includes('/internal')) return [];
+    if (entry.path.includes('/internal')) return [];
     const needsExample = found.some((one) =>
       /^(TSDeclareFunction|FunctionDeclaration|ClassDeclaration)$/.test(one.type),
     );

@@ -49,7 +49,9 @@ describe.each(documents.map((one) => [one.path, one.text] as const))('%s', (path
   });
 
   it('names only existing classes, types and error codes', () => {
-    const named = [...prose.matchAll(/`([A-Z][a-z]+(?:[A-Z][a-z]+)+)`/g)].map(([, name]) => name!);
+    // The upgrade steps in the changelog name what was removed.
+    const current = path === 'CHANGELOG.md' ? prose.replaceAll(/^### Upgrade from [\s\S]*?(?=^## )/gm, '') : prose;
+    const named = [...current.matchAll(/`([A-Z][a-z]+(?:[A-Z][a-z]+)+)`/g)].map(([, name]) => name!);
     expect(named.filter((name) => !new RegExp(`\\b${name}\\b`).test(code))).toEqual([]);
   });
 });

@@ -3,8 +3,6 @@ import { join } from 'node:path';
 
 import { expect, it } from 'vitest';
 
-import { newestEdition, withEdition } from '../../../src/core/edition.js';
-import { OUTCOME_RULES } from '../../../src/core/outcome-rules.js';
 import { root } from '../../support/repository/repository.js';
 import { docText, type Node, parse } from '../../support/repository/source.js';
 
@@ -79,16 +77,8 @@ const TABLES: Readonly<Record<string, readonly Declared[]>> = {
   ],
 };
 
-/** The part of an edition that applies to the table under each heading. */
-const SECTIONS: Readonly<Record<string, Parameters<typeof withEdition>[0]>> = {
-  createStore: 'store',
-  serve: 'serve',
-  connect: 'client',
-  openNode: 'node',
-};
-
-/** The value in "Default: 10.", in "Default: false, because …" or in "Default: false; with the edition …". */
-const DEFAULT = /Default: (.+?)(?:\.(?: |$)|, (?:because|so|which|about) |; with the edition )/;
+/** The value in "Default: 10." or in "Default: false, because …". */
+const DEFAULT = /Default: (.+?)(?:\.(?: |$)|, (?:because|so|which|about) )/;
 
 const page = readFileSync(join(root, 'docs/reference/options.md'), 'utf8');
 
@@ -124,39 +114,9 @@ function optionsOf(declared: Declared): string[] {
   return members.flatMap((member) => rowsOf(member, declared[2]));
 }
 
-function defaultsOf(heading: string, edition: number): Record<string, string | number | boolean> {
-  const section = SECTIONS[heading];
-  return section === undefined ? {} : withEdition(section, edition, {});
-}
-
-function cellOf(value: string | number | boolean): string {
-  if (typeof value === 'string') return `\`${value}\``;
-  return typeof value === 'number' ? value.toLocaleString('en-US') : String(value);
-}
-
-/** Puts the newest edition's default, if it has one, before that of the comment. */
-function withEditionFirst(heading: string, row: string): string {
-  const [name, otherwise] = row.split(': ') as [string, string];
-  const value = defaultsOf(heading, newestEdition())[name];
-  if (value === undefined) return row;
-  const when = name in defaultsOf(heading, 2027) ? 'without an edition' : 'before 2027.1';
-  return `${name}: ${cellOf(value)} (${when}: ${otherwise})`;
-}
-
 it.each(Object.entries(TABLES))('lists the options and defaults that the code has: %s', (heading, interfaces) => {
-  const rows = interfaces.flatMap(optionsOf).map((row) => withEditionFirst(heading, row));
+  const rows = interfaces.flatMap(optionsOf);
   expect(listed.get(heading)?.toSorted()).toEqual(rows.toSorted());
-});
-
-it.each(Object.keys(SECTIONS))('lists every rule of the newest edition: %s', (heading) => {
-  expect(page).toContain(`The defaults are those of [\`edition: ${newestEdition()}\`]`);
-  const names = listed.get(heading)!.map((row) => row.split(': ')[0]);
-  expect(names).toEqual(expect.arrayContaining(Object.keys(defaultsOf(heading, newestEdition()))));
-});
-
-it('names the rules that createFsm refuses', () => {
-  const [sentence] = /It also refuses [^.]+/.exec(page)!;
-  for (const name of ['edition', ...OUTCOME_RULES]) expect(sentence).toContain(`\`${name}\``);
 });
 
 it('has no table that is not compared with the code', () => {
