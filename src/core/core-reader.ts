@@ -16,7 +16,6 @@ import { tableSizes } from '../engine/views/table-reader.js';
 import type { View } from '../engine/views/view-types.js';
 import type { ViewFacade } from '../engine/views/view.js';
 import { findBatch } from '../txn/metadata/find-batch.js';
-import { EDITION, type Edition } from './edition.js';
 import { readDiff, readRowHistory } from './past-reads.js';
 import type { StoreParts } from './store-parts.js';
 import type { CoreReadableStore, HistoryRange, RowChange } from './store-types.js';
@@ -30,10 +29,6 @@ export abstract class CoreReader<S extends Tables, E extends Events> implements 
 
   constructor(parts: StoreParts) {
     this.#parts = parts;
-  }
-
-  get [EDITION](): Edition | undefined {
-    return this.#parts.settings.edition;
   }
 
   get lineage(): string {

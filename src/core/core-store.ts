@@ -11,7 +11,6 @@ import { NO_OPTIONS, type AnyBody, type AnyTransactOptions } from '../txn/transa
 import type { Appended, Body, DryRun } from '../txn/transaction-types.js';
 import { ClockCheck } from './clock-check.js';
 import { CoreReader } from './core-reader.js';
-import { withEdition } from './edition.js';
 import { memoryPast } from './past-reads.js';
 import type { CoreOptions } from './store-options.js';
 import { createStoreParts, type StoreParts, type StorePartsInit } from './store-parts.js';
@@ -56,7 +55,7 @@ const FULL_STORE = "import `createStore` from 'memoir'";
 export function createStore<const S extends Tables>(options: CoreStoreOptions<S>): CoreStore<S> {
   refuseLog(options);
   checkOptionNames(options, [...CORE_OPTIONS, 'constraints'], `; for the options of the full store, ${FULL_STORE}`);
-  const core = coreSettings(withEdition('core', options.edition, options));
+  const core = coreSettings(options);
   const settings = { ...core, definitions: tableDefinitions(options.tables) };
   checkConstraints(settings.definitions, options.constraints);
   const log = new MemoryLog(settings.lineage, { head: 0, lastAt: -Infinity });

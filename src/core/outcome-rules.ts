@@ -1,14 +1,32 @@
-/**
- * The options that make a transaction fail where it would otherwise commit, each with the value that turns it off. The
- * nodes of a cluster must agree on them for every entry, so they are part of a release, and `createFsm` refuses them.
- */
-export const OUTCOME_RULES_OFF = {
-  undefinedInPatch: 'clear',
-  readOnlyDates: false,
-  requireStableRows: false,
-  requireFreshProjections: false,
-} as const;
+// A replicated entry is a command, so its outcome depends on the rules under which it runs. An entry is always applied
+// under the rules that were recorded for it. This object is the only place for the behaviour of earlier versions: a
+// change that makes a handler fail or read differently adds a field here, or tests `version`.
 
-export type OutcomeRule = keyof typeof OUTCOME_RULES_OFF;
+/** What decides whether a transaction commits, and what it reads, besides its definitions. */
+export interface OutcomeRules {
+  /** 0 for the entries of memoir 0.12 and earlier, in which a program chose each of the other fields. */
+  readonly version: number;
+  /** Stored rows are frozen at any depth. */
+  readonly freezeRows: boolean;
+  /** The setters of the Dates in stored rows, keys, events and `meta` throw. */
+  readonly readOnlyDates: boolean;
+  /** The row that the callback of `update` gets. A shallow copy shares its nested objects, which are frozen. */
+  readonly updateCopy: 'deep' | 'shallow';
+  /** What `update` does with a patch that has `undefined` for a field. */
+  readonly undefinedInPatch: 'clear' | 'refuse';
+  /** A table's schema must accept its own output unchanged. */
+  readonly requireStableRows: boolean;
+  /** A transaction cannot read a projection after it has changed the projection's input. */
+  readonly requireFreshProjections: boolean;
+}
 
-export const OUTCOME_RULES = Object.keys(OUTCOME_RULES_OFF) as readonly OutcomeRule[];
+/** The rules of every store, except that of a state machine while it applies older entries. */
+export const CURRENT_RULES: OutcomeRules = {
+  version: 1,
+  freezeRows: true,
+  readOnlyDates: true,
+  updateCopy: 'deep',
+  undefinedInPatch: 'refuse',
+  requireStableRows: true,
+  requireFreshProjections: true,
+};

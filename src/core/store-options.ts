@@ -1,7 +1,6 @@
 import type { Tables } from '../codecs/definitions/table-types.js';
 import type { Keep } from '../log/retention/retention-options.js';
 import type { Limits } from '../txn/writes/write-context.js';
-import type { Edition } from './edition.js';
 
 /** The `strict` option of a store, which detects scans that should use an index. */
 export interface Strict {
@@ -13,11 +12,6 @@ export interface Strict {
 export interface CoreOptions<S extends Tables> extends Partial<Limits> {
   /** The tables by name, each created by `table`. */
   readonly tables: S;
-  /**
-   * Selects safe defaults for other options, also in the store's forks and servers. Options that you set win. Set it to
-   * 2027 in a new program; docs/reference/edition.md lists its rules. Default: none.
-   */
-  readonly edition?: Edition | undefined;
   /**
    * How much history the store keeps in memory. Default: the last 100,000 batches, or fewer after a restart or to fit
    * the heap. `memoir/core` limits only their number.
@@ -51,59 +45,19 @@ export interface CoreOptions<S extends Tables> extends Partial<Limits> {
    */
   readonly strict?: Strict;
   /**
-   * `development` adds checks that `production` omits. Rows that you read are frozen, and their Dates and bytes are
-   * copies: `onError` is warned if you modify one. Rows with accessors or symbol keys are refused. A projection's fold
-   * that uses the clock, random numbers or timers throws `ImpureFold`; see `purely`. Default: `development`.
+   * `development` adds checks that `production` omits. The bytes in rows that you read are copies: `onError` is warned
+   * if you modify one. Rows with accessors or symbol keys are refused. A projection's fold that uses the clock, random
+   * numbers or timers throws `ImpureFold`; see `purely`. Default: `development`.
    *
-   * The check of Dates and bytes can miss a modification: it compares a row when it is read again, and the last 64 rows
-   * or batches when your code next waits. In `production`, rows are the stored objects, also in batches and as the
+   * In both modes, stored rows are frozen at any depth, and the setters of their Dates throw a `TypeError`. On Node 20,
+   * `assert.deepStrictEqual` finds such a Date unequal to an ordinary one: compare `structuredClone(row)`. Pass such a
+   * copy to seroval and Cap'n Web, too, which refuse to serialize a stored Date.
+   *
+   * The check of bytes can miss a modification: it compares a row when it is read again, and the last 64 rows or
+   * batches when your code next waits. In `production`, rows are the stored objects, also in batches and as the
    * arguments of a fold or a stream's `where`. The other parts of a batch are copies.
    */
   readonly mode?: 'development' | 'production';
-  /**
-   * Freezes stored rows at any depth in `production`, without the other checks of `development`. Modifying a row that
-   * you have read then throws a `TypeError`, instead of changing the state in memory but not the log. Dates and bytes
-   * cannot be frozen, and stay mutable. `development` always freezes rows. Default: false.
-   */
-  readonly freezeRows?: boolean;
-  /**
-   * Which copy of the row the callback of `update` gets. It may modify a `deep` copy at any depth. A `shallow` one
-   * shares its nested objects with earlier reads, so `===` and `indexOf` find them; they are frozen in both modes.
-   * Tables with a field for Dates, bytes or untyped data always give a deep copy. Default: `deep`.
-   *
-   * An update that changes a list stores copies of its items, so reread the list afterwards.
-   */
-  readonly updateCopy?: 'deep' | 'shallow';
-  /**
-   * What `update` does with a patch that has `undefined` for a field: `clear` the field, or `refuse` the patch with
-   * `RowInvalid`. The callback of `update` can always clear a field, and so can folds and erasures. Default: `clear`.
-   */
-  readonly undefinedInPatch?: 'clear' | 'refuse';
-  /**
-   * With true, the setters of the Dates in stored rows, keys, events and `meta` throw a `TypeError`, in every mode.
-   * Bytes stay mutable, and so do private copies, such as the row in the callback of `update`. A fork can differ from
-   * its parent only if it has its own `tables`. Default: false; with the edition 2027.1, true.
-   *
-   * On Node 20, `assert.deepStrictEqual` finds a stored Date unequal to an ordinary one. Compare
-   * `structuredClone(row)`. Pass such a copy to seroval and Cap'n Web, too, which refuse to serialize a stored Date.
-   */
-  readonly readOnlyDates?: boolean;
-  /**
-   * With true, a write fails with `RowInvalid` in every mode unless the table's schema accepts its own output
-   * unchanged. So does an update in which the schema would change a value that the update leaves alone. Folds,
-   * erasures and migrations are exempt. Default: false; with the edition 2027.1, true.
-   */
-  readonly requireStableRows?: boolean;
-  /**
-   * The default of `evenEmpty` for transactions with an `id`. With true, such a transaction gets a batch even if it
-   * changes nothing, so that it never runs again. Default: false.
-   */
-  readonly evenEmpty?: boolean;
-  /**
-   * What a stream without the option `erasures` does. `handled`: it gets no `meta.erases.old`. `warn`: a stream of
-   * whole tables gets that, and a reader that copies it or misses erased rows causes a warning. Default: `warn`.
-   */
-  readonly erasures?: 'handled' | 'warn';
   /** Returns milliseconds since 1970. Default: `Date.now`. Commit times never go back, even if the clock does. */
   readonly clock?: () => number;
   /** The lineage of the log: the id that distinguishes its offsets from those of other logs. Default: a random id. */

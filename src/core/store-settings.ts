@@ -9,13 +9,11 @@ import { platform } from '../platform/platform.js';
 import { ignoreRejection, isThenable } from '../platform/async/promises.js';
 import { warnOnce, type Warnings } from '../platform/warnings.js';
 import type { HistorySettings } from '../engine/history/retention.js';
-import type { Edition } from './edition.js';
+import { CURRENT_RULES, type OutcomeRules } from './outcome-rules.js';
 import type { CoreOptions } from './store-options.js';
 
 /** The checked options that every store has, with defaults filled in. */
-export interface StoreSettings
-  extends Required<Omit<CoreOptions<Tables>, 'tables' | 'edition' | 'mode' | 'strict'>>, Warnings {
-  readonly edition: Edition | undefined;
+export interface StoreSettings extends Required<Omit<CoreOptions<Tables>, 'tables' | 'mode' | 'strict'>>, Warnings {
   readonly definitions: ReadonlyMap<string, TableDefinition>;
   /** The tables that only the store writes, for example those of projections. Transactions can read them. */
   readonly derivedTables: ReadonlySet<string>;
@@ -24,24 +22,16 @@ export interface StoreSettings
   readonly history: HistorySettings;
   readonly filterRows: number;
   readonly development: boolean;
-  /** True with the option, and in development mode. */
-  readonly freezeRows: boolean;
+  /** A state machine can change the fields between two transactions, so keep this object, and not a copy. */
+  readonly rules: OutcomeRules;
 }
 
 /** In the order in which errors list them. The compiler refuses a missing name, and one that the type lacks. */
 export const CORE_OPTIONS = Object.keys({
   tables: true,
-  edition: true,
   keep: true,
   strict: true,
   mode: true,
-  freezeRows: true,
-  updateCopy: true,
-  undefinedInPatch: true,
-  readOnlyDates: true,
-  requireStableRows: true,
-  evenEmpty: true,
-  erasures: true,
   clock: true,
   lineage: true,
   onError: true,
@@ -71,10 +61,9 @@ export function refuseLog(options: unknown): void {
 }
 
 /** Checks the options other than `tables`, and fills in defaults. @throws `DefinitionInvalid` */
-export function coreSettings(options: CoreOptions<Tables>): Omit<StoreSettings, 'definitions'> {
+export function coreSettings(options: CoreOptions<Tables>, rules = CURRENT_RULES): Omit<StoreSettings, 'definitions'> {
   const { keep = DEFAULT_KEEP } = options;
   const mode = choiceOrDefault('mode', options.mode, ['development', 'production']);
-  const freezeRows = flagOrDefault('freezeRows', options.freezeRows);
   checkKeep(keep);
   const { filterRows } = strictSettings(options.strict);
   const { clock = platform.clock, onError = platform.onError, lineage = platform.lineage() } = options;
@@ -84,20 +73,13 @@ export function coreSettings(options: CoreOptions<Tables>): Omit<StoreSettings, 
     throw invalid('lineage', `must be a non-empty string, got ${show(lineage)}`);
   const report = (error: unknown): void => ignoreErrors(() => detached(() => onError(error)));
   return {
-    edition: options.edition,
     derivedTables: new Set(),
     unlistedTables: [],
     keep: keep === 'all' ? keep : { ...keep },
     history: { batches: Infinity },
     filterRows,
     development: mode === 'development',
-    freezeRows: freezeRows || mode === 'development',
-    updateCopy: choiceOrDefault('updateCopy', options.updateCopy, ['deep', 'shallow']),
-    undefinedInPatch: choiceOrDefault('undefinedInPatch', options.undefinedInPatch, ['clear', 'refuse']),
-    readOnlyDates: flagOrDefault('readOnlyDates', options.readOnlyDates),
-    requireStableRows: flagOrDefault('requireStableRows', options.requireStableRows),
-    evenEmpty: flagOrDefault('evenEmpty', options.evenEmpty),
-    erasures: choiceOrDefault('erasures', options.erasures, ['warn', 'handled']),
+    rules,
     clock,
     lineage,
     onError: report,

@@ -31,7 +31,7 @@ import type { TypeOf } from '../codecs/values/codec.js';
  * library's list of all issues. If the schema would silently drop a key, such as a misspelled one, memoir throws
  * `UnknownField`.
  *
- * With `requireStableRows`, an update can still give an absent field its default, and `put` transforms the whole row.
+ * An update can still give an absent field its default, and `put` transforms the whole row.
  * That option's checks validate each row twice, unless its Zod schema has only types and limits. They do not cover
  * folds, erasures or migration steps. A transform must not modify its argument, or change the keys of a record. To keep
  * the result of a transform typed, state its type: `.transform(slugOf).pipe(z.string())`. Schemas must be synchronous.

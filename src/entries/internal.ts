@@ -67,7 +67,7 @@ export { storedConsumers } from '../features/subscriptions/consumers/stored-cons
 export { decodePositions } from '../log/format/consumer-positions.js';
 export { recoveryEntry } from '../fsm/host/applying/recovery.js';
 export { recoverRaft } from '../fsm/raft/recover.js';
-export { newestEdition, withEdition } from '../core/edition.js';
+export { FOR_TOOL } from '../store/full-settings.js';
 export { adoptReleases } from '../tenants/restored-releases.js';
 export { isCopiedLog, isSameLog } from '../log/lineage.js';
 export { hasLogFiles, SHUTDOWN_MARKER } from '../storage/file/files/file-names.js';

@@ -1,5 +1,5 @@
 import type { Commands, RecordingOptions } from '../commands/command-types.js';
-import type { EventSchemas, NoEvents, OutcomeRule, Tables } from '../core/facade.js';
+import type { EventSchemas, NoEvents, Tables } from '../core/facade.js';
 import type { Projection, Sampling, StoreOptions, TablesOf } from '../store/facade.js';
 import type { OnInvalid } from './entry-applier.js';
 
@@ -11,8 +11,6 @@ export interface FsmOptions<
   P extends readonly Projection[] = readonly [],
 > extends Omit<
   StoreOptions<S, E>,
-  | 'edition'
-  | OutcomeRule
   | 'clock'
   | 'snapshot'
   | 'stateHash'
@@ -46,7 +44,7 @@ export interface FsmOptions<
 
 /** The options of any state machine. Only a node's machine accepts those that `FsmOptions` lacks. */
 export type AnyFsmOptions = FsmOptions<Tables, Commands<Tables, EventSchemas>, EventSchemas, readonly Projection[]> &
-  Pick<StoreOptions<Tables, EventSchemas>, 'effects' | 'edition' | OutcomeRule> & {
+  Pick<StoreOptions<Tables, EventSchemas>, 'effects'> & {
     readonly skipBackfill?: readonly string[];
     readonly record?: boolean | RecordingOptions;
     readonly rebuild?: 'online';

@@ -1,9 +1,8 @@
 import type { AnyCommand } from '../commands/command-types.js';
 import {
+  CURRENT_RULES,
   json,
   MemoirError,
-  OUTCOME_RULES,
-  OUTCOME_RULES_OFF,
   outsideSharedGuard,
   show,
   type Abort,
@@ -11,7 +10,9 @@ import {
   type Tables,
 } from '../core/facade.js';
 import {
+  DROP_UNDEFINED,
   MACHINE,
+  refuseDropAll,
   WriteSets,
   type MachineSettings,
   type MachineSetup,
@@ -61,6 +62,7 @@ export function planMachine(options: MachineOptions, hosting: Hosting | undefine
   const machine: MachineSettings = {
     ...hostingSettings(options, hosting),
     halt: guard.halt.bind(guard),
+    rules: CURRENT_RULES,
     skipBackfill,
     rebuild: isActive ? rebuild : undefined,
     watchesPurity: true,
@@ -68,13 +70,9 @@ export function planMachine(options: MachineOptions, hosting: Hosting | undefine
   };
   const storeOptions = {
     idWindow: 1,
-    // Unknown tables are dropped, or a restored node would differ from one that has applied all entries.
-    drop: 'all',
+    drop: DROP_UNDEFINED,
     ...rest,
-    ...(options.drop === undefined && { requireDropList: false }),
     ...(isActive && effects !== undefined && { effects }),
-    // Entries from before the first release keep the outcomes that `createFsm` gave them.
-    ...(!isActive && OUTCOME_RULES_OFF),
     ...unguardedOnError(options),
     stateHash: options.stateHash ?? true,
     clock: () => now,
@@ -123,7 +121,7 @@ function unguardedOnError({ onError }: MachineOptions): Pick<MachineOptions, 'on
 function hostingSettings(
   options: MachineOptions,
   hosting: Hosting | undefined,
-): Omit<MachineSettings, 'halt' | 'attach'> {
+): Omit<MachineSettings, 'halt' | 'attach' | 'rules'> {
   const isActive = hosting?.isActive === true;
   return {
     // Use a fixed lineage in page tokens until a release is active, since each node has its own random one.
@@ -148,18 +146,12 @@ const REFUSED: Readonly<Record<string, string>> = {
   environment: 'option environment: leave it out',
   skipBackfill: 'option skipBackfill, because each node would start at another entry: use openNode',
   rebuild: 'option rebuild, because each node would finish the build at another entry: use openNode',
-  ...Object.fromEntries(
-    ['edition', ...OUTCOME_RULES].map((name) => [
-      name,
-      `option ${name}, because old entries would get new outcomes: use openNode, where it is part of a release`,
-    ]),
-  ),
   upgrades:
     'option upgrades: keep the old tables until a command has moved their rows, at the same entry on every node',
 };
 
 /** The options in `REFUSED` that a node does accept. */
-const OF_NODES = ['effects', 'environment', 'record', 'skipBackfill', 'rebuild', 'edition', ...OUTCOME_RULES];
+const OF_NODES = ['effects', 'environment', 'record', 'skipBackfill', 'rebuild'];
 
 export function isRefusedOption(name: string, isHosted: boolean): boolean {
   return Object.hasOwn(REFUSED, name) && !(isHosted && OF_NODES.includes(name));
@@ -171,6 +163,7 @@ function checkOptions(options: AnyFsmOptions, isHosted: boolean): void {
   if (typeof commands !== 'object' || (commands as unknown) === null || Object.keys(commands).length === 0)
     throw invalid('commands must be an object with at least one command');
   if (!['halt', 'skip'].includes(onInvalid)) throw invalid(`onInvalid must be 'halt' or 'skip', got ${onInvalid}`);
+  refuseDropAll(options.drop);
   const refused = Object.keys(REFUSED).find(
     (name) => Reflect.get(options, name) !== undefined && isRefusedOption(name, isHosted),
   );

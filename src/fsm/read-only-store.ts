@@ -8,7 +8,7 @@ import {
   type ReadableStore,
   type Store,
 } from '../store/facade.js';
-import { EDITION, editionOf, INSPECT, type Tables } from '../core/facade.js';
+import { INSPECT, type Tables } from '../core/facade.js';
 import type { CommandGuard } from './command-guard.js';
 
 /** The methods of a `ReadableStore`. */
@@ -82,7 +82,6 @@ export function readOnlyStore(store: Store<Tables>, guard: CommandGuard): Readab
   };
   return Object.defineProperties(reads, {
     ...internals,
-    [EDITION]: { value: editionOf(store) },
     [INSPECT]: { value: methods[INSPECT]!.bind(store) },
     lineage: { get: () => store.lineage, enumerable: true },
     head: { get: () => store.head, enumerable: true },

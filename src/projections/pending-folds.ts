@@ -1,18 +1,13 @@
 import { MemoirError } from '../platform/errors.js';
-import type { Warn } from '../platform/warnings.js';
 import type { BodyWrites } from '../txn/transaction-hooks.js';
 import type { ProjectionDefinition } from './definition/projection.js';
 
 type Projections = readonly ProjectionDefinition[];
 
-/** Warns if a body reads the table of a projection after it has written input that is only folded when it ends. */
-export function reportPendingFolds(warn: Warn, projections: Projections, table: string, writes: BodyWrites): void {
-  const input = pendingInput(projections, table, writes);
-  if (input === undefined) return;
-  warn('FoldPending', { projection: ownerOf(projections, table)!.name, table }, () => explain(table, input));
-}
-
-/** Refuses such a read, for `requireFreshProjections`. The code is not `ProjectionStale`, which clients retry. */
+/**
+ * Refuses to read the table of a projection after the body has written input that is only folded when it ends. The code
+ * is not `ProjectionStale`, which clients retry.
+ */
 export function refusePendingFolds(projections: Projections, table: string, writes: BodyWrites): void {
   const input = pendingInput(projections, table, writes);
   if (input === undefined) return;

@@ -29,7 +29,8 @@ export type { VerifiedSnapshot } from '../features/snapshots/verified-snapshot.j
 export type { OutboxEntry } from '../features/state-machines/machine-effects.js';
 export type { Firing } from '../features/state-machines/machine-timers.js';
 export { MachineSetup } from '../features/state-machines/machine-setup.js';
-export { MACHINE, type MachineSettings } from '../features/state-machines/machine-settings.js';
+export { refuseDropAll } from '../features/encoding/encoding-feature.js';
+export { DROP_UNDEFINED, MACHINE, type MachineSettings } from '../features/state-machines/machine-settings.js';
 export type { IndexStats, StoreStats, TableStats } from '../features/statistics/stats.js';
 export type { CommandStacks, StackTop, UndoStep } from '../features/undo/command-stacks.js';
 export type { UndoableResult, UndoOptions, UndoRange } from '../features/undo/undo-types.js';

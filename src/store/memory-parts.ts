@@ -17,7 +17,7 @@ export function createMemoryParts(settings: FullSettings, lineage = settings.lin
   const loaded =
     snapshot === undefined
       ? undefined
-      : loadSnapshot(snapshot, engine, { current: currentSchema(settings), guards: settings, stateHash });
+      : loadSnapshot(snapshot, engine, { current: currentSchema(settings), guards: settings.rules, stateHash });
   if (loaded !== undefined)
     adoptProjections(loaded, settings, { written: snapshot!.schema, current: currentSchema(settings) });
   return memoryPartsWith(settings, lineage, engine, loaded, logKind);

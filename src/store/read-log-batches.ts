@@ -20,7 +20,7 @@ import type { NoTables, OptionalTables } from './types/options.js';
 /** Options of `readLog`. */
 export interface ReadLogOptions<S extends Tables, E extends Events = NoEvents, Time = never> extends Pick<
   FollowingOptions<S, E>,
-  'edition' | 'tables' | 'events' | 'projections' | 'migrate' | 'codec' | 'log'
+  'tables' | 'events' | 'projections' | 'migrate' | 'codec' | 'log'
 > {
   /** The first batch; for a Date, the first at or after it. Default: the oldest that the log has. */
   readonly from?: number | Time;
@@ -77,8 +77,7 @@ export async function* readLog<
     const parts = {
       codec: settings.codec,
       development: false,
-      freezeRows: false,
-      readOnlyDates: settings.readOnlyDates,
+      rules: { ...settings.rules, freezeRows: false },
       stateHash: false,
       onError: settings.onError,
       current: currentSchema(settings),

@@ -173,7 +173,7 @@ function createLoadTarget(
   const current = currentSchema({ ...settings, definitions, releases });
   const beforeRows = (schema: StoreSchema): void => releases?.startInPlaceOf(settings.releases!, schema);
   const loadOptions = {
-    guards: settings,
+    guards: settings.rules,
     stateHash,
     sliceMs: sliceMsOf(options),
     scheduler: platform,

@@ -78,7 +78,7 @@ export function storesSettings(options: AnyStoresOptions): CheckedOptions {
     openMax: limitOrDefault('openMax', openMax, 10_000),
     wake: wake && !readOnly,
     readOnly,
-    privateFolders: resolved.privateFolders,
+    privateFolders: true,
     release: describeRelease(resolved),
     scrubGroup: new ScrubGroup(),
     clock,

@@ -116,7 +116,7 @@ export interface TransactOptions<S extends Tables = Tables> {
   /**
    * Appends a batch even if nothing changed, so that subscribers see it and its id is remembered. Without this option,
    * `onError` gets a warning if an empty transaction is retried with the same id and then writes. `false` disables it.
-   * Default: with an `id`, the store's `evenEmpty`; otherwise false.
+   * Default: true with an `id`, and otherwise false.
    */
   readonly evenEmpty?: boolean;
   /**

@@ -13,7 +13,7 @@ import type { BatchEvents, TransactionHooks } from './transaction-hooks.js';
 import { UntypedTableWriter } from './writes/table-writer.js';
 import type { ConstraintChecks, Limits, RowHooks, WriteContext, WriteSettings } from './writes/write-context.js';
 
-type BodyHook = 'rows' | 'checkTable' | 'onDerivedTable' | 'checkDerivedRead' | 'openEvents';
+type BodyHook = 'rows' | 'checkTable' | 'checkDerivedRead' | 'openEvents';
 
 export interface TransactionStart {
   readonly engine: Engine;
@@ -85,10 +85,10 @@ export class OpenTransaction implements WriteContext {
     const { engine, settings, sequences, hooks, development, lineage, offset, at, id, meta } = start;
     this.engine = engine;
     this.limits = settings;
-    this.freezeRows = settings.freezeRows;
-    this.readOnlyDates = settings.readOnlyDates;
-    this.updateCopy = settings.updateCopy;
-    this.rules = settings;
+    this.freezeRows = settings.rules.freezeRows;
+    this.readOnlyDates = settings.rules.readOnlyDates;
+    this.updateCopy = settings.rules.updateCopy;
+    this.rules = settings.rules;
     this.#sequences = sequences;
     this.#hooks = hooks;
     this.rowHooks = hooks?.rows;
@@ -162,7 +162,6 @@ export class OpenTransaction implements WriteContext {
 
   /** Like `reader`, for reads by the transaction's body. */
   derivedTable(name: string): UntypedTableReader {
-    if (!this.allowsStaleReads) this.#hooks?.onDerivedTable?.(name, this);
     if (this.#hooks?.checkDerivedRead === undefined) return this.reader(name);
     this.#checkedReaders ??= new Map();
     let reader = this.#checkedReaders.get(name);

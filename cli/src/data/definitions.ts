@@ -14,7 +14,7 @@ import {
 } from 'memoir';
 import { avro } from 'memoir/avro';
 import type { Commands } from 'memoir/commands';
-import { newestEdition, withEdition } from 'memoir/internal';
+import { FOR_TOOL } from 'memoir/internal';
 import * as files from 'memoir/log/file';
 import type * as postgres from 'memoir/log/postgres';
 import type * as replay from 'memoir/replay';
@@ -38,7 +38,7 @@ export interface Definitions {
   readonly events?: Events;
   readonly projections?: readonly Projection[];
   readonly migrate?: Migrate<Tables>;
-  readonly updateCopy?: NonNullable<StoreOptions<Tables>['updateCopy']>;
+  readonly projectionPast?: NonNullable<StoreOptions<Tables>['projectionPast']>;
 }
 
 /** The definitions that `openStore` needs to write to a log. */
@@ -60,10 +60,7 @@ export const OWN_LIBRARY: Library = {
   loadReplay: () => import('memoir/replay'),
 };
 
-const NAMES = ['tables', 'events', 'projections', 'migrate', 'updateCopy'] as const;
-/** The rules of editions that no command follows: it publishes nothing, and leaves the retention to the program. */
-const WAIVED_RULES_2027 = { requireEnvironment: false, requireRetain: false };
-const WAIVED_RULES = { ...WAIVED_RULES_2027, requireSubscriptionEnvironment: false };
+const NAMES = ['tables', 'events', 'projections', 'migrate', 'projectionPast'] as const;
 const NAMES_TO_WRITE = ['upgrades', 'limits', 'rowBytesMax'] as const;
 /** The other options that decide how a release opens a log, and whether it can fire its timers. */
 const NAMES_TO_PLAN = ['drop', 'effects', 'streamsAsState', 'repeats'] as const;
@@ -98,20 +95,19 @@ export async function loadDefinitions(path: string): Promise<Program> {
     throw new Failure(
       EXIT.usage,
       `${path} exports no "tables": export what the program passes to openStore, that is tables and, if it has them, ` +
-        'edition, events, projections, migrate, upgrades, drop and limits',
+        'events, projections, migrate, upgrades, drop and limits',
     );
   const pick = (names: readonly string[]): object =>
     Object.fromEntries(names.filter((name) => exported[name] !== undefined).map((name) => [name, exported[name]]));
   const library = await libraryFor(file);
-  const rules: Partial<StoreOptions<Tables>> = pick(['edition', ...exportedRules(exported, library)]);
-  const definitions = { ...pick(NAMES), ...rules } as Definitions;
+  const definitions = pick(NAMES) as Definitions;
   // Timers are for the program to fire, with its effects.
   const toWrite = {
     ...definitions,
     ...pick(NAMES_TO_WRITE),
     // An export with another value is the default, or no option at all.
     ...(exported['scrub'] === false && { scrub: false as const }),
-    ...(rules.edition !== undefined && (isBefore010(library) ? WAIVED_RULES_2027 : WAIVED_RULES)),
+    [FOR_TOOL]: true,
     ...(!isBefore04(library) && { timers: 'manual' as const }),
   };
   return {
@@ -119,18 +115,10 @@ export async function loadDefinitions(path: string): Promise<Program> {
     definitions,
     toWrite,
     toPlan: { ...toWrite, ...pick(NAMES_TO_PLAN) },
-    privateFolders: withEdition('store', rules.edition, rules).privateFolders === true,
+    privateFolders: true,
     builds: pick(exported['rebuild'] === 'online' ? ['skipBackfill', 'rebuild'] : ['skipBackfill']),
     ...pick(['commands', 'rebuildBytesMax']),
   };
-}
-
-/** The names of the exports that set a rule of an edition. One of another type is no option, but perhaps a table. */
-function exportedRules(exported: Readonly<Record<string, unknown>>, library: Library): readonly string[] {
-  const defaults = withEdition('store', isBefore010(library) ? 2027 : newestEdition(), {});
-  return Object.entries(defaults)
-    .filter(([name, value]) => typeof exported[name] === typeof value && !(name in WAIVED_RULES))
-    .map(([name]) => name);
 }
 
 /** True for a copy of memoir from before version 0.10, which lacks the edition 2027.1 and `checkProjections`. */

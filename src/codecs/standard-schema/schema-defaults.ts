@@ -99,7 +99,7 @@ export function defaultSource(schema: StandardSchema, path: readonly string[]): 
  * compute the default: in a state machine, that could change the outcome of an entry.
  */
 export function blameDefault(error: unknown, schema: StandardSchema | undefined, input: unknown): unknown {
-  // With `requireStableRows`, the error of the second validation is the cause of another.
+  // The error of the second validation, which checks that a row is stable, can be the cause of another.
   const refusal = error instanceof MemoirError ? error.cause : error;
   if (schema === undefined || !(refusal instanceof ValueError) || refusal.code !== 'RowInvalid') return error;
   const absent = absentPart(input, refusal.path.join('.').split('.'));

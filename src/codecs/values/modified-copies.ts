@@ -13,8 +13,8 @@ export function warnOfModified({ warn, ...subject }: Watcher, stored: object, co
       'StoredValueModified',
       { ...subject, path },
       () =>
-        `a Date or bytes in ${path} of ${whole} were modified in place, which in production changes the stored value ` +
-        'without a transaction: modify a copy, such as `new Date(value)` or `value.slice()`',
+        `the bytes in ${path} of ${whole} were modified in place, which in production changes the stored value ` +
+        'without a transaction: modify a copy, such as `value.slice()`',
     );
   }
 }

@@ -1,11 +1,9 @@
-// In development, callers get copies of the Dates and bytes that production shares with them. Neither can be frozen,
-// and a subclass or a proxy would fail comparisons in tests. So a copy is compared with its original: when it is
-// returned again, in a microtask after it was returned, and from then on after a setter of one of its Dates is called.
-// Read-only Dates need no copy.
+// In development, callers get copies of the bytes that production shares with them. Bytes cannot be frozen, and a
+// subclass or a proxy would fail comparisons in tests. So a copy is compared with its original: when it is returned
+// again, and in a microtask after it was returned. A Date is copied in the same way, unless it is read-only.
 
 import { fieldMap } from '../../platform/collections/field-map.js';
-import { isReadOnly, shareDate } from './read-only-dates.js';
-import { afterSetters, isWithinLimit } from './date-setters.js';
+import { shareDate } from './read-only-dates.js';
 import { equalPlain } from './equality.js';
 import { warnOfModified, type Watcher } from './modified-copies.js';
 import { setOwn } from './plain-data.js';
@@ -52,25 +50,7 @@ function compareSoon(value: unknown): void {
 
 function compareRecent(): void {
   returnedCount = 0;
-  for (const value of recent.splice(0)) {
-    protectedForm(value);
-    if (isWithinLimit()) watchDates(value, undefined);
-  }
-}
-
-/**
- * Hooks the setters of the Dates in a value's copy, to detect mutation. Hooking every Date of a scan would be too slow,
- * so this runs only for the copies most recently returned to callers.
- */
-function watchDates(stored: unknown, outer: object | undefined): void {
-  if (typeof stored !== 'object' || stored === null) return;
-  const copy = copies.get(stored);
-  if (copy === undefined) return;
-  const owner = copy.watcher === undefined ? outer : stored;
-  for (const [name, item] of Object.entries(copy.value)) {
-    if (!isDate(item)) watchDates(Reflect.get(stored, name), owner);
-    else if (owner !== undefined && !isReadOnly(item)) afterSetters(item, () => compareSoon(owner));
-  }
+  for (const value of recent.splice(0)) protectedForm(value);
 }
 
 function protectedForm<A>(value: A, watcher?: Watcher): A {

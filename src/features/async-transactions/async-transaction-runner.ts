@@ -168,7 +168,7 @@ export class AsyncTransactionRunner {
   }
 
   async #commit(call: Call, tx: OpenAsyncTransaction, labels: BatchLabels, result: unknown): Promise<Outcome> {
-    const { transactions, committer, expirer } = this.#parts;
+    const { committer, expirer } = this.#parts;
     const { commit } = call.options;
     const check = tx.check();
     const slice = new TimeSlice(platform, { ms: CHECK_SLICE_MS });
@@ -201,7 +201,6 @@ export class AsyncTransactionRunner {
     await tx.run(() => confirmation.request());
     const { failure } = confirmation;
     if (failure !== undefined) return { committed: unconfirmed.then(() => Promise.reject(failure)) };
-    transactions.unrecordedIds.forget(labels.id);
     return this.#commit(call, tx, labels, result);
   }
 

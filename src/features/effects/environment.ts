@@ -2,7 +2,6 @@
 // state, so every copy of the data has it. A process with another name replaces it only on `confirmEnvironment`.
 
 import type { StoreParts } from '../../core/store-parts.js';
-import { flagOrDefault } from '../../core/store-settings.js';
 import type { StoreWriter } from '../../core/store-writer.js';
 import { derivedCopy, isSameLog } from '../../log/lineage.js';
 import type { Position } from '../../log/position.js';
@@ -20,8 +19,8 @@ import type { OpenTransaction } from '../../txn/transaction.js';
 export interface EnvironmentSettings {
   /** Undefined if the `environment` option is not set. */
   readonly environment: string | undefined;
-  readonly requireEnvironment: boolean;
-  readonly requireSubscriptionEnvironment: boolean;
+  /** True for a store of the command line, which needs no environment. */
+  readonly isForTool: boolean;
 }
 
 type Needed = Pick<StoreParts, 'transactions' | 'metadata' | 'log'> & {
@@ -29,38 +28,26 @@ type Needed = Pick<StoreParts, 'transactions' | 'metadata' | 'log'> & {
 };
 
 /** @throws `DefinitionInvalid` */
-export function environmentSettings(options: Partial<Record<keyof EnvironmentSettings, unknown>>): EnvironmentSettings {
+export function environmentSettings(options: {
+  readonly environment?: unknown;
+}): Pick<EnvironmentSettings, 'environment'> {
   const { environment } = options;
   const isName = typeof environment === 'string' && environment !== '' && environment.isWellFormed();
   if (environment !== undefined && !isName)
     throw invalid('environment', `must be a name such as 'production', got ${show(environment)}`);
-  return {
-    environment,
-    requireEnvironment: flagOrDefault('requireEnvironment', options.requireEnvironment),
-    requireSubscriptionEnvironment: flagOrDefault(
-      'requireSubscriptionEnvironment',
-      options.requireSubscriptionEnvironment,
-    ),
-  };
+  return { environment };
 }
 
-/** The work that reaches other systems, and the option with which it requires an environment. */
-const RULES = {
-  effects: 'requireEnvironment',
-  'a mirror': 'requireEnvironment',
-  'a subscription with `name` or `after`': 'requireSubscriptionEnvironment',
-  '`follow` with a `name`': 'requireSubscriptionEnvironment',
-} as const;
+/** The work that reaches other systems. */
+type OutsideWork = 'effects' | 'a mirror' | 'a subscription with `name` or `after`' | '`follow` with a `name`';
 
 /** Call before such work starts on a stored log. @throws `DefinitionInvalid` */
-export function requireEnvironmentFor(what: keyof typeof RULES, settings: EnvironmentSettings): void {
-  const rule = RULES[what];
-  if (!settings[rule] || settings.environment !== undefined) return;
+export function requireEnvironmentFor(what: OutsideWork, settings: EnvironmentSettings): void {
+  if (settings.environment !== undefined || settings.isForTool) return;
   throw invalid(
     'environment',
     `is required for ${what} on a stored log, so that a copy of the data cannot act as production. Give the store a ` +
-      "name such as `environment: 'production'`, and keep it in a rollback. " +
-      `\`${rule}: false\` turns this check off`,
+      "name such as `environment: 'production'`, and keep it in a rollback",
   );
 }
 

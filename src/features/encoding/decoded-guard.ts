@@ -7,20 +7,21 @@ import type { RowGuards } from '../../codecs/values/row-guards.js';
 import type { AnyBatch } from '../../log/batch.js';
 import { guardChanges } from '../../log/batches/defensive-copies.js';
 
-interface GuardSettings extends RowGuards {
+interface GuardSettings {
+  readonly rules: RowGuards;
   readonly development: boolean;
   readonly current: CurrentSchema;
 }
 
 /** Returns a function like `guardBatch`, for what these readers decode. In development, it also freezes the content. */
 export function decodedGuard(readers: SchemaReaders, settings: GuardSettings): (batch: AnyBatch) => void {
-  const { development, readOnlyDates } = settings;
-  // Development mode freezes whole changes instead of their rows.
-  const guards = { freezeRows: settings.freezeRows && !development, readOnlyDates };
+  const { development, rules } = settings;
   const flat = flatEventTypes(readers, settings.current);
   return ({ meta, changes, events }) => {
+    const { readOnlyDates } = rules;
     if (readOnlyDates) lockDates(meta);
-    if (changes.length > 0) guardChanges(changes, guards);
+    // Development mode freezes whole changes instead of their rows.
+    if (changes.length > 0) guardChanges(changes, development ? { freezeRows: false, readOnlyDates } : rules);
     if (development) for (let i = 0; i < changes.length; i++) freezePlain(changes[i]);
     for (let i = 0; i < events.length; i++) {
       const event = events[i]!;

@@ -72,7 +72,7 @@ export async function eraseRow(
 async function dryRun(attempt: ErasureAttempt, erasureLog: ErasureLog): Promise<ErasureReceipt> {
   const { parts, history } = attempt;
   const forCaller = (batch: AnyBatch): AnyBatch => {
-    guardBatch(batch, parts.settings);
+    guardBatch(batch, parts.settings.rules);
     return batchForCaller(batch, parts.settings.development);
   };
   const preview: { before: AnyBatch; after: AnyBatch }[] = [];

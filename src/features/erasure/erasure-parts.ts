@@ -2,21 +2,18 @@ import type { Erasures } from '../../log/erasure/erasures.js';
 import { MemoirError } from '../../platform/errors.js';
 import { tablesOf } from '../../engine/views/read-set.js';
 import type { StoreParts } from '../../core/store-parts.js';
-import { flagOrDefault } from '../../core/store-settings.js';
 import { erasureConflict } from '../../txn/metadata/erases.js';
 import type { ExpiryParts } from '../expiry/expiry-feature.js';
 import type { ProjectionParts } from '../../projections/projections-feature.js';
 import type { QuotaParts } from '../quotas/quotas-feature.js';
 import type { ReferenceParts } from '../references/references-feature.js';
-import { erasureRules, type ErasureRules } from '../subscriptions/erasures/erasure-rules.js';
 import type { StoreErasure } from './targets/erasure-plan.js';
 import { personalRules, type PersonalRule } from '../../codecs/definitions/personal-fields.js';
 import type { PastStateParts } from '../past-states/past-states-feature.js';
 
-export interface ErasureSettings extends ErasureRules {
+export interface ErasureSettings {
   /** Empty if the program says that nothing in `meta` is personal. */
   readonly personalMeta: readonly PersonalRule[] | undefined;
-  readonly requirePersonal: boolean;
 }
 
 export type ErasureParts = PastStateParts &
@@ -31,9 +28,7 @@ export type ErasureParts = PastStateParts &
 /** @throws `DefinitionInvalid` */
 export function erasureSettings(options: Partial<Record<keyof ErasureSettings, unknown>>): ErasureSettings {
   return {
-    ...erasureRules(options),
     personalMeta: personalRules('personalMeta', options.personalMeta),
-    requirePersonal: flagOrDefault('requirePersonal', options.requirePersonal),
   };
 }
 

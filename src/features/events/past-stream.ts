@@ -68,7 +68,7 @@ function streamIn({ settings, metadata }: EventParts, view: ViewFacade, logged: 
     name,
     head: stored.at(-1)?.position ?? (row?.floor ?? 1) - 1,
     events: settings.events,
-    readOnlyDates: settings.readOnlyDates,
+    readOnlyDates: settings.rules.readOnlyDates,
     skippedEvents: settings.skippedEvents,
     rows: (table, [, position]) => (table === STREAMS_TABLE ? row : byPosition.get(position)),
     older,

@@ -28,7 +28,7 @@ export function addPastStates(parts: Needed): PastStates {
     layout: parts.snapshotLayout,
     history,
     codec,
-    guards: settings,
+    guards: settings.rules,
     onError,
     scheduler: platform,
     // Fields that only old checkpoints have must not become part of what the store writes.

@@ -8,7 +8,6 @@ import { definitionDigest, digestOf } from '../../codecs/schema-history/digests.
 import { systemTable } from '../../codecs/schema/table-roles.js';
 import { shapeOf } from '../../codecs/shapes/shape-from-codec.js';
 import type { Codec } from '../../codecs/values/codec.js';
-import { OUTCOME_RULES, OUTCOME_RULES_OFF } from '../../core/outcome-rules.js';
 import type { Digests } from '../../log/system-catalog/active-release.js';
 import type { EffectParts } from '../effects/effects-feature.js';
 import type { EventParts } from '../events/events-feature.js';
@@ -30,10 +29,6 @@ export function digestsOf({ tables, commands }: DigestedDefinitions, settings: D
   const schema = currentSchema(settings);
   const described = new Map<string, unknown>([['option.idWindow', settings.idWindow]]);
   if (settings.streamPrefixes !== undefined) described.set('option.streamsAsState', true);
-  if (settings.updateCopy !== 'deep') described.set('option.updateCopy', settings.updateCopy);
-  if (settings.edition !== undefined) described.set('option.edition', settings.edition);
-  for (const rule of OUTCOME_RULES)
-    if (settings[rule] !== OUTCOME_RULES_OFF[rule]) described.set(`option.${rule}`, settings[rule]);
   if (settings.projectionPast !== 'recorded') described.set('option.projectionPast', settings.projectionPast);
   if (settings.rebuild === 'online') described.set('option.rebuild', true);
   for (const table of schema.tables.filter(({ name }) => Object.hasOwn(tables, name))) {

@@ -2,10 +2,9 @@ import { releaseDigests } from '../../codecs/schema-history/add-release.js';
 import type { StoreSchema } from '../../codecs/schema/store-schema.js';
 import { Engine } from '../../engine/tables/engine.js';
 import type { AnyBatch, Meta } from '../../log/batch.js';
-import type { LogEntry, LogPlan } from '../../log/byte-log.js';
+import type { LogEntry } from '../../log/byte-log.js';
 import { BODY_BYTES_MAX } from '../../log/format/frame.js';
 import { schemaInNotes } from '../../log/format/schema-notes.js';
-import { usePrivateFolders } from '../../log/stored/private-folders.js';
 import { activeReleaseIn, type ActiveRelease, type Digests } from '../../log/system-catalog/active-release.js';
 import { deletedBeforeIn, deletedOffsetIn } from '../../log/system-catalog/deleted-history.js';
 import { isNamed, sequencesToName } from '../../log/system-catalog/environment.js';
@@ -33,7 +32,6 @@ import { MemoirError } from '../../platform/errors.js';
 import type { Warn } from '../../platform/warnings.js';
 
 interface HostedSettings {
-  readonly privateFolders: boolean;
   readonly purityWatch: PurityWatch | undefined;
 }
 
@@ -156,15 +154,10 @@ export class HostedState {
     return digestsOf(definitions, this.#parts.settings);
   }
 
-  /**
-   * Applies the release's options for stored logs to a node, before the node writes anything.
-   *
-   * @throws `DefinitionInvalid`
-   */
-  prepareNode(log: LogPlan | undefined): void {
+  /** Call before a node writes anything. @throws `DefinitionInvalid` if the release has effects, but no environment */
+  checkEffects(): void {
     const { settings } = this.#parts;
     if (settings.outbox !== undefined) requireEnvironmentFor('effects', settings);
-    if (log !== undefined && settings.privateFolders) usePrivateFolders(log);
   }
 
   /** Throws if the release would refuse these options of `changes` for lack of an environment. */

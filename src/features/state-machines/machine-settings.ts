@@ -1,3 +1,4 @@
+import type { OutcomeRules } from '../../core/outcome-rules.js';
 import type { HaltCommand } from '../events/stream-state/local-stream.js';
 import type { EffectsNode } from './machine-effects.js';
 import type { MachineSetup } from './machine-setup.js';
@@ -5,11 +6,18 @@ import type { MachineSetup } from './machine-setup.js';
 /** The key of an option that only `memoir/fsm` and its forks pass. Its value is `MachineSettings`. */
 export const MACHINE = Symbol.for('memoir.machine');
 
+/**
+ * The default `drop` of a machine. It drops all that it does not define, or a restored node would differ from one that
+ * has applied all entries. The public type lacks this value.
+ */
+export const DROP_UNDEFINED = 'all' as never;
+
 /** What a state machine tells its store. */
 export interface MachineSettings {
   /** Only a machine that a node runs has this property. */
   readonly node?: EffectsNode | undefined;
   readonly halt: HaltCommand;
+  readonly rules: OutcomeRules;
   /** The lineage in the page tokens of transactions, if that of the log is different on each node. */
   readonly lineage: string | undefined;
   /** True to warn when a restore drops undefined tables or fields, because the application has not allowed that. */

@@ -1,5 +1,5 @@
-// The option `requireSubscriptionEnvironment`. A subscription pauses in a copy of the data only if the log records an
-// environment, so one that outlives its process must not publish from a log that stays without one.
+// A subscription pauses in a copy of the data only if the log records an environment, so one that outlives its process
+// must not publish from a log that stays without one.
 
 import type { StoreParts } from '../../core/store-parts.js';
 import { invalidDefinition, MemoirError, show } from '../../platform/errors.js';
@@ -19,7 +19,7 @@ export function checkSubscriptionEnvironment(settings: EnvironmentSettings, opti
 
 /** A named `follow` fails where a subscription would wait. @throws `DefinitionInvalid`, `LineageChanged` */
 export function checkFollowerEnvironment({ settings, metadata }: SubscriptionParts, holder: string): void {
-  if (!settings.requireSubscriptionEnvironment) return;
+  if (settings.isForTool) return;
   requireEnvironmentFor('`follow` with a `name`', settings);
   const mismatch = environmentMismatch(settings.environment, metadata.sequences);
   if (mismatch === undefined) return;
@@ -31,7 +31,6 @@ export function unnamedLogError(): MemoirError {
   return invalidDefinition(
     'environment',
     'is not recorded in the log, so a read-only subscription cannot tell the log from a copy. Deploy the writer with ' +
-      '`environment` first; an empty log records it with its first batch. `requireSubscriptionEnvironment: false` ' +
-      'turns this check off',
+      '`environment` first; an empty log records it with its first batch',
   );
 }

@@ -3,10 +3,9 @@ import type { ProjectionParts } from '../../projections/projections-feature.js';
 import type { EnvironmentSettings } from '../effects/environment.js';
 import type { PastStateParts } from '../past-states/past-states-feature.js';
 import type { ReferenceSettings } from '../references/references-feature.js';
-import type { ErasureRules } from './erasures/erasure-rules.js';
 
 export type SubscriptionParts = PastStateParts &
   ProjectionParts & {
     readonly erasures: Erasures;
-    readonly settings: EnvironmentSettings & ReferenceSettings & ErasureRules;
+    readonly settings: EnvironmentSettings & ReferenceSettings;
   };

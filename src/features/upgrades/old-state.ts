@@ -64,7 +64,7 @@ export async function readOldState(
 export function loadOldState(settings: Settings, upgrade: UpgradeDefinition, snapshot: VerifiedSnapshotFile): OldView {
   const old = oldSettings(settings, upgrade);
   const engine = new Engine(old.definitions);
-  const options = { current: currentSchema(old), guards: old, stateHash: false };
+  const options = { current: currentSchema(old), guards: old.rules, stateHash: false };
   try {
     for (const _ of LoadedState.load(snapshot, engine, options));
   } catch (error) {

@@ -48,7 +48,7 @@ export function afterEarlierUpgrades(view: OldView, upgrade: UpgradeDefinition, 
     if (rows === undefined) throw cannotShowError(upgrade, name, parts);
     const table = engine.tables.get(name)!;
     for (const row of rows) {
-      guardRow(row, parts.settings);
+      guardRow(row, parts.settings.rules);
       table.prepare(row);
       engine.load(table, table.ensureSlot(table.keyOf(row), -1), row);
     }

@@ -1,5 +1,5 @@
 import type { AnswerOf, Commands, InputOf, RecordingOptions } from '../../commands/command-types.js';
-import type { EventSchemas, LogPlan, NoEvents, OutcomeRule, Tables } from '../../core/facade.js';
+import type { EventSchemas, LogPlan, NoEvents, Tables } from '../../core/facade.js';
 import type { User } from '../../features/sessions/caller.js';
 import type {
   Keep,
@@ -23,7 +23,6 @@ export const LOCAL_OPTIONS = [
   'keep',
   'history',
   'mode',
-  'freezeRows',
   'onError',
   'checkPurity',
   'scrub',
@@ -42,7 +41,7 @@ export interface Release<
 >
   extends
     Omit<FsmOptions<S, C, E, P>, LocalOption | 'contiguous' | 'stateHash' | 'onInvalid'>,
-    Pick<StoreOptions<S, E>, 'effects' | 'edition' | OutcomeRule> {
+    Pick<StoreOptions<S, E>, 'effects'> {
   /** The number of the release, from 1. Raise it when tables, commands or their handlers change. Default: 1. */
   readonly release?: number;
   /**
@@ -110,12 +109,6 @@ export interface NodeOptions<
   readonly previous?: R;
   /** `automatic`: as soon as all members have the release. `manual`: by `node.activate()`. Default: `automatic`. */
   readonly activation?: 'automatic' | 'manual';
-  /**
-   * `refuse`: until the activation, `read` and `watch` throw for a table that the release adds, converts or rebuilds.
-   * Afterwards, those of `previous` do. Default: `allow`, which gives the rows of the active release, whatever their
-   * types say; `refuse` from the edition 2027.1 on.
-   */
-  readonly inactiveReads?: 'allow' | 'refuse';
   /**
    * The folder in which the node keeps its state and history: `fileLog({ dir })` from `memoir/log/file`. Without it,
    * each start begins at the newest snapshot of the consensus library. Default: none.

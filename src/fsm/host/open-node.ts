@@ -4,7 +4,6 @@ import {
   MemoirError,
   platform,
   show,
-  withEdition,
   type EventSchemas,
   type NoEvents,
   type Tables,
@@ -97,14 +96,12 @@ export async function openNode<
   return new Node(host) as unknown as ClusterNode<S & TablesOf<P>, C, E, K, R>;
 }
 
-type AnyOptions = NodeOptions<Consensus, AnyRelease> &
-  AnyRelease & { readonly edition?: unknown; readonly [RUNTIME]?: Runtime };
+type AnyOptions = NodeOptions<Consensus, AnyRelease> & AnyRelease & { readonly [RUNTIME]?: Runtime };
 
 const NODE_OPTIONS: readonly string[] = [
   'consensus',
   'previous',
   'activation',
-  'inactiveReads',
   'onDivergence',
   'log',
   'retain',
@@ -127,11 +124,10 @@ function settingsOf(options: AnyOptions): HostSettings {
     log,
     retain,
     activation = 'automatic',
-    inactiveReads = 'allow',
-    onDivergence = 'continue',
+    onDivergence = 'stop-disputed',
     clockSkewMax = 10_000,
     staleAfterMs = 10_000,
-  } = withEdition('node', options.edition, options);
+  } = options;
   if (typeof (consensus as Partial<typeof consensus> | undefined)?.start !== 'function')
     throw invalid('consensus', 'hashicorpRaft({ … }) from memoir/raft, or another ConsensusPlan', consensus);
   if (previous !== undefined && (typeof previous !== 'object' || (previous as unknown) === null))
@@ -139,8 +135,6 @@ function settingsOf(options: AnyOptions): HostSettings {
   if (!['automatic', 'manual'].includes(activation)) throw invalid('activation', "'automatic' or 'manual'", activation);
   if (!['continue', 'stop', 'stop-disputed'].includes(onDivergence))
     throw invalid('onDivergence', "'continue', 'stop' or 'stop-disputed'", onDivergence);
-  if (!['allow', 'refuse'].includes(inactiveReads))
-    throw invalid('inactiveReads', "'allow' or 'refuse'", inactiveReads);
   for (const [name, ms] of Object.entries<unknown>({ clockSkewMax, staleAfterMs }))
     if (typeof ms !== 'number' || !(ms > 0)) throw invalid(name, 'a number of ms above 0', ms);
   if (log === undefined && retain !== undefined) throw invalid('retain', 'left out without `log`: use `keep`', retain);
@@ -152,7 +146,6 @@ function settingsOf(options: AnyOptions): HostSettings {
     previous: previous && releaseOptions(previous, local),
     folder: log && { log, ...(retain !== undefined && { retain }) },
     leader: { activation, clockSkewMax, hasLineage: options.lineage !== undefined },
-    inactiveReads,
     onDivergence,
     staleAfterMs,
     rejected: parseRejectedEntries(options.rejectEntries),

@@ -102,7 +102,7 @@ async function encodeStateAt(
     unknownFields: new TablesWithUnknownFields(),
     stateHash: false,
     development: false,
-    freezeRows: false,
+    rules: { ...parts.settings.rules, freezeRows: false },
     onError: () => undefined,
   };
   const state = await readState({ settings, engine: new Engine(definitions) }, logUpTo(log, offset, pacer));

@@ -51,7 +51,7 @@ export function* convertedState(snapshot: VerifiedSnapshotFile, settings: FullSe
   const { definitions, filterRows, stateHash } = settings;
   settings.releases?.start([snapshot.schema]);
   const current = currentSchema(settings);
-  const options = { current, guards: settings, stateHash, sliceMs: SLICE_MS, scheduler: platform };
+  const options = { current, guards: settings.rules, stateHash, sliceMs: SLICE_MS, scheduler: platform };
   const loaded = yield* settled(LoadedState.loadInSlices(snapshot, new Engine(definitions, filterRows), options));
   adoptProjections(loaded, settings, { written: snapshot.schema, current });
   return loaded;

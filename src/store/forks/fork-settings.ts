@@ -1,7 +1,8 @@
 import type { Events } from '../../codecs/definitions/event-types.js';
 import type { Tables } from '../../codecs/definitions/table-types.js';
+import { CURRENT_RULES, type OutcomeRules } from '../../core/outcome-rules.js';
 import { SkippedEvents } from '../../features/encoding/skipped-events.js';
-import { MACHINE, type MachineSettings } from '../../features/state-machines/machine-settings.js';
+import { DROP_UNDEFINED, MACHINE, type MachineSettings } from '../../features/state-machines/machine-settings.js';
 import { lineageOfCopy } from '../../log/lineage.js';
 import { DEFAULT_KEEP } from '../../log/retention/retention-options.js';
 import { invalidDefinition as invalid, MemoirError } from '../../platform/errors.js';
@@ -21,9 +22,8 @@ const DEFINITIONS = ['events', 'projections', 'effects', 'migrate', 'upgrades', 
 export function forkSettings(parent: FullParts, given: GivenOptions, clock: () => number): FullSettings {
   const { settings, engine, projector, log } = parent;
   checkGiven(given);
-  // A fork with `tables` decodes rows of its own.
-  if (given.freezeRows === true && !settings.freezeRows && given.tables === undefined)
-    throw invalid('freezeRows', 'must be set on the parent too, because a fork shares its rows');
+  // A fork without `tables` shares the rows of its parent, and so must guard them in the same way.
+  const rules = given.tables === undefined ? { ...settings.rules } : CURRENT_RULES;
   const own = resolveStoreOptions({
     ...inheritedOptions(settings, given.tables !== undefined),
     lineage: lineageOfCopy(platform.lineage()),
@@ -34,7 +34,9 @@ export function forkSettings(parent: FullParts, given: GivenOptions, clock: () =
     clockJumpMax: Infinity,
     expiry: 'transactions',
     timers: 'manual',
-    ...(settings.machine && { [MACHINE]: detachedMachine(settings.machine, settings.releases?.own.nodeRelease) }),
+    ...(settings.machine && {
+      [MACHINE]: detachedMachine(settings.machine, rules, settings.releases?.own.nodeRelease),
+    }),
   });
   const skippedEvents = new SkippedEvents(settings.skippedEvents);
   if (given.tables !== undefined) {
@@ -42,8 +44,6 @@ export function forkSettings(parent: FullParts, given: GivenOptions, clock: () =
     if (settings.releases?.isSingleStore === true) own.releases!.isSingleStore = true;
     return { ...own, skippedEvents };
   }
-  if (own.readOnlyDates !== settings.readOnlyDates)
-    throw invalid('readOnlyDates', 'must be as on the parent, whose rows the fork shares. To change it, pass `tables`');
   // Indexes and projections may have changed since the parent was opened.
   const definitions = settings.isReadOnly ? own.definitions : definitionsOf(engine);
   const projections = projector?.definitionsAt(log.head) ?? [];
@@ -79,13 +79,18 @@ function inheritedOptions({ options, linker, machine }: FullSettings, hasDefinit
   const inherited = { ...options, tables: linker.tables };
   if (hasDefinitions) for (const name of DEFINITIONS) delete inherited[name];
   const dropsAll = machine !== undefined && inherited.drop === undefined;
-  return dropsAll ? ({ ...inherited, drop: 'all', requireDropList: false } as const) : inherited;
+  return dropsAll ? { ...inherited, drop: DROP_UNDEFINED } : inherited;
 }
 
 /** The settings for a fork of a state machine. An error that would halt the machine only fails the transaction. */
-function detachedMachine({ lineage }: MachineSettings, release: number | undefined): MachineSettings {
+function detachedMachine(
+  { lineage }: MachineSettings,
+  rules: OutcomeRules,
+  release: number | undefined,
+): MachineSettings {
   return {
     lineage,
+    rules,
     // A fork with definitions of its own converts the state as the next release would.
     release: release === undefined ? undefined : release + 1,
     attach: () => undefined,

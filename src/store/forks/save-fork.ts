@@ -4,7 +4,6 @@ import { SlicedRead } from '../../features/past-states/sliced-read.js';
 import { offsetsIn, type OffsetRange } from '../../log/history/archive.js';
 import type { ByteLog, LogPlan } from '../../log/byte-log.js';
 import { lineageOfCopy } from '../../log/lineage.js';
-import { usePrivateFolders } from '../../log/stored/private-folders.js';
 import { usesTimers } from '../../log/system-catalog/timers.js';
 import { invalidDefinition as invalid, MemoirError } from '../../platform/errors.js';
 import type { Pacer } from '../../platform/scheduling/pacer.js';
@@ -29,7 +28,6 @@ export async function saveFork(parts: FullParts, plan: LogPlan, check: () => voi
   checkPlan(plan);
   if ('join' in plan) throw invalid('log', 'a fork cannot be saved to a shared log: use `fileLog({ dir })`');
   check();
-  if (parts.settings.privateFolders) usePrivateFolders(plan);
   const { head, floor } = parts.log;
   const read = new SlicedRead(parts, undefined);
   const release = parts.retention.pinBatches('save()', () => floor);

@@ -34,7 +34,7 @@ export async function initializeLog(
   const { definitions, filterRows, lineage } = settings;
   settings.releases?.start([snapshot.schema]);
   const current = currentSchema(settings);
-  const options = { current, guards: settings, stateHash: false, sliceMs: SLICE_MS, scheduler: platform };
+  const options = { current, guards: settings.rules, stateHash: false, sliceMs: SLICE_MS, scheduler: platform };
   const loaded = await LoadedState.loadInSlices(snapshot, new Engine(definitions, filterRows), options);
   const upgrades = missingUpgrades(settings.upgrades, loaded);
   checkRelease(settings, snapshot.schema, upgrades);

@@ -13,7 +13,7 @@ type Limits = Pick<LogPlan, 'keep' | 'hasDefaultLimit'>;
 /** @param retain the option as it was given @throws `DefinitionInvalid` */
 export function checkRequiredOptions(settings: FullSettings, log: Limits, retain: unknown): void {
   if (settings.outbox !== undefined) requireEnvironmentFor('effects', settings);
-  if (!settings.requireRetain || retain !== undefined) return;
+  if (settings.isForTool || retain !== undefined) return;
   if ((settings.options.keep ?? log.keep ?? 'all') !== 'all')
     throw retainMissing('with `keep`, which can otherwise delete history from the log, and not only from memory');
   if (log.hasDefaultLimit === true) throw defaultLimitError();
@@ -26,5 +26,5 @@ export function defaultLimitError(): MemoirError {
 
 function retainMissing(when: string): MemoirError {
   const advice = "Pass `retain: 'all'`, or a limit such as `retain: { batches }` to delete older batches for good";
-  return invalidDefinition('retain', `is required ${when}. ${advice}. \`requireRetain: false\` turns this check off`);
+  return invalidDefinition('retain', `is required ${when}. ${advice}`);
 }

@@ -1,6 +1,7 @@
 // A cluster does not open its log with a new release: it converts its state when it activates the release. So the plan
 // for a node's folder runs the checks of a node's start, and the conversion of the leader's trial.
 
+import { CURRENT_RULES } from '../../core/outcome-rules.js';
 import { canReadTable } from '../../codecs/evolution/incompatibilities.js';
 import { systemTable } from '../../codecs/schema/table-roles.js';
 import { Engine } from '../../engine/tables/engine.js';
@@ -33,7 +34,15 @@ interface RehearsedActivation {
 /** The settings of a node's machine that runs no commands. */
 export function plannedMachine(given: Pick<MachineSettings, 'release' | 'skipBackfill' | 'rebuild'>): MachineSettings {
   const halt: MachineSettings['halt'] = (problem) => new MemoirError('EntryInvalid', problem);
-  return { ...given, isHosted: true, watchesPurity: true, lineage: undefined, halt, attach: () => undefined };
+  return {
+    ...given,
+    isHosted: true,
+    watchesPurity: true,
+    lineage: undefined,
+    rules: CURRENT_RULES,
+    halt,
+    attach: () => undefined,
+  };
 }
 
 /** @param settings with a `plannedMachine` @throws (rejects) why the cluster would refuse the release */

@@ -180,11 +180,7 @@ export class SharedWriter implements FullWriter {
       const confirmation = this.beginCall();
       // Check for nesting here: with many writers, the body runs only after an enclosing transaction has ended.
       if (confirmation !== undefined) parts.transactions.checkNotNested();
-      let attempts = 0;
-      const value = await this.#repeat(() => {
-        if (attempts++ > 0) parts.transactions.unrecordedIds.forget(options.id);
-        return this.#attempt(body, options, confirmation);
-      });
+      const value = await this.#repeat(() => this.#attempt(body, options, confirmation));
       parts.writes.durations.record(platform.elapsed() - start);
       return value;
     } catch (error) {

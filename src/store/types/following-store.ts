@@ -1,6 +1,5 @@
 import type { Events, NoEvents } from '../../codecs/definitions/event-types.js';
 import type { Tables } from '../../codecs/definitions/table-types.js';
-import type { OutcomeRule } from '../../core/outcome-rules.js';
 import type { LogPlan } from '../../log/byte-log.js';
 import type { Keep } from '../../log/retention/retention-options.js';
 import type { StoreOptions } from './options.js';
@@ -11,15 +10,11 @@ import type { ForkMethod } from './writable-store.js';
 export interface FollowingOptions<S extends Tables, E extends Events = NoEvents> extends Pick<
   StoreOptions<S, E>,
   | 'tables'
-  | 'edition'
   | 'events'
   | 'projections'
   | 'projectionPast'
   | 'effects'
   | 'environment'
-  | 'requireEnvironment'
-  | 'requireSubscriptionEnvironment'
-  | 'privateFolders'
   | 'streamsAsState'
   | 'history'
   | 'stateHash'
@@ -32,13 +27,6 @@ export interface FollowingOptions<S extends Tables, E extends Events = NoEvents>
   | 'codec'
   | 'strict'
   | 'mode'
-  | 'freezeRows'
-  | 'updateCopy'
-  | OutcomeRule
-  | 'evenEmpty'
-  | 'erasures'
-  | 'hideErased'
-  | 'incrementalErasure'
   | 'clock'
   | 'onError'
 > {

@@ -8,7 +8,7 @@ export interface StaleReads {
 
 /**
  * Reads projections as they were before the transaction, even if it has changed their input. Such a read otherwise
- * throws with `requireFreshProjections`. Other tables include the transaction's writes, as always.
+ * throws. Other tables include the transaction's writes, as always.
  *
  * A refused read throws `OptionInvalid`, with the reason `ReadAfterWrite`. A scan that was created before the first
  * write stays usable. The rule covers reads through `tx`. Inside a body, `store.now()` shows every table as it was when
@@ -26,7 +26,7 @@ export interface StaleReads {
  *
  * const events = { Viewed: z.object({}) };
  * const views = valueProjection({ name: 'views', events, value: z.int(), initial: 0, on: { Viewed: (n) => n + 1 } });
- * const store = createStore({ edition: 2027.1, events, projections: [views] });
+ * const store = createStore({ events, projections: [views] });
  * store.transact((tx) => {
  *   tx.emit('Viewed', {});
  *   console.log(readStale(tx, () => views.read(tx))); // 0

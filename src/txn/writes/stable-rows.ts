@@ -1,5 +1,5 @@
-// Implements `requireStableRows`. An update runs the schema on the whole row, so a transform also gets the stored
-// values. That is harmless only if it returns them as they are.
+// An update runs the schema on the whole row, so a transform also gets the stored values. That is harmless only if it
+// returns them as they are.
 
 import { atPath, ValueError } from '../../codecs/bytes/value-error.js';
 import type { Row } from '../../codecs/definitions/index-definition.js';

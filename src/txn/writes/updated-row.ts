@@ -16,14 +16,14 @@ export function copyToUpdate(row: Row, table: TableDefinition, { updateCopy }: W
   return { ...row };
 }
 
-/** Implements `undefinedInPatch: 'refuse'`. System tables are exempt: memoir patches them. @throws `RowInvalid` */
+/** Refuses `undefined` in a patch. System tables are exempt: memoir patches them. @throws `RowInvalid` */
 export function refuseUndefined({ name: table, definition }: TableState, patch: Row): void {
   for (const path in patch) {
     if (patch[path] !== undefined) continue;
     if (systemTable({ name: table, primaryKey: definition.primaryKey }) !== undefined) return;
     const message =
-      `an update of ${table} has undefined for ${path}, and undefinedInPatch is 'refuse'. Leave the field out to ` +
-      `keep its value. To clear it, pass a function: update(key, ({ ${path}, ...rest }) => rest)`;
+      `an update of ${table} has undefined for ${path}. Leave the field out to keep its value. ` +
+      `To clear it, pass a function: update(key, ({ ${path}, ...rest }) => rest)`;
     throw new MemoirError('RowInvalid', message, { reason: 'UndefinedInPatch', table, path });
   }
 }

@@ -1,4 +1,4 @@
-import { isEdition, MemoirError, type Tables } from '../../core/facade.js';
+import { MemoirError, type Tables } from '../../core/facade.js';
 import type { Query } from '../../query/facade.js';
 import type { ConnectOptions } from './client-types.js';
 
@@ -16,19 +16,9 @@ const OPTIONS: Readonly<Record<string, readonly [string, (value: unknown) => boo
   storage: ['a name', (name) => typeof name === 'string'],
   store: ['a name', (name) => typeof name === 'string' && /^[^\p{Cc}\p{Cs}]+$/u.test(name)],
   lingerMs: ['a number of milliseconds', (ms) => typeof ms === 'number' && ms >= 0 && ms < 2 ** 31],
-  edition: ['the year of an edition, such as 2027', isEdition],
   mode: ["'development' or 'production'", (mode) => mode === 'development' || mode === 'production'],
-  freezeRows: ['true or false', isBoolean],
-  updateCopy: ["'deep' or 'shallow'", (copy) => copy === 'deep' || copy === 'shallow'],
-  undefinedInPatch: ["'clear' or 'refuse'", (rule) => rule === 'clear' || rule === 'refuse'],
-  readOnlyDates: ['true or false', isBoolean],
-  requireStableRows: ['true or false', isBoolean],
   onError: ['a function', isFunction],
 };
-
-function isBoolean(value: unknown): boolean {
-  return typeof value === 'boolean';
-}
 
 /** @throws `OptionInvalid` */
 export function checkConnectOptions(options: ConnectOptions<Tables, unknown>): void {

@@ -1,6 +1,6 @@
 import type { Observable } from 'rxjs';
 
-import type { Edition, KeyOf, Position, RowOf, Tables, View } from '../../core/facade.js';
+import type { KeyOf, Position, RowOf, Tables, View } from '../../core/facade.js';
 import type { AnswerOf, InputOf } from '../../commands/command-types.js';
 import type { User } from '../../features/sessions/caller.js';
 import type { HistoryChange } from '../protocol/history.js';
@@ -57,18 +57,6 @@ export interface ConnectOptions<S extends Tables, C, U extends User = User> {
    * `development`.
    */
   readonly mode?: 'development' | 'production';
-  /** The edition of the server's store, so that commands have the same effect here. Default: none. */
-  readonly edition?: Edition | undefined;
-  /** As for a store: freezes rows in `production` too. Default: false. */
-  readonly freezeRows?: boolean;
-  /** As for the server's store, so that commands have the same effect here. Default: `deep`. */
-  readonly updateCopy?: 'deep' | 'shallow';
-  /** As for the server's store, so that a patch which it refuses is not shown here. Default: `clear`. */
-  readonly undefinedInPatch?: 'clear' | 'refuse';
-  /** As for the server's store: the setters of stored Dates throw. Default: false. */
-  readonly readOnlyDates?: boolean;
-  /** As for the server's store, so that a row which it refuses is not shown here. Default: false. */
-  readonly requireStableRows?: boolean;
   /**
    * Called with errors that no caller can catch: those that a subscriber or another callback throws, a storage failure,
    * a warning, or the rejection of a command that a closed tab left behind. Default: `console.error`.

@@ -1,4 +1,4 @@
-import { withEdition, type Tables } from '../../core/facade.js';
+import type { Tables } from '../../core/facade.js';
 import type { User } from '../../features/sessions/caller.js';
 import { checkConnectOptions } from './check-options.js';
 import type { Client, ConnectOptions } from './client-types.js';
@@ -28,5 +28,5 @@ export function connect<
   U extends User = User,
 >(options: ConnectOptions<S, C, U>): Client<S, C> {
   checkConnectOptions(options);
-  return new SyncedClient(withEdition('client', options.edition, options)) as Client<S, C>;
+  return new SyncedClient(options) as Client<S, C>;
 }

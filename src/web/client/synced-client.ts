@@ -69,9 +69,7 @@ export class SyncedClient {
   #closed: Promise<void> | undefined;
 
   constructor(options: AnyOptions) {
-    const { url, tables, user, lingerMs = 5000, mode = 'development', updateCopy = 'deep' } = options;
-    const { undefinedInPatch = 'clear', readOnlyDates = false, requireStableRows = false } = options;
-    const freezeRows = options.freezeRows === true || mode === 'development';
+    const { url, tables, user, lingerMs = 5000, mode = 'development' } = options;
     this.#tables = tables;
     const onError = (this.#onError = (error: unknown) => void detached(() => reportError(error, options.onError)));
     this.#warn = warnOnce(onError).warn;
@@ -79,7 +77,7 @@ export class SyncedClient {
     const queue = this.#queue;
     const commands = (this.#commands = new ClientCommands((options.commands ?? {}) as Commands<Tables>, user));
     const replica = (this.#replica = new ClientReplica({
-      options: { tables, mode, freezeRows, updateCopy, undefinedInPatch, readOnlyDates, requireStableRows, onError },
+      options: { tables, mode, onError },
       queue,
       commands,
       selectionOf: (query) => this.#subscriptions.selectionOf(query),

@@ -1,5 +1,5 @@
 import type { Commands } from '../../commands/command-types.js';
-import { editionOf, warnOnce, withEdition, type EventSchemas, type NoEvents, type Tables } from '../../core/facade.js';
+import { warnOnce, type EventSchemas, type NoEvents, type Tables } from '../../core/facade.js';
 import { NODE, type NodeInternals } from '../../fsm/host/node-internals.js';
 import { HALTED, type ReplicatedFsm } from '../../fsm/replicated-fsm.js';
 import type { ReadableStore } from '../../store/facade.js';
@@ -234,10 +234,10 @@ async function reportError(onError: (error: unknown) => unknown, error: unknown)
   }
 }
 
-/** Checks the options, and adds the defaults of the store's edition. */
-function resolveOptions(served: object, options: unknown, names: readonly string[]): AnyServeOptions {
+/** Checks the options, and adds the defaults. */
+function resolveOptions(_served: object, options: unknown, names: readonly string[]): AnyServeOptions {
   const given = checkOptions(options, names);
-  return withEdition('serve', editionOf(storeOf(served)), given);
+  return { requireAllow: true, hideInResults: true, reconnectMs: 60_000, defaultPast: false, ...given };
 }
 
 function checkOptions(options: unknown, names: readonly string[]): AnyServeOptions {

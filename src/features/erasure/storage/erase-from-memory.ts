@@ -29,8 +29,8 @@ export function* eraseFromMemory(parts: ErasureParts, redactor: Redactor, offset
   const batch = (old: AnyBatch): AnyBatch => {
     const changed = redactor.batch(old);
     if (changed === old) return old;
-    if (settings.development) freezePlain(changed, settings.readOnlyDates);
-    else guardBatch(changed, settings);
+    if (settings.development) freezePlain(changed, settings.rules.readOnlyDates);
+    else guardBatch(changed, settings.rules);
     return changed;
   };
   yield* log.erase(batch, redactor.mayChange);

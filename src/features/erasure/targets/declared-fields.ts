@@ -29,14 +29,13 @@ export function allRules({ events, personalMeta = [] }: Declarations): readonly 
  */
 export function checkRules({ settings, engine }: ErasureParts): void {
   for (const rule of allRules(settings)) checkRuleTable(rule, engine.tables.get(rule.table)?.definition);
-  if (!settings.requirePersonal) return;
   const undeclared = [...settings.events].flatMap(([type, { personal }]) => (personal === undefined ? [type] : []));
   if (undeclared.length === 0) return;
   throw invalidDefinition(
     `events.${undeclared[0]}.personal`,
     `is required, since erase would search the events ${undeclared.join(', ')} and could alter unrelated ones. ` +
       'Nothing was erased. Define each with `event(schema, { personal })`, where `[]` says that no field is ' +
-      'personal. `requirePersonal: false` turns this check off',
+      'personal',
   );
 }
 

@@ -16,7 +16,7 @@ import { addEvent, removeStream, truncateStream } from './stream-writes.js';
 import type { SkippedEvents } from '../../encoding/skipped-events.js';
 
 export interface StreamStateSettings {
-  readonly readOnlyDates: boolean;
+  readonly rules: { readonly readOnlyDates: boolean };
   /** The prefixes of `streamsAsState`; undefined without that option. Its tables are among the definitions. */
   readonly streamPrefixes: readonly string[] | undefined;
   readonly events: EventDefinitions;
@@ -62,7 +62,8 @@ export class StreamState implements StreamReader {
   open(logged: AnyStream, rows: ReadRow): AnyStream {
     const { name, head } = logged;
     if (!this.includes(name)) return logged;
-    const { events, skippedEvents, readOnlyDates } = this.#settings;
+    const { events, skippedEvents } = this.#settings;
+    const { readOnlyDates } = this.#settings.rules;
     // Distinguish the stream from a later one of the same name by its last event's offset or, if deleted, its start.
     const identity = (): unknown => rows(EVENTS_TABLE, [name, head])?.['offset'] ?? -streamRow(rows, name, head).start;
     const opened = identity();
@@ -73,7 +74,8 @@ export class StreamState implements StreamReader {
 
   openIn(logged: AnyStream, rows: ReadRow, own: readonly AnyStreamEvent[], truncated: () => number): AnyStream {
     const { name, head } = logged;
-    const { events, skippedEvents, readOnlyDates, machine } = this.#settings;
+    const { events, skippedEvents, machine } = this.#settings;
+    const { readOnlyDates } = this.#settings.rules;
     if (!this.includes(name)) {
       if (machine === undefined) return logged;
       return machine.release === undefined ? new LocalStream(logged, machine.halt) : unreadableStream(logged);

@@ -122,8 +122,8 @@ export class Delivery {
     const { parts, settings, term, emitter, moveTo } = this.#parts;
     const copy = this.#copy;
     const unregister = parts.subscribers.add('changes', settings.label, () => copy.offset);
-    const capture = parts.settings.incrementalErasure ? new ErasureCapture(this.#parts, copy) : undefined;
-    const stopCapture = capture && parts.feed.add(capture);
+    const capture = new ErasureCapture(this.#parts, copy);
+    const stopCapture = parts.feed.add(capture);
     const isAtSource = reachesSource(parts.logKind.progress?.());
     try {
       if (this.#loss === undefined && !this.#stamp.wasRestored) moveTo(copy.mark);

@@ -82,7 +82,7 @@ function* takeOver(parts: StartParts, before: Delivery): Steps<Start> {
 /** Waits while the log belongs to another environment, so that a copy never writes to the original's targets. */
 function* whenInOwnEnvironment(start: StartParts): Steps<void> {
   const { parts, term, emitter, reports } = start;
-  const stored = parts.settings.requireSubscriptionEnvironment ? start.stored : undefined;
+  const stored = parts.settings.isForTool ? undefined : start.stored;
   if (stored !== undefined)
     yield* watched(start, () => 'waits for the leader to record its `environment`', whenNamed(start, stored));
   const { metadata } = stored ?? parts;

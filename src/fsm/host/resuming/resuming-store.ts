@@ -1,14 +1,6 @@
 import { concatWith, defer, EMPTY, ignoreElements } from 'rxjs';
 
-import {
-  EDITION,
-  editionOf,
-  INSPECT,
-  MemoirError,
-  warnOnce,
-  type Position,
-  type Tables,
-} from '../../../core/facade.js';
+import { INSPECT, MemoirError, warnOnce, type Position, type Tables } from '../../../core/facade.js';
 import {
   COMPACT,
   HISTOGRAMS,
@@ -50,7 +42,6 @@ export function resumingStore(stores: StoreSwitch, own: object): ReadableStore<T
     {
       ...Object.fromEntries(GETTERS.map((name) => [name, { get: () => present()[name], enumerable: true }])),
       ...Object.fromEntries([COMPACT, INSPECT].map((key) => [key, { value: forward(key) }])),
-      [EDITION]: { get: () => editionOf(present()) },
       [PAST]: { value: () => pastReads(stores) },
       [SETUP]: { value: setup },
       [HISTOGRAMS]: { value: () => histograms },

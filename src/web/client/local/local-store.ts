@@ -71,7 +71,7 @@ export class LocalStore {
       return mirrorTable(name, options.tables, fields, () => this.#isTrusted);
     });
     this.#tables = new Map(tables.map((one) => [one.name, one]));
-    this.guards = { freezeRows: options.freezeRows === true, readOnlyDates: options.readOnlyDates === true };
+    this.guards = { freezeRows: true, readOnlyDates: true };
     this.store = createStore({
       ...options,
       tables: Object.fromEntries(tables.map(({ name, table }) => [name, table])),
