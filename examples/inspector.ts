@@ -65,7 +65,7 @@ function trade(shop: Shop, n: number): void {
 /** Opens the shop and lets it trade for a while, the same every time. */
 export function openShop(): { readonly shop: Shop; readonly next: () => void } {
   let now = Date.UTC(2026, 2, 2, 8);
-  const shop = createStore({ edition: 2027.1, tables, events, clock: () => (now += 97_000) });
+  const shop = createStore({ tables, events, clock: () => (now += 97_000) });
   shop.transact((tx) => {
     for (const name of CUSTOMERS) tx.customers.insert({ name, mail: `${name.toLowerCase()}@example.org` });
     for (let part = 0; part < 5; part++) tx.stock.insert({ shop: 'paris', part, count: 500 });

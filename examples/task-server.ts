@@ -49,7 +49,7 @@ type Tx = Transaction<typeof tables>;
 
 /** Creates an empty store. Tests pass a clock, to get the same history every time. */
 export function createTaskStore(clock?: () => number): TaskStore {
-  return createStore({ edition: 2027.1, tables, ...(clock && { clock }) });
+  return createStore({ tables, ...(clock && { clock }) });
 }
 
 /** Thrown for a move that the definition does not allow. The message lists the allowed ones. */

@@ -24,7 +24,7 @@ const events = { Deposited: Deposit, Paid: Payment };
 
 rmSync('wallet-demo', { recursive: true, force: true }); // so that you can run this again
 const log = fileLog({ dir: 'wallet-demo' });
-const first = await openStore({ edition: 2027.1, events, log });
+const first = await openStore({ events, log });
 
 const batch = await first.transact((tx) => {
   tx.emit('Deposited', { user: 'ada', cents: 1000, byCard: true }, { stream: 'wallet-ada' });
@@ -85,7 +85,7 @@ const sales = pipeline({
 });
 
 await first.close();
-const options = { edition: 2027.1, events, projections: [sales] };
+const options = { events, projections: [sales] };
 const store = await openStore({ ...options, log });
 console.log(store.now().shops.get('bakery')); // { shop: 'bakery', cents: 200 }
 

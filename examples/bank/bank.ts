@@ -37,7 +37,7 @@ function update(tx: Fold<typeof tables, Readonly<Record<never, never>>>, event: 
 
 /** Creates an empty bank. It stores only events, and a projection of them. */
 export function createBank() {
-  return createStore({ edition: 2027.1, tables: {}, events, projections: [accounts] });
+  return createStore({ tables: {}, events, projections: [accounts] });
 }
 export type Bank = ReturnType<typeof createBank>;
 

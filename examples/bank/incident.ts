@@ -15,8 +15,7 @@ import { commandsWith, tables } from './counter.js';
 const right = commandsWith({ feePercent: 1 });
 const wrong = commandsWith({ feePercent: 10 });
 
-const createBank = () =>
-  createStore({ edition: 2027.1, tables: { ...tables, ...sessionTables() }, events, projections: [accounts] });
+const createBank = () => createStore({ tables: { ...tables, ...sessionTables() }, events, projections: [accounts] });
 type Bank = ReturnType<typeof createBank>;
 
 /** Runs the demo; `say` receives each line of output. */

@@ -27,7 +27,7 @@ const log = {
   postgres: () => postgresLog({ connectionString: urls, ...options }),
 }[engine]();
 const onError = (error: unknown): void => console.error(`${address}: ${messageOf(error)}`);
-const store = await openStore({ edition: 2027.1, tables: { tickets }, log, retain: 'all', stateHash: true, onError });
+const store = await openStore({ tables: { tickets }, log, retain: 'all', stateHash: true, onError });
 
 createServer((request, response) => {
   const id = request.url?.split('/')[2];

@@ -50,7 +50,6 @@ export type Tx = Transaction<typeof tables>;
 export function createHistory(): History {
   // No limits, because subjects in git can have any length.
   return createStore({
-    edition: 2027.1,
     tables,
     keep: 'all',
     mode: 'production',

@@ -10,10 +10,10 @@ const commands = { addJob: commandOn(tables)(t.string, (tx, id) => void tx.jobs.
 /** Stops the leader of three nodes, writes without it, and reads from each node after it has returned. */
 export async function showCluster(): Promise<readonly string[]> {
   const cluster = localCluster();
-  const start = (id: string) => openNode({ edition: 2027.1, tables, commands, consensus: cluster.member(id) });
+  const start = (id: string) => openNode({ tables, commands, consensus: cluster.member(id) });
   const lines = [
     'The nodes a, b and c share a simulated Raft log. For real Raft: npm run example:raft',
-    '> start = (id) => openNode({ edition: 2027.1, tables, commands, consensus: cluster.member(id) })',
+    '> start = (id) => openNode({ tables, commands, consensus: cluster.member(id) })',
   ];
   const report = (call: string, result: string) => lines.push(`> ${call.padEnd(28)}${result}`);
 

@@ -33,7 +33,6 @@ export async function openCompanies(dir: string, send: SendMail) {
   });
   const log = fileLog({ dir: join(dir, 'directory') });
   const directory = await openStore({
-    edition: 2027.1,
     environment: environmentName(),
     tables: { users, memberships },
     events,

@@ -37,7 +37,6 @@ export function helpdeskOptions(send: SendMail) {
   });
   // In the session tables, the server records which commands have run.
   return {
-    edition: 2027.1,
     environment: environmentName(),
     tables: { ...tables, ...sessionTables() },
     events,

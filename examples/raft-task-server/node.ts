@@ -18,7 +18,6 @@ if (!environment) throw new Error('set APP_ENV, such as development or productio
 
 const timeOut = async (task: string): Promise<void> => void (await node.run('timeOut', task));
 const node = await openNode({
-  edition: 2027.1,
   environment,
   tables,
   events,

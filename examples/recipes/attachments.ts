@@ -57,7 +57,6 @@ const environment = process.env['APP_ENV'];
 if (!environment) throw new Error('set APP_ENV, such as development or production');
 const log = fileLog({ dir: join(home, 'data') });
 const store = await openStore({
-  edition: 2027.1,
   environment,
   tables: { ...tables, ...sessionTables() },
   events,

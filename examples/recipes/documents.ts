@@ -4,7 +4,7 @@ import { createStore, type MemoirError } from 'memoir';
 import { content, events, tables, textOf, type Edit } from './chunked-text.js';
 
 // A real program opens the store from a log, with `openStore`.
-const store = createStore({ edition: 2027.1, tables, events, projections: [content] });
+const store = createStore({ tables, events, projections: [content] });
 
 /** @param revision the number of edits in the text that the user saw */
 function save(edit: Edit, revision: number) {

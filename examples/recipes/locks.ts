@@ -5,8 +5,8 @@ import { localCluster } from 'memoir/testing';
 import { commands, tables, withLock } from './lock-service.js';
 
 const cluster = localCluster();
-const a = await openNode({ edition: 2027.1, tables, commands, consensus: cluster.member('a') });
-const b = await openNode({ edition: 2027.1, tables, commands, consensus: cluster.member('b') });
+const a = await openNode({ tables, commands, consensus: cluster.member('a') });
+const b = await openNode({ tables, commands, consensus: cluster.member('b') });
 
 async function count(node: typeof a, token: number) {
   const { value = '0', version = 0 } = (await node.read((db) => db.values.get('deploys'))) ?? {};

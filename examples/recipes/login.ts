@@ -22,7 +22,7 @@ const passwords = table(Password, { primaryKey: 'user', references });
 const indexes = { byUser: ['user'] } as const;
 const sessions = table(Session, { primaryKey: 'digest', expires: 'expires', indexes, references });
 const dir = await mkdtemp(join(tmpdir(), 'login-'));
-const store = await openStore({ edition: 2027.1, tables: { users, passwords, sessions }, log: fileLog({ dir }) });
+const store = await openStore({ tables: { users, passwords, sessions }, log: fileLog({ dir }) });
 
 const SESSION_SECONDS = 14 * 24 * 3600;
 const SCRYPT = { N: 2 ** 15, r: 8, p: 3, maxmem: 2 ** 26 };
@@ -113,7 +113,7 @@ const cookie = (await post('/login', ada)).headers.get('set-cookie')!.split(';')
 const me = queryOn({ users })('users', {});
 const user = { id: store.now().users.findOrThrow('byEmail', ada.email).id };
 console.log((await post('/api/query', { query: me }, { cookie, 'sec-fetch-site': 'cross-site' })).status); // 403
-const client = connect({ edition: 2027.1, url: '/api', tables: { users }, user, headers: { cookie }, fetch: send });
+const client = connect({ url: '/api', tables: { users }, user, headers: { cookie }, fetch: send });
 const synced = await firstValueFrom(client.live(me).pipe(filter(({ isLoading }) => !isLoading)));
 console.log(synced.value[0]?.email); // ada@example.org
 const changes = await send('/api/changes', { headers: { cookie } });

@@ -45,7 +45,7 @@ const commands = {
 };
 
 // On the server.
-const store = createStore({ edition: 2027.1, tables: { ...tables, ...sessionTables() } });
+const store = createStore({ tables: { ...tables, ...sessionTables() } });
 const handler = serve(store, {
   commands,
   authenticate: () => ({ user: { id: 'ada' } }), // replace this with your login
@@ -64,7 +64,7 @@ store.transact((tx) => {
   tx.tickets.insert({ id: 2, project: 'app', title: 'secret' });
 });
 const fetch = (url: string, init: RequestInit) => handler(new Request(url, init));
-const client = connect({ edition: 2027.1, url: 'http://localhost', tables, commands, user: { id: 'ada' }, fetch });
+const client = connect({ url: 'http://localhost', tables, commands, user: { id: 'ada' }, fetch });
 const all = query('tickets', {});
 const titles = () => client.peek(all).value.map(({ title }) => title);
 const rename = (id: number, title: string) =>

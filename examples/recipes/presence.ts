@@ -25,7 +25,7 @@ const whoIsOnline = queryOn(tables)('online', { select: ['user'] });
 
 // The main store, which a real program opens from a log.
 const users = table(z.object({ id: z.string(), team: z.string() }), { primaryKey: 'id' });
-const main = createStore({ edition: 2027.1, tables: { users } });
+const main = createStore({ tables: { users } });
 const authenticate = ({ headers }: RequestHead) => {
   const user = main.now().users.get(headers.get('x-demo-user') ?? ''); // replace this with your login
   return user && { user };
@@ -35,7 +35,6 @@ const api = serve(main, { prefix: '/api', authenticate, access: { users: { read:
 // The presence store, which stays in memory.
 let skippedMs = 0;
 const presence = createStore({
-  edition: 2027.1,
   tables: { ...tables, ...sessionTables() },
   keep: { batches: 100 },
   clock: () => Date.now() + skippedMs, // only for the demonstration below
@@ -53,7 +52,6 @@ const app = (request: Request) => (new URL(request.url).pathname.startsWith('/pr
 // In the browser.
 function join(user: { id: string; team: string }) {
   const client = connect({
-    edition: 2027.1,
     url: 'http://localhost/presence',
     tables,
     commands,

@@ -66,7 +66,7 @@ const commands = {
   }),
 };
 
-// A bare machine, which takes no edition, stands in for a cluster here. So the rest does what a node does by itself.
+// A bare machine stands in for a cluster here. So the rest does what a node does by itself.
 const create = () => createFsm({ tables, events, commands, checkPurity: { every: 1 } });
 let fsm = create();
 const apply = (data: Uint8Array) => fsm.apply({ index: fsm.appliedIndex + 1, term: 1, data }).status;

@@ -100,7 +100,6 @@ export function openCheckout(
   });
   const opening: Promise<Checkout> = openStore({
     ...options,
-    edition: 2027.1,
     tables,
     events,
     effects: [provider, timeouts],

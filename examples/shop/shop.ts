@@ -48,7 +48,7 @@ export const hours = window({
 
 /** Creates an empty shop. */
 export function createShop(clock: () => number) {
-  return createStore({ edition: 2027.1, tables: {}, events, clock, projections: [salesV1] });
+  return createStore({ tables: {}, events, clock, projections: [salesV1] });
 }
 export type Shop = ReturnType<typeof createShop>;
 

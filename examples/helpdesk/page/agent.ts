@@ -7,7 +7,6 @@ import { tables } from '../tables.js';
 export function connectAs(id: string, company: string) {
   const headers = { 'x-agent': id };
   return connect({
-    edition: 2027.1,
     url: '/api',
     store: company,
     tables,

@@ -6,7 +6,7 @@ import { tables } from './model';
 
 function open() {
   const log = fileLog({ dir: process.env.DATA_DIR ?? 'data' });
-  return openStore({ edition: 2027.1, tables: { ...tables, ...sessionTables() }, log });
+  return openStore({ tables: { ...tables, ...sessionTables() }, log });
 }
 
 // Next.js loads this module for each bundle, and again after an edit. They all share one store.
