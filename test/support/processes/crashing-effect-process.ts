@@ -27,7 +27,7 @@ const mails = mailsTo(async (id) => {
   if (id === 'p1') process.kill(process.pid, 'SIGKILL');
   print(`end ${id}`);
 });
-const definitions = { tables, events, effects: [mails], onError: () => undefined };
+const definitions = { tables, events, effects: [mails], environment: 'test', onError: () => undefined };
 
 async function open(): Promise<{ stores: readonly Store[]; close: () => Promise<void> }> {
   const shared = { connectionString, name, takeoverMs };

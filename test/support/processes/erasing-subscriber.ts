@@ -8,7 +8,7 @@ import { openStore, table } from '../../../src/entries/index.js';
 import { fileLog } from '../../../src/entries/log-file.js';
 
 const tables = { users: table(t.strict({ id: t.string }), { primaryKey: 'id' }) };
-const store = await openStore({ tables, incrementalErasure: true, log: fileLog({ dir: process.argv[2]! }) });
+const store = await openStore({ tables, environment: 'test', log: fileLog({ dir: process.argv[2]! }) });
 if (!store.now().users.has('bob')) for (const id of ['ada', 'bob']) await store.transact((tx) => tx.users.put({ id }));
 
 store.changes({ name: 'copy', initial: true }).subscribe(({ marker, changes, ack }) => {

@@ -89,7 +89,7 @@ const snapshotEvery = { batches: Infinity };
 const dir = mkdtempSync(join(tmpdir(), 'memoir-'));
 await measure(
   process.argv[2] === 'log'
-    ? () => openStore({ ...options, log: fileLog({ dir, fsync: 'never', snapshotEvery }) })
+    ? () => openStore({ ...options, retain: options.keep, log: fileLog({ dir, fsync: 'never', snapshotEvery }) })
     : () => Promise.resolve(createStore({ ...options, codec: avro }) as unknown as AnyStore),
 );
 process.exit(0);

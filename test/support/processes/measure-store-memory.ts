@@ -22,7 +22,7 @@ const items = () => table(Item, { primaryKey: 'id', indexes: { byParent: ['paren
 const filled = { boards: items(), cards: items(), comments: items(), labels: items() };
 const tables = { ...filled, members: items(), lists: items(), files: items(), notes: items(), ...sessionTables() };
 const locks = table(t.strict({ id: t.string, until: t.number }), { primaryKey: 'id', expires: 'until' });
-const features = { tables: { ...tables, locks }, events, effects: [mailsTo(() => undefined)] };
+const features = { tables: { ...tables, locks }, events, effects: [mailsTo(() => undefined)], environment: 'test' };
 const hasFeatures = process.argv[2] === 'features';
 const root = mkdtempSync(join(tmpdir(), 'memoir-'));
 

@@ -20,7 +20,7 @@ function connect() {
 }
 
 const random = new TestRandom(Number(seed));
-const store = await openStore({ ...bank, log: fileLog({ dir }) });
+const store = await openStore({ ...bank, environment: 'test', log: fileLog({ dir }) });
 const copy = mirror(store, { ...connect(), ...ALL });
 
 async function write(): Promise<never> {

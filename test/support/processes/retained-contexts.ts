@@ -22,7 +22,8 @@ const seen = new Set<string>();
 const note = (): void => void seen.add(request.getStore()?.name ?? 'none');
 const locks = memoir.table(t.strict({ id: t.string, until: t.number }), { primaryKey: 'id', expires: 'until' });
 const events = { Rang: t.strict({}) };
-const options = { tables: { locks }, events, effects: [memoir.effects({ name: 'bell', events, on: { Rang: note } })] };
+const bell = memoir.effects({ name: 'bell', events, on: { Rang: note } });
+const options = { tables: { locks }, events, effects: [bell], environment: 'test' };
 const log = (name: string) => fileLog({ dir: join(process.argv[2]!, name) });
 
 async function useStores() {

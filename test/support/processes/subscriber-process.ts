@@ -60,10 +60,11 @@ process.on('SIGUSR2', () => ending.abort());
 
 const target = new pg.Pool({ connectionString: url, max: 1, options: '-c synchronous_commit=off' });
 const store = await (log === 'folder'
-  ? openStore({ tables, events, log: fileLog({ dir }) })
+  ? openStore({ tables, events, environment: 'test', log: fileLog({ dir }) })
   : openStore({
       tables,
       events,
+      environment: 'test',
       log: postgresLog({ connectionString: url, name: 'log', writers: 'many', takeoverMs: 500 }),
     }));
 await store.transact((tx) => {

@@ -19,7 +19,10 @@ const shared = {
 };
 const Row = z.object({ id: z.string(), isLate: z.boolean() });
 const tables = { rows: table(Row, { primaryKey: 'id' }) };
-const commands = { put: commandOn(tables)(z.string(), (tx, id) => tx.rows.put({ id, isLate: isLate() }).isLate) };
+const put = commandOn(tables)(z.string(), (tx, id) => tx.rows.put({ id, isLate: isLate() }).isLate, {
+  allow: () => true,
+});
+const commands = { put };
 
 function fold(): unknown {
   const events = { Added: z.object({ id: z.string() }) };

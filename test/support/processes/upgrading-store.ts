@@ -30,6 +30,6 @@ const split = upgrade({
   },
 });
 
-const store = await openStore({ tables, upgrades: [split], drop: 'all', log: fileLog({ dir }) });
+const store = await openStore({ tables, upgrades: [split], drop: ['customers.street'], log: fileLog({ dir }) });
 writeSync(1, `open ${store.head}\n`);
 await store.close();

@@ -24,7 +24,10 @@ import { TestRandom } from '../random/test-random.js';
 const accounts = table(z.object({ id: z.string(), owner: z.string(), limit: z.int() }), { primaryKey: 'id' });
 const Posting = z.object({ account: z.string(), memo: z.string(), cents: z.int() });
 const personal = { table: 'accounts', key: 'account', fields: { memo: '' } } as const;
-export const events = { Posted: event(Posting, { personal }), Closed: z.object({ account: z.string() }) };
+export const events = {
+  Posted: event(Posting, { personal }),
+  Closed: event(z.object({ account: z.string() }), { personal: [] }),
+};
 export const tables = { accounts };
 export const DERIVED = ['balances', 'peaks', 'owners', 'postings'];
 

@@ -13,11 +13,16 @@ type Store = DurableStore<typeof tables>;
 /** Errors reported to `onError`. A test file must check after each test that none are left. */
 export const errors: unknown[] = [];
 
+/** Without `retain`, the log retains as much as `keep`. */
 export const openOn = (
   medium: MemoryMedium,
   options: Partial<OpenOptions<typeof tables>> = {},
   plan: Partial<LogPlan> = {},
-) => openStore({ tables, log: medium.plan(plan), onError: (error) => errors.push(error), ...options });
+) => {
+  const retain = options.keep ?? plan.keep;
+  const onError = (error: unknown) => errors.push(error);
+  return openStore({ tables, log: medium.plan(plan), onError, ...(retain && { retain }), ...options });
+};
 
 export const put = (store: Store, id: string, n = 0, name?: string) =>
   store.transact((tx) => tx.items.put({ id, n }), name === undefined ? {} : { id: name });

@@ -96,6 +96,7 @@ export class Session {
       tables,
       log,
       keep,
+      retain: keep,
       idWindow: ID_WINDOW,
       stateHash: true,
       clock: () => this.#world.clock,
@@ -205,7 +206,7 @@ export class Session {
     for (const item of call.puts) rows.set(item.id, item);
     const sequence = before.sequence + (call.sequence ? 1 : 0);
     const isSame = JSON.stringify(sorted(rows)) === JSON.stringify(sorted(before.rows));
-    if (isSame && !call.sequence) return { ...common, outcome: 'empty' };
+    if (isSame && !call.sequence && call.id === undefined) return { ...common, outcome: 'empty' };
     states.push({ rows, sequence, id: call.id });
     return { ...common, outcome: head + 1, after: head + 1 };
   }

@@ -4,13 +4,14 @@ import * as z from 'zod';
 import { writeUint32, ByteWriter } from '../../../src/codecs/bytes/byte-writer.js';
 import { crc32c } from '../../../src/codecs/bytes/crc32c.js';
 import { avro } from '../../../src/entries/avro.js';
-import { json, openStore, projection, schedule, table, type MemoirError } from '../../../src/entries/index.js';
+import { event, json, openStore, projection, schedule, table, type MemoirError } from '../../../src/entries/index.js';
 import type { Row, Store } from '../../model/harness/store-types.js';
 import { SimulatedDisk } from '../logs/simulated-disk.js';
 import { SimulatedHost } from '../logs/simulated-host.js';
 import { TestRandom } from '../random/test-random.js';
 
-const events = { Paid: z.object({ user: z.string(), cents: z.int() }) };
+const Payment = z.object({ user: z.string(), cents: z.int() });
+const events = { Paid: event(Payment, { personal: [] }) };
 
 /** Rows that no batch changes. The middle one is in a block of a snapshot that only the loading of rows decodes. */
 const PADDING = ['first', 'second', 'middle', 'fourth', 'last'].map((text, id) => ({ id, text: text.padEnd(70_000) }));
@@ -43,7 +44,7 @@ function definitionsOf(release: number) {
     name: 'totals',
     version,
     events,
-    tables: { totals: table(events.Paid, { primaryKey: 'user' }) },
+    tables: { totals: table(Payment, { primaryKey: 'user' }) },
     on: {
       Paid: (tx, { data: { user, cents } }) =>
         void tx.totals.put({ user, cents: (tx.totals.get(user)?.cents ?? 0) + version * cents }),

@@ -11,18 +11,19 @@ import type { Store } from '../../model/harness/store-types.js';
 const Row = z.object({ id: z.string(), n: z.number(), secret: z.string().optional() });
 const rows = (options = {}) => table(Row, { primaryKey: 'id', indexes: { byN: ['n'] }, ...options });
 const Data = z.object({ n: z.number() });
+const Impersonal = event(Data, { personal: [] });
 
 const first = {
   tables: { kept: rows(), migrated: rows(), oldName: rows(), dropped: rows() },
-  events: { Kept: Data, Migrated: Data, Dropped: Data },
+  events: { Kept: Impersonal, Migrated: Impersonal, Dropped: Impersonal },
 };
 const second = {
   tables: { added: rows(), kept: rows(), migrated: rows(), renamed: rows({ aliases: ['oldName'] }) },
   migrate: { migrated: { 2: (row: z.infer<typeof Row>) => ({ ...row, id: `old ${row.id}` }) } },
   events: {
-    Added: Data,
-    Kept: Data,
-    Migrated: event(Data, { migrate: { 2: (_: object, { meta }) => ({ n: meta['step'] as number }) } }),
+    Added: Impersonal,
+    Kept: Impersonal,
+    Migrated: event(Data, { personal: [], migrate: { 2: (_: object, { meta }) => ({ n: meta['step'] as number }) } }),
   },
   drop: ['dropped', 'Dropped'],
 };

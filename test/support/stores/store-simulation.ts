@@ -251,7 +251,7 @@ export class StoreSimulation {
         const log = this.#host.plan(this.#disk, this.#options);
         // Errors of the disk also reject the calls that they affect.
         const onError = (): void => undefined;
-        const options = { tables, log, keep: this.#keep, idWindow: ID_WINDOW, onError };
+        const options = { tables, log, keep: this.#keep, retain: this.#keep, idWindow: ID_WINDOW, onError };
         const opening = this.#isSync ? openStore({ ...options, sync: true }) : openStore(options);
         this.#store = (await this.#host.fireTimersUntil<unknown>(opening)) as DurableStore<Tables>;
         break;

@@ -23,7 +23,8 @@ export function taskFolder() {
   const closeLater = <A extends { close(): unknown }>(store: A) => (stores.push(store), store);
   const open = async (options: Partial<OpenOptions<typeof tables>> = {}, files: Partial<FileLogOptions> = {}) => {
     const log = fileLog({ dir: folder(), segmentBytes: 2000, fsync: 'never', ...files });
-    return closeLater(await openStore({ tables, log, keep: { batches: 5 }, ...options }));
+    const { keep = { batches: 5 } } = options;
+    return closeLater(await openStore({ tables, log, keep, retain: keep, environment: 'test', ...options }));
   };
   return { folder, open, closeLater };
 }

@@ -27,7 +27,7 @@ export async function openTeams(logs: StoreLogs, options: object = {}, handle?: 
     },
   });
   const onError = (error: unknown, name?: string) => void errors.push([error, name]);
-  const teams = await openStores({ tables, events, effects: [mails], logs, onError, ...options });
+  const teams = await openStores({ tables, events, effects: [mails], environment: 'test', logs, onError, ...options });
   onTestFinished(() => teams.close());
   const create = { create: true };
   return {
