@@ -131,7 +131,7 @@ export interface CommandAccessOptions<S extends Tables, I, E extends EventSchema
   /**
    * Returns true if the user may run the command with this input; otherwise it is rejected with `NotAllowed`. It runs
    * in the transaction, wherever the handler does, and must be as deterministic. `true` states that every user may, or
-   * that the handler checks.
+   * that the handler checks. `serve` refuses a command without it.
    */
   readonly allow?: true | ((tx: Transaction<S, E>, user: U, input: NoInfer<I>) => boolean);
 }

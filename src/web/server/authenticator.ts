@@ -5,33 +5,28 @@ import type { Incoming, RequestHead } from './http/exchange.js';
 import { closedError, timedOut } from './http/problems.js';
 import { invalidOption } from './limits.js';
 import { checkLogin, loginEnded, type Authenticate, type CheckedLogin } from './login.js';
-import { warnOfFixedUser } from './middleware-user.js';
 import type { AnyServeOptions } from './options.js';
 import type { RequestContext } from './request-context.js';
 import type { ServerParts } from './route.js';
 import { startBackgroundTimer } from './timer.js';
 
 const REAUTHENTICATE_MS = 60_000;
-
-/** How many streams `#probe` checks, at one extra `authenticate` call each. Several, as kinds of login can differ. */
-const PROBES_MAX = 10;
+const RECONNECT_MS = 60_000;
 
 /** Calls the program's `authenticate`: for each request, and again while a stream is open. */
 export class Authenticator {
   readonly #authenticate: Authenticate;
   readonly #intervalMs: number;
-  /** Undefined if the program has not stated it. */
-  readonly #reconnectMs: number | undefined;
+  readonly #reconnectMs: number;
   readonly #parts: ServerParts;
   /** The reject functions of the calls that are still pending, with the option that was called. */
   readonly #pending = new Map<(error: unknown) => void, string>();
-  #probes = 0;
 
   /** @throws `DefinitionInvalid` */
   constructor(options: AnyServeOptions, parts: ServerParts) {
-    const { authenticate, reauthenticateMs = REAUTHENTICATE_MS, reconnectMs } = options;
+    const { authenticate, reauthenticateMs = REAUTHENTICATE_MS, reconnectMs = RECONNECT_MS } = options;
     checkInterval('reauthenticateMs', reauthenticateMs);
-    if (reconnectMs !== undefined) checkInterval('reconnectMs', reconnectMs);
+    checkInterval('reconnectMs', reconnectMs);
     this.#authenticate = authenticate;
     this.#intervalMs = reauthenticateMs;
     this.#reconnectMs = reconnectMs;
@@ -64,7 +59,6 @@ export class Authenticator {
   watch(context: RequestContext): void {
     this.#limitLife(context);
     if (this.#intervalMs === Infinity || context.isAborted) return;
-    this.#probe(context);
     const user = snapshotOf(context.user);
     const check = async (): Promise<void> => {
       const login = await this.loginOf(context.incoming);
@@ -84,21 +78,11 @@ export class Authenticator {
     context.onAbort(() => cancel());
   }
 
-  /**
-   * For a stream that never expires, warns if `authenticate` takes the user from a middleware, and so misses logouts.
-   */
-  #probe(context: RequestContext): void {
-    if (this.#reconnectMs !== undefined || context.expires !== Infinity) return;
-    // With one parameter, `authenticate` does not read the source.
-    if (context.incoming.source === undefined || this.#authenticate.length === 1) return;
-    if (this.#probes++ < PROBES_MAX) void warnOfFixedUser(this.#authenticate, context, this.#parts.warn);
-  }
-
+  /** Middleware runs only once per request, so a stream must connect again to notice a logout there. */
   #limitLife(context: RequestContext): void {
-    const ms = this.#reconnectMs ?? Infinity;
-    if (ms === Infinity) return;
+    if (this.#reconnectMs === Infinity) return;
     const end = (): void => context.abort(loginEnded('the stream has reached its longest life: connect again'));
-    context.onAbort(startBackgroundTimer(spread(ms), end));
+    context.onAbort(startBackgroundTimer(spread(this.#reconnectMs), end));
   }
 
   /** Waits for the result of the function in an option, for at most `msPerAuthentication`. */

@@ -104,7 +104,7 @@ export interface ServedHandler<U extends User = User, C = unknown> extends Store
    *
    * const tables = { notes: table(t.strict({ id: t.string, by: t.string }), { primaryKey: 'id' }) };
    * const command = commandOn(tables).forUser<{ id: string }>();
-   * const add = command(t.string, (tx, id, { user }) => tx.notes.insert({ id, by: user.id }));
+   * const add = command(t.string, (tx, id, { user }) => tx.notes.insert({ id, by: user.id }), { allow: true });
    * const store = createStore({ tables: { ...tables, ...sessionTables() } });
    * const handler = serve(store, { commands: { add }, authenticate: () => undefined });
    * console.log(await handler.run('add', 'n1', { user: { id: 'ada' } })); // { id: 'n1', by: 'ada' }

@@ -59,20 +59,16 @@ export interface ServeOptions<
    */
   readonly reauthenticateMs?: number;
   /**
-   * The longest life of a stream, in ms. Its client then connects again, and so passes your middleware again. Set it
-   * if `authenticate` takes the user from a middleware: no other check would see a logout. Default: `Infinity`.
+   * The longest life of a stream, in ms. Its client then connects again, and so passes your middleware again. If
+   * `authenticate` takes the user from a middleware, no other check sees a logout. `Infinity` keeps streams open.
+   * Default: 60,000.
    */
   readonly reconnectMs?: number;
   /**
-   * The commands that clients can run, by name, defined with `commandOn`. The store must have the `sessionTables`.
-   * Default: none.
+   * The commands that clients can run, by name, defined with `commandOn`. Each must have the option `allow`, except in
+   * the previous release of a node. The store must have the `sessionTables`. Default: none.
    */
   readonly commands?: C;
-  /**
-   * Makes `serve` refuse a command without the option `allow`, which every user could run. The previous release of a
-   * node is exempt. Default: false.
-   */
-  readonly requireAllow?: boolean;
   /**
    * Only for a state machine: appends a command to its replicated log. Without it, the machine is served read-only.
    * Default: none.
@@ -94,7 +90,7 @@ export interface ServeOptions<
    * span. Invalid values are ignored, as is a `tracestate` of more than 512 characters; `baggage` is never stored. If
    * the function throws, `onError` gets the error, and the commands run without a trace. A command that is sent again
    * keeps its first trace. With `forward`, the writer's option applies. In a state machine, the trace is part of the
-   * entry, which nodes before memoir 0.4 cannot read. Default: false.
+   * entry. Default: false.
    *
    * With OpenTelemetry, the function returns an object that it has passed to
    * `propagation.inject(context.active(), carrier)`. Without a server, pass that object as the `meta` of `transact`. A
@@ -162,14 +158,12 @@ export const OPTION_NAMES: readonly string[] = [
   'reauthenticateMs',
   'reconnectMs',
   'commands',
-  'requireAllow',
   'propose',
   'forward',
   'trace',
   'record',
   'openApi',
   'access',
-  'defaultPast',
   'hideInResults',
   'relations',
   'events',

@@ -14,6 +14,7 @@ import { machineRouting } from './cluster/machine-routing.js';
 import { NODE_OPTION_NAMES, type ServeNodeOptions } from './cluster/node-options.js';
 import { nodeRouting } from './cluster/node-routing.js';
 import { directRun } from './commands/direct-run.js';
+import { refuseUnguarded } from './commands/unguarded-commands.js';
 import { ForwardFailures } from './forwarding/forward-failures.js';
 import { OriginalHeads } from './forwarding/original-heads.js';
 import type { DrainableHandler } from './handler-types.js';
@@ -128,7 +129,7 @@ export function serve<
  *
  * const tables = { notes: table(t.strict({ id: t.string, by: t.string }), { primaryKey: 'id' }) };
  * const command = commandOn(tables).forUser<{ id: string }>();
- * const add = command(t.string, (tx, id, { user }) => void tx.notes.insert({ id, by: user.id }));
+ * const add = command(t.string, (tx, id, { user }) => void tx.notes.insert({ id, by: user.id }), { allow: true });
  * const store = createStore({ tables: { ...tables, ...sessionTables() } });
  * const handler = serve(store, { commands: { add }, authenticate: () => ({ user: { id: 'ada' } }) });
  *
@@ -154,13 +155,13 @@ export function serve(served: object, options: unknown): DrainableHandler {
   const hosting = (served as Partial<HasHosting> | undefined)?.[HOSTING];
   if (hosting === undefined) return serveRoutes(served, options, createRoutes);
   using blank = hosting.createBlank();
-  const given = checkStoresOptions(resolveOptions(blank, options, STORES_OPTION_NAMES));
+  const given = checkStoresOptions(checkOptions(options, STORES_OPTION_NAMES));
   return createHandler(blank, given, (parts) => storesRouting(hosting, parts, given));
 }
 
 /** Implements `serve`, for any routes. */
 export function serveRoutes(served: object, options: unknown, routesOf: typeof createRoutes): DrainableHandler {
-  const given = resolveOptions(served, options, OPTION_NAMES);
+  const given = checkOptions(options, OPTION_NAMES);
   return createHandler(served, given, (parts) => {
     const authenticator = new Authenticator(given, parts);
     const routes = routesOf(served, parts, given);
@@ -171,7 +172,7 @@ export function serveRoutes(served: object, options: unknown, routesOf: typeof c
 }
 
 function serveNode(node: NodeInternals, options: unknown): DrainableHandler {
-  const given = resolveOptions(node.newest.encoder, options, NODE_OPTION_NAMES);
+  const given = checkOptions(options, NODE_OPTION_NAMES);
   return createHandler(node.newest.encoder, given, (parts) => nodeRouting(node, parts, given));
 }
 
@@ -234,12 +235,6 @@ async function reportError(onError: (error: unknown) => unknown, error: unknown)
   }
 }
 
-/** Checks the options, and adds the defaults. */
-function resolveOptions(_served: object, options: unknown, names: readonly string[]): AnyServeOptions {
-  const given = checkOptions(options, names);
-  return { requireAllow: true, hideInResults: true, reconnectMs: 60_000, defaultPast: false, ...given };
-}
-
 function checkOptions(options: unknown, names: readonly string[]): AnyServeOptions {
   const given = (options ?? {}) as Partial<AnyServeOptions>;
   if (typeof given.authenticate !== 'function')
@@ -252,6 +247,7 @@ function checkOptions(options: unknown, names: readonly string[]): AnyServeOptio
     throw invalidOption('trace', 'must be true, false or a function');
   if (!['boolean', 'undefined'].includes(typeof given.hideInResults))
     throw invalidOption('hideInResults', 'must be true or false');
+  refuseUnguarded(given.commands);
   return given as AnyServeOptions;
 }
 

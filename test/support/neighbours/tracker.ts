@@ -34,14 +34,25 @@ const events = { Counted: z.object({ n: z.int() }) };
 
 const command = commandOn(tables, events).forUser<{ id: string }>();
 const commands = {
-  count: command(z.int(), (tx, n) => {
-    tx.tickets.update(QUIET_TICKET, { n });
-    tx.emit('Counted', { n });
+  count: command(
+    z.int(),
+    (tx, n) => {
+      tx.tickets.update(QUIET_TICKET, { n });
+      tx.emit('Counted', { n });
+    },
+    { allow: true },
+  ),
+  refuse: command(
+    z.array(z.object({ a: z.string(), b: z.string() })),
+    () => {
+      throw new Rejection('Refused', 'always');
+    },
+    { allow: true },
+  ),
+  label: command(z.int(), (tx, n) => void tx.tickets.update(1, { labels: { n: String(n) } }), {
+    allow: true,
+    canUndo: () => true,
   }),
-  refuse: command(z.array(z.object({ a: z.string(), b: z.string() })), () => {
-    throw new Rejection('Refused', 'always');
-  }),
-  label: command(z.int(), (tx, n) => void tx.tickets.update(1, { labels: { n: String(n) } }), { canUndo: () => true }),
 };
 
 const isMember = (user: { id: string }) => ({ $has: { members: { user: user.id } } });
@@ -77,8 +88,8 @@ export async function serveTracker(dir: string, ticketCount: number) {
     commands,
     authenticate: ({ headers }) => ({ user: { id: headers.get('authorization')! } }),
     access: {
-      projects: { read: isMember },
-      tickets: { read: (user: { id: string }) => ({ $has: { project: isMember(user) } }) },
+      projects: { read: isMember, past: true },
+      tickets: { read: (user: { id: string }) => ({ $has: { project: isMember(user) } }), past: true },
     },
     events: { Counted: (user) => user.id === 'quiet' },
   });

@@ -32,26 +32,34 @@ function journaled<P extends t.Props>(
   fields: P,
   run: (tx: Tx, input: t.TypeOfProps<P>, newId: () => string) => unknown,
 ) {
-  return command(t.strict({ label: t.string, ...fields }), (tx, given, { user, newId }) => {
-    const input = given as t.TypeOfProps<P> & { label: string };
-    run(tx, input, newId);
-    const { labels } = tx.journals.getOrThrow(user.id);
-    tx.journals.update(user.id, { labels: [...labels, input.label] });
-    return labels.length;
-  });
+  return command(
+    t.strict({ label: t.string, ...fields }),
+    (tx, given, { user, newId }) => {
+      const input = given as t.TypeOfProps<P> & { label: string };
+      run(tx, input, newId);
+      const { labels } = tx.journals.getOrThrow(user.id);
+      tx.journals.update(user.id, { labels: [...labels, input.label] });
+      return labels.length;
+    },
+    { allow: true },
+  );
 }
 
 /** Only `vote` can be refused. */
 export const commands = {
-  setUp: command(t.null, (tx) => {
-    for (const id of TEAMS) tx.teams.insert({ id });
-    for (const [i, user] of USERS.entries()) {
-      tx.journals.insert({ user, labels: [] });
-      for (const teamId of TEAMS.toSpliced(i, 1)) tx.members.insert({ teamId, user });
-    }
-    for (let id = 0; id < TICKETS; id++)
-      tx.tickets.insert({ id, teamId: TEAMS[id % TEAMS.length]!, votes: 0, isOpen: id > 0, cost: 7 });
-  }),
+  setUp: command(
+    t.null,
+    (tx) => {
+      for (const id of TEAMS) tx.teams.insert({ id });
+      for (const [i, user] of USERS.entries()) {
+        tx.journals.insert({ user, labels: [] });
+        for (const teamId of TEAMS.toSpliced(i, 1)) tx.members.insert({ teamId, user });
+      }
+      for (let id = 0; id < TICKETS; id++)
+        tx.tickets.insert({ id, teamId: TEAMS[id % TEAMS.length]!, votes: 0, isOpen: id > 0, cost: 7 });
+    },
+    { allow: true },
+  ),
   vote: journaled({ id: t.number }, (tx, { id }) => {
     const { isOpen, votes } = tx.tickets.getOrThrow(id);
     if (!isOpen) throw new Rejection('Closed', 'the ticket is closed');

@@ -20,7 +20,7 @@ export function deploy(tables: Tables, rows: Rows, { migrate = {}, ...options }:
   put(rows);
   const handler = serve(store, {
     authenticate: () => ({ user: { id: 'ada' } }),
-    access: Object.fromEntries(Object.keys(tables).map((name) => [name, { read: true }])),
+    access: Object.fromEntries(Object.keys(tables).map((name) => [name, { read: true, past: true }])),
     ...options,
   });
   onTestFinished(() => handler.close());

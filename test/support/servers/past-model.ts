@@ -51,8 +51,6 @@ export class PastModel {
     readonly erasures: readonly ModelErasure[],
     readonly rules: Record<Name, Rule>,
     readonly tablesWithSetNull: ReadonlySet<Name>,
-    /** The tables whose rules state `past`. */
-    readonly tablesWithPast: ReadonlySet<Name>,
   ) {}
 
   rowAt(table: Name, id: number, offset: number): ModelRow | undefined {
@@ -62,8 +60,7 @@ export class PastModel {
   /** The row with this key in a state, if it is visible. */
   visibleAt(table: Name, id: number, offset: number): ModelRow | undefined {
     const newest = this.states.findLastIndex((_, at) => this.rowAt(table, id, at) !== undefined);
-    const isSuccessorHidden =
-      this.tablesWithPast.has(table) && newest > offset && this.#visibleRow(table, id, newest) === undefined;
+    const isSuccessorHidden = newest > offset && this.#visibleRow(table, id, newest) === undefined;
     return isSuccessorHidden ? undefined : this.#visibleRow(table, id, offset);
   }
 
@@ -98,7 +95,7 @@ export class PastModel {
 
   #testedDeletion(table: Name, id: number, offset: number): number | undefined {
     const last = this.#lastWith(table, id, offset);
-    return this.tablesWithPast.has(table) && last < this.#head ? last + 1 : undefined;
+    return last < this.#head ? last + 1 : undefined;
   }
 
   #deletedAt(table: Name, offset: number): ModelRow[] {

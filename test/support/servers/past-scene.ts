@@ -30,29 +30,23 @@ export class PastScene {
   readonly #rules: Record<Name, Rule>;
   readonly #erasures: ModelErasure[] = [];
   readonly #tablesWithSetNull = new Set<Name>();
-  readonly #tablesWithPast: ReadonlySet<Name>;
   readonly #handler: ServerHandler;
   readonly #caller: ReturnType<typeof callerOf>;
   #texts = 0;
 
-  /** @param statesPast whether most rules have `past: true` */
-  constructor(seed: number, statesPast = false) {
+  constructor(seed: number) {
     this.#random = new TestRandom(seed);
     const history = this.#random.bool(0.3) ? { history: { batches: 3 } } : {};
     const mode = this.#random.bool(0.5) ? 'production' : 'development';
     this.store = createStore({ tables: this.#drawTables(), mode, ...history });
     this.#rules = perTable((name) => this.#drawRule(name, 3));
-    this.#tablesWithPast = new Set(NAMES.filter(() => statesPast && this.#random.bool(0.8)));
-    this.access = perTable((name) => ({
-      read: whereOf(this.#rules[name]),
-      ...(this.#tablesWithPast.has(name) && { past: true }),
-    }));
+    this.access = perTable((name) => ({ read: whereOf(this.#rules[name]), past: true }));
     const relations = perTable((name) => {
       const own = this.#relations.filter(({ source }) => source === name);
       return Object.fromEntries(own.map((one) => [one.name, { table: one.table, on: { [one.from]: one.to } }]));
     });
     const limits = { requestsPerSecond: Infinity, msPerQuery: Infinity };
-    const access = { ...this.access, ends: { read: true } };
+    const access = { ...this.access, ends: { read: true, past: true } };
     this.#handler = serve(this.store, { authenticate, access, relations, limits });
     this.#caller = callerOf(this.#handler, 'ada');
   }

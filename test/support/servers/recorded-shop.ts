@@ -23,25 +23,42 @@ export const events = { Added: Amount, Reminded: t.strict({ text: t.string }) };
 export const command = commandOn(tables, events).forUser<{ id: string; role: string; team: string }>();
 
 export const commands = {
-  open: command(t.string, (tx, id, { user }) => tx.accounts.insert({ id, owner: user.id, balance: 0 })),
+  open: command(t.string, (tx, id, { user }) => tx.accounts.insert({ id, owner: user.id, balance: 0 }), {
+    allow: true,
+  }),
   rename: command(t.string, (tx, id, { user }) => void tx.accounts.update(id, { owner: user.role }), {
+    allow: true,
     canUndo: () => true,
   }),
-  add: command(Amount, (tx, { id, amount }) => {
-    const { balance } = tx.accounts.update(id, (row) => ({ ...row, balance: row.balance + amount }));
-    if (balance < 0) throw new Rejection('Overdrawn', 'not enough money', { luck: tx.random() });
-    tx.emit('Added', { id, amount }, { stream: id });
+  add: command(
+    Amount,
+    (tx, { id, amount }) => {
+      const { balance } = tx.accounts.update(id, (row) => ({ ...row, balance: row.balance + amount }));
+      if (balance < 0) throw new Rejection('Overdrawn', 'not enough money', { luck: tx.random() });
+      tx.emit('Added', { id, amount }, { stream: id });
+    },
+    { allow: true },
+  ),
+  statement: command(t.string, (tx, id) => [...tx.stream(id).read()].map((one) => [one.at, one.id ?? '', one.data]), {
+    allow: true,
   }),
-  statement: command(t.string, (tx, id) => [...tx.stream(id).read()].map((one) => [one.at, one.id ?? '', one.data])),
-  order: command(t.string, (tx, item, { newId, at }) => {
-    if (item === 'banned') throw new Rejection('Banned', 'not for sale');
-    return tx.orders.insert({ id: tx.nextId('orders'), item, code: `${tx.random()} ${newId()} ${at}`, paid: false }).id;
+  order: command(
+    t.string,
+    (tx, item, { newId, at }) => {
+      if (item === 'banned') throw new Rejection('Banned', 'not for sale');
+      return tx.orders.insert({ id: tx.nextId('orders'), item, code: `${tx.random()} ${newId()} ${at}`, paid: false })
+        .id;
+    },
+    { allow: true },
+  ),
+  pay: command(t.number, (tx, id) => void tx.orders.update(id, { paid: true }), { allow: true }),
+  hold: command(t.string, (tx, id) => void tx.holds.insert({ id, until: tx.at + 100 }), { allow: true }),
+  remind: command(t.string, (tx, text) => schedule(tx, 'Reminded', { text }, { at: tx.at + 100 }), { allow: true }),
+  subscribe: command(t.string, (tx, text) => schedule(tx, 'Reminded', { text }, { at: tx.at + 50, repeat: 100 }), {
+    allow: true,
   }),
-  pay: command(t.number, (tx, id) => void tx.orders.update(id, { paid: true })),
-  hold: command(t.string, (tx, id) => void tx.holds.insert({ id, until: tx.at + 100 })),
-  remind: command(t.string, (tx, text) => schedule(tx, 'Reminded', { text }, { at: tx.at + 100 })),
-  subscribe: command(t.string, (tx, text) => schedule(tx, 'Reminded', { text }, { at: tx.at + 50, repeat: 100 })),
   signUp: command(t.string, (tx, secret) => void tx.accounts.put({ id: 'new', owner: '', balance: secret.length }), {
+    allow: true,
     omit: true,
   }),
 };

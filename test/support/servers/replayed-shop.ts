@@ -6,7 +6,9 @@ import { Amount, command, commands, recordedShop, type events, type tables } fro
 type Shop = ReturnType<typeof recordedShop>;
 
 export const doubling = {
-  add: command(Amount, (tx, { id, amount }, info) => commands.add.handler(tx, { id, amount: 2 * amount }, info)),
+  add: command(Amount, (tx, { id, amount }, info) => commands.add.handler(tx, { id, amount: 2 * amount }, info), {
+    allow: true,
+  }),
 };
 
 /** A shop in which the account `a` was opened and has got these amounts. */

@@ -20,14 +20,20 @@ export const servedTables = { ...bankTables, ...sessionTables() };
 export const command = commandOn(bankTables).forUser<{ id: string }>();
 
 export const bankCommands = {
-  open: command(t.string, (tx, id, { user }) => void tx.accounts.insert({ id, owner: user.id, balance: 0 })),
-  add: command(t.strict({ id: t.string, amount: t.number }), (tx, { id, amount }) => {
-    const { balance } = tx.accounts.update(id, (row) => ({ ...row, balance: row.balance + amount }));
-    if (balance < 0) throw new Rejection('Overdrawn', 'a message for the operator', { missing: -balance });
-    return balance;
+  open: command(t.string, (tx, id, { user }) => void tx.accounts.insert({ id, owner: user.id, balance: 0 }), {
+    allow: true,
   }),
-  echo: command(t.unknown, (_tx, input) => input),
-  ids: command(t.null, (_tx, _input, { id, newId }) => [id, newId(), newId()]),
+  add: command(
+    t.strict({ id: t.string, amount: t.number }),
+    (tx, { id, amount }) => {
+      const { balance } = tx.accounts.update(id, (row) => ({ ...row, balance: row.balance + amount }));
+      if (balance < 0) throw new Rejection('Overdrawn', 'a message for the operator', { missing: -balance });
+      return balance;
+    },
+    { allow: true },
+  ),
+  echo: command(t.unknown, (_tx, input) => input, { allow: true }),
+  ids: command(t.null, (_tx, _input, { id, newId }) => [id, newId(), newId()], { allow: true }),
 };
 
 /** The bearer token is the id of the user. */

@@ -31,18 +31,20 @@ function putCard(tx: Transaction<typeof tables>, card: t.TypeOf<typeof Card>): v
 
 export const boardCommands = {
   put: command(Card, putCard, {
+    allow: true,
     canUndo: (tx, user, { changes }) =>
       changes.every((one) => one.table !== 'cards' || !tx.bans.has([user.id, one.key])),
   }),
-  remove: command(t.string, (tx, id) => void tx.cards.delete(id), { canUndo: () => true }),
+  remove: command(t.string, (tx, id) => void tx.cards.delete(id), { allow: true, canUndo: () => true }),
   star: command(t.null, (tx) => void tx.emit('Starred', { by: 1 }), {
+    allow: true,
     canUndo: () => true,
     compensate(tx, _user, undone) {
       for (const { data } of undone.events) tx.emit('Starred', { by: -data.by });
     },
   }),
-  putForGood: command(Card, putCard),
-  comment: command(t.string, (tx, card) => void tx.comments.insert({ id: `on ${card}`, card })),
+  putForGood: command(Card, putCard, { allow: true }),
+  comment: command(t.string, (tx, card) => void tx.comments.insert({ id: `on ${card}`, card }), { allow: true }),
 };
 
 export const put = (id: string, title: string, name = 'put') => ({ name, input: { id, title } });

@@ -27,18 +27,19 @@ const isMember = (user: { id: string }) => ({ $has: { members: { user: user.id }
 
 /** `members` has no rule. Only `boss` sees costs. */
 export const deskAccess = {
-  projects: { read: isMember, hide: ['budget'] },
+  projects: { read: isMember, hide: ['budget'], past: true },
   tickets: {
     read: (user: { id: string }) => ({ $has: { project: isMember(user) } }),
     hide: (user: { id: string }) => (user.id === 'boss' ? [] : (['cost'] as const)),
+    past: true,
   },
-  notes: { read: (user: { id: string }) => ({ $or: [{ shared: true }, { author: user.id }] }) },
+  notes: { read: (user: { id: string }) => ({ $or: [{ shared: true }, { author: user.id }] }), past: true },
 } as const;
 
 const command = commandOn(deskTables).forUser<{ id: string }>();
 const commands = {
-  rename: command(t.string, (tx, title) => void tx.tickets.update(1, { title })),
-  nothing: command(t.null, () => {}),
+  rename: command(t.string, (tx, title) => void tx.tickets.update(1, { title }), { allow: true }),
+  nothing: command(t.null, () => {}, { allow: true }),
 };
 
 const SECRET = 'a secret of more than thirty-two characters';

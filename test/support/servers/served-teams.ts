@@ -15,7 +15,7 @@ interface Member {
 
 const tables = { notes: table(t.strict({ id: t.string }), { primaryKey: 'id' }) };
 const commands = {
-  add: commandOn(tables)(t.string, (tx, id) => void tx.notes.insert({ id }), { canUndo: () => true }),
+  add: commandOn(tables)(t.string, (tx, id) => void tx.notes.insert({ id }), { allow: true, canUndo: () => true }),
 };
 
 export const teamTables = { ...tables, ...sessionTables() };
@@ -30,7 +30,7 @@ export function serveTeams(stores: Stores<DurableStore<typeof teamTables>>, opti
     storeOf: (_, user) => user.team,
     createStore: true,
     commands,
-    access: { notes: { read: true } },
+    access: { notes: { read: true, past: true } },
     onError: (error) => errors.push(error),
     ...options,
   });

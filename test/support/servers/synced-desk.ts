@@ -22,21 +22,38 @@ export const query = queryOn(deskTables);
 const command = commandOn(deskTables).forUser();
 
 export const deskCommands = {
-  vote: command(t.string, (tx, id) => {
-    const { votes } = tx.tickets.update(id, { votes: tx.tickets.getOrThrow(id).votes + 1 });
-    if (votes > 100) throw new Rejection('TooManyVotes', 'enough', { votes });
-    return votes;
+  vote: command(
+    t.string,
+    (tx, id) => {
+      const { votes } = tx.tickets.update(id, { votes: tx.tickets.getOrThrow(id).votes + 1 });
+      if (votes > 100) throw new Rejection('TooManyVotes', 'enough', { votes });
+      return votes;
+    },
+    { allow: true },
+  ),
+  move: command(
+    t.strict({ id: t.string, team: t.string }),
+    (tx, { id, team }) => void tx.tickets.update(id, { team }),
+    { allow: true },
+  ),
+  comment: command(t.string, (tx, ticketId, { newId }) => tx.comments.insert({ id: newId(), ticketId }).id, {
+    allow: true,
   }),
-  move: command(t.strict({ id: t.string, team: t.string }), (tx, { id, team }) => void tx.tickets.update(id, { team })),
-  comment: command(t.string, (tx, ticketId, { newId }) => tx.comments.insert({ id: newId(), ticketId }).id),
-  numbered: command(t.string, (tx, ticketId) => tx.comments.insert({ id: String(tx.nextId('c')), ticketId }).id),
+  numbered: command(t.string, (tx, ticketId) => tx.comments.insert({ id: String(tx.nextId('c')), ticketId }).id, {
+    allow: true,
+  }),
   byNote: command(
     t.string,
     (tx, id) => void tx.tickets.update(id, { votes: (tx.tickets.get(id)!.note as string | undefined)?.length ?? 99 }),
+    { allow: true },
   ),
-  byTeamSize: command(t.strict({ id: t.string, team: t.string }), (tx, { id, team }) => {
-    tx.tickets.update(id, { votes: tx.tickets.count('byTeam', { prefix: [team] }) });
-  }),
+  byTeamSize: command(
+    t.strict({ id: t.string, team: t.string }),
+    (tx, { id, team }) => {
+      tx.tickets.update(id, { votes: tx.tickets.count('byTeam', { prefix: [team] }) });
+    },
+    { allow: true },
+  ),
 };
 
 export const ticket = (rank: number, team = 'red', votes = 0) => ({
@@ -59,8 +76,12 @@ export function servedDesk(options: object = {}) {
     authenticate: ({ headers }) =>
       headers.get('x-user') === 'nobody' ? undefined : { user: { id: headers.get('x-user')! } },
     access: {
-      tickets: { read: () => ({ team: { ne: 'private' } }), hide: (user) => (user.id === 'guest' ? ['note'] : []) },
-      comments: { read: () => true },
+      tickets: {
+        read: () => ({ team: { ne: 'private' } }),
+        hide: (user) => (user.id === 'guest' ? ['note'] : []),
+        past: true,
+      },
+      comments: { read: () => true, past: true },
     },
     limits: { requestsPerSecond: Infinity, commandsPerSecond: Infinity },
     ...options,

@@ -56,7 +56,7 @@ export function defineCommands(
   run: (tx: BoardTransaction, command: Command) => unknown,
 ) {
   const command = commandOn(tables).forUser<{ id: string }>();
-  const define = (name: CommandName) => command(Input, (tx, input) => run(tx, { name, input }));
+  const define = (name: CommandName) => command(Input, (tx, input) => run(tx, { name, input }), { allow: true });
   return {
     add: define('add'),
     edit: define('edit'),

@@ -39,14 +39,14 @@ export interface AccessRule<S extends Tables, N extends keyof S, U extends User 
    */
   readonly hide?: PerUser<U, readonly HideableField<RowOf<S[N]>>[]>;
   /**
-   * Whether a user may read old versions and deleted rows: with `at`, in histories and in `changes`. If it is set, a
-   * deleted row must meet `read` both just before its deletion and now. Default: the option `defaultPast`.
+   * Whether a user may read old versions and deleted rows: with `at`, in histories and in `changes`. A deleted row
+   * must meet `read` both just before its deletion and now. Live queries and undo work either way. Default: false.
    *
    * Rules judge the rows of a projection's recomputed past. Before its boundary:
    *
    * - A read folds the projections that it or its rules use. That counts towards `memoryPerUser`, and stops when the
-   *   request ends. Long folds run one at a time, while other requests continue. To deny users that work, set
-   *   `past: false`.
+   *   request ends. Long folds run one at a time, while other requests continue. Grant `past` only to users who may
+   *   cause that work.
    * - What cannot be recomputed gives 410 with the code `ProjectionStale`. A history without `from` begins after it.
    * - `changes` sends recorded changes, so it answers 410 if a rule tests the projection's rows, directly or through a
    *   relation. `read: true` and `read: false` test none. An open stream ends with that error when the projection is
@@ -92,16 +92,11 @@ export interface AccessOptions<S extends Tables, E extends EventSchemas, U exten
   /** Which rows and fields a user may read, by table. A table without a rule is hidden. Default: all hidden. */
   readonly access?: AccessRules<S, U, NoInfer<X>>;
   /**
-   * Whether users may read the old versions and deleted rows of a table whose rule has no `past`. Live queries and undo
-   * work either way. Default: true.
-   */
-  readonly defaultPast?: boolean;
-  /**
    * If true, the fields that `hide` names are removed from rows in a command's result and in its rejection's data.
    * False states that users may see them there. An object counts as a row if a table stores its value under its key. It
    * also counts if it has three fields of a table. Two suffice if they are all the required fields, or if the other
    * properties are only objects, lists and null. So an object that merely resembles a row loses the field too.
-   * Default: false, with a warning.
+   * Default: true.
    */
   readonly hideInResults?: boolean;
   /**

@@ -1,8 +1,7 @@
 // Decides which past versions of rows a user may see. A version is visible if it meets the user's present rule, and so
 // does the last version of the same row: the present one, or the one that was deleted. `past-rule.ts` says how related
-// rows count. If the table's rule states `past`, both versions of a deleted row must also have met the rule just before
-// the deletion, and the related rows of the same batch grant. If the key was inserted again, as by an undo, its newest
-// row must be visible, too (ADR 107).
+// rows count. Both versions of a deleted row must also have met the rule just before the deletion, and the related rows
+// of the same batch grant. If the key was inserted again, as by an undo, its newest row must be visible, too (ADR 107).
 //
 // Invariants:
 // - Routes get old versions only through this class, which refuses a table whose past the user may not read.
@@ -45,10 +44,8 @@ interface Rule {
   readonly past: PastTest | undefined;
   /** Tests the conditions that read no related rows. */
   readonly own: (row: Row) => boolean;
-  /** The tables that the rule reads through relations. */
+  /** The tables that the rule reads through relations. A deleted row is also tested with their rows of that time. */
   readonly related: readonly string[];
-  /** True if a deleted row is tested with the related rows of the time of its deletion. */
-  readonly testsDeletions: boolean;
   /** Compiled on first use, since it makes `LaterChanges` keep more. */
   earlier?: EarlierTest;
 }
@@ -145,7 +142,7 @@ export class PastRights {
   *#isVisible(table: string, version: Row, offset: number): Steps<boolean> {
     if (this.#rule(table).past === undefined) return true;
     if (!(yield* this.#isRowVisible(table, version, offset))) return false;
-    if (offset === this.#present.offset || !this.#rights.policy.statesPast(table)) return true;
+    if (offset === this.#present.offset) return true;
     return yield* this.#isSuccessorVisible(table, this.#rights.keyOf(table, version), offset);
   }
 
@@ -183,10 +180,10 @@ export class PastRights {
     return now !== undefined && (yield* this.#meets(table, now, this.#present.offset));
   }
 
-  /** The deletion of a row after the state at an offset. Undefined if there is none, or without `testsDeletions`. */
+  /** The deletion of a row after the state at an offset. Undefined if there is none, or the rule has no relations. */
   *#testedDeletion(table: string, version: Row, offset: number): Steps<Removal | undefined> {
-    const { testsDeletions, own } = this.#rule(table);
-    if (!testsDeletions || offset === this.#present.offset || !own(version)) return undefined;
+    const { related, own } = this.#rule(table);
+    if (related.length === 0 || offset === this.#present.offset || !own(version)) return undefined;
     const key = this.#rights.keyOf(table, version);
     return (yield* this.#later.ofKey(table, key, offset)).of(key).deleteAfter(offset);
   }
@@ -249,10 +246,9 @@ export class PastRights {
       past: allowsAll ? undefined : this.#compiler.compile(table, where),
       own: compileCondition({ kind: 'and', of: ownParts(where) }),
       related,
-      testsDeletions: related.length > 0 && this.#rights.policy.statesPast(table),
     };
     // Compile it now, or the later changes would be read twice.
-    if (rule.testsDeletions) rule.earlier = this.#compileEarlier(table);
+    if (related.length > 0) rule.earlier = this.#compileEarlier(table);
     this.#rules.set(table, rule);
     this.#later.update(this.#present.offset);
     return rule;

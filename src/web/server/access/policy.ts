@@ -69,7 +69,7 @@ export class Policy {
    * @throws `DefinitionInvalid`
    */
   constructor(store: ServerParts['store'], options: AnyServeOptions, warn: Warn, like?: Policy) {
-    const { access = {}, events = {}, relations = {}, defaultPast } = options;
+    const { access = {}, events = {}, relations = {} } = options;
     this.#options = options;
     this.#warn = warn;
     if (like !== undefined) {
@@ -84,8 +84,6 @@ export class Policy {
       for (const name of like.tables.keys()) this.tables.set(name, this.allTables.get(name)!);
       return;
     }
-    if (!['boolean', 'undefined'].includes(typeof defaultPast))
-      throw invalidOption('defaultPast', 'must be true or false');
     this.#eventRules = new Map(Object.entries(events));
     for (const [type, rule] of this.#eventRules)
       if (!['function', 'boolean'].includes(typeof rule))
@@ -143,17 +141,12 @@ export class Policy {
 
   /** Whether a user may read the old versions and deleted rows of a table. @throws as `grant` */
   grantsPast(table: string, user: User): boolean {
-    const { past = this.#options.defaultPast ?? true } = this.#options.access![table]!;
+    const { past = false } = this.#options.access![table]!;
     return blaming(`access.${table}.past`, () => {
       const isGranted = valueFor(past, user);
       if (typeof isGranted !== 'boolean') throw new Error('the function must return true or false');
       return isGranted;
     });
-  }
-
-  /** True if the rule of a table has `past`, so that its deleted rows must also have met it before their deletion. */
-  statesPast(table: string): boolean {
-    return this.#options.access![table]!.past !== undefined;
   }
 
   /** The fields that are hidden from a user, in all tables. @throws as `grant` */

@@ -76,8 +76,8 @@ function withPreviousFilter(
   { encoder: { store } }: GivenRelease,
   options: AnyServeOptions,
 ): ReadParts {
-  const filters = options.hideInResults && resultFilters(new Policy(store, options, parts.warn), options, parts.warn);
-  return filters ? { ...parts, previousFilter: (command, user) => filters(command, user, store) } : parts;
+  const filters = resultFilters(new Policy(store, options, parts.warn), options);
+  return filters ? { ...parts, previousFilter: (user) => filters(user, store) } : parts;
 }
 
 /** Warns if the option `record` of `serve` differs from the release's, which decides so that all nodes agree. */

@@ -2,12 +2,15 @@
 //
 // The server does not know the rules that the previous release had. It applies the new ones to the old tables only
 // where they can neither fail nor show a field that the new tables lack. Otherwise the program has to state them.
+//
+// The previous release must stay as it is, so its commands may lack `allow`. If the new definition of such a command
+// restricts who may run it, the old one is served only if the program lists it in `previous.commands`.
 
-import type { AnyCommand } from '../../../commands/command-types.js';
 import { SESSIONS, type TableDefinition } from '../../../core/facade.js';
 import type { GivenRelease } from '../../../fsm/host/node-internals.js';
 import { digestOfTable } from '../../protocol/definitions.js';
 import { Policy, type StatedRelation } from '../access/policy.js';
+import { allowOf } from '../commands/unguarded-commands.js';
 import { invalidOption } from '../limits.js';
 import type { AnyServeOptions } from '../options.js';
 import { PREVIOUS_OPTION_NAMES, type AnyNodeOptions } from './node-options.js';
@@ -40,8 +43,6 @@ export function previousOptions(
   return {
     ...rest,
     ...(commands && { commands }),
-    // The previous release must stay as it is, so its commands cannot get `allow`.
-    requireAllow: false,
     access: given.access ?? sameAccess(options, upgrade),
     events: given.events ?? sameEvents(options, upgrade),
     relations: given.relations ?? options.relations ?? {},
@@ -54,8 +55,6 @@ function needed(option: string, reason: string): Error {
 
 /** The previous release's definitions of the listed commands. Its other commands are not served. */
 function sameCommands(listed: NonNullable<AnyServeOptions['commands']>, { commands }: GivenRelease) {
-  const allowOf = ({ options }: Pick<AnyCommand, 'options'>): unknown =>
-    (options as { readonly allow?: unknown }).allow;
   const names = Object.keys(listed).filter((name) => Object.hasOwn(commands, name));
   const open = names.find(
     (name) => typeof allowOf(listed[name]!) === 'function' && allowOf(commands[name]!) === undefined,

@@ -27,7 +27,6 @@ import { runJobs } from './run-jobs.js';
 import { ServedCommand } from './served-command.js';
 import { StoreExecutor, type WritableStore } from './store-executor.js';
 import { UndoExecutor } from './undo-executor.js';
-import { checkUnguarded } from './unguarded-commands.js';
 import { uniqueFieldNamer } from './unique-fields.js';
 
 const DAY_MS = 86_400_000;
@@ -65,13 +64,12 @@ export function commandsRoute(served: object, parts: ReadParts, options: AnyServ
     retention: withDefaults('retention', options.retention ?? {}, RETENTION, Number.isSafeInteger),
     // A node records a command when it applies the entry.
     recorders: ENCODE_CALL in served ? undefined : recordersOf(all, options, parts),
-    filters: resultFilters(policy, options, warn),
+    filters: resultFilters(policy, options),
     previousFilter: parts.previousFilter,
     trace: options.trace,
     onError,
     warn,
   };
-  checkUnguarded(own, options.requireAllow, warn);
   const shared = { settings, turns: new CommandTurns(), forward: options.forward };
   const hasUndo = !(ENCODE_CALL in served) && own.some(({ undo }) => undo !== undefined);
   const describe: Route['describe'] = (schemas) =>

@@ -85,8 +85,8 @@ export function* createJobs(
         : { user, retentionMs, refusal, trace, client, sequence: wire.sequence!, confirmed };
     const record = settings.recorders?.get(command.name)?.record(idOfCall(call), user, input);
     if (record !== undefined) warnOfSecrets(command, record.input, settings.warn);
-    const filter = settings.filters?.(command.name, user, store);
-    const previousFilter = settings.previousFilter?.(command.name, user);
+    const filter = settings.filters?.(user, store);
+    const previousFilter = settings.previousFilter?.(user);
     const older = version < command.version ? { version, input: sent } : undefined;
     jobs.push({ command, input, older, inputBytes: bytes, call, record, filter, previousFilter, request });
     yield;

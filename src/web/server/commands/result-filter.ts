@@ -1,4 +1,4 @@
-import { isPlainObject, readStale, type Warn } from '../../../core/facade.js';
+import { isPlainObject, readStale } from '../../../core/facade.js';
 import type { User } from '../../../features/sessions/caller.js';
 import type { Refusal } from '../../../features/sessions/outcomes.js';
 import type { Path } from '../../../query/facade.js';
@@ -15,12 +15,12 @@ import type { ServedStore } from '../resources/store-states.js';
  */
 export type FilterResult = (value: unknown, tx?: object) => unknown;
 
-export type ResultFilters = (command: string, user: User, store: ServedStore) => FilterResult;
+export type ResultFilters = (user: User, store: ServedStore) => FilterResult;
 
-/** Implements `hideInResults`. Undefined if results need neither filtering nor checking. */
-export function resultFilters(policy: Policy, options: AnyServeOptions, warn: Warn): ResultFilters | undefined {
-  const { hideInResults, access = {} } = options;
-  if (hideInResults === false || Object.values(access).every((rule) => rule!.hide === undefined)) return undefined;
+/** Implements `hideInResults`. Undefined if results need no filter. */
+export function resultFilters(policy: Policy, options: AnyServeOptions): ResultFilters | undefined {
+  const { hideInResults = true, access = {} } = options;
+  if (!hideInResults || Object.values(access).every((rule) => rule!.hide === undefined)) return undefined;
   const forms = formsOf(policy.allTables);
 
   /** Where an object has a hidden field; undefined if it lacks it. */
@@ -32,31 +32,18 @@ export function resultFilters(policy: Policy, options: AnyServeOptions, warn: Wa
     return pathIn(object, { table: policy.allTables.get(table)!.nests!.table, path: path.slice(1) }, find);
   }
 
-  function strip(value: unknown, user: User, find: FindRows, onFound?: (found: HiddenField) => void): unknown {
+  function strip(value: unknown, user: User, find: FindRows): unknown {
     let hidden: readonly HiddenField[] | undefined;
     return withoutFields(value, (object) => {
       hidden ??= policy.hiddenFields(user);
       return hidden.reduce((rest, field) => {
         const path = pathIn(object, field, find);
-        if (path === undefined) return rest;
-        onFound?.(field);
-        return withoutPath(rest, path);
+        return path === undefined ? rest : withoutPath(rest, path);
       }, object);
     });
   }
 
-  if (hideInResults) return (_, user, store) => (value, tx) => strip(value, user, finder(store, tx));
-  return (command, user, store) => (value, tx) => {
-    const path = `commands.${command}`;
-    try {
-      strip(value, user, finder(store, tx), (found) =>
-        warn('HiddenFieldReturned', { table: found.table, path }, () => messageOf(command, found)),
-      );
-    } catch {
-      // Ignore a failing rule, so that the command still gets its answer. Reading the table reports the error.
-    }
-    return value;
-  };
+  return (user, store) => (value, tx) => strip(value, user, finder(store, tx));
 }
 
 /** Looks up a row both before the open transaction (in the store) and within it (in `tx`). */
@@ -69,14 +56,6 @@ function finder(store: ServedStore, tx: object | undefined): FindRows {
 
 export function filterRefusal(refusal: Refusal, filter: FilterResult | undefined): Refusal {
   return filter === undefined || refusal.data === undefined ? refusal : { ...refusal, data: filter(refusal.data) };
-}
-
-function messageOf(command: string, { table, path }: HiddenField): string {
-  const field = path.join('.');
-  return (
-    `the command ${command} has sent a row of ${table} to a user from whom its field ${field} is hidden: pass ` +
-    '`hideInResults: true` to serve to remove such fields, or `false` if users may get them'
-  );
 }
 
 /** Copies data with only the fields that `visibleOf` leaves in each of its objects. */

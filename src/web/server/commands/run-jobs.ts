@@ -98,9 +98,7 @@ function withoutPredecessor(job: Job): Job {
   return 'after' in job.call ? { ...job, call: { ...job.call, after: undefined } } : job;
 }
 
-/**
- * Builds the outcome to send. Filters it if needed: state machines, or servers without `hideInResults`, store it whole.
- */
+/** Builds the outcome to send, filtered if needed: state machines store it whole, as does `hideInResults: false`. */
 function outcomeOf({ result, position, isFiltered }: Executed, job: Job): CommandOutcome {
   const { kind, value, refusal } = result;
   const previous = kind === 'repeated' ? job.previousFilter : undefined;

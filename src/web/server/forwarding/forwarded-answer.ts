@@ -18,7 +18,7 @@ export const ANSWER_MS = 10_000;
 
 /**
  * Whether an answer has the mark of a handler, or a body that a handler sends for `POST commands`. Handlers of a single
- * store, including those of memoir 0.4, set no mark.
+ * store set no mark.
  *
  * @param body omit it if the answer may be a stream
  */

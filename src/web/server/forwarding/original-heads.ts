@@ -5,7 +5,7 @@
 // - Any client can send the added headers. Without a signature, they only turn `http:` into `https:`, which is a claim
 //   about how the client has sent its own login. A proxy may guard hosts and paths, so those need the signature.
 // - Only `head` changes. Routing and the check of origins use the request as it has arrived.
-// - A receiver that has another secret, or is memoir 0.4, still serves the request.
+// - A receiver that has another secret still serves the request.
 
 import { isSameSignature } from '../../protocol/signature.js';
 import type { Incoming, RequestHead } from '../http/exchange.js';

@@ -13,8 +13,8 @@ export interface ReadParts extends ServerParts {
   readonly canLag: boolean;
   /** What a node will serve once its newest release is active. Undefined after the activation, and for non-nodes. */
   readonly next?: { readonly policy: Policy; readonly commands: AnyServeOptions['commands'] };
-  /** With `hideInResults`: strips from a stored command result the fields that the previous release hides. */
-  readonly previousFilter?: (command: string, user: User) => (value: unknown) => unknown;
+  /** Strips from a stored command result the fields that the previous release hides. */
+  readonly previousFilter?: (user: User) => (value: unknown) => unknown;
 }
 
 export function positionOf({ lineage, offset }: Position): Position {

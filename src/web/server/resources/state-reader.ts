@@ -186,8 +186,8 @@ export class StateReader {
   }
 
   /**
-   * Rebuilds a whole past state: the fallback for a wrapped store, or one of memoir 0.4. Only one rebuild runs at a
-   * time. Each user has at most one waiting job, so users take turns.
+   * Rebuilds a whole past state: the fallback for a wrapped store. Only one rebuild runs at a time. Each user has at
+   * most one waiting job, so users take turns.
    */
   *#rebuilt<A>(request: Requester, { point, work, isRecorded }: PastRead<A>, check: () => void): Steps<A> {
     const previous = this.#lastRebuild;
