@@ -131,13 +131,7 @@ export const SUBJECTS = {
     needs: ['chromium'],
     steps: [
       'fast_compilers',
-      slow(
-        'test/unit/codecs/',
-        'test/property/codecs/',
-        'test/type-budget.',
-        'test/required-brands.',
-        'test/completions.',
-      ),
+      slow('test/unit/codecs/', 'test/property/codecs/', 'test/type-budget.', 'test/completions.'),
       // The parts that generate code, and those that read and write bytes. The stage `hosts` runs the rest.
       `on_newest tests csp test/{unit,property}/codecs/{avro,json,shapes,values}/ test/unit/core/core-store \
         test/unit/{codecs/standard-schema/compile-zod,engine/tables/row-prefetch,query/group-keys} \

@@ -3,7 +3,6 @@ import { fileLog } from 'memoir/log/file';
 import { localCluster } from 'memoir/testing';
 
 import { freshFolder } from '../durable/folder.js';
-import { EDITION } from '../harness/edition.js';
 import { definitions, type Machine } from './machine.js';
 
 export interface WithFolder {
@@ -26,7 +25,6 @@ export async function nodeWithFolder(): Promise<WithFolder> {
   const consensus = { start: (given: ConsensusListener) => cluster.member('n1').start((listener = given)) };
   const node = await openNode({
     ...definitions,
-    edition: EDITION,
     log: fileLog({ dir }),
     consensus,
     staleAfterMs: 3_600_000,

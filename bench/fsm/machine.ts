@@ -24,7 +24,6 @@ export const definitions = {
   },
 } as const;
 
-/** `createFsm` refuses an edition. */
 export function machine(mode: Mode) {
   return createFsm({ ...definitions, mode });
 }

@@ -4,7 +4,6 @@ import * as t from 'io-ts';
 import { openStore, table, type DurableStore } from 'memoir';
 import { fileLog, type FileLogOptions } from 'memoir/log/file';
 
-import { EDITION } from '../harness/edition.js';
 import { openSqlite, type Database } from '../peers/adapters/better-sqlite3.js';
 
 // A bank: each transaction changes the row of an account, and emits an event in its stream.
@@ -28,7 +27,7 @@ function accountOf(n: number, length: number): string {
 }
 
 export function openBank(log: FileLogOptions): Promise<Bank> {
-  return openStore({ edition: EDITION, tables, events, log: fileLog(log), mode: 'production' });
+  return openStore({ tables, events, log: fileLog(log), mode: 'production' });
 }
 
 /** Commits transactions until the log has this length. */

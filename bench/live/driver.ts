@@ -1,6 +1,5 @@
 import { createStore } from 'memoir';
 
-import { EDITION } from '../harness/edition.js';
 import { collect, Stopwatch, type Measured } from '../harness/measure.js';
 import type { Order } from '../harness/launch.js';
 import { median } from '../peers/statistics.js';
@@ -23,7 +22,6 @@ const WRITES = 100;
 function write(order: LiveOrder): Measured {
   const { rows, others, affected, repeats } = order;
   const store = createStore({
-    edition: EDITION,
     tables: { tasks: tasksTable() },
     mode: 'production',
     keep: { batches: 100_000 },

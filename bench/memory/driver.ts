@@ -1,6 +1,5 @@
 import { createStore, table } from 'memoir';
 
-import { EDITION } from '../harness/edition.js';
 import type { Order } from '../harness/launch.js';
 import { bytesInUse } from '../harness/measure.js';
 import { randomFrom } from '../peers/random.js';
@@ -15,7 +14,7 @@ const stores: TaskStore[] = [];
 function bytesPerRow(rows: number, indexes: Partial<typeof INDEXES>): number {
   const before = bytesInUse();
   const tasks = table(Task, { primaryKey: 'id', indexes: indexes as typeof INDEXES });
-  const store = createStore({ edition: EDITION, tables: { tasks }, mode: 'production', keep: { batches: 0 } });
+  const store = createStore({ tables: { tasks }, mode: 'production', keep: { batches: 0 } });
   stores.push(store);
   insertAll(store, rows, Object.keys(indexes));
   return (bytesInUse() - before) / rows;
@@ -23,7 +22,7 @@ function bytesPerRow(rows: number, indexes: Partial<typeof INDEXES>): number {
 
 /** The memory of a retained update of an indexed field: the row, its batch, and its entries in the history. */
 function bytesPerUpdate(rows: number): number {
-  const store = createStore({ edition: EDITION, tables: { tasks: tasksTable() }, mode: 'production', keep: 'all' });
+  const store = createStore({ tables: { tasks: tasksTable() }, mode: 'production', keep: 'all' });
   stores.push(store);
   insertAll(store, rows);
   const random = randomFrom(7);

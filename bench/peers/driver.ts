@@ -15,7 +15,6 @@ import { RANGES, Run, type Gauge, type Measured, type Plan } from './workload.js
 export interface Order {
   readonly peer: string;
   readonly memoir: string;
-  readonly edition: number | undefined;
   readonly rows: number;
   readonly cap: number;
   readonly only: readonly string[];
@@ -39,7 +38,7 @@ const warmedUp: Run[] = [];
 
 /** Warms a peer up on small stores, and then measures it. */
 async function drive(order: Order): Promise<Measured> {
-  const kind = order.peer === SQLITE ? betterSqlite3 : memoir(order.memoir, modeOf(order.peer), order.edition);
+  const kind = order.peer === SQLITE ? betterSqlite3 : memoir(order.memoir, modeOf(order.peer));
   const make = await kind.open();
   const writes = Math.min(Math.floor(order.rows / 10), order.cap);
   const all = await readRows(order.data, order.rows + 2 * writes);

@@ -1,4 +1,3 @@
-import { EDITION } from '../harness/edition.js';
 import type { Group } from '../harness/group.js';
 import { rotated } from '../harness/launch.js';
 import { count, digits, shownRatio, table } from '../harness/markdown.js';
@@ -20,7 +19,7 @@ export const memdb: Group = {
     const common = { rows, only: PUBLISHED, memory: false, lockstep: true, memoir: MEMOIR, cap: 20_000 };
     const data = rowsFile(rows);
     const peers = rotated(PEERS, round);
-    const results = await measureRound(peers.map((peer) => ({ ...common, edition: EDITION, data, peer })));
+    const results = await measureRound(peers.map((peer) => ({ ...common, data, peer })));
     const samples = results.map((result, i) => ({ ...result, peer: peers[i]!, rows, round }));
     const [mismatch] = new Results(rows, samples).mismatches();
     if (mismatch !== undefined) throw new Error(`${mismatch.peer} and ${mismatch.of} differ in ${mismatch.workload}`);

@@ -17,11 +17,11 @@ function entryOf(peer: string, builds: Options['builds']): string {
 
 /** Runs every peer once per round. Memory hardly varies, so the first round alone measures it. */
 async function measureAll(options: Options, data: string): Promise<readonly Sample[]> {
-  const { peers, rows, cap, only, builds, edition, lockstep } = options;
+  const { peers, rows, cap, only, builds, lockstep } = options;
   const samples: Sample[] = [];
   for (let round = 1; round <= options.rounds; round++) {
     const begin = Date.now();
-    const common = { rows, cap, only, data, edition, lockstep, memory: round === 1 };
+    const common = { rows, cap, only, data, lockstep, memory: round === 1 };
     const orders = rotated(peers, round).map((peer) => ({ ...common, peer, memoir: entryOf(peer, builds) }));
     const results = await measureRound(orders);
     samples.push(...results.map((result, i) => ({ peer: orders[i]!.peer, rows, round, ...result })));
@@ -42,7 +42,7 @@ async function main(options: Options): Promise<void> {
   console.error(save(run));
   console.log(report(results));
   console.log(`\n\`memoir-default\` runs in the default mode, other builds of memoir in production mode.`);
-  console.log(`Edition: ${options.edition ?? 'none'}. Measured on ${shownOrigin(run)}.`);
+  console.log(`Measured on ${shownOrigin(run)}.`);
   for (const { peer, workload, rows, round, got, expected, of } of mismatches)
     console.error(
       `${workload} (${rows} rows, round ${round}): the checksum of ${peer} is ${got}, that of ${of} ${expected}`,

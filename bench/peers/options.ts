@@ -1,6 +1,5 @@
 import { parseArgs } from 'node:util';
 
-import { EDITION } from '../harness/edition.js';
 import { MEMDB, MEMOIRS, SQLITE } from '../harness/peer-titles.js';
 import { WORKLOADS } from './workload.js';
 
@@ -18,8 +17,6 @@ export interface Options {
   readonly only: readonly string[];
   /** Other builds to compare with the current one. */
   readonly builds: readonly Build[];
-  /** The same for all builds, so that they do the same work. */
-  readonly edition: number | undefined;
   readonly lockstep: boolean;
   readonly smoke: boolean;
 }
@@ -33,7 +30,6 @@ export const USAGE = `npm run bench -- peers [options]
   --peers a,b                some of ${PEERS.join(', ')}
   --only W1,W5hit            some of ${WORKLOADS.join(', ')}
   --memoir [name=]path       dist/index.js of another build, to compare as memoir@name; can be repeated
-  --edition ${EDITION}           the edition of all builds, or none; an older build may not know the default
   --lockstep                 time each workload on one peer right after the other
   --smoke                    1,000 rows, one round`;
 
@@ -49,7 +45,6 @@ export function readOptions(args: readonly string[]): Options {
       cap: text,
       peers: text,
       only: text,
-      edition: text,
       lockstep: flag,
       smoke: flag,
       memoir: { type: 'string', multiple: true },
@@ -65,7 +60,6 @@ export function readOptions(args: readonly string[]): Options {
     peers: [...peers, ...builds.map(({ name }) => name)],
     only: listOf(values.only, [], WORKLOADS),
     builds,
-    edition: editionOf(values.edition),
     lockstep,
     smoke,
   };
@@ -88,13 +82,6 @@ export function listOf(
   const strange = list.find((name) => !known.includes(name));
   if (strange !== undefined) throw new Error(`unknown name ${strange}: use one of ${known.join(', ')}`);
   return list;
-}
-
-function editionOf(given: string | undefined): number | undefined {
-  if (given === 'none') return undefined;
-  const edition = Number(given ?? EDITION);
-  if (!Number.isFinite(edition)) throw new Error(`--edition must be a number such as ${EDITION}, or none`);
-  return edition;
 }
 
 function buildOf(given: string, i: number): Build {

@@ -10,7 +10,6 @@ import { openNode } from 'memoir/fsm';
 import { fileLog } from 'memoir/log/file';
 import { hashicorpRaft } from 'memoir/raft';
 
-import { EDITION } from '../harness/edition.js';
 import type { Load, Request, State, Timing } from './member.js';
 
 interface NodeOrder {
@@ -26,7 +25,6 @@ const { id, dir, binary, bootstrap } = JSON.parse(process.argv[2]!) as NodeOrder
 const Pair = t.strict({ key: t.string, value: t.string });
 const tables = { pairs: table(Pair, { primaryKey: 'key' }) };
 const node = await openNode({
-  edition: EDITION,
   tables,
   commands: { put: commandOn(tables)(Pair, (tx, pair) => void tx.pairs.put(pair)) },
   mode: 'production',

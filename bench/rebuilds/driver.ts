@@ -4,7 +4,6 @@ import { openStore } from 'memoir';
 import { fileLog } from 'memoir/log/file';
 
 import { freshFolder } from '../durable/folder.js';
-import { EDITION } from '../harness/edition.js';
 import type { Order } from '../harness/launch.js';
 import { collect } from '../harness/measure.js';
 import { events, EVENTS_PER_BATCH, LATER_WRITES, payment, totals } from './workload.js';
@@ -14,7 +13,6 @@ const log = fileLog({ dir: freshFolder() });
 const rebuild = order.part === 'online' ? 'online' : 'blocking';
 const open = (version: number) =>
   openStore({
-    edition: EDITION,
     events,
     projections: [totals(version)],
     log,

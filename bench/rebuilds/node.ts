@@ -11,7 +11,6 @@ import { openNode } from 'memoir/fsm';
 import { fileLog } from 'memoir/log/file';
 import { hashicorpRaft } from 'memoir/raft';
 
-import { EDITION } from '../harness/edition.js';
 import { events, EVENTS_PER_BATCH, LATER_WRITES, payment, totals } from './workload.js';
 
 export interface NodeOrder {
@@ -37,7 +36,6 @@ const pay = commandOn({}, events)(t.number, (tx, count) => {
 });
 const releaseOf = (release: number) =>
   ({
-    edition: EDITION,
     release,
     tables: {},
     events,

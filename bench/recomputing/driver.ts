@@ -7,7 +7,6 @@ import { openStore, projection, readAt, table, timeline, type View } from 'memoi
 import { fileLog } from 'memoir/log/file';
 
 import { FOLDER } from '../durable/folder.js';
-import { EDITION } from '../harness/edition.js';
 import type { Order } from '../harness/launch.js';
 import type { Times } from '../harness/warm-up.js';
 
@@ -43,7 +42,6 @@ function open(dir: string, version: number) {
   const log = fileLog({ dir, fsync: 'never' });
   const clock = () => END + 1;
   return openStore({
-    edition: EDITION,
     events,
     projections: [balances(version)],
     log,

@@ -2,7 +2,6 @@ import { openStore, projection, table, type Fold } from 'memoir';
 import { fileLog } from 'memoir/log/file';
 import * as z from 'zod';
 
-import { EDITION } from '../harness/edition.js';
 import type { Mode } from '../harness/mode.js';
 import {
   events,
@@ -47,7 +46,6 @@ const revenue = projection({
 
 function open(dir: string, mode: Mode) {
   return openStore({
-    edition: EDITION,
     tables: { orders },
     events,
     projections: [counters],

@@ -2,13 +2,12 @@ import { openStore, projection, table, type LogPlan, type Projection } from 'mem
 import * as z from 'zod';
 
 import { content, events, tables, type Edit } from '../../examples/recipes/chunked-text.js';
-import { EDITION } from '../harness/edition.js';
 import { randomFrom } from '../peers/random.js';
 
 /** Writes the initial data to a log, and then a number of transactions. */
 export type Workload = (log: LogPlan, transactions: number) => Promise<void>;
 
-const OPTIONS = { edition: EDITION, mode: 'production', clock: () => Date.UTC(2027, 0, 1) } as const;
+const OPTIONS = { mode: 'production', clock: () => Date.UTC(2027, 0, 1) } as const;
 const TEXT_LENGTH = 50_000;
 
 /** Changes a counter in a row that also has a text. */

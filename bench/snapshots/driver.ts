@@ -6,7 +6,6 @@ import { openStore } from 'memoir';
 import { fileLog } from 'memoir/log/file';
 
 import { freshFolder } from '../durable/folder.js';
-import { EDITION } from '../harness/edition.js';
 import type { Order } from '../harness/launch.js';
 import { PRIORITIES } from '../peers/rows.js';
 import { rowOf } from '../tasks/rows.js';
@@ -26,7 +25,7 @@ const LOOK_EVERY = 1000;
 const { rows, inFlight, rowsPerTransaction, hasSnapshots } = JSON.parse(process.argv[2]!) as SnapshotsOrder;
 const dir = freshFolder();
 const log = fileLog({ dir, ...(!hasSnapshots && { snapshotEvery: { batches: Number.MAX_SAFE_INTEGER } }) });
-const store = await openStore({ edition: EDITION, tables: { tasks: tasksTable() }, mode: 'production', log });
+const store = await openStore({ tables: { tasks: tasksTable() }, mode: 'production', log });
 
 const snapshotNames = (): string[] => readdirSync(dir).filter((name) => /^snapshot-\d+\.avro$/.test(name));
 const newestSnapshot = (): number => Math.max(...snapshotNames().map((name) => Number(/\d+/.exec(name)![0])));

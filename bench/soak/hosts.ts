@@ -1,4 +1,4 @@
-// The program in memory, on a folder and as a node, each with the edition's defaults.
+// The program in memory, on a folder and as a node, each with the default options.
 import { join } from 'node:path';
 
 import { createStore, openStore, type DurableStore, type ReadableStore } from 'memoir';
@@ -6,7 +6,6 @@ import { openNode } from 'memoir/fsm';
 import { fileLog } from 'memoir/log/file';
 import { hashicorpRaft } from 'memoir/raft';
 
-import { EDITION } from '../harness/edition.js';
 import { commands, definitions } from './program.js';
 
 type Commands = typeof commands;
@@ -30,7 +29,7 @@ export interface Host {
 }
 
 export async function openHost(place: Place, onError: (error: unknown) => void): Promise<Host> {
-  const options = { ...definitions, edition: EDITION, environment: 'soak', onError };
+  const options = { ...definitions, environment: 'soak', onError };
   const log = fileLog({ dir: join(place.dir, 'state') });
   if (place.raft !== undefined) {
     const { id, bootstrap } = place.raft;

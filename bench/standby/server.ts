@@ -4,7 +4,6 @@ import { writeSync } from 'node:fs';
 import { openStore } from 'memoir';
 import { fileLog } from 'memoir/log/file';
 
-import { EDITION } from '../harness/edition.js';
 import { PRIORITIES, STATUSES, type Row } from '../peers/rows.js';
 import { rowOf } from '../tasks/rows.js';
 import { readIndexes, tasksTable } from '../tasks/store.js';
@@ -35,7 +34,6 @@ function rowAfter(write: number): Row {
 }
 
 const store = await openStore({
-  edition: EDITION,
   tables: { tasks: tasksTable() },
   mode: 'production',
   log: fileLog({ dir }),

@@ -3,7 +3,6 @@ import { fileLog } from 'memoir/log/file';
 import { concatMap, lastValueFrom, takeWhile, tap } from 'rxjs';
 
 import { freshFolder } from '../durable/folder.js';
-import { EDITION } from '../harness/edition.js';
 import type { Order } from '../harness/launch.js';
 import { settle, sink, type Measured } from '../harness/measure.js';
 import { rowOf } from '../tasks/rows.js';
@@ -25,10 +24,10 @@ function acknowledge(message: Message): void {
   message.ack();
 }
 
-/** Each reads the batches from one offset to another, under a name if it gets one. */
+/** Each reads the batches from one offset to another. Those of `changes` use a name if they get one. */
 const READERS = {
-  async follow(store: Tasks, from: number, to: number, named: object): Promise<void> {
-    for await (const batch of store.follow({ from, hold: true, tables: ['tasks'], ...named })) {
+  async follow(store: Tasks, from: number, to: number): Promise<void> {
+    for await (const batch of store.follow({ from, hold: true, tables: ['tasks'] })) {
       handle(batch);
       if (batch.offset === to) return;
     }
@@ -55,7 +54,7 @@ async function write(store: Tasks, batches: number): Promise<void> {
 }
 
 async function rates(source: string, batches: number): Promise<Measured> {
-  const options = { edition: EDITION, tables, mode: 'production' } as const;
+  const options = { tables, mode: 'production' } as const;
   const log = fileLog({ dir: freshFolder(), fsync: 'never' });
   const store =
     source === 'memory'

@@ -1,5 +1,4 @@
 import { commits } from '../durable/group.js';
-import { freezing } from '../freezing/group.js';
 import { fsm } from '../fsm/group.js';
 import type { Group } from '../harness/group.js';
 import { history } from '../history/group.js';
@@ -34,5 +33,4 @@ export const GROUPS: Readonly<Record<string, Group>> = {
   rebuilds,
   clusterRebuilds,
   tpcc,
-  freezing,
 };

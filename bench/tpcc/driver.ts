@@ -8,13 +8,13 @@ import { freshFolder } from '../durable/folder.js';
 import type { Order } from '../harness/launch.js';
 import { collect } from '../harness/measure.js';
 import type { Mode } from '../harness/mode.js';
-import { openMemoir, type Rules } from './memoir.js';
+import { openMemoir } from './memoir.js';
 import { FULL, population, SMOKE } from './population.js';
 import { openSqlite } from './sqlite.js';
 import { columnsOf, NAMES } from './tables.js';
 import { isRead, requests } from './workload.js';
 
-interface TpccOrder extends Order, Rules {
+interface TpccOrder extends Order {
   readonly peer: Mode | 'sqlite';
   /** For each phase, the number of transactions in flight. */
   readonly phases: readonly number[];
@@ -25,10 +25,9 @@ interface TpccOrder extends Order, Rules {
 
 const order = JSON.parse(process.argv[2]!) as TpccOrder;
 const { part, peer, phases, smoke, checksTables = false, rows: transactions } = order;
-const rules = order.freezeRows === undefined ? {} : { freezeRows: order.freezeRows };
 const scale = smoke ? SMOKE : FULL;
 const dir = part === 'folder' ? freshFolder() : undefined;
-const db = peer === 'sqlite' ? openSqlite(dir) : await openMemoir(peer, dir, rules);
+const db = peer === 'sqlite' ? openSqlite(dir) : await openMemoir(peer, dir);
 const nextRequest = requests(scale);
 let answers = 0;
 

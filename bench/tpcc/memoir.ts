@@ -5,7 +5,6 @@ import { setImmediate } from 'node:timers/promises';
 import { createStore, openStore, type DurableStore, type Transaction, type View } from 'memoir';
 import { fileLog } from 'memoir/log/file';
 
-import { EDITION } from '../harness/edition.js';
 import type { Mode } from '../harness/mode.js';
 import { checkConsistency } from './consistency.js';
 import { DISTRICTS, INFO_FIELDS, tables, w, type NamedRow, type Tables } from './tables.js';
@@ -25,14 +24,9 @@ import {
 
 const ROWS_PER_LOAD = 1000;
 
-/** The rules of the edition that can be turned off, to measure their cost. */
-export interface Rules {
-  readonly freezeRows?: boolean;
-}
-
-/** A store with the edition, in memory or in a folder. */
-export async function openMemoir(mode: Mode, dir: string | undefined, rules: Rules): Promise<Database> {
-  const options = { edition: EDITION, tables, mode, ...rules };
+/** A store in memory or in a folder. */
+export async function openMemoir(mode: Mode, dir: string | undefined): Promise<Database> {
+  const options = { tables, mode };
   const durable = dir === undefined ? undefined : await openStore({ ...options, log: fileLog({ dir }) });
   // Its results are awaited, so a store in memory can have the same type.
   const store = durable ?? (createStore(options) as unknown as DurableStore<Tables>);

@@ -257,17 +257,6 @@ function checkBundle() {
       if (!licenses.includes(`## ${name} `)) throw new Error(`licenses.md lacks ${name}`);
   });
   checkTypes('in a bundle for browsers');
-  check('it has every type that declarations generated with 0.4 can name', () => {
-    const lines = readFileSync(join(root, 'test/golden/inferred-types-81871ed.txt'), 'utf8').trim().split('\n');
-    const files = lines.map((line) => {
-      const [entry, ...names] = line.split(' ');
-      write(`types-${entry}.ts`, `export type { ${names.join()} } from 'memoir/internal/types/${entry}';`);
-      return `types-${entry}.ts`;
-    });
-    const compilerOptions = { module: 'nodenext', noEmit: true, skipLibCheck: true };
-    write('released-types.json', JSON.stringify({ compilerOptions, files }));
-    run(process.execPath, [join(root, 'node_modules/typescript/bin/tsc'), '-p', 'released-types.json']);
-  });
   check("the README's program runs", () => {
     if (!run(process.execPath, ['readme.js']).includes('closed')) throw new Error('it printed something else');
   });

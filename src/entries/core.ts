@@ -17,7 +17,6 @@ export type {
   Table,
   TableOptions,
   Tables,
-  TypeOptions,
 } from '../codecs/definitions/table-types.js';
 export { event, type EventCodec, type EventOptions } from '../codecs/definitions/event.js';
 export type { Batch, Change, ChangeKind, Meta } from '../log/batch.js';
@@ -43,8 +42,3 @@ export { createStore, type CoreStoreOptions } from '../core/core-store.js';
 export type { Strict } from '../core/store-options.js';
 export type { CoreReadableStore, CoreStore, HistoryRange, RowChange, ViewOf } from '../core/store-types.js';
 export type { FollowOptions, StreamOptions, WithMarkers } from '../core/stream-options.js';
-
-export {
-  /** @deprecated Only memoir needs it: see `memoir/internal`. */
-  equalPlain,
-} from '../codecs/values/equality.js';

@@ -2,12 +2,3 @@ export { inspector, type InspectorHandler, type InspectorOptions } from '../tool
 export type { SqlResult, SqlRunner } from '../tools/inspector/sql-runner.js';
 export { serveInspector, type InspectorServer, type InspectorServerOptions } from '../tools/inspector/server.js';
 export { parseWhere, type RowTest, type WhereOptions } from '../tools/inspector/where.js';
-
-export type {
-  /** @deprecated Renamed to `InspectorServerOptions`. */
-  InspectorServerOptions as ServeOptions,
-} from '../tools/inspector/server.js';
-export type {
-  /** @deprecated Renamed to `RowTest`. */
-  RowTest as Condition,
-} from '../tools/inspector/where.js';

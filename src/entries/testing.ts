@@ -28,8 +28,3 @@ export { localCluster, type LocalCluster } from '../tools/testing/local-cluster.
 export type { StateMachine } from '../fsm/types.js';
 export type { NetworkFaults } from '../tools/testing/cluster/network.js';
 export type { BrokenRule } from '../tools/testing/cluster/node-parts.js';
-
-export type {
-  /** @deprecated Renamed to `StateMachine`. */
-  StateMachine as Driven,
-} from '../fsm/types.js';

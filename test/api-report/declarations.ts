@@ -39,11 +39,7 @@ export function copyPublicDeclarations(folder: string): void {
 
 function withoutInternals(file: Source): string {
   const { nodes, comments } = parse(file);
-  const commentEdits = comments.map(({ start, end, text }) => ({
-    start,
-    end,
-    replacement: text.includes('@deprecated') ? '/** @deprecated */' : '',
-  }));
+  const commentEdits = comments.map(({ start, end }) => ({ start, end, replacement: '' }));
   return applyEdits(file.text, [...nodes.flatMap(editsOf), ...commentEdits]);
 }
 

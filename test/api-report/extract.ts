@@ -61,7 +61,7 @@ function withoutRemarks(report: string): string {
     .replaceAll(/\n+(?=\n[ |&}])/g, '');
 }
 
-/** API Extractor lists a namespace in source order, and omits which exports are deprecated, or only types. */
+/** API Extractor lists a namespace in source order, and omits which exports are only types. */
 function describeExports(report: string): string {
   const lists = /(?<=^declare namespace (memoir\w*) \{\n +export \{\n)[^}]*\n/gm;
   return report.replaceAll(lists, (list, namespace: string) => {
@@ -77,6 +77,6 @@ function describeExports(report: string): string {
 
 /** @param specifier such as `Store`, or `Row_2 as Row` if several declarations have that name */
 function describeExport(specifier: string, exports: readonly Export[]): string {
-  const { kind, isDeprecated } = exports.find(({ name }) => name === specifier.split(' ').at(-1))!;
-  return `        ${kind === 'type' ? 'type ' : ''}${specifier},${isDeprecated ? ' // @deprecated' : ''}\n`;
+  const { kind } = exports.find(({ name }) => name === specifier.split(' ').at(-1))!;
+  return `        ${kind === 'type' ? 'type ' : ''}${specifier},\n`;
 }

@@ -1,5 +1,3 @@
-// This program compiles without the option `brands`. `test/required-brands.slow.test.ts` compiles it with the option,
-// and expects an error in each line that follows the comment `refused`, and in no other.
 import { either } from 'fp-ts';
 import * as t from 'io-ts';
 import { NonEmptyString, nonEmptyArray, option, optionFromNullable, UUID } from 'io-ts-types';
@@ -56,15 +54,15 @@ const owners = pipeline({
   tables: { owners: table(t.type({ id: UserId, last: ParcelId }), { primaryKey: 'id' }) },
   pipe({ events: all, saved }) {
     const sent = all.pipe(ofType('Sent'));
-    // refused
+    // @ts-expect-error a brand is wrong or missing
     saved.owners.get(parcel);
-    // refused
+    // @ts-expect-error a brand is wrong or missing
     put(saved.owners, { id: parcel, last: parcel });
-    // refused
+    // @ts-expect-error a brand is wrong or missing
     remove(saved.owners, parcel);
-    // refused
+    // @ts-expect-error a brand is wrong or missing
     scanBy(saved.owners, toParcel, t.identity);
-    // refused
+    // @ts-expect-error a brand is wrong or missing
     scanBy(saved.owners, toUser, swapped);
     return merge(
       sent.pipe(map(({ data }) => put(saved.owners, { id: data.user, last: data.parcel }))),
@@ -84,31 +82,31 @@ store.transact((tx) => {
   tx.emit('Sent', { parcel, user });
   tx.emit('Signed', { by: { _tag: 'Some', value: user }, all: [user] });
   schedule(tx, 'Sent', { parcel, user }, { at: 1 });
-  // refused
+  // @ts-expect-error a brand is wrong or missing
   tx.parcels.insert({ ...row, id: user });
-  // refused
+  // @ts-expect-error a brand is wrong or missing
   tx.parcels.put({ ...row, seen: [parcel] });
-  // refused
+  // @ts-expect-error a brand is wrong or missing
   tx.parcels.put({ ...row, label: 'text' });
-  // refused
+  // @ts-expect-error a brand is wrong or missing
   tx.parcels.put({ ...row, grams: 5 });
-  // refused
+  // @ts-expect-error a brand is wrong or missing
   tx.parcels.update(user, {});
-  // refused
+  // @ts-expect-error a brand is wrong or missing
   tx.parcels.update(parcel, { owner: parcel });
-  // refused
+  // @ts-expect-error a brand is wrong or missing
   tx.parcels.update(parcel, (old) => ({ ...old, owner: parcel }));
-  // refused
+  // @ts-expect-error a brand is wrong or missing
   tx.parcels.delete(user);
-  // refused
+  // @ts-expect-error a brand is wrong or missing
   tx.grants.delete([user, parcel]);
-  // refused
+  // @ts-expect-error a brand is wrong or missing
   tx.emit('Sent', { parcel: user, user: parcel });
-  // refused
+  // @ts-expect-error a brand is wrong or missing
   tx.emit('Signed', { by: { _tag: 'Some', value: parcel }, all: [user] });
-  // refused
+  // @ts-expect-error a brand is wrong or missing
   tx.emit('Signed', { by: { _tag: 'None' }, all: [parcel] });
-  // refused
+  // @ts-expect-error a brand is wrong or missing
   schedule(tx, 'Sent', { parcel, user: parcel }, { at: 1 });
 });
 
@@ -119,31 +117,31 @@ db.totals.get(user);
 db.parcels.find('byLabel', label);
 db.parcels.scan('byOwner', { prefix: [user, 2] });
 db.parcels.scan('byOwner', { startsWith: ['a'] });
-// refused
+// @ts-expect-error a brand is wrong or missing
 db.parcels.get(user);
-// refused
+// @ts-expect-error a brand is wrong or missing
 db.totals.get(parcel);
-// refused
+// @ts-expect-error a brand is wrong or missing
 db.parcels.find('byLabel', parcel);
-// refused
+// @ts-expect-error a brand is wrong or missing
 db.parcels.scan('byOwner', { prefix: [parcel] });
-// refused
+// @ts-expect-error a brand is wrong or missing
 db.parcels.first('bySeen', { gte: [parcel] });
-// refused
+// @ts-expect-error a brand is wrong or missing
 db.parcels.count('computed', { prefix: [parcel] });
 
 const query = queryOn(tables);
 query('parcels', { where: { owner: user, stops: 2, grams: { gt: 5 } } });
-// refused
+// @ts-expect-error a brand is wrong or missing
 query('parcels', { where: { owner: parcel } });
 
 table(Sent, { primaryKey: 'user', references: { sent: { fields: ['parcel'], to: () => parcels } } });
-// refused
+// @ts-expect-error a brand is wrong or missing
 table(Sent, { primaryKey: 'user', references: { sent: { fields: ['user'], to: () => parcels } } });
 
 const send = commandOn(tables, events)(Sent, (tx, input) => {
   tx.emit('Sent', input);
-  // refused
+  // @ts-expect-error a brand is wrong or missing
   return tx.parcels.get(input.user);
 });
 
@@ -155,18 +153,17 @@ store.transact((tx) => {
   decideOn(tx, 's', decider({ ...rules, decide: () => right }), null);
   tryDecideOn(tx, 's', eitherDecider({ ...rules, decide: () => either.right(right) }), null);
 });
-// refused
+// @ts-expect-error a brand is wrong or missing
 decider({ ...rules, decide: (): Fact => wrong });
-// refused
+// @ts-expect-error a brand is wrong or missing
 store.transact((tx) => decideOn(tx, 's', { initialState: () => 0, evolve: () => 1, decide: () => wrong }, null));
 
 type SentData = Extract<Fact, { type: 'Sent' }>['data'];
 
-it('leaves brands out of FactOf, and keeps them in the input of a command', () => {
-  // refused
-  expectTypeOf<SentData['user']>().toEqualTypeOf<string>();
+it('keeps brands in FactOf, and in the input of a command', () => {
+  expectTypeOf<SentData['user']>().toEqualTypeOf<typeof user>();
   expectTypeOf<InputOf<typeof send>['user']>().toEqualTypeOf<typeof user>();
 });
 
-// refused
+// @ts-expect-error a brand is wrong or missing
 export const patchOfAnyBrand = <B>(): Patch<{ id: t.Branded<string, B> }> => ({ id: 'text' });

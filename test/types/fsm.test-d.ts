@@ -2,11 +2,10 @@ import { describe, expectTypeOf, it } from 'vitest';
 
 import type { Tables } from 'memoir';
 import type { Commands } from 'memoir/commands';
-import type { Driven, Fsm, StateMachine } from 'memoir/fsm';
+import type { Fsm, StateMachine } from 'memoir/fsm';
 
 describe('a state machine', () => {
-  it('implements StateMachine and its deprecated alias Driven', () => {
+  it('implements StateMachine', () => {
     expectTypeOf<Fsm<Tables, Commands<Tables>>>().toExtend<StateMachine>();
-    expectTypeOf<Driven>().toEqualTypeOf<StateMachine>();
   });
 });

@@ -1,7 +1,6 @@
 import { openStore } from 'memoir';
 import { fileLog } from 'memoir/log/file';
 
-import { EDITION } from '../../harness/edition.js';
 import type { Mode } from '../../harness/mode.js';
 import { readIndexes, tasksTable, watched } from '../../tasks/store.js';
 import type { Fsync, Peer } from '../peer.js';
@@ -9,7 +8,6 @@ import type { Fsync, Peer } from '../peer.js';
 /** memoir with a strict codec, two unique keys, history, a subscriber of `changes` and a live query. */
 export async function memoirPeer(dir: string, fsync: Fsync, mode: Mode): Promise<Peer> {
   const store = await openStore({
-    edition: EDITION,
     tables: { tasks: tasksTable() },
     mode,
     log: fileLog({ dir, fsync }),

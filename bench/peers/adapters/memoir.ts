@@ -9,11 +9,10 @@ import type { Mode } from '../../harness/mode.js';
 import { mix, type Held, type Peer, type PeerKind, type Reader, type Seen, type Update } from '../peer.js';
 import { STATUSES, type Row } from '../rows.js';
 
-/** The functions of a build, its codec for Avro, and the mode and edition of its stores. */
+/** The functions of a build, its codec for Avro, and the mode of its stores. */
 type Memoir = Pick<typeof MemoirModule, 'createStore' | 'table' | 'readSnapshot'> & {
   readonly avro: ByteCodec;
   readonly mode: Mode;
-  readonly edition: number | undefined;
 };
 
 const Task = t.strict({
@@ -26,7 +25,7 @@ const Task = t.strict({
   tags: t.readonlyArray(t.string),
 });
 
-function makeStore({ createStore, table, avro, mode, edition }: Memoir, snapshot?: VerifiedSnapshot) {
+function makeStore({ createStore, table, avro, mode }: Memoir, snapshot?: VerifiedSnapshot) {
   const tasks = table(Task, {
     primaryKey: 'id',
     indexes: { byName: { on: ['namespace', 'name'], unique: true }, byStatus: ['status'], byPriority: ['priority'] },
@@ -35,7 +34,6 @@ function makeStore({ createStore, table, avro, mode, edition }: Memoir, snapshot
     tables: { tasks },
     codec: avro,
     mode,
-    ...(edition !== undefined && { edition }),
     ...(snapshot !== undefined && { snapshot }),
   });
 }
@@ -49,12 +47,12 @@ type TaskView = ReturnType<TaskStore['now']>;
  *
  * @param entry the path of a build, so that two builds can be compared
  */
-export function memoir(entry: string, mode: Mode, edition: number | undefined): PeerKind {
+export function memoir(entry: string, mode: Mode): PeerKind {
   return {
     async open() {
       const index = (await import(pathToFileURL(entry).href)) as typeof MemoirModule;
       const { avro } = (await import(pathToFileURL(join(dirname(entry), 'avro.js')).href)) as { avro: ByteCodec };
-      const module = { ...index, avro, mode, edition };
+      const module = { ...index, avro, mode };
       return () => new MemoirPeer(module, makeStore(module));
     },
   };

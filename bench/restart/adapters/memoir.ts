@@ -7,7 +7,6 @@ import { openStore, projection, table } from 'memoir';
 import { pipeline, scanBy } from 'memoir/folds';
 import { fileLog } from 'memoir/log/file';
 
-import { EDITION } from '../../harness/edition.js';
 import { rowOf } from '../../tasks/rows.js';
 import type { Peer, RestartOrder } from '../cases.js';
 import {
@@ -66,7 +65,7 @@ const asPipeline = pipeline({
 function optionsOf(folder: string, { peer }: RestartOrder) {
   // A restart opens the original folder. In a copy, memoir would verify the whole log.
   const log = fileLog({ dir: pathOf(folder), isCopy: false });
-  return { edition: EDITION, log, mode: peer === 'memoir' ? 'production' : 'development' } as const;
+  return { log, mode: peer === 'memoir' ? 'production' : 'development' } as const;
 }
 
 function* groups<A>(count: number, itemOf: (i: number) => A): Iterable<readonly A[]> {
@@ -106,7 +105,7 @@ async function writeUpdates(order: RestartOrder): Promise<void> {
   throw new Error(`the store began no snapshot within ${updatesMax} updates`);
 }
 
-/** memoir with Zod and the edition's defaults. Its writer also records each item as a JSON line, for SQLite. */
+/** memoir with Zod and the default options. Its writer also records each item as a JSON line, for SQLite. */
 export const memoir: Peer = {
   async write(order) {
     await writeEvents(order);

@@ -80,54 +80,16 @@ export type IndexSpec<R> =
 export type Declared<I> = string extends keyof I ? Record<never, never> : I;
 
 /**
- * Options for the types of a whole program, which sets them by augmenting this interface in one of its files. They have
- * no effect at run time.
+ * The type of a value that callers may pass. It needs its brands, such as those of `t.brand` and `UUID`, except that
+ * `t.Int` takes any number. A brand of your own on `t.Int` is required.
  *
- * `brands: 'required'` makes the compiler require the brands of io-ts, such as those of `t.brand`, `UUID` and
- * `NonEmptyString`. Without it, any string compiles as a `ParcelId`, even a `UserId`, and only the brand's predicate is
- * checked, when the value is written. With it:
- * - Rows, patches, events and defaults need their brands, also in deciders and pipelines. `FactOf` keeps them.
- * - Keys need them too: in `get`, `update` and `delete`, in index lookups and ranges, and in a query's `eq` and `in`.
- * - The fields of a reference need the brands of the key that they refer to.
- * - `t.Int` still takes any number. A brand of your own on `t.Int` is required.
- *
- * A Standard Schema is written by its input type, whatever this option is. To require a brand of Zod there, use
- * `.brand<'ParcelId', 'inout'>()`. A program that imports only `memoir/core` augments that module instead.
- *
- * @example
- * ```ts ignore it would change the types of all other examples
- * import * as t from 'io-ts';
- * import { NonEmptyString, UUID } from 'io-ts-types';
- * import { createStore, table } from 'memoir';
- *
- * declare module 'memoir' {
- *   interface TypeOptions {
- *     brands: 'required';
- *   }
- * }
- *
- * const parcels = table(t.strict({ id: UUID, owner: NonEmptyString, grams: t.Int }), { primaryKey: 'id' });
- * const store = createStore({ tables: { parcels } });
- *
- * export function send(id: UUID, owner: NonEmptyString): void {
- *   store.transact((tx) => tx.parcels.insert({ id, owner, grams: 500 }));
- *   // @ts-expect-error the owner is not a UUID
- *   store.now().parcels.get(owner);
- * }
- * ```
+ * A Standard Schema is written by its input type. To require a brand of Zod there, use `.brand<'ParcelId', 'inout'>()`.
  */
-export interface TypeOptions {}
-
-type IsRequired<B> = TypeOptions extends { brands: 'required' } ? (keyof B extends 'Int' ? false : true) : false;
-
-type Unbranded<T> = T extends number ? number : T extends string ? string : T extends bigint ? bigint : T;
-
-/** The type of a value that callers may pass. It lacks the brands that `TypeOptions` does not require. */
 export type Input<T> =
   T extends Brand<infer B>
-    ? IsRequired<B> extends true
-      ? T
-      : Unbranded<T>
+    ? keyof B extends 'Int'
+      ? number
+      : T
     : T extends KeyPart | undefined | Uint8Array
       ? T
       : T extends object

@@ -63,8 +63,6 @@ export interface KeepRowsOption {
    * Default: false.
    */
   readonly keepRows?: boolean;
-  /** @deprecated Use `keepRows`: `scrub: false` is the same as `keepRows: true`. */
-  readonly scrub?: boolean;
 }
 
 /** The options that `projection` and `valueProjection` share. */

@@ -9,7 +9,7 @@ import { rowFields, type RowFields } from '../../codecs/definitions/row-fields.j
 import { plainTable } from '../../codecs/definitions/table.js';
 import type { Table } from '../../codecs/definitions/table-types.js';
 import { sumOrAverage } from '../../engine/views/exact-sum.js';
-import { keepRowsOf, readyMadeProjection } from '../definition/projection.js';
+import { checkProjectionOptions, readyMadeProjection } from '../definition/projection.js';
 import type { FoldedBatch, KeepRowsOption, Projection } from '../definition/projection-types.js';
 import { numberIn, onlyEntry, type FoldedTable, type FoldTables, type Row } from './fold-tables.js';
 import { measuredCodecs, measureParameters, measuresOf, NullCount, readsNull } from './measures.js';
@@ -36,6 +36,8 @@ export interface WindowOptions<N extends string, E extends Events, M> extends Ke
   /** Increase it when you change the definition, so that results of the old one are not reused. Default: 1. */
   readonly version?: number;
 }
+
+const OPTIONS = ['name', 'of', 'every', 'keep', 'measures', 'version', 'keepRows'];
 
 /**
  * Defines a projection that aggregates events of one type in tumbling windows (of equal length), by the commit time of
@@ -72,8 +74,8 @@ export function window<
   const M extends Measures<R>,
   R = TypeOf<E[keyof E]>,
 >(options: WindowOptions<N, E, M>): Projection<FoldedTable<N, Windowed<R, M>, number>, Readonly<Record<never, never>>> {
-  const { name, of, every, keep = Infinity, version = 1 } = options;
-  const keepRows = keepRowsOf(options);
+  checkProjectionOptions('window', options, OPTIONS);
+  const { name, of, every, keep = Infinity, version = 1, keepRows = false } = options;
   if (!Number.isSafeInteger(every) || every < 1)
     throw invalid('every', `must be a whole number of milliseconds from 1, got ${show(every)}`);
   if (keep !== Infinity && (!Number.isSafeInteger(keep) || keep < 1))

@@ -12,11 +12,11 @@ export const net = (order: Order): number => order.net;
 export const gross = (order: Order): number => order.net + order.tax;
 
 /** The text of its folds is the same whatever it is given. */
-export const revenue = (amount = net, { version = 1, fee = 0, source = orders, scrub = true } = {}) =>
+export const revenue = (amount = net, { version = 1, fee = 0, source = orders, keepRows = false } = {}) =>
   valueProjection({
     name: 'revenue',
     version,
-    scrub,
+    keepRows,
     sources: { orders: source },
     events,
     value: z.number(),

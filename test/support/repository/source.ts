@@ -31,8 +31,6 @@ export interface Export {
   readonly kind: 'value' | 'type';
   /** The specifier of the other file if this is a re-export. */
   readonly from?: string;
-  /** Whether the comment before the name, in a list of exports, says `@deprecated`. */
-  readonly isDeprecated: boolean;
   readonly line: number;
 }
 
@@ -73,8 +71,7 @@ export function parse({ path, text }: Source): Parsed {
       const name = entry.exportName.kind === 'Default' ? 'default' : (entry.exportName.name ?? '*');
       const local = from === undefined ? (entry.localName.name ?? name) : importedName(entry.importName);
       const kind = entry.isType || types.has(local) ? 'type' : 'value';
-      const isDeprecated = /@deprecated .*\*\/\s*$/.test(text.slice(found.start, entry.start));
-      exports.push({ name, local, kind, isDeprecated, line, ...(from !== undefined && { from }) });
+      exports.push({ name, local, kind, line, ...(from !== undefined && { from }) });
       if (from !== undefined) imports.push({ specifier: from, names: [local], typeOnly: entry.isType, line });
     }
   const nodes: Node[] = [];

@@ -5,7 +5,7 @@ import { createStore } from '../../../src/entries/index.js';
 import { TestRandom } from '../../support/random/test-random.js';
 
 function newStore() {
-  const store = createStore({ edition: 2027, tables, events, projections: [content] });
+  const store = createStore({ tables, events, projections: [content] });
   onTestFinished(() => store.close());
   const chunksOf = (doc: string) => [...store.now().chunks.scan({ prefix: [doc] })];
   const edit = (doc: string, at: number, remove: number, insert: string) =>

@@ -11,7 +11,7 @@ const TTL_MS = 3000;
 afterEach(() => void vi.useRealTimers());
 
 async function open() {
-  const node = await openNode({ edition: 2027.1, tables, commands, consensus: localCluster().member('a') });
+  const node = await openNode({ tables, commands, consensus: localCluster().member('a') });
   onTestFinished(() => node.close());
   return node;
 }
@@ -56,7 +56,7 @@ it('tells the holder at its next renewal that a live session has lost the lock',
   vi.useFakeTimers();
   const revoke = commandOn(tables)(z.string(), (tx, name) => void tx.locks.delete(name));
   const consensus = localCluster().member('a');
-  const node = await openNode({ edition: 2027.1, tables, commands: { ...commands, revoke }, consensus });
+  const node = await openNode({ tables, commands: { ...commands, revoke }, consensus });
   onTestFinished(() => node.close());
   const reason = withLock(node, 'job', TTL_MS, async (_, lost) => {
     await node.run('revoke', 'job');

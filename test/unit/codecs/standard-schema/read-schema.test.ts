@@ -9,7 +9,7 @@ import { z as z3 } from 'zod/v3';
 import { shapeOf } from '../../../../src/codecs/shapes/shape-from-codec.js';
 import type { Shape } from '../../../../src/codecs/shapes/shape.js';
 import { createStore, date, table, valueCoder, withShape } from '../../../../src/entries/index.js';
-import { outputCodec } from '../../../../src/entries/internal.js';
+import { outputCodec } from '../../../../src/codecs/standard-schema/output-codec.js';
 import type { Schema, StandardSchema } from '../../../../src/entries/index.js';
 import { errorOf } from '../../../support/assertions/thrown-errors.js';
 

@@ -79,9 +79,9 @@ describe('a fold that was changed without its version', () => {
   });
 
   it.each([
-    ['store', revenue(gross), { scrub: false }],
-    ['projection', revenue(gross, { scrub: false }), {}],
-  ])('is not reported if the %s has scrub: false', async (_, changed, options) => {
+    ['store has scrub: false', revenue(gross), { scrub: false }],
+    ['projection has keepRows: true', revenue(gross, { keepRows: true }), {}],
+  ])('is not reported if the %s', async (_, changed, options) => {
     await run(revenue(), insert(3));
     const skipped = (store: Store) => expect(store.stats().scrub).toMatchObject([{ reason: 'Disabled' }]);
     expect(await run(changed, skipped, options)).toEqual([]);

@@ -50,10 +50,10 @@ const totals = (amount = net, version = 1) =>
   });
 
 /** Counts the changes of the revenue. */
-const moves = (source: ReturnType<typeof revenue>, step = 1, scrub = true) =>
+const moves = (source: ReturnType<typeof revenue>, step = 1, keepRows = false) =>
   projection({
     name: 'moves',
-    scrub,
+    keepRows,
     sources: source.tables,
     tables: { moves: table(z.object({ id: z.int(), n: z.number() }), { primaryKey: 'id' }) },
     on: {
@@ -152,15 +152,15 @@ describe('a reader', () => {
     expect(await open(chain(revenue(gross)))).toEqual(['different', 'Stale', 'revenue']);
   });
 
-  it('is verified against the logged rows of a source with scrub: false', async () => {
+  it('is verified against the logged rows of a source with keepRows: true', async () => {
     const open = shop();
     await open(chain(revenue()));
-    await open(chain(revenue(gross, { scrub: false })));
-    expect(await open(chain(revenue(gross, { scrub: false })))).toEqual(['Disabled', 'verified']);
+    await open(chain(revenue(gross, { keepRows: true })));
+    expect(await open(chain(revenue(gross, { keepRows: true })))).toEqual(['Disabled', 'verified']);
   });
 });
 
-describe('the rows of a projection with scrub: false are kept', () => {
+describe('the rows of a projection with keepRows: true are kept', () => {
   async function open(log: ReturnType<typeof fileLog>, projections: readonly Projection[], options = {}) {
     const reasons: unknown[] = [];
     const onError = (error: unknown) => void reasons.push((error as MemoirError).reason);
@@ -177,7 +177,7 @@ describe('the rows of a projection with scrub: false are kept', () => {
   }
 
   it('by an erasure, which reports that', async () => {
-    await using next = await open(await filled([revenue()]), [revenue(gross, { scrub: false })]);
+    await using next = await open(await filled([revenue()]), [revenue(gross, { keepRows: true })]);
     const receipt = await next.store.erase({ table: 'orders', key: 1 });
     expect(receipt).toMatchObject({ searched: ['revenue'], isComplete: false });
     expect(next.rowsOf('revenue')).toMatchObject([{ value: 300 - 120 }]);
@@ -186,7 +186,7 @@ describe('the rows of a projection with scrub: false are kept', () => {
   it.each(['blocking', 'online'])('by a new default in its source, with %s rebuilds', async (rebuild) => {
     const fields = { note: { default: '' } };
     const source = table(Order.extend({ note: z.string() }), { primaryKey: 'id', fields }) as never;
-    const projections = [revenue(gross, { scrub: false, source })];
+    const projections = [revenue(gross, { keepRows: true, source })];
     await using next = await open(await filled([revenue()]), projections, { tables: { orders: source }, rebuild });
     await next.store.waitForRebuilds();
     expect([next.rowsOf('revenue'), next.reasons]).toMatchObject([[{ value: 300 }], ['DependencyChanged']]);
@@ -194,7 +194,7 @@ describe('the rows of a projection with scrub: false are kept', () => {
 
   it('by a read-only store with another reader, and by the past of that reader', async () => {
     const log = await filled([revenue()]);
-    const source = revenue(gross, { scrub: false });
+    const source = revenue(gross, { keepRows: true });
     const recomputed = { projectionPast: 'recomputed' };
     await using reader = await open(log, [source, moves(source)], { ...recomputed, readOnly: true });
     expect(reader.reasons).toEqual(['VersionDiffers']);
@@ -207,7 +207,7 @@ describe('the rows of a projection with scrub: false are kept', () => {
   it.each(['blocking', 'online'])('by a %s rebuild of its source, which warns', async (rebuild) => {
     const log = await filled([revenue(), moves(revenue())]);
     const source = revenue(net, { version: 2 });
-    await using next = await open(log, [source, moves(source, 2, false)], { rebuild });
+    await using next = await open(log, [source, moves(source, 2, true)], { rebuild });
     await next.store.waitForRebuilds();
     expect([next.rowsOf('moves'), next.reasons]).toEqual([[{ id: 0, n: 600 }], ['ReaderNotRebuilt']]);
   });
@@ -215,6 +215,5 @@ describe('the rows of a projection with scrub: false are kept', () => {
 
 it('refuses a value of scrub that is not a boolean', async () => {
   const refusal = { code: 'DefinitionInvalid', message: expect.stringContaining('scrub') };
-  expect(() => revenue(net, { scrub: 'off' as never })).toThrow(expect.objectContaining(refusal));
   await expect(shop()([], { scrub: 'off' } as object)).rejects.toMatchObject(refusal);
 });

@@ -44,10 +44,8 @@ const settings = { definitions: new Map(), events: new Map(), migrate: {} };
 describe.each(Object.entries(KINDS))('keepRows of %s', (_, define) => {
   it.each([
     [{ keepRows: true }, ['Disabled']],
-    [{ scrub: false }, ['Disabled']],
-    [{ keepRows: true, scrub: false }, ['Disabled']],
-    [{ keepRows: false, scrub: true }, []],
-    [{ keepRows: undefined, scrub: undefined }, []],
+    [{ keepRows: false }, []],
+    [{ keepRows: undefined }, []],
   ])('is read from %j', (given, reasons) => {
     const store = createStore({ tables: { orders, users }, events, projections: [define(given)] });
     store.transact((tx) => tx.orders.insert({ id: 'o1', user: 'ada' }));
@@ -56,22 +54,16 @@ describe.each(Object.entries(KINDS))('keepRows of %s', (_, define) => {
   });
 
   it.each([
-    [{ keepRows: true, scrub: true }, 'scrub'],
-    [{ keepRows: false, scrub: false }, 'scrub'],
     [{ keepRows: 'yes' }, 'keepRows'],
     [{ keepRows: null }, 'keepRows'],
-    [{ scrub: null }, 'scrub'],
+    [{ keepRow: true }, 'keepRow'],
+    [{ scrub: false }, 'scrub'],
   ])('is refused as %j', (given, path) => {
     expect(() => define(given)).toThrow(expect.objectContaining({ code: 'DefinitionInvalid', path }));
   });
-
-  it('has the same digests under both names', () => {
-    const entriesOf = (given: object) => new DependencyRecord(projectionOf('', define(given)), settings).entries;
-    expect(entriesOf({ keepRows: true })).toEqual(entriesOf({ scrub: false }));
-  });
 });
 
-describe('an error that can be the outcome of an activation has the text of 0.11', () => {
+describe('an error names keepRows as the cause', () => {
   const on = { changes: { kept: () => {} } };
   const source = (version: number) => projectionOf('', KINDS['projection']!({ version }));
   const reader = projectionOf(
@@ -85,14 +77,14 @@ describe('an error that can be the outcome of an activation has the text of 0.11
   it('if a source would be rebuilt online', () => {
     const projections = [source(2), reader];
     expect(() => deferBuilds({ sequences: stored }, { ...settings, projections }, [])).toThrow(
-      /leave it out of `skipBackfill`\. `scrub: false` keeps rows, too$/,
+      /leave it out of `skipBackfill`\. `keepRows: true` keeps rows, too$/,
     );
   });
 
   it('if the input was migrated', () => {
     const record = new DependencyRecord(reader, { ...settings, migrate: { kept: { 1: () => {} } } });
     expect(() => record.keepOrRefuse('reader', stored, () => {})).toThrow(
-      'the projection reader is out of date: its input was migrated, and with `scrub: false` only a new `version` ' +
+      'the projection reader is out of date: its input was migrated, and with `keepRows: true` only a new `version` ' +
         'rebuilds it. Convert one of its tables with a step in `migrate`, which may return each row as it is, or ' +
         'undo the change',
     );

@@ -44,9 +44,9 @@ describe('in development, a store', () => {
     expect(errors[0]?.message).toContain('totals "bob" should not exist');
   });
 
-  it('warns although the pipeline has `scrub: false`', () => {
-    const unscrubbed = pipeline({ name: 'totals', sources: { users }, events, tables, scrub: false, pipe: unseeded });
-    const { pay, errors } = paymentStore({ projections: [unscrubbed] });
+  it('warns although the pipeline has `keepRows: true`', () => {
+    const kept = pipeline({ name: 'totals', sources: { users }, events, tables, keepRows: true, pipe: unseeded });
+    const { pay, errors } = paymentStore({ projections: [kept] });
     for (const sum of [1, 2]) pay('ada', sum);
     expect(errors).toMatchObject([hidden(2)]);
   });

@@ -3,7 +3,7 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 
 import { commandOn } from '../../../../../src/entries/commands.js';
 import { createFsm } from '../../../../../src/entries/fsm.js';
-import { concatBytes } from '../../../../../src/entries/internal.js';
+import { concatBytes } from '../../../../../src/codecs/bytes/byte-arrays.js';
 import { openStore, table } from '../../../../../src/entries/index.js';
 import { serve } from '../../../../../src/entries/server.js';
 import { sharedLog } from '../../../../../src/storage/blocks/shared-log.js';
