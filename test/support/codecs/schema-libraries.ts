@@ -12,7 +12,9 @@ export interface Tree {
 }
 
 const IoTsTree: t.Type<Tree> = t.recursion('Tree', () => t.strict({ label: t.string, children: t.array(IoTsTree) }));
-const IoTsId = t.brand(t.string, (id): id is t.Branded<string, { readonly Id: symbol }> => id !== '', 'Id');
+const isId = (id: string): id is t.Branded<string, { readonly Id: symbol }> => id !== '';
+/** Typed without its brand, since the same rows go into the tables of all libraries. */
+const IoTsId = t.brand(t.string, isId, 'Id') as unknown as t.Type<string>;
 
 const ioTs = t.intersection([
   t.strict({

@@ -33,7 +33,8 @@ async function exported(): Promise<ReadonlyMap<string, ReadonlySet<string>>> {
     throw new Error('down');
   };
   const mails = effects({ name: 'mails', events, on: { Added: refuse } });
-  await using store = await openStore({ tables: { tasks }, events, effects: [mails], log: fileLog({ dir }) });
+  const log = fileLog({ dir });
+  await using store = await openStore({ environment: 'test', tables: { tasks }, events, effects: [mails], log });
   await store.transact((tx) => {
     tx.tasks.insert({ id: 1 });
     tx.emit('Added', { id: 1 });
@@ -43,7 +44,7 @@ async function exported(): Promise<ReadonlyMap<string, ReadonlySet<string>>> {
   await expect.poll(() => store.stats().effects[0]?.lastError).toBeDefined();
   await store.project(groupBy({ name: 'ids', of: { tasks }, by: 'id', measures: { n: count() } }));
   using _view = store.asOf(0);
-  const following = store.follow({ name: 'export', hold: true });
+  const following = store.changes({ name: 'export' }).subscribe();
   const commands = { ping: commandOn({})(t.null, () => null) };
   const health = () => Promise.resolve({ certificateExpiresAt: 1 });
   await using node = await openNode({
@@ -58,7 +59,7 @@ async function exported(): Promise<ReadonlyMap<string, ReadonlySet<string>>> {
   const found = new Map<string, ReadonlySet<string>>();
   for (const { samples } of parsePrometheus(metrics({ node, store, backup }).text()).values())
     for (const { name, labels } of samples) found.set(name, new Set(['instance', ...Object.keys(labels)]));
-  await following.return?.();
+  following.unsubscribe();
   return found;
 }
 

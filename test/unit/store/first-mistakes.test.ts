@@ -1,7 +1,8 @@
 import * as t from 'io-ts';
 import { createStore, date, openStore, readAt, readSnapshot, table } from 'memoir';
 import { createStore as createCoreStore } from 'memoir/core';
-import { commandOn, createFsm } from 'memoir/fsm';
+import { commandOn } from 'memoir/commands';
+import { createFsm } from 'memoir/fsm';
 import { describe, expect, it } from 'vitest';
 
 import { SimulatedDisk } from '../../support/logs/simulated-disk.js';

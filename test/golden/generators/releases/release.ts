@@ -9,7 +9,8 @@ import { inspect } from 'node:util';
 import * as t from 'io-ts';
 import { createStore, date, openStore, projection, table, valueProjection, type ByteCodec } from 'memoir';
 import { count, groupBy, sum } from 'memoir/folds';
-import { commandOn, createFsm } from 'memoir/fsm';
+import { commandOn } from 'memoir/commands';
+import { createFsm } from 'memoir/fsm';
 import { fileLog, type FileLogOptions } from 'memoir/log/file';
 
 const Order = t.intersection([

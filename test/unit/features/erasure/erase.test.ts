@@ -349,7 +349,7 @@ describe('a store from which values are erased', () => {
     const store = createStore({ tables: { customers }, events: { MailSent: t.strict({ to: Address }) } });
     store.transact((tx) => {
       tx.customers.insert({ id: 'c1', name: 'Ada', email: ada, status: 'active' });
-      tx.emit('MailSent', { to: ada });
+      tx.emit('MailSent', { to: ada as t.Branded<string, Address> });
     });
     const target = { table: 'customers', key: 'c1' } as const;
     await expect(store.erase(target)).rejects.toMatchObject({ code: 'EventInvalid', event: 'MailSent' });

@@ -1,6 +1,7 @@
 import * as t from 'io-ts';
 import { table } from 'memoir';
-import { commandOn, openNode } from 'memoir/fsm';
+import { commandOn } from 'memoir/commands';
+import { openNode } from 'memoir/fsm';
 import { queryOn } from 'memoir/query';
 import { serve, sessionTables } from 'memoir/server';
 import { localCluster } from 'memoir/testing';
