@@ -19,7 +19,11 @@ export interface StreamOptions<S extends Tables, N extends keyof S & string, M e
   readonly where?: (change: Change<Pick<S, N>>) => boolean;
   /**
    * `'handled'`: the reader keeps no copy of rows, or compares it with the store after an erasure. `'replicate'`: it
-   * feeds a replica, which needs the erased values in `meta.erases.old`. Default: the store's `erasures`.
+   * feeds a replica, and gets the whole rows of an erasure, and the erased values in `meta.erases.old`. No other stream
+   * gets erased values: see `StreamChange`.
+   *
+   * Without this option, `onError` gets `ErasureMissed` if a reader of tables without `markers` misses erased rows, and
+   * `CopyOutdated` if a reader of tables resumes across a migration.
    *
    * If a stream without `initial` feeds a copy, give it `markers: true`, so that no filter hides the erasure. Save
    * `store.lastErasure` with the copy, and compare the copy with the tables whenever that offset changes. Erasing
@@ -40,30 +44,12 @@ export interface WithMarkers {
 /** The options that `follow` has in addition to {@link StreamOptions}. */
 export interface FollowOptions {
   /**
-   * Keeps the store from removing batches that the iterator has not read yet. Without a `name`, writes throw
-   * `HistoryFull` once these take more memory than `pinnedBytesMax`. In a folder that retains everything they stay on
-   * the disk, so `hold` only keeps `compact` from deleting them. Default: false.
+   * Keeps the store from removing batches that the iterator has not read yet. Writes throw `HistoryFull` once these
+   * take more memory than `pinnedBytesMax`. In a folder that retains everything they stay on the disk, so `hold` only
+   * keeps `compact` from deleting them. To keep a position across restarts, use `changes({ name })`. Default: false.
    *
-   * Without a `name`, other processes do not know of the hold, and can delete the batches from the log. If one of them
-   * then erases values, this store drops its copies, which may contain those, and the iterator gets `OffsetCompacted`.
+   * Other processes do not know of the hold, and can delete the batches from the log. If one of them then erases
+   * values, this store drops its copies, which may contain those, and the iterator gets `OffsetCompacted`.
    */
   readonly hold?: boolean;
-  /**
-   * Makes the iterator a named consumer: its position is stored with the log, so that it resumes after a restart.
-   * Requires `hold` and a durable store; `from` applies only the first time. A batch counts as read when you request
-   * the next one, so the last batch may be delivered again. Closing the store ends the iteration, even if batches
-   * remain. `onError` gets a warning if a release has changed the rows of its tables, or if it skips events that its
-   * release does not define.
-   *
-   * One loop at a time can use a name. On a shared log, the loops of other processes wait for their turn, and errors
-   * about the position come from the loop, not from `follow`. A shared log can have 1,000 names of 200 characters.
-   */
-  readonly name?: string;
-  /**
-   * Limits the unread batches that are held for a named consumer, by their memory in `bytes` and their age in `ageMs`.
-   * Beyond a limit, the consumer reads from the stored log, and gets `OffsetCompacted` if the log has removed the
-   * batches. On a shared log, the limit applies to their estimated size in the database when a snapshot is saved, and
-   * not at all if the log retains everything. Default: half of `pinnedBytesMax`, and no age limit.
-   */
-  readonly holdLimit?: { readonly bytes?: number; readonly ageMs?: number };
 }

@@ -11,9 +11,14 @@ export type Change<S extends Tables> = {
 }[keyof S & string];
 
 /**
- * A change in a stream of a store with `hideErased` or `incrementalErasure`. If an erasure has made it, it can have
- * `isErased`, and then `before` has only the fields of the primary key. Every {@link Change} is assignable to this
- * type, so use it for the parameter of a function that reads `before`.
+ * A change in a stream or a subscription. If an erasure has made it, it can have `isErased`, and then `before` has only
+ * the fields of the primary key. Every {@link Change} is assignable to this type, so use it for the parameter of a
+ * function that reads `before`.
+ *
+ * An erasure's batch gives streams nothing erased but the keys of deleted rows, unless they have
+ * `erasures: 'replicate'`. `where` still sees the original rows. `toDebezium` exports the same `before`, or null if you
+ * pass `encode`. A stream that reads the batch later or in another process gets it as it is stored: without the
+ * deletions, and with the replacements in `before`.
  */
 export type StreamChange<S extends Tables> =
   | (Change<S> & { readonly isErased?: undefined })

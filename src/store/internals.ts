@@ -140,8 +140,8 @@ export interface StoreSetup {
   readonly adoptStopped?: (projected: object, failure: MemoirError | undefined) => void;
   /** See `ErasedLineages.has`. Absent before version 0.9. */
   readonly isInErasedLineage?: (batch: Position) => boolean;
-  /** The store's `erasures` option. Absent before version 0.9. */
-  readonly erasures?: 'handled' | 'warn';
+  /** A replica of 0.12 in the same process asks for the erased values only if it finds this. */
+  readonly erasures: 'handled';
   /** Throws if a mirror needs the option `environment`, and the store lacks it. Absent before version 0.9. */
   readonly checkEnvironment?: () => void;
   /** Only for a node's store: true once it runs another state machine, so that this setup is out of date. */

@@ -1,8 +1,5 @@
-import type { AnyBatch } from '../../log/batch.js';
 import type { ConsumerPosition } from '../../log/byte-log.js';
-import type { Marker } from '../../log/streams/cursor.js';
 import type { AnyStreamOptions } from '../../log/streams/streams.js';
-import type { InteropIterator } from '../../log/streams/interop-iterator.js';
 import type { Abort } from '../../platform/async/abort.js';
 import { checkOptions, MemoirError, show } from '../../platform/errors.js';
 import type { StoreParts } from '../../core/store-parts.js';
@@ -10,12 +7,7 @@ import { limitOrDefault } from '../../core/store-settings.js';
 
 export type HoldLimit = Pick<ConsumerPosition, 'maxBytes' | 'maxAgeMs'>;
 
-export interface NamedFollowOptions extends AnyStreamOptions {
-  readonly name?: unknown;
-  readonly holdLimit?: { readonly bytes?: unknown; readonly ageMs?: unknown };
-}
-
-/** A checked call of `follow` or `changes` with a name. */
+/** A checked call of `changes` with a name. */
 export interface ConsumerRequest {
   readonly name: string;
   readonly limit: HoldLimit;
@@ -34,15 +26,6 @@ export interface EditablePositions {
   read(): Promise<readonly ConsumerPosition[]>;
   /** Revokes the current reader's ownership of the name, and stores the edit. Returns the previous position. */
   edit(name: string, edit: PositionEdit): Promise<ConsumerPosition>;
-  /** @throws `OptionInvalid` if the name has a reader that cannot be interrupted */
-  checkEditable?(name: string): void;
-}
-
-/** Detects changes that invalidate a follower's copy of the data. */
-export interface FollowerChecks {
-  /** Gets the stored checkpoint when the follower begins to read, and returns the one to store. */
-  begin(checkpoint: string | undefined): string;
-  inspect(batch: AnyBatch): void;
 }
 
 /** A reader's claim to a consumer name. The reader advances the position itself. */
@@ -77,7 +60,6 @@ export interface ConsumerTerm {
 
 /** The named consumers of a store. */
 export interface ConsumerRegistry extends EditablePositions {
-  follow(request: ConsumerRequest, checks: FollowerChecks): InteropIterator<AnyBatch | Marker>;
   claim(request: ConsumerRequest): ConsumerClaim;
   list(): readonly ConsumerPosition[];
   remove(name: string): Promise<void>;
@@ -86,17 +68,8 @@ export interface ConsumerRegistry extends EditablePositions {
    * at the head, and skip the appended batches.
    */
   whenNamesStored(): Promise<unknown> | undefined;
-  /** Ends the iterations, and writes the positions for the last time. */
+  /** Ends the claims, and writes the positions for the last time. */
   close(): Promise<void>;
-}
-
-/** @throws `OptionInvalid`, `StoreClosed` */
-export function followRequest(parts: StoreParts, { name, holdLimit, ...options }: NamedFollowOptions): ConsumerRequest {
-  parts.streams.checkOpen();
-  checkConsumerName(name);
-  if (options.hold !== true) throw new MemoirError('OptionInvalid', 'name needs { hold: true }');
-  // The consumer pins the batches instead of the iterator, so they stay pinned between iterations.
-  return { name, limit: holdLimitOf(parts, holdLimit), stream: { ...options, label: name, hold: false } };
 }
 
 export function checkConsumerName(name: unknown): asserts name is string {
@@ -104,7 +77,10 @@ export function checkConsumerName(name: unknown): asserts name is string {
     throw new MemoirError('OptionInvalid', `name must be a string that is not empty, got ${show(name)}`);
 }
 
-export function holdLimitOf({ settings }: StoreParts, given: NamedFollowOptions['holdLimit'] = {}): HoldLimit {
+export function holdLimitOf(
+  { settings }: StoreParts,
+  given: { readonly bytes?: unknown; readonly ageMs?: unknown } = {},
+): HoldLimit {
   checkOptions('holdLimit', given, ['bytes', 'ageMs']);
   return {
     maxBytes: limitOrDefault('holdLimit.bytes', given.bytes, settings.pinnedBytesMax / 2),

@@ -58,7 +58,7 @@ export interface ConsumeMethod<S extends Tables, E extends Events, Policies, Tim
 
 export interface NamedConsumerMethods {
   /**
-   * Lists the named consumers, created by `follow({ name })` or `changes({ name })`, with the positions that the log
+   * Lists the named consumers, created by `changes({ name })`, with the positions that the log
    * stores for them. What other processes have done shows up to 2 seconds later.
    */
   consumers(): readonly ConsumerPosition[];

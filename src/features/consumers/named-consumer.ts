@@ -1,6 +1,5 @@
 import type { ConsumerPosition, ConsumerStatus } from '../../log/byte-log.js';
 import type { Log } from '../../log/log.js';
-import { lineageChangedError } from '../../log/position.js';
 import type { Retention } from '../../engine/history/retention.js';
 import { followingError } from './consumer-errors.js';
 import type { HoldLimit, PositionPatch } from './consumer-registry.js';
@@ -21,11 +20,10 @@ export interface Readers {
 }
 
 /**
- * The state machine of one named consumer. It has a status, and in each status an iterator may be following or not:
+ * The state machine of one named consumer. It has a status, and in each status it may have a subscriber or not:
  *
  * | event                            | `held`     | `released`                      | `invalid`               |
  * | -------------------------------- | ---------- | ------------------------------- | ----------------------- |
- * | an iterator begins               | `held`     | `held`                          | refused                 |
  * | a subscription begins            | `held`     | `held`                          | `invalid`               |
  * | it finishes a batch or a marker  | `held`     | `held` if in memory and allowed | `held`, after a `reset` |
  * | a limit is passed                | `released` | `released`                      | `invalid`               |
@@ -33,7 +31,7 @@ export interface Readers {
  * | a restore replaces the history   | `invalid`  | `invalid`                       | `invalid`               |
  *
  * It pins batches exactly while it is `held`. Where the batches come from, memory or the stored log, is up to the
- * cursor of the iterator.
+ * cursor of the subscriber.
  */
 export class NamedConsumer {
   readonly #parts: NamedConsumerParts;
@@ -82,13 +80,6 @@ export class NamedConsumer {
     };
   }
 
-  /** The offset at which a new iterator begins. @throws `OptionInvalid`, `LineageChanged` */
-  nextOffset(): number {
-    this.#refuseIfFollowing();
-    if (this.#status === 'invalid') throw lineageChangedError(this.#parts.log, this.#lineage);
-    return this.#offset + 1;
-  }
-
   /** Registers a new reader of this consumer. @throws `OptionInvalid` */
   begin(limit: HoldLimit): void {
     this.#refuseIfFollowing();
@@ -107,15 +98,10 @@ export class NamedConsumer {
     return true;
   }
 
-  /** The iterator has ended. */
+  /** The reader has ended. */
   end(): void {
     this.#isFollowing = false;
     this.interrupt = undefined;
-  }
-
-  /** @throws `OptionInvalid` while an iterator follows */
-  checkEditable(): void {
-    if (this.interrupt === undefined) this.#refuseIfFollowing();
   }
 
   /** Applies an operator's change. Acknowledgements of earlier messages no longer move the position. */

@@ -1,16 +1,11 @@
-import type { AnyBatch } from '../../log/batch.js';
 import type { ConsumerPosition, PositionStore, ReadableLog } from '../../log/byte-log.js';
-import type { Marker } from '../../log/streams/cursor.js';
-import type { InteropIterator } from '../../log/streams/interop-iterator.js';
-import type { PositionTracker } from '../../log/streams/stream-iterator.js';
 import type { StoreParts } from '../../core/store-parts.js';
-import { explainPosition, noConsumerError, unsavedChangeError } from './consumer-errors.js';
+import { noConsumerError, unsavedChangeError } from './consumer-errors.js';
 import {
   holdLimitOf,
   type ConsumerClaim,
   type ConsumerRegistry,
   type ConsumerRequest,
-  type FollowerChecks,
   type HoldLimit,
   type PositionEdit,
 } from './consumer-registry.js';
@@ -91,13 +86,8 @@ export class NamedConsumers implements ConsumerRegistry {
     return Promise.resolve(all.map(({ storedPosition, position }) => ({ ...storedPosition, ...position })));
   }
 
-  checkEditable(name: string): void {
-    this.#parts!.streams.checkOpen();
-    this.#consumers.get(name)?.checkEditable();
-  }
-
   async edit(name: string, edit: PositionEdit): Promise<ConsumerPosition> {
-    this.checkEditable(name);
+    this.#parts!.streams.checkOpen();
     const consumer = this.#consumers.get(name);
     if (consumer === undefined) throw noConsumerError(name);
     const before = consumer.storedPosition;
@@ -129,19 +119,6 @@ export class NamedConsumers implements ConsumerRegistry {
     return this.#saver?.barrier;
   }
 
-  follow(request: ConsumerRequest, checks: FollowerChecks): InteropIterator<AnyBatch | Marker> {
-    const { name, stream } = request;
-    const { streams, log } = this.#parts!;
-    const tracker = this.#tracker(request, checks);
-    const known = this.#consumers.get(name);
-    if (known === undefined) return streams.follow(stream, tracker);
-    try {
-      return streams.follow({ ...stream, from: known.nextOffset() }, tracker);
-    } catch (error) {
-      throw explainPosition(error, known.position, log);
-    }
-  }
-
   claim(request: ConsumerRequest): ConsumerClaim {
     const isNew = !this.#consumers.has(request.name);
     const consumer = this.#begin(request, isNew ? this.#parts!.streams.firstOffset(request.stream) - 1 : 0);
@@ -171,28 +148,6 @@ export class NamedConsumers implements ConsumerRegistry {
     // Save again later: the reader has not set its checkpoint yet, so a synchronous save has missed it.
     this.#saver?.saveLater();
     return consumer;
-  }
-
-  /** Connects an iterator with the consumer of a name. */
-  #tracker(request: ConsumerRequest, checks: FollowerChecks): PositionTracker {
-    const parts = this.#parts!;
-    const isClosed = (): boolean => this.#saver === undefined;
-    let consumer: NamedConsumer;
-    return {
-      get isClosed(): boolean {
-        return isClosed();
-      },
-      begin: (offset) => {
-        consumer = this.#begin(request, offset);
-        consumer.checkpoint = checks.begin(consumer.checkpoint);
-      },
-      inspect: (batch) => checks.inspect(batch),
-      advance: (offset) => {
-        if (this.#saver !== undefined && consumer.advance(offset)) this.#saver.saveLater();
-      },
-      explain: (error) => explainPosition(error, consumer.position, parts.log),
-      end: () => consumer.end(),
-    };
   }
 }
 

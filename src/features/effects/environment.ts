@@ -39,7 +39,7 @@ export function environmentSettings(options: {
 }
 
 /** The work that reaches other systems. */
-type OutsideWork = 'effects' | 'a mirror' | 'a subscription with `name` or `after`' | '`follow` with a `name`';
+type OutsideWork = 'effects' | 'a mirror' | 'a subscription with `name` or `after`';
 
 /** Call before such work starts on a stored log. @throws `DefinitionInvalid` */
 export function requireEnvironmentFor(what: OutsideWork, settings: EnvironmentSettings): void {

@@ -2,9 +2,8 @@
 // must not publish from a log that stays without one.
 
 import type { StoreParts } from '../../core/store-parts.js';
-import { invalidDefinition, MemoirError, show } from '../../platform/errors.js';
-import { environmentMismatch, requireEnvironmentFor, type EnvironmentSettings } from '../effects/environment.js';
-import type { SubscriptionParts } from './subscription-parts.js';
+import { invalidDefinition, type MemoirError } from '../../platform/errors.js';
+import { requireEnvironmentFor, type EnvironmentSettings } from '../effects/environment.js';
 import { isDurable } from './subscription-settings.js';
 
 /** The store that has the stored log: the subscribed one, or the source of a background projection. */
@@ -15,16 +14,6 @@ export type StoredSource = Pick<StoreParts, 'metadata'> & {
 /** Call with the options of `changes` on a stored log. @throws `DefinitionInvalid` */
 export function checkSubscriptionEnvironment(settings: EnvironmentSettings, options: object): void {
   if (isDurable(options)) requireEnvironmentFor('a subscription with `name` or `after`', settings);
-}
-
-/** A named `follow` fails where a subscription would wait. @throws `DefinitionInvalid`, `LineageChanged` */
-export function checkFollowerEnvironment({ settings, metadata }: SubscriptionParts, holder: string): void {
-  if (settings.isForTool) return;
-  requireEnvironmentFor('`follow` with a `name`', settings);
-  const mismatch = environmentMismatch(settings.environment, metadata.sequences);
-  if (mismatch === undefined) return;
-  const message = `the follower ${show(holder)} cannot run, because ${mismatch}`;
-  throw new MemoirError('LineageChanged', message, { reason: 'EnvironmentDiffers', holder });
 }
 
 export function unnamedLogError(): MemoirError {

@@ -73,15 +73,15 @@ export class Selection {
       const event = type?.name ?? id;
       if (type?.dropped !== undefined || (type?.ids ?? [id]).some((one) => ignored.includes(one))) continue;
       if (type !== undefined && releases.isNewer(type)) return event;
-      this.warnOfSkipped(event, offset, 'Define the type, give its name as an alias, or name it in `drop`');
+      this.#warnOfSkipped(event, offset);
     }
     return undefined;
   }
 
-  warnOfSkipped(event: string, offset: number, advice: string): void {
+  #warnOfSkipped(event: string, offset: number): void {
     const message = (): string =>
       `${show(this.#label)} has passed events of the type ${event} in batch ${offset}, which this release does not ` +
-      `define, and will not get them again. ${advice}`;
+      'define, and will not get them again. Define the type, give its name as an alias, or name it in `drop`';
     this.#parts.settings.warn('EventsSkipped', { holder: this.#label, event, offset }, message);
   }
 

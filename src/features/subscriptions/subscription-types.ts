@@ -1,17 +1,18 @@
 import type { Events, NoEvents } from '../../codecs/definitions/event-types.js';
 import type { Tables } from '../../codecs/definitions/table-types.js';
-import type { FollowOptions, StreamOptions } from '../../core/stream-options.js';
+import type { StreamOptions } from '../../core/stream-options.js';
 import type { AnyBatch, Batch } from '../../log/batch.js';
 
 /** The `position` of a message. Null and undefined mean that none is saved yet. */
 export type SavedPosition = string | null | undefined;
 
-interface SubscriptionFields extends Pick<FollowOptions, 'holdLimit'> {
+interface SubscriptionFields {
   /**
    * The log stores the position under this name, so that the subscription continues after a restart. One subscriber at
    * a time owns the name, even across processes. Needs a store from `openStore` that can write. If the owner
    * may have lost the name while messages wait for their `ack`, it fails with `Conflict` and the reason `LeaseLost`.
    * That makes `concatMap` drop them, and `retry` waits until the name is free again. `handleMessages` does both.
+   * `from` applies only the first time. A shared log can have 1,000 names of 200 characters.
    *
    * After another process takes over a subscription, the former owner may still finish a message, and overwrite newer
    * rows in the target. memoir detects this from the late `ack`. It then sends all current rows to the new owner again,
@@ -74,6 +75,14 @@ interface SubscriptionFields extends Pick<FollowOptions, 'holdLimit'> {
    * also limited to 16 MiB of batches or 64 chunks of rows.
    */
   readonly maxUnacked?: number;
+  /**
+   * Limits the unread batches that are held for the subscription, by their memory in `bytes` and their age in `ageMs`.
+   * Beyond a limit, it reads from the stored log. If the log has removed the batches, a copy reloads, and any other
+   * subscription fails with `OffsetCompacted`. On a shared log, the limit applies to their estimated size in the
+   * database when a snapshot is saved, and not at all if the log retains everything. Default: half of
+   * `pinnedBytesMax`, and no age limit.
+   */
+  readonly holdLimit?: { readonly bytes?: number; readonly ageMs?: number };
   /** Disables the warning about changes to one row that are acknowledged out of order. Default: false. */
   readonly anyOrder?: boolean;
   /** `onError` gets a warning if the subscription makes no progress for this many ms. Default: 30,000. */
@@ -104,7 +113,14 @@ export type SubscriptionOptions<
   Time = never,
 > = Omit<StreamOptions<S, N, M, Time>, 'erasures'> &
   SubscriptionFields & {
-    /** Disables the warning that a subscription without `initial` is not told which rows an erasure removes. */
+    /**
+     * Disables the warning that a subscription without `initial` is not told which rows an erasure removes.
+     *
+     * A subscription that was sent every earlier batch gets an erasure as the changes of its rows, instead of a load or
+     * that warning: see `StreamChange`. This does not apply to the erasure of another process or of a cluster. memoir
+     * stores no erased key, so a copy that restarts from before the erasure reloads the changed tables. A load waits
+     * while one of its projections needs a rebuild.
+     */
     readonly erasures?: 'handled';
   } & ({ readonly name: string } | { readonly initial: boolean } | { readonly after: SubscriptionFields['after'] });
 

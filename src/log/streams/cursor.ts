@@ -180,13 +180,13 @@ export class Cursor {
   }
 
   /** False after a restore to different history, until `take` reports it. `next` then refers to the old log. */
-  get isInCurrentLog(): boolean {
+  get #isInCurrentLog(): boolean {
     return !this.#stamp.hasDiverged;
   }
 
   /** True if `take` is about to report a restore, by a marker or an error. */
   get isReset(): boolean {
-    return this.#plan.progressEvery === undefined ? !this.isInCurrentLog : this.#stamp.wasRestored;
+    return this.#plan.progressEvery === undefined ? !this.#isInCurrentLog : this.#stamp.wasRestored;
   }
 
   /**
@@ -237,7 +237,7 @@ export class Cursor {
     this.close();
     const { head, lineage } = this.#log;
     const previous = this.#lineage;
-    const isDiscontinuous = !this.isInCurrentLog;
+    const isDiscontinuous = !this.#isInCurrentLog;
     this.#lineage = lineage;
     this.#stamp = this.#log.stamp();
     // A stream without markers cannot report a gap, so it fails. If the log only skipped ahead, the next read throws

@@ -32,7 +32,7 @@ export function withErasures(narrow: BatchFilter, options: ErasureOptions, reade
     let batch = narrow(whole);
     if (batch !== undefined && guard?.hasErasedRows(whole) === true) batch = guard.hide(batch, whole);
     // A background projection does not record which of its tables an erasure has changed.
-    else if (guard !== undefined && lacksErasureHandling && correctionOffset(whole.sequences) === whole.offset)
+    else if (lacksErasureHandling && correctionOffset(whole.sequences) === whole.offset)
       warnOfMissed(whole.offset, [...reader.tables], options, reader);
     const erases = erasesOf(whole);
     if (erases === undefined) return batch;
@@ -41,12 +41,7 @@ export function withErasures(narrow: BatchFilter, options: ErasureOptions, reade
       batch === undefined || (erases.old === undefined && removesRowsOf(erases, table));
     if (lacksErasureHandling) warnOfMissed(whole.offset, erasedTables(whole).filter(isMissed), options, reader);
     if (batch === undefined || erases.old === undefined) return batch;
-    const shown = batch.meta['erases'] as Erases;
-    const given =
-      guard === undefined && erasures === undefined && mayFeedReplica(options, erases)
-        ? withWatchedValues(shown, options, reader)
-        : withoutValues(shown);
-    return { ...batch, meta: { ...batch.meta, erases: given } };
+    return { ...batch, meta: { ...batch.meta, erases: withoutValues(batch.meta['erases'] as Erases) } };
   };
 }
 
@@ -60,28 +55,9 @@ export function continuesAfterErasure(options: ErasureOptions): boolean {
   return erasures !== 'replicate' && (markers === true || !hasRows);
 }
 
-/** True if the filter could be a replica's, because it selects all changes of the erased table. */
-function mayFeedReplica({ tables, events, kinds, where }: AnyFilter, { table }: Erases): boolean {
-  return kinds === undefined && where === undefined && (tables?.includes(table) ?? events === undefined);
-}
-
 function withoutValues(erases: Erases): Erases {
   const { old: _, key, ...rest } = erases;
   return rest.fields === undefined ? rest : { ...rest, key };
-}
-
-/** Makes `old` a getter that warns when the erased values are read, as they are when a batch is serialized. */
-function withWatchedValues(erases: Erases, options: ErasureOptions, { warn }: ErasureReader): Erases {
-  const message = (): string =>
-    `a reader of ${nameOf(options)} has copied erased values from \`meta.erases.old\`, which only replicas need. ` +
-    "Pass `erasures: 'handled'` to leave them out, or `erasures: 'replicate'` if the stream feeds a replica";
-  return {
-    ...erases,
-    get old() {
-      warn('ErasedValuesCopied', { path: nameOf(options) }, message);
-      return erases.old;
-    },
-  };
 }
 
 function warnOfMissed(offset: number, tables: readonly string[], options: ErasureOptions, reader: ErasureReader): void {

@@ -10,8 +10,6 @@ import type { Warn } from '../../platform/warnings.js';
  * prefers `Symbol.observable` to the iterator (innerFrom.ts in RxJS 7).
  */
 export abstract class InteropIterator<A> implements AsyncIterableIterator<A> {
-  /** Called for each RxJS subscription. */
-  onSubscribe: (() => void) | undefined;
   readonly #warn: Warn;
   #isSpent = false;
   #refusals = 0;
@@ -36,7 +34,6 @@ export abstract class InteropIterator<A> implements AsyncIterableIterator<A> {
   }
 
   async #emit(subscriber: Subscriber<A>): Promise<void> {
-    this.onSubscribe?.();
     for await (const item of this) {
       subscriber.next(item);
       if (subscriber.closed) return;

@@ -1,7 +1,7 @@
 import type { AnyBatch } from '../batch.js';
 import type { AnyFilter } from './change-filter.js';
 
-/** What a store with `hideErased` adds to its streams. It is not used for streams that feed replicas. */
+/** What a store that can erase and migrate adds to its streams. It is not used for streams that feed replicas. */
 export interface StreamGuard {
   /** True for the batch of a running erasure, which still has the original rows. */
   hasErasedRows(batch: AnyBatch): boolean;

@@ -4,22 +4,6 @@ import type { Cursor, Marker } from './cursor.js';
 import type { Feed } from '../memory/feed.js';
 import type { Warn } from '../../platform/warnings.js';
 
-/** Keeps the position of a follower outside of its iterator. */
-export interface PositionTracker {
-  /** True if the position can no longer be kept, so that the iteration ends. */
-  readonly isClosed: boolean;
-  /** Called when the iterator is created, with the batch before its first one. */
-  begin(offset: number): void;
-  /** Called when the follower has finished or skipped all batches up to an offset of the current log. */
-  advance(offset: number): void;
-  /** Sees each batch before the filter does. */
-  inspect(batch: AnyBatch): void;
-  /** Returns what the follower gets in place of an error. */
-  explain(error: unknown): unknown;
-  /** Called once, when the iteration has ended or was abandoned. */
-  end(): void;
-}
-
 type Step = IteratorResult<AnyBatch | Marker, undefined>;
 
 const ANSWERED = Promise.resolve();
@@ -32,7 +16,6 @@ export class StreamIterator extends InteropIterator<AnyBatch | Marker> {
   readonly #cursor: Cursor;
   readonly #feed: Feed;
   readonly #onEnd: () => void;
-  readonly #tracker: PositionTracker | undefined;
   /** Continues the call of `next` that waits. */
   #wake: (() => void) | undefined;
   /** The newest call of `next`, and the number of calls that have no answer yet. */
@@ -41,23 +24,15 @@ export class StreamIterator extends InteropIterator<AnyBatch | Marker> {
   #ended = false;
 
   /** @param onEnd called when the iteration ends */
-  constructor(
-    cursor: Cursor,
-    { feed, warn }: { readonly feed: Feed; readonly warn: Warn },
-    onEnd: () => void,
-    tracker: PositionTracker | undefined,
-  ) {
+  constructor(cursor: Cursor, { feed, warn }: { readonly feed: Feed; readonly warn: Warn }, onEnd: () => void) {
     super(warn);
     this.#cursor = cursor;
     this.#feed = feed;
     this.#onEnd = onEnd;
-    this.#tracker = tracker;
   }
 
   /** Calls are answered in order, like those of an async generator. */
   next(): Promise<Step> {
-    // Confirms the previous item synchronously, so that it counts even if the store is closed in the same turn.
-    if (!this.#ended) this.#confirm();
     this.#unanswered++;
     const turn = this.#last.then(this.#pull, this.#pull);
     this.#last = turn;
@@ -77,7 +52,7 @@ export class StreamIterator extends InteropIterator<AnyBatch | Marker> {
 
   /** Undefined if the caller has to wait. */
   #answer(): Step | undefined {
-    const isOver = this.#ended || this.#tracker?.isClosed === true;
+    const isOver = this.#ended;
     const item = isOver ? undefined : this.#take();
     if (item === undefined && !isOver && !this.#feed.closed) return undefined;
     // Drop the reference to the last promise, which would keep its batch in memory.
@@ -97,20 +72,11 @@ export class StreamIterator extends InteropIterator<AnyBatch | Marker> {
 
   #take(): AnyBatch | Marker | undefined {
     try {
-      const item = this.#cursor.take();
-      if (item === undefined) this.#confirm();
-      else if (!('marker' in item)) this.#confirm(item.offset - 1);
-      return item;
+      return this.#cursor.take();
     } catch (error) {
       this.#end();
-      throw this.#tracker === undefined ? error : this.#tracker.explain(error);
+      throw error;
     }
-  }
-
-  /** An item counts as finished when the caller asks for the next one. */
-  #confirm(offset = this.#cursor.next - 1): void {
-    // The filter of the stream may have ended the iteration.
-    if (this.#tracker !== undefined && !this.#ended && this.#cursor.isInCurrentLog) this.#tracker.advance(offset);
   }
 
   #end(): void {

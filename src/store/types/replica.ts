@@ -21,7 +21,7 @@ export interface ReplicaSource<S extends Tables, E extends Events = NoEvents> {
   readonly lineage: string;
   /**
    * Returns the batches from an offset on, in order and without gaps, then new ones as they are committed. Read them
-   * with `erasures: 'replicate'`. A replica with the edition has that in `options`, so you can pass them on.
+   * with `erasures: 'replicate'`. A replica has that in `options`, so you can pass them on.
    */
   follow(options: { readonly from: number }): AsyncIterable<Batch<S, E>>;
 }

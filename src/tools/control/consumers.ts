@@ -44,7 +44,7 @@ export async function listConsumers(store: NamedConsumerMethods): Promise<readon
  *
  * A subscriber whose messages wait for their `ack` fails with the reason `LeaseLost`, so that its operators drop them.
  * An idle one continues at the new position, or fails with `OptionInvalid` if its name is removed. Removing a name that
- * another process owns takes its `takeoverMs`. Unless the log is shared, a loop over `follow` must end first.
+ * another process owns takes its `takeoverMs`.
  *
  * A running subscriber continues at the new position through `retry`, which also recreates a removed name. A seek
  * reloads a subscription with `initial`, so if its target refuses a row, correct the row. A subscriber with `after`

@@ -5,7 +5,6 @@
 // - A lease is taken, or its record removed, only if it was given up or has not been renewed for its whole duration.
 //   Its owner stops handing out batches before that. For an operator's changes, see edit-record.ts.
 // - A process reads the records before it removes blocks. Batches are held in the log, not in memory.
-import { copyGraph } from '../../../codecs/values/copy-graph.js';
 import type { BlockLog } from '../../../storage/blocks/block-log.js';
 import { positionOf, type ConsumerRecord, type ConsumerRecords } from '../../../storage/blocks/block-positions.js';
 import type { IdleCall } from '../../../storage/blocks/block-store.js';
@@ -18,19 +17,12 @@ import { SerialQueue } from '../../../platform/async/serial-queue.js';
 import type { Holder, StoredFollowers } from '../../../engine/history/pins.js';
 import type { StoreParts } from '../../../core/store-parts.js';
 import { followingError, noConsumerError } from '../consumer-errors.js';
-import type {
-  ConsumerClaim,
-  ConsumerRegistry,
-  ConsumerRequest,
-  FollowerChecks,
-  PositionEdit,
-} from '../consumer-registry.js';
+import type { ConsumerClaim, ConsumerRegistry, ConsumerRequest, PositionEdit } from '../consumer-registry.js';
 import { ConsumerLease, type Creation } from './consumer-lease.js';
 import { CurrentHistory, type Progress } from './current-history.js';
 import { editRecord, type RecordAccess } from './edit-record.js';
 import { LeaseWatch, renewalOf } from './lease-watch.js';
 import { leasedClaim } from './leased-claim.js';
-import { LeasedIterator } from './leased-iterator.js';
 
 /** The longest time between two updates of the records, in ms. */
 const UPDATE_MS_MAX = 1000;
@@ -44,8 +36,6 @@ export interface LeasedConsumersParts {
   readonly log: BlockLog;
   readonly takeoverMs: number;
   readonly sync: () => Promise<void>;
-  /** True if the position belongs to a subscription, which, unlike `follow`, continues after a failover. */
-  readonly isOfSubscription: (position: ConsumerPosition) => boolean;
 }
 
 type Change = (records: ConsumerRecords, isFree: (record: ConsumerRecord) => boolean) => void;
@@ -151,20 +141,13 @@ export class LeasedConsumers implements ConsumerRegistry, StoredFollowers {
     }));
   }
 
-  follow(request: ConsumerRequest, checks: FollowerChecks): LeasedIterator {
-    const { parts, sync } = this.#parts;
-    const { from: _, ...stream } = copyGraph(request.stream);
-    // Checks the options.
-    parts.streams.firstOffset(stream);
-    const lease = this.#addLease(request);
-    const save = (): Promise<unknown> => this.#save();
-    const iterator = new LeasedIterator({ parts, history: this.#history, lease, stream, checks, sync, save });
-    platform.reclaimer.watch(iterator, () => lease.end());
-    return iterator;
-  }
-
   claim(request: ConsumerRequest): ConsumerClaim {
-    const lease = this.#addLease(request, this.#beforeFailover(request));
+    checkNameLength(request.name);
+    this.#refuseIfFollowing(request.name);
+    const start = this.#beforeFailover(request) ?? this.#creationOf(request.stream);
+    const lease = new ConsumerLease(request, start, this.#parts.takeoverMs);
+    this.#leases.add(lease);
+    void this.#save();
     const save = async (): Promise<boolean> => {
       if (this.#closing.aborted) return false;
       this.#leases.add(lease);
@@ -223,15 +206,6 @@ export class LeasedConsumers implements ConsumerRegistry, StoredFollowers {
     return seen !== undefined && this.#history.isInGeneration(seen) && !this.#history.has(seen) ? seen : undefined;
   }
 
-  #addLease(request: ConsumerRequest, start?: Progress): ConsumerLease {
-    checkNameLength(request.name);
-    this.#refuseIfFollowing(request.name);
-    const lease = new ConsumerLease(request, start ?? this.#creationOf(request.stream), this.#parts.takeoverMs);
-    this.#leases.add(lease);
-    void this.#save();
-    return lease;
-  }
-
   #stop(): void {
     this.#closing.abort();
     for (const lease of this.#leases) lease.end(this.#parts.parts.feed.failure);
@@ -283,8 +257,7 @@ export class LeasedConsumers implements ConsumerRegistry, StoredFollowers {
   }
 
   #statusOf(record: ConsumerRecord): ConsumerStatus {
-    const continues = this.#history.isInherited(record) && this.#parts.isOfSubscription(record);
-    if (!this.#history.has(record) && !continues) return 'invalid';
+    if (!this.#history.has(record) && !this.#history.isInherited(record)) return 'invalid';
     return record.offset + 1 < this.#parts.log.floor ? 'released' : (record.status ?? 'held');
   }
 

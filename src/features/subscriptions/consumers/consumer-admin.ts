@@ -45,7 +45,6 @@ export function consumerAdmin({ positions, bounds, timeOf, clock }: AdminParts):
       checkChange(change);
       const found = (await positions.read()).find(({ name }) => name === change.name);
       if (found === undefined) throw noConsumerError(change.name);
-      positions.checkEditable?.(change.name);
       const at = change.action === 'seek' ? await timeOf(change.after) : undefined;
       const edit: PositionEdit = (position) => patchOf(change, position, bounds(), at);
       // This call only validates the change, so that a dry run fails whenever a real run would.

@@ -1,12 +1,11 @@
 import type { BlockReader } from '../../../storage/blocks/block-reader.js';
 import { BlockPositions, positionOf } from '../../../storage/blocks/block-positions.js';
-import type { ConsumerPosition, PositionStore, ReadableLog } from '../../../log/byte-log.js';
+import type { PositionStore, ReadableLog } from '../../../log/byte-log.js';
 import { entryAt, timeOf } from '../../../log/format/stored-entries.js';
 import { platform } from '../../../platform/platform.js';
 import type { EditablePositions } from '../../consumers/consumer-registry.js';
 import { editRecord, type RecordAccess } from '../../consumers/leases/edit-record.js';
 import { checkedPosition } from '../../consumers/named-consumers.js';
-import { isOfSubscription } from '../positions/checkpoint.js';
 import { consumerAdmin, type ConsumerAdmin } from './consumer-admin.js';
 
 /**
@@ -49,20 +48,18 @@ function ownPositions(log: ReadableLog, storage: PositionStore): EditablePositio
   };
 }
 
-/** Positions are not checked against the head, which other processes move. Only subscriptions survive a failover. */
+/** Positions are checked neither against the head, which other processes move, nor the lineage, which may fail over. */
 function sharedPositions(log: BlockReader, storage: BlockPositions): EditablePositions {
-  const checked = (position: ConsumerPosition): ConsumerPosition =>
-    position.lineage === log.lineage || isOfSubscription(position) ? position : { ...position, status: 'invalid' };
   const access: RecordAccess = {
     update: (change) => storage.update(change),
     positionOf: (record) =>
-      checked(positionOf(record.generation === log.newest?.generation ? record : { ...record, status: 'invalid' })),
+      positionOf(record.generation === log.newest?.generation ? record : { ...record, status: 'invalid' }),
     progressAt: (offset) => ({ lineage: log.lineage, generation: log.newest!.generation, offset, status: 'held' }),
     isOwn: () => false,
     wait: (ms) => platform.wait(ms).then(() => log.refresh()),
   };
   return {
-    read: async () => (await storage.load()).map(checked),
+    read: () => storage.load(),
     edit: (name, edit) => editRecord(access, name, edit),
   };
 }

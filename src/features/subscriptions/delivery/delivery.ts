@@ -143,24 +143,24 @@ export class Delivery {
       }
     } finally {
       unregister();
-      stopCapture?.();
+      stopCapture();
       this.#closeCursor();
     }
   }
 
   /** Emits or skips the next batch. If that is not possible yet, returns the steps to wait for. */
-  #deliverNext(capture: ErasureCapture | undefined): Steps<void> | undefined {
+  #deliverNext(capture: ErasureCapture): Steps<void> | undefined {
     const { emitter, settings } = this.#parts;
     const copy = this.#copy;
     const batch = this.#read();
     if (batch === undefined) return this.#loss === undefined ? settled(emitter.nextChange()) : undefined;
-    const captured = capture?.changesOf(batch);
+    const captured = capture.changesOf(batch);
     copy.inspect(batch, captured);
     if (copy.outdated.length > 0) return undefined;
     const event = settings.selection.newerEventIn(batch, copy.ignored);
     if (event !== undefined) return this.#waitForRelease(event, batch.offset);
     const selected = copy.pass(batch, captured);
-    capture?.forgetPassed();
+    capture.forgetPassed();
     if (selected !== undefined) {
       this.#skipped = 0;
       emitter.emit(selected, copy.mark);

@@ -1,5 +1,7 @@
-// Implements `incrementalErasure`. Only a running erasure knows which rows it removes, and subscriptions emit nothing
-// while it runs. So its changes are taken when its batch is published, and are emitted afterwards.
+// Gives a subscription an erasure as changes, so that it needs no load.
+//
+// Only a running erasure knows which rows it removes, and subscriptions emit nothing while it runs. So its changes are
+// taken when its batch is published, and are emitted afterwards.
 //
 // - They apply to the original state before the erasure, and a rewritten batch can lack a deletion. So the changes of
 //   the unsent batches that it rewrites are taken too, and are emitted in their erased form.

@@ -73,17 +73,15 @@ export function readCheckpoint(text: unknown): Checkpoint {
   throw new MemoirError('OffsetInvalid', `after must be the \`position\` of a message, as text, got ${show(text)}`);
 }
 
-/** A named consumer's checkpoint. The stored position wins, because followers and log copies move only the position. */
+/**
+ * A named consumer's checkpoint. The stored position wins: a copy of the log moves only the position, and the named
+ * `follow` of 0.12 and older stored its checkpoint with the offset 0.
+ */
 export function storedCheckpoint(stored: Position & { readonly checkpoint?: string | undefined }): Checkpoint {
   const empty = emptyCheckpoint(stored);
   if (stored.checkpoint === undefined) return empty;
   const found = inLineage(readCheckpoint(stored.checkpoint), stored.lineage);
   return found.offset === stored.offset ? found : { ...empty, versions: found.versions, ignored: found.ignored };
-}
-
-/** False for the position of a named follower, whose checkpoint stays at offset 0. */
-export function isOfSubscription({ offset, checkpoint }: Parameters<typeof storedCheckpoint>[0]): boolean {
-  return checkpoint !== undefined && (offset === 0 || readCheckpoint(checkpoint).offset > 0);
 }
 
 /** Moves a checkpoint to a copied log. All tables become outdated, since the reader may be ahead in the original. */

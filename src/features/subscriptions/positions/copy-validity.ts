@@ -1,4 +1,4 @@
-// Decides whether batches can bring a copy of tables up to date. Used by subscriptions, followers and mirrors.
+// Decides whether batches can bring a copy of tables up to date. Used by subscriptions and mirrors.
 //
 // That requires that the copy is a state of this history (`isInHistory`), that its rows still decode to the same values
 // (`tableVersions`), and that no later batch changed rows without listing the changes (`tablesOutdatedBy`).

@@ -1,4 +1,4 @@
-import { MemoirError, show, type Tables } from '../../../core/facade.js';
+import { MemoirError, type Tables } from '../../../core/facade.js';
 import {
   CONSUMER_ADMIN,
   IS_PAUSED,
@@ -43,18 +43,13 @@ export function nodeStore(
     [CONSUMER_ADMIN]: () => adminOf(folderOf(machines.current), shared),
     project: (projection: Projection, options?: object) => resumingProjection(stores, projection, options),
   });
-  const { changes, follow } = store as unknown as Record<'changes' | 'follow', (options?: object) => unknown>;
+  const { changes } = store as unknown as Record<'changes', (options?: object) => unknown>;
   return Object.assign(store, {
     changes(options: Named) {
       newest?.checkSubscription({ ...options });
       const isDurable = options?.name !== undefined || 'after' in { ...options };
       if (!isDurable) return changes(options);
       return changes({ ...options, [IS_PAUSED]: isPaused, ...(shared.has(options?.name) && { [REGISTRY]: shared }) });
-    },
-    follow(options: Named) {
-      if (!shared.has(options?.name)) return follow(options);
-      const message = `${show(options?.name)} is in the cluster's \`subscriptions\`: read it with changes({ name })`;
-      throw new MemoirError('OptionInvalid', message);
     },
   });
 }
@@ -63,7 +58,6 @@ function adminOf(folder: OpenFolder, shared: Subscriptions) {
   const { consumers } = folder;
   return folder.adminOf({
     read: () => consumers.read(),
-    checkEditable: (name) => consumers.checkEditable(name),
     edit: (name, edit) => (shared.has(name) ? shared : consumers).edit(name, edit),
   });
 }
