@@ -9,9 +9,9 @@ export interface StoreLogs<IsShared extends boolean = boolean> {
   /** The option `keep` of each log. */
   readonly keep?: Keep;
   /** Opens the catalog for `openStores`. It is internal, and can change in any release. */
-  open(privateFolders?: boolean): Promise<Catalog>;
+  open(): Promise<Catalog>;
   /** Opens the catalog for `openStores` with `readOnly`. */
-  read(privateFolders?: boolean): Promise<CatalogReader>;
+  read(): Promise<CatalogReader>;
 }
 
 /** The catalog operations that need no lock, lease or write. */

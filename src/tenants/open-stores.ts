@@ -86,8 +86,8 @@ export function openStores<
 export async function openStores(options: object): Promise<unknown> {
   const settings = storesSettings(options as AnyStoresOptions);
   return detached(async () => {
-    const { logs, readOnly, privateFolders } = settings;
-    const catalog = readOnly ? readOnlyCatalog(await logs.read(privateFolders)) : await logs.open(privateFolders);
+    const { logs, readOnly } = settings;
+    const catalog = readOnly ? readOnlyCatalog(await logs.read()) : await logs.open();
     return closeOnError(catalog, async () => {
       const releases = new ReleaseList(catalog.releases, settings.release);
       await releases.join(settings, (recorded) => new ReleaseCheck(settings, recorded).run());

@@ -32,7 +32,6 @@ export interface CheckedOptions {
   readonly openMax: number;
   readonly wake: boolean;
   readonly readOnly: boolean;
-  readonly privateFolders: boolean;
   readonly release: DescribedRelease;
   readonly scrubGroup: ScrubGroup;
   readonly clock: () => number;
@@ -78,7 +77,6 @@ export function storesSettings(options: AnyStoresOptions): CheckedOptions {
     openMax: limitOrDefault('openMax', openMax, 10_000),
     wake: wake && !readOnly,
     readOnly,
-    privateFolders: true,
     release: describeRelease(resolved),
     scrubGroup: new ScrubGroup(),
     clock,

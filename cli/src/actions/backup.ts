@@ -6,7 +6,6 @@ import { Folder, isBeingReplaced } from '../data/folder.js';
 import { folderAt, locate, locateTargetStores, targetFolderAt, type DataOptions } from '../data/locate.js';
 import { parseTime } from '../data/source.js';
 import type { Contents, StoredLog } from '../data/stored-log.js';
-import { followPrivacy } from '../data/private-files.js';
 import { EXIT, Failure, isMemoirError } from '../failure.js';
 import { formatBytes, sizeOf } from '../output/byte-size.js';
 import { rangeText, warnOfDivergence, warnOfSkipped } from '../output/log-facts.js';
@@ -32,11 +31,6 @@ const IN_AVRO = 'its rows are in Avro: pass `codec: avro` from memoir/avro to';
 type OnRead = (bytes: number) => void;
 
 export async function runBackup(terminal: Terminal, from: string, to: string, options: UpdateOptions): Promise<void> {
-  using _privacy = await followPrivacy(options.definitions);
-  await backUp(terminal, from, to, options);
-}
-
-function backUp(terminal: Terminal, from: string, to: string, options: UpdateOptions): Promise<void> {
   if (isS3Url(to)) return backUpToS3(terminal, from, to, options);
   refuseS3Flags(options);
   if (options.update === true || options.every !== undefined) return runUpdate(terminal, from, to, options);
@@ -47,7 +41,6 @@ function backUp(terminal: Terminal, from: string, to: string, options: UpdateOpt
 
 export async function runRestore(terminal: Terminal, from: string, to: string, options: Options): Promise<void> {
   if (options.replace === true && options.store === undefined) throw new Failure(EXIT.usage, '--replace needs --store');
-  using _privacy = await followPrivacy(options.definitions);
   const restoreFrom = (source: string): Promise<void> => restoreLog(terminal, source, to, options);
   if (!isS3Url(from)) {
     refuseS3Flags(options);

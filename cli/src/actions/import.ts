@@ -5,7 +5,6 @@ import { namedShapes } from 'memoir/internal';
 import { pathOfOverflow } from 'memoir/internal/avro';
 
 import { loadDefinitions, type Definitions, type Library, type Program } from '../data/definitions.js';
-import { followPrivacy } from '../data/private-files.js';
 import { EXIT, Failure } from '../failure.js';
 import { Folder } from '../data/folder.js';
 import { locate, type DataOptions } from '../data/locate.js';
@@ -41,7 +40,6 @@ export async function runImport(
   options: Options,
 ): Promise<void> {
   const program = await loadDefinitions(options.definitions);
-  using _privacy = await followPrivacy(options.definitions);
   const { library, definitions } = program;
   const input = inputOf(library, tableOf(library, definitions, name, options.definitions), definitions.tables[name]);
   const { table } = input;

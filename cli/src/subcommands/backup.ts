@@ -4,8 +4,6 @@ import { lazyAction } from '../lazy-action.js';
 import { countOption, examples, jsonOption, parseDuration, parseSeconds } from '../options/command-options.js';
 import type { Terminal } from '../output/terminal.js';
 
-const DEFINITIONS_HELP = "the program's definitions, whose edition makes new folders private";
-
 export function backupCommand(terminal: Terminal): Command {
   return new Command('backup')
     .description(
@@ -20,7 +18,6 @@ export function backupCommand(terminal: Terminal): Command {
     .option('--environment <name>', 'in S3: the name of this deployment; later writers must give the same')
     .option('--new-generation', 'in S3: begin with a whole copy, even if the log does not continue the backup')
     .option('--fail-fast', 'in S3, with --every: exit instead of retrying if the bucket, region or keys are wrong')
-    .option('--definitions <module>', DEFINITIONS_HELP)
     .addOption(jsonOption())
     .addHelpText(
       'after',
@@ -49,7 +46,6 @@ export function restoreCommand(terminal: Terminal): Command {
     .addOption(countOption('--generation <number>', 'from S3: an earlier generation, as "memoir info" lists them'))
     .option('--if-empty', 'from S3: do nothing if the folder has data, or if there is no backup')
     .option('--replace', 'with --store: replace the store if it exists, once the copy is complete')
-    .option('--definitions <module>', DEFINITIONS_HELP)
     .addOption(jsonOption())
     .addHelpText(
       'after',

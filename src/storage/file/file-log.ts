@@ -6,7 +6,6 @@ import { avro } from '../../codecs/avro/avro-codec.js';
 import { json } from '../../codecs/json/json-codec.js';
 import type { FollowedLog, LogPlan, SnapshotEvery } from '../../log/byte-log.js';
 import { NODE_FOLDER, type NodePlan } from '../../log/stored/node-log.js';
-import { MAKE_PRIVATE, type PrivatePlan } from '../../log/stored/private-folders.js';
 import { keepOptionError, type Keep } from '../../log/retention/retention-options.js';
 import { compactFolder, type CompactedLog, type CompactOptions } from './compaction/compact-folder.js';
 import type { FileLogSettings } from './file-log-settings.js';
@@ -15,7 +14,6 @@ import { followFileLog } from './file-log-follower.js';
 import { countingDisk } from './host/counting-disk.js';
 import type { Host } from './host/host.js';
 import { nodeHost } from './host/node-host.js';
-import { privacySwitch, privateDisk } from './host/private-disk.js';
 import { LockWatcher } from './lock/lock-watcher.js';
 import { summarizeLog, type LogSummary } from './log-summary.js';
 import { nodeFolder } from './node/node-folder.js';
@@ -87,11 +85,6 @@ export interface FileLogOptions {
    * `LogRefused`. No acknowledged transaction is lost. Default: false.
    */
   readonly takeOver?: boolean;
-  /**
-   * Gives new folders the mode 700, also backups and restored folders. Default: that of the store, once one has opened
-   * this log.
-   */
-  readonly privateFolders?: boolean;
   /** Called with the number of bytes after each read, to show the progress of long work. Default: none. */
   readonly onRead?: (bytes: number) => void;
   /**
@@ -180,7 +173,6 @@ export const FILE_LOG_OPTIONS = [
   'snapshotEvery',
   'isCopy',
   'takeOver',
-  'privateFolders',
   'onRead',
   'host',
 ];
@@ -200,6 +192,8 @@ const SEGMENT_BYTES = 2 ** 26;
  *
  * If log files are missing but a newer snapshot is intact, the store opens with that snapshot under a new lineage, and
  * tells `onError` what is lost.
+ *
+ * New folders get the mode 700, and new files 600, also those of backups. Existing ones keep their modes.
  *
  * The files contain their schema, so the command line can read any folder. Your own tools can do the same with
  * `storedDefinitions`, and with `readLog`, which reads batches without loading the state. The log files and snapshots
@@ -223,8 +217,7 @@ export function fileLog(options: FileLogOptions): FileLogPlan {
   const { dir, codec = avro, keep, snapshotEvery } = options;
   const settings = fileLogSettings(options);
   const { codecs } = settings;
-  const plan: FileLogPlan & NodePlan & PrivatePlan = {
-    [MAKE_PRIVATE]: privacySwitch(settings.host, options.privateFolders),
+  const plan: FileLogPlan & NodePlan = {
     [NODE_FOLDER]: nodeFolder(settings),
     dir,
     codec,
@@ -251,7 +244,7 @@ export function fileLog(options: FileLogOptions): FileLogPlan {
 /** @throws `OptionInvalid` */
 export function fileLogSettings(options: FileLogOptions): FileLogSettings {
   const { dir, fsync = 'always', segmentBytes = SEGMENT_BYTES, codec, keep, snapshotEvery, host } = options;
-  const { isCopy, takeOver = false, blockingWrites = true, privateFolders } = options;
+  const { isCopy, takeOver = false, blockingWrites = true } = options;
   if (typeof dir !== 'string' || dir === '') throw invalid('dir', dir, 'must be the path of a folder');
   if (!isPositive(segmentBytes)) throw invalid('segmentBytes', segmentBytes, 'must be a number of bytes above 0');
   if (codec !== undefined && !isObject(codec, 'coder'))
@@ -266,7 +259,7 @@ export function fileLogSettings(options: FileLogOptions): FileLogSettings {
   if (!isTimed && fsync !== 'always' && fsync !== 'never')
     throw invalid('fsync', fsync, `must be 'always', 'never' or { everyMs } with at most ${TIMER_MS_MAX} ms`);
   const policy = typeof fsync === 'object' ? 'timed' : fsync;
-  for (const [name, flag] of Object.entries<unknown>({ isCopy, takeOver, blockingWrites, privateFolders }))
+  for (const [name, flag] of Object.entries<unknown>({ isCopy, takeOver, blockingWrites }))
     if (flag !== undefined && typeof flag !== 'boolean') throw invalid(name, flag, 'must be true or false');
   const fullHost = hostWith(options);
   return {
@@ -283,9 +276,8 @@ export function fileLogSettings(options: FileLogOptions): FileLogSettings {
   };
 }
 
-function hostWith({ host: parts, onRead, privateFolders }: FileLogOptions): Host {
+function hostWith({ host: parts, onRead }: FileLogOptions): Host {
   const host = { ...nodeHost(), ...parts };
-  if (privateFolders === true) host.disk = privateDisk(host.disk);
   if (onRead === undefined) return host;
   if (typeof onRead !== 'function') throw invalid('onRead', onRead, 'must be a function of a number of bytes');
   return { ...host, disk: countingDisk(host.disk, onRead) };

@@ -6,17 +6,7 @@ import type { StoreLogs } from '../catalog.js';
 import { FolderCatalog } from './folder-catalog.js';
 import { folderReader, type RootFolder } from './folder-reader.js';
 
-const OPTIONS = [
-  'dir',
-  'fsync',
-  'blockingWrites',
-  'segmentBytes',
-  'codec',
-  'keep',
-  'snapshotEvery',
-  'isCopy',
-  'privateFolders',
-];
+const OPTIONS = ['dir', 'fsync', 'blockingWrites', 'segmentBytes', 'codec', 'keep', 'snapshotEvery', 'isCopy'];
 
 /** Options of `fileLogs`: the root folder, and those of `fileLog` for each store. */
 export interface FileLogsOptions extends Omit<FileLogOptions, 'takeOver' | 'onRead' | 'host'> {
@@ -49,16 +39,14 @@ export function fileLogs(options: FileLogsOptions): StoreLogs<false> {
   const ofLog = { blockingWrites: false, ...withoutUndefined(options) };
   // `fileLog` checks the values.
   const { dir: given, keep } = fileLog(ofLog);
-  const root = resolve(given);
-  const folderFor = (ofStores = false): RootFolder => {
-    const { privateFolders = ofStores } = ofLog;
-    const logIn = (dir: string, takeOver = false) => fileLog({ ...ofLog, dir, takeOver, privateFolders });
-    return { root, privateFolders, logIn };
+  const folder: RootFolder = {
+    root: resolve(given),
+    logIn: (dir, takeOver = false) => fileLog({ ...ofLog, dir, takeOver }),
   };
   return {
     isShared: false,
     ...(keep !== undefined && { keep }),
-    open: (privateFolders) => FolderCatalog.open(folderFor(privateFolders)),
-    read: (privateFolders) => folderReader(folderFor(privateFolders)),
+    open: () => FolderCatalog.open(folder),
+    read: () => folderReader(folder),
   };
 }

@@ -15,9 +15,9 @@ import { join } from 'node:path';
 import { toMemoirError } from '../../storage/file/files/file-errors.js';
 import { segmentsIn } from '../../storage/file/files/file-names.js';
 import { listIfExists, type Disk } from '../../storage/file/host/disk.js';
-import { hostFor } from '../../storage/file/host/private-disk.js';
+import { nodeHost } from '../../storage/file/host/node-host.js';
+import { FILE_MODE, FOLDER_MODE } from '../../storage/file/host/private-modes.js';
 import { acquireWriterLock, type WriterLock } from '../../storage/file/lock/writer-lock.js';
-import { PRIVATE_MODE } from '../../log/stored/private-folders.js';
 import { MemoirError, show } from '../../platform/errors.js';
 import { getOrInsert } from '../../platform/collections/maps.js';
 import { SerialQueue } from '../../platform/async/serial-queue.js';
@@ -67,7 +67,7 @@ export class FolderCatalog implements Catalog {
   /** @throws (rejects) `LogLocked`, `LogNotEmpty`, `LogRefused` */
   static async open(options: RootFolder): Promise<FolderCatalog> {
     const { root } = options;
-    const host = hostFor(options.privateFolders);
+    const host = nodeHost();
     let lock: WriterLock | undefined;
     try {
       if (segmentsIn(await listIfExists(host.disk, root)).length > 0)
@@ -104,8 +104,7 @@ export class FolderCatalog implements Catalog {
         if (replace) await this.#markReplaced(name, imported!);
         return replace;
       }
-      const mode = this.#options.privateFolders ? PRIVATE_MODE : undefined;
-      if (imported === undefined) await mkdir(this.#pathOf('stores', name), mode);
+      if (imported === undefined) await mkdir(this.#pathOf('stores', name), FOLDER_MODE);
       else {
         await this.#wakeFiles.set(name, 0);
         await this.#disk.rename(imported, this.#pathOf('stores', name));
@@ -179,7 +178,7 @@ export class FolderCatalog implements Catalog {
   }
 
   async #markDeleted(name: string): Promise<void> {
-    await writeFile(this.#pathOf('deleted', name), '');
+    await writeFile(this.#pathOf('deleted', name), '', { mode: FILE_MODE });
     this.#deleted.add(name);
     await this.#disk.syncDir(this.#pathOf('deleted'));
   }

@@ -12,7 +12,6 @@ import { folderReleases } from './folder-releases.js';
 
 export interface RootFolder {
   readonly root: string;
-  readonly privateFolders: boolean;
   readonly logIn: (dir: string, takeOver?: boolean) => FileLogPlan;
 }
 

@@ -2,6 +2,7 @@ import { readdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { removeIfExists } from '../../storage/file/files/atomic-write.js';
 import { hasCode, type Disk } from '../../storage/file/host/disk.js';
+import { FILE_MODE } from '../../storage/file/host/private-modes.js';
 import { fromFileName, toFileName } from './folder-names.js';
 
 /** The wake-up times of stores, as empty files named `<store>.<time in base 36>`, so that one listing reads all. */
@@ -46,7 +47,8 @@ export class WakeFiles {
     const from = this.#pathOf(name, before);
     const to = this.#pathOf(name, time);
     if (time === Infinity) await removeIfExists(this.#disk, from);
-    else if (before === Infinity || !(await renameIfExists(this.#disk, from, to))) await writeFile(to, '');
+    else if (before === Infinity || !(await renameIfExists(this.#disk, from, to)))
+      await writeFile(to, '', { mode: FILE_MODE });
     if (time < before) await this.#disk.syncDir(this.#dir);
     if (time === Infinity) this.#times.delete(name);
     else this.#times.set(name, time);

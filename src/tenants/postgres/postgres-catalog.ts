@@ -17,8 +17,6 @@ const RENEWALS = 3;
 const OWNERS_MS = 400;
 
 export interface PostgresCatalogParts extends LeaseParts {
-  /** Whether exports are private. */
-  readonly privateFolders: boolean;
   readonly logNamed: (name: string) => LogPlan;
 }
 

@@ -64,7 +64,7 @@ export function postgresLogs(options: PostgresLogsOptions): StoreLogs<true> {
     const message = `address must be a URL such as http://10.0.0.7:3000, got ${show(address)}`;
     throw new MemoirError('OptionInvalid', message, { path: 'address' });
   }
-  const open = async (tablesOf: typeof openCatalogTables, privateFolders = false): Promise<PostgresCatalog> => {
+  const open = async (tablesOf: typeof openCatalogTables): Promise<PostgresCatalog> => {
     const client = new PostgresClient(given);
     const tables = await tablesOf(client, given.schema).catch(async (error: unknown) => {
       await client.close();
@@ -73,13 +73,13 @@ export function postgresLogs(options: PostgresLogsOptions): StoreLogs<true> {
     client.waitsForPrimary = true;
     const ofLog = { ...given, connectionString: undefined, pool: client.pool, writers: 'many' } as const;
     const logNamed = (name: string) => postgresLog({ ...ofLog, name });
-    return new PostgresCatalog({ client, tables, fleet, address, takeoverMs, logNamed, privateFolders });
+    return new PostgresCatalog({ client, tables, fleet, address, takeoverMs, logNamed });
   };
   // `read` can use the same class, because a catalog takes no lease until its first claim or poll.
   return {
     isShared: true,
     ...(keep !== undefined && { keep }),
-    open: (privateFolders) => open(openCatalogTables, privateFolders),
-    read: (privateFolders) => open(findCatalogTables, privateFolders),
+    open: () => open(openCatalogTables),
+    read: () => open(findCatalogTables),
   };
 }

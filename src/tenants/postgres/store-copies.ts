@@ -1,5 +1,5 @@
 import type { ByteCodec } from '../../codecs/schema/byte-codec.js';
-import { hostFor } from '../../storage/file/host/private-disk.js';
+import { nodeHost } from '../../storage/file/host/node-host.js';
 import {
   backUpEmptyLog,
   backUpLog,
@@ -21,12 +21,12 @@ import type { LeaseParts } from './process-lease.js';
 
 /** Copies stores out of PostgreSQL, and into it. A copy is one transaction, which includes the row of the catalog. */
 export function postgresCopies(
-  parts: LeaseParts & { readonly privateFolders: boolean },
+  parts: LeaseParts,
   catalog: Pick<Catalog, 'has' | 'purge'>,
   codec: ByteCodec,
 ): StoreCopies {
   const { client, tables, fleet } = parts;
-  const host = hostFor(parts.privateFolders);
+  const host = nodeHost();
   // Copies run one at a time: each holds a connection for long, and commits and the lease need the others.
   const queue = new SerialQueue();
   const connected = <A>(work: (query: Query) => Promise<A>) => queue.run(() => withPooledConnection(client, work));

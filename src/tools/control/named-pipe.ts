@@ -2,6 +2,7 @@ import { createHash, randomUUID } from 'node:crypto';
 import { readFile, realpath, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 
+import { FILE_MODE } from '../../storage/file/host/private-modes.js';
 import { listen, type Endpoint } from './endpoint.js';
 
 const TOKEN_FILE = 'control.pipe';
@@ -19,7 +20,7 @@ export const namedPipe: Endpoint = {
     const file = join(folder, TOKEN_FILE);
     const token = randomUUID();
     await listen(server, pipeName(folder, token));
-    await writeFile(file, token);
+    await writeFile(file, token, { mode: FILE_MODE });
     return async () => {
       // A program that has taken over the folder may have written its own token.
       const present = await readFile(file, 'utf8').catch(() => undefined);

@@ -3,6 +3,7 @@ import { open, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 
 import { messageOf } from '../../core/facade.js';
+import { FILE_MODE } from '../../storage/file/host/private-modes.js';
 
 /** Enough to open a log and to write for a while. A smaller write can succeed on a disk that is nearly full. */
 const TRIAL_BYTES = 4 * 2 ** 20;
@@ -18,7 +19,7 @@ export async function diskProblem(dir: string): Promise<string | undefined> {
 }
 
 async function writeTrial(path: string): Promise<void> {
-  const file = await open(path, 'w');
+  const file = await open(path, 'w', FILE_MODE);
   try {
     await rm(path); // first, so that a killed process leaves no large file
     await file.writeFile(randomBytes(TRIAL_BYTES)); // a file system could compress zeros

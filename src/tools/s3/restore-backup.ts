@@ -2,11 +2,10 @@ import { checkRestoreOptions, type RestoreBackupOptions } from '../../storage/fi
 import { refuseMissedReleases } from '../../storage/file/backup/missed-releases.js';
 import { fileLog } from '../../storage/file/file-log.js';
 import { nodeHost } from '../../storage/file/host/node-host.js';
-import { hostFor } from '../../storage/file/host/private-disk.js';
 import { downloadBackup, hasData, restoreThroughFolder } from '../../storage/s3/download.js';
 import { S3Store } from '../../storage/s3/s3-store.js';
 import { SerialQueue } from '../../platform/async/serial-queue.js';
-import { checkFlag, MemoirError } from '../../platform/errors.js';
+import { MemoirError } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
 import { fileLogs } from '../../tenants/folders/file-logs.js';
 import { adoptReleases } from '../../tenants/restored-releases.js';
@@ -19,8 +18,6 @@ export interface DownloadOptions extends BucketOptions, FolderOptions, RestoreBa
   readonly ifEmpty?: boolean | undefined;
   /** An earlier generation, as `memoir info` lists them. Default: the current one. */
   readonly generation?: number | undefined;
-  /** Gives new folders the mode 700, so that only this user can open them. Default: false. */
-  readonly privateFolders?: boolean;
 }
 
 /** What `restoreBackup` has restored. */
@@ -31,17 +28,7 @@ export interface RestoredBackup {
   readonly staleProjections: readonly string[];
 }
 
-const OPTIONS = [
-  ...BUCKET_OPTIONS,
-  'dir',
-  'store',
-  'ifEmpty',
-  'generation',
-  'at',
-  'laterReleases',
-  'onWarning',
-  'privateFolders',
-];
+const OPTIONS = [...BUCKET_OPTIONS, 'dir', 'store', 'ifEmpty', 'generation', 'at', 'laterReleases', 'onWarning'];
 
 /**
  * Restores a backup into an empty folder, or as one of many stores while their program is stopped. The log gets a new
@@ -76,16 +63,14 @@ type Restored = Pick<RestoredBackup, 'head'> & Partial<RestoredBackup>;
 
 async function download(bucket: S3Store, options: DownloadOptions): Promise<Restored | undefined> {
   const { dir, store, generation, at, laterReleases, onWarning } = options;
-  const privateFolders = checkFlag('privateFolders', options.privateFolders);
   const onMissedReleases = store === undefined && laterReleases !== 'forget' ? refuseMissedReleases : undefined;
   const choice = { generation, isMinimal: true, onMissedReleases, onDiverged: onWarning ?? platform.onError };
-  if (at === undefined && store === undefined)
-    return (await downloadBackup(hostFor(privateFolders), bucket, dir, choice))?.report;
+  if (at === undefined && store === undefined) return (await downloadBackup(nodeHost(), bucket, dir, choice))?.report;
   const moment = { at, laterReleases, onWarning };
   return restoreThroughFolder(bucket, choice, async (copy): Promise<Restored & { readonly dir: string }> => {
-    if (store === undefined) return fileLog({ dir, privateFolders }).restore(copy, moment);
+    if (store === undefined) return fileLog({ dir }).restore(copy, moment);
     return imports.run(async () => {
-      const catalog = await fileLogs({ dir, privateFolders }).open();
+      const catalog = await fileLogs({ dir }).open();
       try {
         await adoptReleases(catalog.releases, copy, moment);
         return { ...(await catalog.copies.import(store, copy, moment)), dir: folderOf(options) };

@@ -4,10 +4,12 @@
  * Bytes are durable once `sync` of their file has resolved. Names of created, renamed, linked or removed files are
  * durable once `syncDir` of their folder has. Before that, a crash may undo any part of them. Failed calls reject with
  * an error that has Node's `code`: `ENOENT`, `EEXIST`, `ENOSPC`, `EIO`.
+ *
+ * Other users must have no access to new folders and files.
  */
 export interface Disk {
-  /** Creates a folder and its parents, durably. Does nothing if it exists. @param mode as in mkdir(2) */
-  makeDir(path: string, mode?: number): Promise<void>;
+  /** Creates a folder and its parents, durably. Does nothing if it exists. */
+  makeDir(path: string): Promise<void>;
   /** The names in a folder, in any order. */
   list(path: string): Promise<readonly string[]>;
   /**
@@ -112,7 +114,7 @@ export async function listIfExists(disk: Disk, dir: string): Promise<readonly st
 /** A plain object with the methods of a disk, for a wrapper to spread and override. */
 export function forwardingDisk(disk: Disk): Disk {
   return {
-    makeDir: (path, ...mode) => disk.makeDir(path, ...mode),
+    makeDir: (path) => disk.makeDir(path),
     list: (path) => disk.list(path),
     open: (path, ...how) => disk.open(path, ...how),
     rename: (from, to) => disk.rename(from, to),

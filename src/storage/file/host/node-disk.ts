@@ -18,14 +18,15 @@ import { platform } from '../../../platform/platform.js';
 import { BlockingWrites } from './blocking-writes.js';
 import { hasCode, type Disk, type DiskFile } from './disk.js';
 import { flagsFor, folderFlags, isAt, isFolderSyncRefused, nodeSyncDisk } from './node-sync-disk.js';
+import { FILE_MODE, FOLDER_MODE } from './private-modes.js';
 
 /** Node rejects reads of more than 2^31 − 1 bytes. */
 const READ_MAX = 2 ** 30;
 
 export const nodeDisk: Disk = {
   blocking: nodeSyncDisk,
-  async makeDir(path, mode) {
-    const first = await mkdir(path, { recursive: true, mode });
+  async makeDir(path) {
+    const first = await mkdir(path, { recursive: true, mode: FOLDER_MODE });
     if (first === undefined) return;
     // Each new folder is an entry of its parent. Windows returns `first` with the prefix `\\?\`.
     const top = toNamespacedPath(resolve(first));
@@ -37,7 +38,7 @@ export const nodeDisk: Disk = {
   list: (path) => readdir(path),
   async open(path, how, writeThrough = false) {
     const [flags, writesThrough] = flagsFor(how, writeThrough);
-    return { ...fileOf(await open(path, flags)), writesThrough };
+    return { ...fileOf(await open(path, flags, FILE_MODE)), writesThrough };
   },
   rename: (from, to) => rename(from, to),
   async link(from, to) {

@@ -17,6 +17,7 @@ import {
 } from 'node:fs';
 
 import { hasCode, type SyncDisk, type SyncDiskFile } from './disk.js';
+import { FILE_MODE } from './private-modes.js';
 
 const FLAGS = { read: 'r', change: 'r+', create: 'w+' } as const;
 
@@ -44,7 +45,7 @@ export function isFolderSyncRefused(error: unknown): boolean {
 export const nodeSyncDisk: SyncDisk = {
   open(path, how, writeThrough = false) {
     const [flags, writesThrough] = flagsFor(how, writeThrough);
-    return { ...fileOf(openSync(path, flags)), writesThrough };
+    return { ...fileOf(openSync(path, flags, FILE_MODE)), writesThrough };
   },
   rename: (from, to) => renameSync(from, to),
   remove: (path) => unlinkSync(path),

@@ -3,8 +3,6 @@ import { resolve } from 'node:path';
 import type { LogPlan } from '../../../log/byte-log.js';
 import { OPEN_CLAIMED, type ClaimedPlan } from '../../../log/stored/claimed-plan.js';
 import { FILE_LOG_OPTIONS, fileLog, fileLogSettings, type FileLogOptions } from '../../file/file-log.js';
-import { privacySwitch } from '../../file/host/private-disk.js';
-import { MAKE_PRIVATE, type PrivatePlan } from '../../../log/stored/private-folders.js';
 import { ClaimedFolder, type LogOrigin, type OpenedFolder } from './claimed-folder.js';
 import type { ObjectStore } from '../object-store.js';
 import { parseS3Url, S3Store } from '../s3-store.js';
@@ -98,8 +96,7 @@ export function claimedLogIn(connect: () => ObjectStore & { close(): void }, opt
   const settings = { log, host: log.host, dir, retainMs, keepHistory, signal, takeoverMs, ...scheduleOf(options) };
   const refuse = () => Promise.reject(new MemoirError('OptionInvalid', 'a claimed log must be opened by openStore'));
   let opened: OpenedFolder | undefined;
-  const plan: ClaimedLog & ClaimedPlan & PrivatePlan = {
-    [MAKE_PRIVATE]: privacySwitch(log.host, options.privateFolders),
+  const plan: ClaimedLog & ClaimedPlan = {
     url: parseS3Url(options.url).url,
     codec,
     ...(keep !== undefined && { keep }),
