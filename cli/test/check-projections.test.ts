@@ -64,7 +64,7 @@ it('compares no projection if the program exports `scrub = false`', async () => 
 });
 
 it('ignores an export named scrub that is no option', async () => {
-  const { toPlan } = await loadDefinitions(join(import.meta.dirname, 'support/own-rules.ts'));
+  const { toPlan } = await loadDefinitions(join(import.meta.dirname, 'support/own-exports.ts'));
   expect(toPlan).not.toHaveProperty('scrub');
 });
 
@@ -79,15 +79,4 @@ it('names the tenants in which a projection differs', async () => {
   const ended = await plan(dir, '--check-projections', '--require-safe', '--json');
   const projections = [{ name: 'a', result: 'different', details: [`1 store (team1): ${row}`] }];
   expect([ended.code, valuesIn(ended)]).toMatchObject([7, [{ projections }]]);
-});
-
-it("skips the check if the program's memoir is too old", async () => {
-  const program = await loadDefinitions(definitions);
-  const { deciderStateAt: _, ...older } = program.library.memoir;
-  const library = { ...program.library, memoir: older as never };
-  const log = fileLog({ dir: await folderOf(1) });
-  const { projections } = await planProgram({ ...program, library }, log, { checkProjections: true });
-  expect(projections).toEqual([
-    { name: 'a', result: 'skipped', details: [expect.stringContaining('older than 0.10')] },
-  ]);
 });

@@ -92,11 +92,4 @@ describe('memoir sql --every', () => {
     const { code, out, err } = await memoir('sql', await folder(), 'select sum(id) from tickets', ...options);
     expect({ code, out, err }).toEqual({ code: 2, out: '', err: expect.stringContaining(message) });
   });
-
-  it('refuses a copy of memoir without timelines', async () => {
-    const hasTimeline = vi.spyOn(Source.prototype, 'hasTimeline', 'get').mockReturnValue(false);
-    onTestFinished(() => hasTimeline.mockRestore());
-    const { code, err } = await memoir('sql', await folder(), COUNT, '--every', '1d');
-    expect([code, err]).toEqual([2, expect.stringContaining('too old for --every: leave out --definitions')]);
-  });
 });

@@ -124,9 +124,4 @@ describe("SQL on the views of a program's own copy of memoir", () => {
     const range = { gt: ['a', 1], [Symbol.for('memoir.withPrimaryKey')]: true };
     expect([...people.now().people.scan('byName', range as never)]).toEqual([{ id: 2, name: 'a' }]);
   });
-
-  it('says what to do if that copy has no planner', async () => {
-    const prepared = await prepare('select * from people', parseSchema(describeSchema({ tables })).tables);
-    expect(() => prepared.rows({ people: { size: 0 } })).toThrow('too old for SQL: leave out --definitions');
-  });
 });

@@ -1,7 +1,7 @@
 // `memoir supervise` and `memoir deploy`, with fake servers. test/cluster/deploys.test.ts has real ones.
 import { once } from 'node:events';
 import { existsSync, statSync } from 'node:fs';
-import { createServer } from 'node:net';
+import { connect } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 
 import { openStore } from 'memoir';
@@ -83,29 +83,11 @@ it('gives the server and the plan its memory flags and variables, and can cancel
   expect(await serving()).toMatchObject({ name: 'old' });
 });
 
-it('runs the plan in the command if a supervisor of 0.10 would ignore --require-equal-projections', async () => {
-  await supervisor.stop('SIGTERM');
-  const requests: string[] = [];
-  const earlier = createServer((socket) => {
-    socket.write(`${JSON.stringify({ kind: 'accepted', dataDir: pathOf('data'), runsPlan: true })}\n`);
-    socket.on('data', (line) => {
-      requests.push(String(line).trim());
-      socket.end('{"kind":"deployed"}\n');
-    });
-  });
-  await once(earlier.listen(pathOf('deploy.sock')), 'listening');
-  onTestFinished(() => void earlier.close());
-  createRelease('new');
-
-  await expectEnd(run('new', DEPLOY_WITH_PLAN), 3, '--check-projections --require-equal-projections');
-  expect(requests).toEqual([]);
-  write('new/safe');
-  await expectEnd(run('new', DEPLOY_WITH_PLAN), 0, 'The supervisor is too old');
-  expect(requests).toEqual([pathOf('new')]);
-
-  // Without the flag, the plan keeps the supervisor's variables.
-  await expectEnd(run('new', 'exec memoir deploy --require-safe'), 0);
-  expect(JSON.parse(requests[1]!)).toMatchObject({ plan: { requireSafe: true } });
+it('tells a command of 0.12 that it runs the whole plan', async () => {
+  const socket = connect(pathOf('deploy.sock'));
+  onTestFinished(() => void socket.destroy());
+  const [line] = (await once(socket, 'data')) as [Buffer];
+  expect(JSON.parse(String(line))).toEqual({ kind: 'accepted', runsPlan: true, comparesProjections: true });
 });
 
 it('cancels a deploy whose command loses its parent, in the warm-up or while Node starts', async () => {
@@ -183,11 +165,10 @@ it('logs the signal or the exit code of each server that ends', async () => {
 });
 
 it.each([
-  ['passes on', 'POST', [], 503],
-  ['repeats', 'GET', [], 200],
-  ['repeats, for an earlier release,', 'POST', ['is-0.10'], 200],
-])("%s a route's own 503 for %s in a handover", async (_, method, controls, status) => {
-  createRelease('failing', 'fails-orders', ...controls);
+  ['passes on', 'POST', 503],
+  ['repeats', 'GET', 200],
+])("%s a route's own 503 for %s in a handover", async (_, method, status) => {
+  createRelease('failing', 'fails-orders');
   createRelease('new');
   await expectEnd(deploy('failing'), 0);
   const order = get('/order', method);

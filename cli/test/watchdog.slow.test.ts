@@ -75,14 +75,12 @@ it('deploys if the server hangs in an erasure', async () => {
   await expect.poll(serving, PATIENCE).toMatchObject({ name: 'new' });
 });
 
-it('blames neither a server that was suspended with it, nor a release of 0.10', async () => {
+it('does not blame a server that was suspended with it', async () => {
   const supervisor = await startFast();
   const pids = [supervisor.child.pid!, (await serving()).pid];
   for (const pid of pids) process.kill(pid, 'SIGSTOP');
   await sleep(1.5 * MINUTE_MS);
   for (const pid of pids) process.kill(pid, 'SIGCONT');
-  createRelease('earlier', 'is-0.10');
-  await expectEnd(deploy('earlier'), 0);
   await sleep(1.5 * MINUTE_MS);
   expect(await health()).toBe(200);
   expect(supervisor.output()).not.toContain('hangs');

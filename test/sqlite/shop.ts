@@ -14,7 +14,7 @@ export function openShop(
   log: SharedLogPlan,
   options: { readonly onError?: (error: unknown) => void } = {},
 ): Promise<Shop> {
-  return openStore({ edition: 2027.1, environment: 'test', tables, events, log, ...options });
+  return openStore({ environment: 'test', tables, events, log, ...options });
 }
 
 export function addUser(store: Shop, id: string, note = '') {

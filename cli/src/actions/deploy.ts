@@ -8,8 +8,7 @@ import { EXIT, Failure } from '../failure.js';
 import type { Terminal } from '../output/terminal.js';
 import { outliveOutput } from '../supervisor/closed-output.js';
 import { DeployFolder } from '../supervisor/deploy-folder.js';
-import type { Acceptance, DeployMessage } from '../supervisor/deploy-socket.js';
-import { checkPlan } from '../supervisor/release-plan.js';
+import type { DeployMessage } from '../supervisor/deploy-socket.js';
 import type { DeployRequest } from '../supervisor/supervisor.js';
 
 interface Options {
@@ -46,28 +45,10 @@ async function deploy(socket: Socket, request: DeployRequest, signal: AbortSigna
     if (message.kind === 'deployed') return;
     if (message.kind === 'failed') throw new Failure(message.exitCode ?? EXIT.failed, message.text);
     if (message.kind === 'progress') console.log(message.text);
-    else {
-      const line = await prepareRequest(request, message, signal);
-      if (!signal.aborted) socket.write(`${line}\n`);
-    }
+    else if (!signal.aborted) socket.write(`${JSON.stringify(request)}\n`);
   }
   const advice = 'After its restart, the link "current" shows which release serves.';
   throw new Failure(EXIT.failed, `The supervisor has stopped. ${advice}`);
-}
-
-/** Returns the line to send. If the supervisor is too old for the requested plan, runs that plan first. */
-async function prepareRequest(
-  { release, plan }: DeployRequest,
-  { dataDir, runsPlan, comparesProjections }: Acceptance,
-  signal: AbortSignal,
-): Promise<string> {
-  const canPlan = plan?.requireEqualProjections ? comparesProjections : runsPlan;
-  if (canPlan) return JSON.stringify({ release, plan });
-  if (plan) {
-    console.log('The supervisor is too old for this plan, so this command runs the plan with its own variables.');
-    await checkPlan(release, plan, { dataDir, report: console.log, signal });
-  }
-  return release;
 }
 
 /** Ends when the connection ends or fails. */

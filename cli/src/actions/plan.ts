@@ -1,6 +1,6 @@
 import type { ProjectionCheck, ReleaseChange, ReleasePlan } from 'memoir';
 
-import { isBefore04, loadDefinitions, type Program } from '../data/definitions.js';
+import { loadDefinitions, type Program } from '../data/definitions.js';
 import { locate, locateStores, type DataOptions } from '../data/locate.js';
 import { planProgram, type PlanOptions } from '../data/plan-program.js';
 import type { StoredLog } from '../data/stored-log.js';
@@ -27,8 +27,6 @@ export async function runPlan(terminal: Terminal, data: string, options: Options
     throw error;
   });
   const program = await loadDefinitions(definitions);
-  if (isBefore04(program.library))
-    throw new Failure(EXIT.usage, `${definitions} uses an older version of memoir, which cannot plan: update it`);
   const planned = await ('logs' in stored
     ? planAll(terminal, stored, program, options)
     : planOne(terminal, stored, program, options));

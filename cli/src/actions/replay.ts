@@ -2,7 +2,7 @@ import { messageOf, type Events, type FollowingStore, type Tables } from 'memoir
 import { skippedBefore, skippedField } from 'memoir/internal';
 import type { ReplayProgress, ReplayReport } from 'memoir/replay';
 
-import { isBefore04, loadDefinitions, type Program } from '../data/definitions.js';
+import { loadDefinitions, type Program } from '../data/definitions.js';
 import type { DataOptions } from '../data/locate.js';
 import { parseTime, Source } from '../data/source.js';
 import { EXIT, Failure } from '../failure.js';
@@ -25,8 +25,6 @@ export async function runReplay(terminal: Terminal, data: string, options: Optio
   const { definitions, from, to, ignore = [], limit: listMax, json = false } = options;
   const program = await loadDefinitions(definitions);
   const { library, commands } = program;
-  if (isBefore04(library))
-    throw new Failure(EXIT.usage, `${definitions} uses an older version of memoir, which cannot replay: update it`);
   if (commands === undefined)
     throw new Failure(EXIT.usage, `${definitions} exports no "commands": export what the program passes to serve`);
   const { replay } = await library.loadReplay();

@@ -42,8 +42,6 @@ export async function printSeries(
   prepared: Prepared,
   { every, from, to, timeZone, maxSteps, json }: SeriesOptions & Required<Pick<SeriesOptions, 'every'>>,
 ): Promise<void> {
-  if (!source.hasTimeline)
-    throw new Failure(EXIT.usage, "the program's version of memoir is too old for --every: leave out --definitions");
   const end = to === undefined ? new Date() : pointOf(to, timeZone);
   const given = from === undefined ? undefined : pointOf(from, timeZone);
   const first = given instanceof Date ? await source.offsetAt(given.toISOString()) : (given ?? source.summary.floor);

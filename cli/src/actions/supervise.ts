@@ -31,7 +31,7 @@ export async function runSupervise(_: Terminal, project: string, options: Option
   if (!existsSync(join(project, main)))
     throw new Failure(EXIT.usage, `${join(project, main)} does not exist: run this in a release, or pass --folder`);
   outliveOutput();
-  process.umask(0o077); // only this user can deploy
+  process.umask(0o077); // only this user can deploy, and read the files in DEPLOY_DIR
   const own = realpathSync(project);
   const dataDir = realpathSync(DATA_DIR);
   const doubt =
@@ -39,7 +39,7 @@ export async function runSupervise(_: Terminal, project: string, options: Option
   const supervisor = new Supervisor(folder, { main, dataDir, restartsHung: options.restartHung === true }, doubt);
   const stopRequested = new Promise((resolve) => process.on('SIGINT', resolve).on('SIGTERM', resolve));
 
-  const deploys = await listenForDeploys(folder.socket, supervisor, dataDir);
+  const deploys = await listenForDeploys(folder.socket, supervisor);
   const proxy = createProxy(supervisor);
   try {
     await once(proxy.listen(Number(PORT), HOST), 'listening');

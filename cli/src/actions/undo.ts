@@ -69,13 +69,11 @@ async function send(stored: StoredLog, request: ControlRequest, module: string |
 
 function explainRefusal(error: unknown): never {
   if (!isMemoirError(error)) throw error;
-  const { message, summary, reason, path, table } = error;
-  if (path === 'compensate' && summary !== undefined)
-    throw new Failure(EXIT.usage, `${summary}: --keep-events undoes only the rows`);
+  const { summary, reason, path, table } = error;
+  if (summary === undefined) throw error;
+  if (path === 'compensate') throw new Failure(EXIT.usage, `${summary}: --keep-events undoes only the rows`);
   if (reason !== 'MergeConflict' && reason !== 'RowsChanged') throw error;
   const advice = reason === 'MergeConflict' ? 'pass --resolve to decide, or --dry-run to see all' : 'pass --merge';
-  // A program on memoir 0.5 sends no summary, and its message names the library's options.
-  if (summary === undefined) throw new Failure(EXIT.refused, `${message}. On the command line, ${advice}`);
   if (reason === 'MergeConflict') throw new Failure(EXIT.refused, `${summary}: ${advice}`);
   // The error names no table if the obstacle is a merged replay.
   if (table === undefined) throw new Failure(EXIT.refused, `${summary}. To take back only its own changes, ${advice}`);

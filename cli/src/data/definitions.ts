@@ -19,6 +19,7 @@ import * as files from 'memoir/log/file';
 import type * as postgres from 'memoir/log/postgres';
 import type * as replay from 'memoir/replay';
 
+import manifest from '../../package.json' with { type: 'json' };
 import { EXIT, Failure } from '../failure.js';
 import { resemblesAddress } from '../postgres/connection-url.js';
 
@@ -48,7 +49,7 @@ export interface WriteDefinitions extends Definitions {
   /** The limits of the whole store. A table's limits are in its definition. */
   readonly limits?: NonNullable<StoreOptions<Tables>['limits']>;
   readonly rowBytesMax?: number;
-  readonly timers?: 'manual';
+  readonly timers: 'manual';
   readonly scrub?: false;
 }
 
@@ -64,6 +65,26 @@ const NAMES = ['tables', 'events', 'projections', 'migrate', 'projectionPast'] a
 const NAMES_TO_WRITE = ['upgrades', 'limits', 'rowBytesMax'] as const;
 /** The other options that decide how a release opens a log, and whether it can fire its timers. */
 const NAMES_TO_PLAN = ['drop', 'effects', 'streamsAsState', 'repeats'] as const;
+/** Exports that look like options, but that no store takes. Other unknown exports belong to the program. */
+const UNKNOWN_OPTIONS = [
+  'edition',
+  'updateCopy',
+  'freezeRows',
+  'readOnlyDates',
+  'undefinedInPatch',
+  'evenEmpty',
+  'erasures',
+  'hideErased',
+  'incrementalErasure',
+  'privateFolders',
+  'requireStableRows',
+  'requireFreshProjections',
+  'requireRetain',
+  'requireEnvironment',
+  'requireSubscriptionEnvironment',
+  'requireDropList',
+  'requirePersonal',
+];
 
 /** The definitions that a module of the program exports, with its copy of memoir. */
 export interface Program {
@@ -71,8 +92,7 @@ export interface Program {
   readonly definitions: Definitions;
   readonly toWrite: WriteDefinitions;
   readonly toPlan: WriteDefinitions;
-  readonly privateFolders: boolean;
-  /** How a cluster builds the release's projections. A plan takes these options from version 0.8 on. */
+  /** How a cluster builds the release's projections. */
   readonly builds: { readonly skipBackfill?: readonly string[]; readonly rebuild?: 'online' };
   /** The limit that the program passes to `postgresLog` or `postgresLogs`. */
   readonly rebuildBytesMax?: number;
@@ -90,6 +110,7 @@ export async function loadDefinitions(path: string): Promise<Program> {
     throw new Failure(EXIT.usage, `cannot load ${path}: ${message}${advice}`);
   });
   const exported = { ...(module['default'] as object | undefined), ...module } as Record<string, unknown>;
+  const library = await libraryFor(file, path);
   if (exported['events'] !== undefined) exported['tables'] ??= {};
   if (typeof exported['tables'] !== 'object' || exported['tables'] === null)
     throw new Failure(
@@ -97,41 +118,47 @@ export async function loadDefinitions(path: string): Promise<Program> {
       `${path} exports no "tables": export what the program passes to openStore, that is tables and, if it has them, ` +
         'events, projections, migrate, upgrades, drop and limits',
     );
+  refuseUnknownOptions(path, exported);
   const pick = (names: readonly string[]): object =>
     Object.fromEntries(names.filter((name) => exported[name] !== undefined).map((name) => [name, exported[name]]));
-  const library = await libraryFor(file);
   const definitions = pick(NAMES) as Definitions;
-  // Timers are for the program to fire, with its effects.
   const toWrite = {
     ...definitions,
     ...pick(NAMES_TO_WRITE),
     // An export with another value is the default, or no option at all.
     ...(exported['scrub'] === false && { scrub: false as const }),
     [FOR_TOOL]: true,
-    ...(!isBefore04(library) && { timers: 'manual' as const }),
+    // Timers are for the program to fire, with its effects.
+    timers: 'manual' as const,
   };
   return {
     library,
     definitions,
     toWrite,
     toPlan: { ...toWrite, ...pick(NAMES_TO_PLAN) },
-    privateFolders: true,
     builds: pick(exported['rebuild'] === 'online' ? ['skipBackfill', 'rebuild'] : ['skipBackfill']),
     ...pick(['commands', 'rebuildBytesMax']),
   };
 }
 
-/** True for a copy of memoir from before version 0.10, which lacks the edition 2027.1 and `checkProjections`. */
-export function isBefore010(library: Library): boolean {
-  return !('deciderStateAt' in library.memoir);
+/** An object or a function with such a name is not an option, but perhaps a table. */
+function refuseUnknownOptions(path: string, exported: Readonly<Record<string, unknown>>): void {
+  const name = UNKNOWN_OPTIONS.find((one) => ['boolean', 'number', 'string'].includes(typeof exported[one]));
+  if (name !== undefined) throw new Failure(EXIT.usage, `${path} exports "${name}", which is not an option: remove it`);
 }
 
-/** True for a copy of memoir from before version 0.4, which has neither releases nor timers. */
-export function isBefore04(library: Library): boolean {
-  return !('planRelease' in library.memoir);
+/** An older copy has other defaults, so the command would not read the data as the program does. */
+function refuseOlderCopy(path: string, version: string): void {
+  const minorOf = (full: string): string => full.split('.', 2).join('.');
+  if (minorOf(version).localeCompare(minorOf(manifest.version), 'en', { numeric: true }) >= 0) return;
+  throw new Failure(
+    EXIT.usage,
+    `${path} uses memoir ${version}, which is older than this command line (${manifest.version}): ` +
+      'run "npx memoir" in the folder of that program',
+  );
 }
 
-async function libraryFor(file: string): Promise<Library> {
+async function libraryFor(file: string, path: string): Promise<Library> {
   const require = createRequire(file);
   let paths: readonly [string, string];
   try {
@@ -139,6 +166,7 @@ async function libraryFor(file: string): Promise<Library> {
   } catch {
     return OWN_LIBRARY;
   }
+  refuseOlderCopy(path, (require('memoir/package.json') as typeof manifest).version);
   return {
     memoir: await importFile<typeof memoir>(paths[0]),
     files: await importFile<typeof files>(paths[1]),

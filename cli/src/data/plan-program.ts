@@ -1,38 +1,18 @@
 import type { LogPlan, MemoirError, ReleasePlan } from 'memoir';
 
-import { isBefore010, type Program } from './definitions.js';
+import type { Program } from './definitions.js';
 
 export interface PlanOptions {
   readonly checkProjections?: boolean;
 }
 
 /** Plans the release of a program on a log that the command line has opened, without the program's options for it. */
-export async function planProgram(
-  program: Program,
-  log: LogPlan,
-  { checkProjections = false }: PlanOptions,
-): Promise<ReleasePlan> {
-  if (!checkProjections) return planWithCodec(program, log, {});
-  if (!isBefore010(program.library)) return planWithCodec(program, log, { checkProjections });
-  const projections = (program.toPlan.projections ?? []).map(({ name }) => {
-    const details = [`the projection ${name}, since the program's memoir is older than 0.10`];
-    return { name, result: 'skipped', details } as const;
-  });
-  return { ...(await planWithCodec(program, log, {})), projections };
-}
-
-async function planWithCodec(program: Program, given: LogPlan, checks: PlanOptions): Promise<ReleasePlan> {
+export function planProgram(program: Program, given: LogPlan, options: PlanOptions): Promise<ReleasePlan> {
   const { library, toPlan, builds, rebuildBytesMax } = program;
+  const { checkProjections = false } = options;
   const log = rebuildBytesMax === undefined ? given : withRebuildLimit(given, rebuildBytesMax);
-  const planWith = (codec: LogPlan['codec']): Promise<ReleasePlan> => {
-    const options = { ...toPlan, ...checks, log: { ...log, codec }, mode: 'production' } as const;
-    return library.memoir.planRelease({ ...options, ...builds }).catch((error: unknown) => {
-      // The program's memoir may be too old for these options.
-      const { code, path = '' } = error as Partial<MemoirError>;
-      if (code !== 'DefinitionInvalid' || !Object.hasOwn(builds, path)) throw error;
-      return library.memoir.planRelease(options);
-    });
-  };
+  const planWith = (codec: LogPlan['codec']): Promise<ReleasePlan> =>
+    library.memoir.planRelease({ ...toPlan, ...builds, checkProjections, log: { ...log, codec }, mode: 'production' });
   if (!('join' in log)) return planWith(library.avro);
   // The size of a batch depends on the codec. A program that has written Avro to a shared log must still use it.
   return planWith(library.memoir.json).catch((error: unknown) => {

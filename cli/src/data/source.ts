@@ -20,7 +20,7 @@ import { ReadProgress } from '../output/read-progress.js';
 import { parseSchema, type Row, type RowSchema, type StoreSchema, type TableSchema } from './schema.js';
 import { storedSchema } from './stored-schema.js';
 import { ProjectionHistory } from './projection-history.js';
-import { recomputedTables, withRecordedPast } from './recomputed-tables.js';
+import { recomputedTables } from './recomputed-tables.js';
 import { gapsIn, incompleteError, isStaleError, staleError, type DefinedOwners, type Gap } from './stale-tables.js';
 import { printable, type Terminal } from '../output/terminal.js';
 import { startOfDay, timeOf } from '../options/time.js';
@@ -86,17 +86,12 @@ export class Source {
     if (options.definitions !== undefined) {
       const program = await loadDefinitions(options.definitions);
       const exported = definitionsToRead(program, stored);
-      const definitions = options.recorded === true ? withRecordedPast(exported) : exported;
+      const definitions = options.recorded === true ? { ...exported, projectionPast: 'recorded' as const } : exported;
       return new Source(terminal, stored, summary, { ...program, definitions }, ownersIn(definitions));
     }
     warnOfMigrations(terminal, summary);
     const definitions = OWN_LIBRARY.memoir.storedDefinitions(summary.schemas);
     return new Source(terminal, stored, summary, { library: OWN_LIBRARY, definitions });
-  }
-
-  /** False if the definitions are from a copy of memoir that is too old for `timeline`. */
-  get hasTimeline(): boolean {
-    return 'timeline' in this.#library.memoir;
   }
 
   /** The schema of a table. Fails with the names of all tables if there is none. */

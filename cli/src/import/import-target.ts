@@ -51,7 +51,7 @@ export async function openTarget(parts: TargetParts): Promise<ImportTarget> {
 export function isAvroTarget(stored: StoredLog): Promise<boolean> {
   return stored.askProgram({ kind: 'getCodec' }).then(
     (answer) => (answer === undefined ? stored.writesAvro() : answer.codec === 'avro'),
-    // Programs before memoir 0.6 refuse the request, and a dry run needs no access to the socket.
+    // A dry run needs no access to the socket.
     () => false,
   );
 }

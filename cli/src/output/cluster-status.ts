@@ -26,8 +26,7 @@ export async function printStatus(terminal: Terminal, status: ClusterStatus, isJ
 }
 
 function problemsOf(member: Omit<MemberStatus, 'isVoter'>): string[] {
-  // Members that run memoir 0.5 may report no state.
-  const { id, isReachable, state = 'running', halted, waitingFor, agreement, divergedAt, problem } = member;
+  const { id, isReachable, state, halted, waitingFor, agreement, divergedAt, problem } = member;
   if (!isReachable) return [`${id} is unreachable`];
   if (halted !== undefined) return [`${id}: ${halted}`];
   if (agreement === 'diverged') return [`${id} has diverged from the majority at index ${divergedAt}`];
@@ -61,7 +60,6 @@ function headLines(status: ClusterStatus): readonly string[] {
   return [...lines, '', ...(hasCurrentMembers ? [] : ['This is the last list from a leader. It may be out of date.'])];
 }
 
-/** Members with memoir 0.10 or earlier report none. */
 function nodeVersions(status: ClusterStatus): string {
   const members = status.members.length > 0 ? status.members : [status];
   return members.map(({ id, nodeVersion = '?' }) => `${id} ${nodeVersion}`).join(', ');

@@ -3,7 +3,7 @@ import type { BlocksSummary, FoundLogs, LogMaintenance, SharedLogWriter } from '
 import type { RestoreBackupOptions } from 'memoir/log/file';
 import type { SharedLogOptions, SharedLogPlan } from 'memoir/log/postgres';
 
-import { isBefore04, OWN_LIBRARY, type Library, type Program } from '../data/definitions.js';
+import { OWN_LIBRARY, type Library, type Program } from '../data/definitions.js';
 import type { SetPart, StoredLog, WritingStore } from '../data/stored-log.js';
 import { EXIT, Failure, ManyStores } from '../failure.js';
 import { printable } from '../output/terminal.js';
@@ -153,16 +153,10 @@ export class PostgresLog implements StoredLog {
   async #checkSocket(dir: string): Promise<void> {
     // A copy has the lineage of its original until a program opens it.
     await this.#checkTimeline();
-    const before = await this.inspect();
-    const { lineage, offset } = await askSocket(dir, { kind: 'ping' });
-    const after = await this.inspect();
-    // Programs before memoir 0.4 tell only their offset.
-    const matches = lineage === undefined ? before.head <= offset && offset <= after.head : lineage === after.lineage;
-    if (matches) return;
-    const difference =
-      lineage === undefined
-        ? `it is at offset ${offset}, and the log at ${after.head}. If it only lags, repeat the command`
-        : `its lineage is ${lineage}, and that of the log is ${after.lineage}`;
+    const { lineage } = await askSocket(dir, { kind: 'ping' });
+    const stored = await this.inspect();
+    if (lineage === stored.lineage) return;
+    const difference = `its lineage is ${lineage}, and that of the log is ${stored.lineage}`;
     const message = `the store of the control socket in ${dir} does not match ${this.label}: ${difference}`;
     throw new Failure(EXIT.usage, printable(message));
   }
@@ -176,8 +170,6 @@ export class PostgresLog implements StoredLog {
 
   /** Opening a store records its release and runs its upgrades, which the running processes would have to follow. */
   async #checkSameRelease({ library, toPlan }: Program): Promise<void> {
-    if (isBefore04(library))
-      throw new Failure(EXIT.usage, 'to write beside other processes, the program needs memoir 0.4: update it');
     const log = await this.toRead(library);
     const { changes, problems } = await library.memoir.planRelease({ ...toPlan, log, mode: 'production' });
     if (changes.length + problems.length === 0) return;

@@ -31,7 +31,7 @@ export async function backUpToS3(terminal: Terminal, from: string, to: string, o
   const upload = { dir, store, url, environment, newGeneration, keepHistory, retainMs };
   const print = (round: BackupRound): Promise<void> =>
     terminal.write(`${json === true ? JSON.stringify({ url, ...round }) : roundText(url, round)}\n`);
-  // The starter of 0.7 stops its server when this command exits, so an expired key must not end the command by default.
+  // A script may stop its server when this command exits, so an expired key must not end the command by default.
   const { failFast = false } = options;
   if (schedule !== undefined)
     return repeat(terminal, { ...upload, failFast }, { ...schedule, start: s3.startBackup, print }).catch(

@@ -10,7 +10,6 @@
 import { Run } from 'memoir/internal';
 
 import { fieldsOf, type TableSchema } from '../data/schema.js';
-import { EXIT, Failure } from '../failure.js';
 import { bind } from './binding/select.js';
 import { Budget } from './execution/budget.js';
 import type { Execution } from './execution/execution.js';
@@ -74,13 +73,10 @@ function startExecution(view: object, sources: readonly Source[], maxSteps: numb
   return { view, run: new Run(view), budget, currentRows: [], sizeOf, compileSubquery: compileSelect };
 }
 
-/** @throws `Failure` if the view has no such table, or one that the planner cannot read */
+/** @throws `Failure` if the view has no such table */
 function tableSize(view: object, { table, place }: Source): number {
   const reader = (view as Readonly<Record<string, { readonly size: number } | undefined>>)[table.name];
   if (reader === undefined) throw refusal(place, `the definitions have no table ${table.name}`);
-  // With `--definitions`, the view is from the program's own copy of memoir. The planner needs this member.
-  if (!('statistics' in reader))
-    throw new Failure(EXIT.usage, "the program's version of memoir is too old for SQL: leave out --definitions");
   return reader.size;
 }
 

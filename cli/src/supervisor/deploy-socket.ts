@@ -1,8 +1,6 @@
 // `memoir deploy` reaches the supervisor through a Unix socket, which only the same user can open.
 // The supervisor accepts one command at a time. The command sends its request, and the supervisor reports its progress
 // and the result, all as lines of JSON.
-// If either side is the copy in a starter of 0.9, the command runs the plan itself, and sends only its release's path.
-// The command also runs the plan itself if its request needs a check that the supervisor has not announced.
 // To cancel, the command ends its side of the connection. It still gets the result.
 import { once } from 'node:events';
 import { rmSync } from 'node:fs';
@@ -12,22 +10,14 @@ import { createInterface } from 'node:readline';
 import { EXIT, Failure, type ExitCode } from '../failure.js';
 import type { DeployRequest, Supervisor } from './supervisor.js';
 
-export interface Acceptance {
-  readonly kind: 'accepted';
-  readonly dataDir: string;
-  /** A supervisor of 0.9 lacks this. */
-  readonly runsPlan?: true;
-  /** The supervisor obeys `requireEqualProjections`. One of 0.10 lacks this. */
-  readonly comparesProjections?: true;
-}
-
 export type DeployMessage =
-  | Acceptance
+  // Without these two fields, a command of 0.12 would run the plan itself, and send only its release's path.
+  | { readonly kind: 'accepted'; readonly runsPlan: true; readonly comparesProjections: true }
   | { readonly kind: 'progress'; readonly text: string }
   | { readonly kind: 'failed'; readonly text: string; readonly exitCode?: ExitCode }
   | { readonly kind: 'deployed' };
 
-export async function listenForDeploys(path: string, supervisor: Supervisor, dataDir: string): Promise<Server> {
+export async function listenForDeploys(path: string, supervisor: Supervisor): Promise<Server> {
   if (await isListening(path)) throw new Failure(EXIT.failed, `Another supervisor is listening on ${path}.`);
   rmSync(path, { force: true }); // a killed supervisor leaves its socket behind
   let isBusy = false;
@@ -36,7 +26,7 @@ export async function listenForDeploys(path: string, supervisor: Supervisor, dat
     const end = (message: DeployMessage) => socket.end(lineOf(message));
     if (isBusy) return void end({ kind: 'failed', text: 'Another deploy is running.' });
     isBusy = true;
-    void runDeploy(socket, supervisor, dataDir)
+    void runDeploy(socket, supervisor)
       .finally(() => (isBusy = false))
       .then(
         () => end({ kind: 'deployed' }),
@@ -50,11 +40,11 @@ export async function listenForDeploys(path: string, supervisor: Supervisor, dat
   return server;
 }
 
-async function runDeploy(socket: Socket, supervisor: Supervisor, dataDir: string): Promise<void> {
+async function runDeploy(socket: Socket, supervisor: Supervisor): Promise<void> {
   const cancelled = new AbortController();
   socket.on('end', () => cancelled.abort()).on('close', () => cancelled.abort());
   const lines = createInterface(socket).on('error', () => {});
-  socket.write(lineOf({ kind: 'accepted', dataDir, runsPlan: true, comparesProjections: true }));
+  socket.write(lineOf({ kind: 'accepted', runsPlan: true, comparesProjections: true }));
   const line = await new Promise<string | void>((resolve) => {
     lines.once('line', resolve);
     cancelled.signal.addEventListener('abort', () => resolve());
@@ -64,8 +54,7 @@ async function runDeploy(socket: Socket, supervisor: Supervisor, dataDir: string
     console.error(text);
     socket.write(lineOf({ kind: 'progress', text }));
   };
-  const request = line.startsWith('{') ? (JSON.parse(line) as DeployRequest) : { release: line };
-  await supervisor.deploy(request, report, cancelled.signal);
+  await supervisor.deploy(JSON.parse(line) as DeployRequest, report, cancelled.signal);
 }
 
 function lineOf(message: DeployMessage): string {

@@ -8,18 +8,14 @@ import { createInterface } from 'node:readline';
 import { EXIT, Failure, type ExitCode } from '../failure.js';
 import { nodeFlags, type Report } from './release-process.js';
 
-/**
- * Tells `memoir plan` that the two releases will never write at the same time. It is not a flag, because the release's
- * memoir may be 0.10, which would refuse one.
- */
+/** Tells `memoir plan` that the two releases will never write at the same time. */
 export const NO_OVERLAP_VARIABLE = 'MEMOIR_PLAN_NO_OVERLAP';
 
 export interface PlanRequest {
   /** The absolute path of the release's schema.ts. */
   readonly definitions: string;
   readonly requireSafe: boolean;
-  /** A command of 0.10 does not send this, and a supervisor of 0.10 ignores it. */
-  readonly requireEqualProjections?: boolean;
+  readonly requireEqualProjections: boolean;
 }
 
 /** Runs `memoir plan` with the release's own version of memoir. Rejects unless the plan passes. */

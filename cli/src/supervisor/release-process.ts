@@ -43,9 +43,9 @@ export class ReleaseProcess {
   readonly exited: Promise<void>;
   /** Whether the process has failed because a newer release has migrated the data. */
   isTooOld = false;
-  /** The lineage of its log, once it listens. A starter of 0.9 does not report it. */
+  /** The lineage of its log, once it listens, if its store has one. */
   lineage: string | undefined;
-  /** Whether it has filled the folder from its backup, once it listens. A release of 0.11 does not report that. */
+  /** Whether it has filled the folder from its backup, once it listens. */
   isDownloaded = false;
   readonly #child: ChildProcess;
   readonly #agent = new Agent({ keepAlive: true });
@@ -53,8 +53,6 @@ export class ReleaseProcess {
   readonly #stopping = new AbortController();
   #port: number | undefined;
   #isWarm = false;
-  #answersPings = false;
-  #marksRefusals = false;
   #watchdog: Watchdog | undefined;
 
   /** @param report gets the errors and the progress of the process until it listens */
@@ -76,9 +74,7 @@ export class ReleaseProcess {
       if (message.kind === 'listening') {
         this.#port = message.port;
         this.lineage = message.lineage;
-        this.isDownloaded = message.isDownloaded === true;
-        this.#answersPings = message.answersPings === true;
-        this.#marksRefusals = message.marksRefusals === true;
+        this.isDownloaded = message.isDownloaded;
       }
       if (message.kind === 'tooOld') this.isTooOld = true;
     });
@@ -109,14 +105,14 @@ export class ReleaseProcess {
     return this.#watchdog?.isHung === true;
   }
 
-  /** Whether an erasure or a restore is running. A release of 0.10 does not tell. */
+  /** Whether an erasure or a restore is running. */
   async isRewriting(): Promise<boolean> {
     return (await this.#watchdog?.ping()) === true;
   }
 
-  /** Call once the process listens. `onChange` is called when `isHung` changes, but never for a release of 0.10. */
+  /** Call once the process listens. `onChange` is called when `isHung` changes. */
   watch(onChange: () => void): void {
-    if (this.#answersPings && this.isServing) this.#watchdog = new Watchdog(this.#child, onChange);
+    if (this.isServing) this.#watchdog = new Watchdog(this.#child, onChange);
   }
 
   /** True when the process can take over the folder, or has opened it. False if it exits first. */
@@ -143,12 +139,10 @@ export class ReleaseProcess {
     return answer.finally(() => this.#unanswered.delete(answer));
   }
 
-  /**
-   * Whether the next release must get the request. GET and HEAD change nothing (RFC 9110, 9.2.1), so they need no mark.
-   * A release of 0.11 marks no refusal, so each of its 503s counts as one.
-   */
+  /** Whether the next release must get the request. */
   hasRefused(method: string | undefined, { statusCode, headers }: IncomingMessage): boolean {
-    const needsMark = this.#marksRefusals && method !== 'GET' && method !== 'HEAD';
+    // GET and HEAD change nothing (RFC 9110, 9.2.1), so they need no mark.
+    const needsMark = method !== 'GET' && method !== 'HEAD';
     return this.stopping.aborted && statusCode === 503 && (REFUSED_HEADER in headers || !needsMark);
   }
 

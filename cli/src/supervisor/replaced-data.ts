@@ -26,7 +26,7 @@ export async function doubtAboutCurrent(
     return isSameLog(served, found)
       ? undefined
       : askForDeploy(`the data were restored or replaced after ${current} served them`);
-  // The supervisor of 0.9 records no lineage.
+  // No release has served yet, or a supervisor of 0.9 has written the folder.
   const isOwn = existsSync(current) && realpathSync(current) === own;
   return isOwn
     ? undefined

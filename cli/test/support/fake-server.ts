@@ -1,7 +1,7 @@
 // Replaces the starter's main.ts in tests of the supervisor. It has no store. Files in the release's folder control it:
 // `pause-<step>` and `fail-<step>` act while they exist, and `migrates` makes the data too new for other releases.
-// `block-<step>` blocks the event loop. `rewrites` stands for a running erasure, `cools` for its effect on a standby,
-// and `is-0.10` makes it ignore pings and mark no refusals. With `fails-orders`, /order answers 503 in the drain.
+// `block-<step>` blocks the event loop. `rewrites` stands for a running erasure, and `cools` for its effect on a standby.
+// With `fails-orders`, /order answers 503 in the drain.
 import { once } from 'node:events';
 import { existsSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
@@ -57,8 +57,14 @@ const server = createServer((request, response) => {
   console.error('ordered');
   process.on('message', (message) => message === 'drain' && response.writeHead(503).end());
 });
-const isCurrent = !existsSync('is-0.10');
-if (isCurrent) answerPings(() => existsSync('rewrites'));
+answerPings(() => existsSync('rewrites'));
 await once(server.listen(0, '127.0.0.1'), 'listening');
 const { port } = server.address() as AddressInfo;
-await tellSupervisor({ kind: 'listening', port, ...(isCurrent && { answersPings: true, marksRefusals: true }) });
+await tellSupervisor({
+  kind: 'listening',
+  port,
+  lineage: undefined,
+  isDownloaded: false,
+  answersPings: true,
+  marksRefusals: true,
+});

@@ -94,7 +94,7 @@ export interface ControlAnswer {
   readonly offset: number;
   /** The number of changes in the batch; 0 if nothing has changed. */
   readonly changes: number;
-  /** The id of the program's log. Only in the answer to `ping`, and not from programs before memoir 0.4. */
+  /** The id of the program's log. Only in the answer to `ping`. */
   readonly lineage?: string;
   /** Only in a node's answer to `ping`. */
   readonly isNode?: true;
@@ -116,7 +116,7 @@ export interface ControlAnswer {
   };
 }
 
-/** An answer, or an error of memoir without its stack. Of the optional fields, memoir 0.5 sends only `reason`. */
+/** An answer, or an error of memoir without its stack. */
 export type Reply =
   | { readonly answer: ControlAnswer }
   | ({ readonly code: ErrorCode; readonly message: string } & Pick<

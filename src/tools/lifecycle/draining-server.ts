@@ -102,7 +102,7 @@ function isReadOnlyStream({ headersSent, req }: ServerResponse): boolean {
 
 /**
  * Middleware refuses a request by passing `next` an error with `status` or `statusCode`, as Express's finalhandler
- * expects. Only 4xx is kept, since a supervisor of 0.11 may repeat a request after 503.
+ * expects. Only 4xx is kept: any other status means a fault of the server.
  */
 function statusOf(error: { readonly status?: unknown; readonly statusCode?: unknown }): number {
   const status = error.status ?? error.statusCode;

@@ -24,7 +24,7 @@ import {
 
 const LOOPBACK = '127.0.0.1';
 const ON_CLOSE_MS_MAX = 5000;
-/** How long a server waits for its supervisor to stop it. That of 0.9 ignores the request. */
+/** How long a server waits for its supervisor to stop it. */
 const RESTART_MS_MAX = 1000;
 
 const ORIGINS = {

@@ -1,6 +1,4 @@
 // The server's side of a deploy. The supervisor starts it with `--supervised`, and with a channel for messages.
-// Either side can be the copy in a starter of 0.9. Such a supervisor ignores unknown messages, but such a server takes
-// every message for `drain` once it listens. So only a server that announces `answersPings` gets a `ping`.
 import { on } from 'node:events';
 
 import type { StandbyOptions } from '../../store/facade.js';
@@ -13,12 +11,13 @@ export type ServerMessage =
   | {
       readonly kind: 'listening';
       readonly port: number;
-      readonly lineage?: string | undefined;
+      readonly lineage: string | undefined;
       /** The server has filled an empty folder from its backup. */
-      readonly isDownloaded?: boolean;
-      readonly answersPings?: true;
-      /** Its refusals have `REFUSED_HEADER`. */
-      readonly marksRefusals?: true;
+      readonly isDownloaded: boolean;
+      /** Without this, a supervisor of 0.12 sends no `ping`. */
+      readonly answersPings: true;
+      /** Without this, a supervisor of 0.12 takes every 503 for a refusal, even without `REFUSED_HEADER`. */
+      readonly marksRefusals: true;
     }
   | { readonly kind: 'pong'; readonly isRewriting: boolean }
   | { readonly kind: 'tooOld' }

@@ -70,19 +70,12 @@ export class Takeover {
    */
   mustWait(state: State, own: State | undefined): boolean {
     const { store } = this.#settings;
-    // Treat a state of memoir 0.4, which has no lease, as held: its writer may be running, and would not retake it.
-    const isHeld = state.heldUntil === undefined || state.heldUntil > platform.clock();
+    const isHeld = (state.heldUntil ?? 0) > platform.clock();
     if (own?.lineage === store.lineage && state.generation > own.generation) {
       if (!isHeld && store.head > own.offset) return false;
       throw this.#conflict('was taken over by a store with another log: give each its own `name`', state);
     }
     if (own !== undefined || !isHeld || !this.#wouldRewind(state)) return false;
-    if (state.heldUntil === undefined)
-      throw this.#conflict(
-        'waits, because this store is an older copy, and the original may still write to the mirror with memoir 0.4: ' +
-          'give it another database or schema. If the original has stopped for good, delete its row in memoir_mirrors',
-        state,
-      );
     this.#awaited ??= state.heldUntil;
     if (this.#awaited === state.heldUntil) return true;
     throw this.#conflict(

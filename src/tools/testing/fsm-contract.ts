@@ -48,8 +48,7 @@ export interface Check {
  * harm. Each log begins with the machine's `setupEntries()`, and states are compared by their hashes. It needs
  * fast-check 4 or 5, but no test runner: each check is a name and a function.
  *
- * A bare machine takes no edition, so it accepts `undefined` in a patch, which your nodes refuse. A failure names the
- * seed, the shortest failing log that was found, and the first entry that differs.
+ * A failure names the seed, the shortest failing log that was found, and the first entry that differs.
  *
  * @param options `create`, arbitraries by command, and limits; see {@link FsmContractOptions}
  * @returns the checks

@@ -55,14 +55,11 @@ describe('a mirror', () => {
   it.each([
     ['has made', `json_remove(state, '$.heldUntil', '$.heldAt')`],
     ['has continued', `json_set(state, '$.heldUntil', 1, '$.heldAt', 1)`],
-  ])('that version 0.4 %s is not rewound, unless its row is deleted', async (_, state) => {
+  ])('that version 0.4 %s has no lease to wait for', async (_, state) => {
     const site = newSite();
     const { store, restored } = await storeAndOlderCopy();
     await site.once(store, ALL);
     await site.sql(`update memoir_mirrors set state = ${state}`);
-    await expect(site.once(restored, ALL)).rejects.toThrow('with memoir 0.4');
-    await expectEqual(site, store);
-    await site.sql('delete from memoir_mirrors');
     await site.once(restored, ALL);
     expect(await site.sql('select id from users')).toEqual(['ada']);
   });

@@ -47,7 +47,7 @@ describe('toKafkaConnect', () => {
   });
 
   it('gives only the key of an erased row', async () => {
-    const store = createStore({ tables: { people }, hideErased: true });
+    const store = createStore({ tables: { people } });
     store.transact((tx) => tx.people.insert({ id: 1n, name: 'Ada' }));
     const records: KafkaMessage[] = [];
     store.changes().subscribe((batch) => records.push(...toKafkaConnect(batch, { store })));
