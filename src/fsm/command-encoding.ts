@@ -2,10 +2,13 @@ import { MemoirError } from '../core/facade.js';
 
 // Layout of an encoded command: format (1 byte), version of the input (2, little-endian), time of proposal (8,
 // float64), length of the name (1), name (UTF-8), input (as encoded by a `ValueCoder`). Format 2 has a call
-// between the name and the input, after its length (4, little-endian).
+// between the name and the input, after its length (4, little-endian). Formats 4 and 5 are those two with the mark of
+// the current outcome rules.
 
 const FORMAT = 1;
 const FORMAT_WITH_CALL = 2;
+/** Added to the format of a marked command. Format 3 is the envelope of a node. */
+const MARK = 3;
 const LENGTH_BYTES = 4;
 const VERSION_AT = 1;
 const TIME_AT = 3;
@@ -46,6 +49,16 @@ export function encodeCommand({ name, version, at, input, call }: EncodedCommand
   return bytes;
 }
 
+/** Marks an encoded command as one for the current outcome rules. A machine of memoir 0.12 cannot decode it. */
+export function markCommand(command: Uint8Array): Uint8Array {
+  if (!isMarked(command)) command[0] = command[0]! + MARK;
+  return command;
+}
+
+export function isMarked(command: Uint8Array): boolean {
+  return command[0] === FORMAT + MARK || command[0] === FORMAT_WITH_CALL + MARK;
+}
+
 /** Replaces the time of an encoded command. */
 export function setTimeOf(command: Uint8Array, at: number): void {
   new DataView(command.buffer, command.byteOffset).setFloat64(TIME_AT, at, true);
@@ -59,9 +72,10 @@ export function decodeCommand(bytes: Uint8Array): EncodedCommand | undefined {
   if (end > bytes.length || !isTime(at)) return undefined;
   const name = nameIn(bytes, end);
   const version = bytes[VERSION_AT]! | (bytes[VERSION_AT + 1]! << 8);
-  if (bytes[0] === FORMAT) return { name, version, at, input: bytes.subarray(end) };
+  const format = isMarked(bytes) ? bytes[0]! - MARK : bytes[0];
+  if (format === FORMAT) return { name, version, at, input: bytes.subarray(end) };
   const callAt = end + LENGTH_BYTES;
-  if (bytes[0] !== FORMAT_WITH_CALL || callAt > bytes.length) return undefined;
+  if (format !== FORMAT_WITH_CALL || callAt > bytes.length) return undefined;
   const inputAt = callAt + new DataView(bytes.buffer, bytes.byteOffset).getUint32(end, true);
   if (inputAt > bytes.length) return undefined;
   return { name, version, at, input: bytes.subarray(inputAt), call: bytes.subarray(callAt, inputAt) };

@@ -1,6 +1,6 @@
 import type { Commands, RecordingOptions } from '../commands/command-types.js';
 import type { EventSchemas, NoEvents, Tables } from '../core/facade.js';
-import type { Projection, Sampling, StoreOptions, TablesOf } from '../store/facade.js';
+import type { PreviousOptions, Projection, Sampling, StoreOptions, TablesOf } from '../store/facade.js';
 import type { OnInvalid } from './entry-applier.js';
 
 /** Options of a state machine: those of a store, and commands. */
@@ -34,6 +34,8 @@ export interface FsmOptions<
    * What to do with an unknown or invalid command: `halt` or `skip`. Use the same value on all nodes. Default: `halt`.
    */
   readonly onInvalid?: OnInvalid;
+  /** The options with which memoir 0.12 or earlier applied the entries before the switch. Default: none. */
+  readonly previous?: PreviousOptions;
   /** Treats a gap between indexes as an error, for logs that deliver every entry. Default: false. */
   readonly contiguous?: boolean;
   /** Runs every nth command and fold twice, and halts with `ImpureFold` if the results differ. Default: no check. */

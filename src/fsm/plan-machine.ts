@@ -7,6 +7,7 @@ import {
   show,
   type Abort,
   type EventSchemas,
+  type OutcomeRules,
   type Tables,
 } from '../core/facade.js';
 import {
@@ -24,6 +25,7 @@ import type { AnyFsmOptions } from './fsm-options.js';
 import { EntryApplier } from './entry-applier.js';
 import { EntryRecorder } from './entry-recorder.js';
 import { OUTBOX, outboxCommand } from './outbox-command.js';
+import { checkPreviousOptions } from './previous-options.js';
 import { ReplicatedFsm } from './replicated-fsm.js';
 import { RETRY_TIMER, retryTimerCommand } from './retry-timer-command.js';
 import { SETUP_COMMANDS, setupCommands } from './setup.js';
@@ -32,7 +34,10 @@ import { WRITE_SET, writeSetCommand } from './write-set-command.js';
 /** The hidden option that passes the release number to a node's machine. */
 export const RELEASE = Symbol('memoir.release');
 
-type MachineOptions = AnyFsmOptions & { readonly [RELEASE]?: number };
+/** The hidden option that passes the recorded rules of a release, if those are not the current ones. */
+export const OLD_RULES = Symbol('memoir.oldRules');
+
+export type MachineOptions = AnyFsmOptions & { readonly [RELEASE]?: number; readonly [OLD_RULES]?: OutcomeRules };
 
 /** The services that a node provides to its machine. */
 export interface Hosting {
@@ -54,15 +59,28 @@ export interface MachinePlan {
 /** @throws `DefinitionInvalid` */
 export function planMachine(options: MachineOptions, hosting: Hosting | undefined): MachinePlan {
   checkOptions(options, hosting !== undefined);
-  const { commands, effects, skipBackfill, rebuild, record = false, onInvalid, contiguous, ...rest } = options;
+  const {
+    commands,
+    effects,
+    skipBackfill,
+    rebuild,
+    record = false,
+    onInvalid,
+    contiguous,
+    previous,
+    ...rest
+  } = options;
   const isActive = hosting?.isActive === true;
+  const development = options.mode !== 'production';
+  const unrecorded = { ...checkPreviousOptions(previous), development };
   let now = 0;
   let attached: MachineSetup | undefined;
   const guard = new CommandGuard();
   const machine: MachineSettings = {
     ...hostingSettings(options, hosting),
     halt: guard.halt.bind(guard),
-    rules: CURRENT_RULES,
+    rules: isActive ? (options[OLD_RULES] ?? CURRENT_RULES) : { ...CURRENT_RULES },
+    unrecordedRules: isActive ? undefined : unrecorded,
     skipBackfill,
     rebuild: isActive ? rebuild : undefined,
     watchesPurity: true,
@@ -101,7 +119,7 @@ export function planMachine(options: MachineOptions, hosting: Hosting | undefine
       onInvalid: onInvalid ?? 'halt',
       hasSameInputs: isActive,
       contiguous: contiguous ?? false,
-      development: options.mode !== 'production',
+      development,
       purityWatch: setup.hosted.purityWatch,
       purityCheckEvery: options.checkPurity?.every ?? 0,
       setTime,

@@ -60,6 +60,17 @@ export interface WaitOptions {
   readonly signal?: AbortSignal;
 }
 
+/** Options of `Fsm.setupEntries`. */
+export interface SetupOptions {
+  /** The time of the entries, in ms since 1970. Default: the current time. */
+  readonly at?: number;
+  /**
+   * Begins with an entry that switches a state of memoir 0.12 or earlier to the current rules, for good. Propose it
+   * after all machines are upgraded, since one of 0.12 cannot apply it. Default: false.
+   */
+  readonly upgrade?: boolean;
+}
+
 /** Options of `Fsm.watch`. */
 export interface WatchOptions extends WaitOptions {
   /** The index at which the caller last read the result. `watch` resolves when the result differs from that result. */
@@ -102,7 +113,8 @@ export interface Fsm<S extends Tables, C extends Commands<S, E>, E extends Event
   readonly appliedIndex: number;
   /**
    * Encodes a command as the `data` of an entry, which you then propose to the cluster. Equal inputs and times give
-   * equal bytes.
+   * equal bytes, except on a machine that still has the rules of memoir 0.12: see `SetupOptions.upgrade`. An empty
+   * machine encodes for the current rules, so let it catch up first.
    * @param options `at`: the time that the handler sees, in ms since 1970. Default: the current time
    * @throws `RowInvalid` if the input does not match the command's codec
    */
@@ -115,7 +127,7 @@ export interface Fsm<S extends Tables, C extends Commands<S, E>, E extends Event
    * `batchBytesMax`, `strict`, and the `limits` of the store and its tables. If no node has the first events of a
    * stream, truncate it at its `floor`, or give `decideOn` a saved state.
    */
-  setupEntries(options?: { readonly at?: number }): Iterable<Uint8Array>;
+  setupEntries(options?: SetupOptions): Iterable<Uint8Array>;
   /**
    * Resolves when a timer is due by the clock of this process. The leader then proposes `timerEntries()`.
    * @throws (rejects) `WaitAborted`, `StoreClosed`, and the error that halted the machine

@@ -30,6 +30,12 @@ export type { OutboxEntry } from '../features/state-machines/machine-effects.js'
 export type { Firing } from '../features/state-machines/machine-timers.js';
 export { MachineSetup } from '../features/state-machines/machine-setup.js';
 export { refuseDropAll } from '../features/encoding/encoding-feature.js';
+export {
+  hasOldRules,
+  oldRules,
+  withOldRules,
+  type PreviousOptions,
+} from '../features/state-machines/recorded-rules.js';
 export { DROP_UNDEFINED, MACHINE, type MachineSettings } from '../features/state-machines/machine-settings.js';
 export type { IndexStats, StoreStats, TableStats } from '../features/statistics/stats.js';
 export type { CommandStacks, StackTop, UndoStep } from '../features/undo/command-stacks.js';

@@ -8,11 +8,13 @@ import { definitionDigest, digestOf } from '../../codecs/schema-history/digests.
 import { systemTable } from '../../codecs/schema/table-roles.js';
 import { shapeOf } from '../../codecs/shapes/shape-from-codec.js';
 import type { Codec } from '../../codecs/values/codec.js';
+import { CURRENT_RULES } from '../../core/outcome-rules.js';
 import type { Digests } from '../../log/system-catalog/active-release.js';
 import type { EffectParts } from '../effects/effects-feature.js';
 import type { EventParts } from '../events/events-feature.js';
 import type { ProjectionSettings } from '../../projections/projections-feature.js';
 import type { ReferenceSettings } from '../references/references-feature.js';
+import { RULES_DIGEST } from './recorded-rules.js';
 
 /** What a release defines beside the options of its store. */
 export interface DigestedDefinitions {
@@ -27,7 +29,10 @@ export type DigestedSettings = (EventParts & EffectParts)['settings'] & Projecti
 /** Digests the definitions that determine the outcome of an entry, except for functions, which cannot be compared. */
 export function digestsOf({ tables, commands }: DigestedDefinitions, settings: DigestedSettings): Digests {
   const schema = currentSchema(settings);
-  const described = new Map<string, unknown>([['option.idWindow', settings.idWindow]]);
+  const described = new Map<string, unknown>([
+    ['option.idWindow', settings.idWindow],
+    [RULES_DIGEST, CURRENT_RULES.version],
+  ]);
   if (settings.streamPrefixes !== undefined) described.set('option.streamsAsState', true);
   if (settings.projectionPast !== 'recorded') described.set('option.projectionPast', settings.projectionPast);
   if (settings.rebuild === 'online') described.set('option.rebuild', true);

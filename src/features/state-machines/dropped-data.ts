@@ -25,7 +25,7 @@ export function warnOfDroppedData(
     const message = (): string =>
       `the restore drops ${what}, which this state machine does not define. If a newer release wrote the ` +
       'snapshot, the later snapshots of this node lack these data: upgrade it, and restore a snapshot of another ' +
-      "node. openNode prevents this. If the data are no longer needed, pass drop: 'all'";
+      'node. openNode prevents this. If the data are no longer needed, list their names in `drop`';
     settings.warn('SnapshotPartDropped', part, message);
   }
 }

@@ -34,7 +34,7 @@ const CLOSE_WAITS = { finishMs: 200, stopMs: 50 };
 /** The codes with which proposals fail while the leader or the machine is replaced. */
 const EXPECTED = ['LogRefused', 'OutcomeUnknown', 'StoreClosed'];
 
-/** Nodes of version 0.10 know no marks. So a mark is sent as a `skip` of a key that no delivery has: its JSON. */
+/** An entry stores a mark as a `skip` of a key that no delivery has: its JSON. */
 function toEntry(change: OutboxChange): OutboxChange {
   return change.kind === 'mark' ? { kind: 'skip', key: JSON.stringify(change) } : change;
 }

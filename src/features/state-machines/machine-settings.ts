@@ -2,6 +2,7 @@ import type { OutcomeRules } from '../../core/outcome-rules.js';
 import type { HaltCommand } from '../events/stream-state/local-stream.js';
 import type { EffectsNode } from './machine-effects.js';
 import type { MachineSetup } from './machine-setup.js';
+import type { UnrecordedRules } from './recorded-rules.js';
 
 /** The key of an option that only `memoir/fsm` and its forks pass. Its value is `MachineSettings`. */
 export const MACHINE = Symbol.for('memoir.machine');
@@ -18,6 +19,8 @@ export interface MachineSettings {
   readonly node?: EffectsNode | undefined;
   readonly halt: HaltCommand;
   readonly rules: OutcomeRules;
+  /** Set if the machine has no release, and so takes its rules from its log. It then changes the fields of `rules`. */
+  readonly unrecordedRules?: UnrecordedRules | undefined;
   /** The lineage in the page tokens of transactions, if that of the log is different on each node. */
   readonly lineage: string | undefined;
   /** True to warn when a restore drops undefined tables or fields, because the application has not allowed that. */

@@ -10,13 +10,10 @@ type OnNode<O> = Omit<O, 'id' | 'signal'> &
   };
 
 /**
- * The calls by which the leader corrects the state. Each pauses all writes briefly. All members need memoir 0.8 or
- * later, and none can return to 0.7 afterwards.
+ * The calls by which the leader corrects the state. Each pauses all writes briefly.
  *
  * - One correction can change 200,000 rows, and 32 MiB of them as JSON. A larger one fails with `BatchTooLarge`. Every
  *   node applies it without a pause, and raftd replaces a leader that blocks for five seconds.
- * - A member that is down prevents an undo or a merge, since the leader cannot check its version of memoir. That does
- *   not apply while a release with `rebuild` or `record` is active.
  * - `LogRefused` always means that nothing was changed. A preview with `dryRun: true` works on any node.
  */
 export interface CorrectionMethods<S extends Tables, E extends EventSchemas> {

@@ -89,7 +89,7 @@ export function encodeEnvelope({ release, term, id, payload }: Envelope): Uint8A
   return bytes;
 }
 
-/** Encodes a control message that is not tied to a release or term. Version 0.5 skips such an entry. */
+/** Encodes a control message that is not tied to a release or term. */
 export function encodeUnbound(message: Recover | Verdict): Uint8Array {
   return encodeEnvelope({ release: 0, term: -1, id: -1, payload: toJson(message) });
 }

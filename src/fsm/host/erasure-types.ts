@@ -36,7 +36,7 @@ export interface NodeEraseMethod<S extends Tables> {
    * pass over the history, so a longer list needs a longer pause.
    *
    * @returns a receipt for each row
-   * @throws (rejects) as for one row; `LogRefused` with the reason `MemberOutdated` unless all members run memoir 0.9
+   * @throws (rejects) as for one row
    */
   erase<N extends keyof S & string>(
     rows: readonly (NodeErasedRow<S, N> & { readonly table: N })[],
@@ -44,9 +44,9 @@ export interface NodeEraseMethod<S extends Tables> {
   ): Promise<ErasureReceipt[]>;
   /**
    * Erases a row, or some of its fields, from the state and the history of all members, as `store.erase` does. Call it
-   * on the leader, which needs a `log`. All members must be running, with memoir 0.8 or later. Writes pause while the
+   * on the leader, which needs a `log`. All members must be running. Writes pause while the
    * history is rewritten and copied, except in a dry run. The cluster then has a new lineage. Streams of events
-   * continue in it, as do those with `initial` or `markers`, if all members run memoir 0.9.
+   * continue in it, as do those with `initial` or `markers`.
    *
    * The leader erases in a copy of its folder, every member stores the result, and then all switch to it. Raise
    * `timeoutMs` if that needs more than a minute. A command whose own time limit ends meanwhile fails with
@@ -96,8 +96,7 @@ export interface NodeRepairMethod {
    * - Backups replace their files at the next update, as after an erasure.
    *
    * This node needs a `log`, a vote, all commands, and no verdict. All members must be running. If one has older
-   * history than this node, delete that first, with `deleteHistory`. A leader with memoir 0.10 or earlier does not
-   * hand over: transfer the leadership yourself.
+   * history than this node, delete that first, with `deleteHistory`.
    *
    * @param options `timeoutMs` limits the call, and so the pause. Default: 60,000
    * @throws (rejects) `LogRefused` or `WaitAborted` if nothing was changed; `OptionInvalid` without a `log`;

@@ -40,7 +40,7 @@ export interface Release<
   P extends readonly Projection[] = readonly [],
 >
   extends
-    Omit<FsmOptions<S, C, E, P>, LocalOption | 'contiguous' | 'stateHash' | 'onInvalid'>,
+    Omit<FsmOptions<S, C, E, P>, LocalOption | 'previous' | 'contiguous' | 'stateHash' | 'onInvalid'>,
     Pick<StoreOptions<S, E>, 'effects'> {
   /** The number of the release, from 1. Raise it when tables, commands or their handlers change. Default: 1. */
   readonly release?: number;
@@ -105,6 +105,9 @@ export interface NodeOptions<
    * a node that lacks it. The cluster remembers the aliases, defaults and drops of each activation, but later releases
    * must keep the `migrate` steps to read the past. To move rows to another table, keep both tables in one release,
    * with a command that moves them. Default: none.
+   *
+   * A release that memoir 0.12 or earlier has activated can only be `previous`. It may keep that version's options,
+   * and its own `previous`, which a node needs if its folder or the replicated log is from before that activation.
    */
   readonly previous?: R;
   /** `automatic`: as soon as all members have the release. `manual`: by `node.activate()`. Default: `automatic`. */
@@ -134,12 +137,12 @@ export interface NodeOptions<
    */
   readonly staleAfterMs?: number;
   /**
-   * `stop`: a node that has diverged from the majority refuses `run`, `read` and `watch`, pauses its named
-   * subscriptions, and is `stale`. Default: `continue`, so it answers from its own state; `stop` from the edition
-   * 2027.1 on.
+   * What a node does when its state may be wrong. Default: `stop-disputed`.
    *
-   * `stop-disputed`: as `stop`, but a node also stops while its state is `disputed`, and pauses its effects. Choose it
-   * if a wrong answer is worse than none, as for locks. See `ClusterDispute`.
+   * - `stop-disputed`: a node that has diverged from the majority, or whose state is `disputed`, refuses `run`, `read`
+   *   and `watch`, pauses its effects and named subscriptions, and is `stale`. See `ClusterDispute`.
+   * - `stop`: only a node that has diverged from the majority stops.
+   * - `continue`: it answers from its own state.
    */
   readonly onDivergence?: 'continue' | 'stop' | 'stop-disputed';
   /**
@@ -236,8 +239,8 @@ export interface ReleaseMethods<S extends Tables, C extends Commands<S, E>, E ex
   ): Promise<Committed<AnswerOf<Pick<C, N>>>>;
   /**
    * A linearizable read: the query sees every command that any node has answered before this call.
-   * @throws (rejects) `LogRefused` if no leader answers in time, this node has halted, or `inactiveReads` refuses a
-   *   table; what the query throws
+   * @throws (rejects) `LogRefused` if no leader answers in time, this node has halted, or the query reads a table that
+   *   differs in the active release; what the query throws
    */
   read<A>(query: (view: ReturnType<ReadableStore<S, E>['now']>) => A, options?: RequestOptions): Promise<A>;
 }

@@ -15,6 +15,7 @@ import { parseRejectedEntries } from './applying/rejections.js';
 import type { Consensus } from './consensus.js';
 import { Host, type HostSettings } from './host.js';
 import { LOCAL_OPTIONS, type AnyRelease, type ClusterNode, type NodeOptions, type Release } from './node-types.js';
+import { unrecordedOptions, withoutOldOptions } from './releases/previous-release.js';
 import type { ReleaseOptions } from './releases/releases.js';
 import { REAL_RUNTIME, RUNTIME, type Runtime } from './runtime.js';
 
@@ -60,7 +61,7 @@ import { REAL_RUNTIME, RUNTIME, type Runtime } from './runtime.js';
  *   while a row has it. If a row has ever had it, keep the value: erasures, rebuilds and reads of the past fail where
  *   they reach it. If a table keeps a newer field, keep its newer enum values, too.
  * - Timers and deliveries are parked if the rollback lacks their event type, handler or name in `repeats`. They resume
- *   when a release has those again. Timers also wait until all members are reachable.
+ *   when a release has those again.
  *
  * @param options the definitions of a {@link Release}, and the {@link NodeOptions}
  * @returns the node, without waiting for a leader: `run` and `read` do that
@@ -143,7 +144,8 @@ function settingsOf(options: AnyOptions): HostSettings {
   return {
     plan: consensus,
     newest: releaseOptions(options, local),
-    previous: previous && releaseOptions(previous, local),
+    previous: previousOptions(previous, local),
+    superseded: previousOptions((previous as Partial<AnyOptions> | undefined)?.previous, local),
     folder: log && { log, ...(retain !== undefined && { retain }) },
     leader: { activation, clockSkewMax, hasLineage: options.lineage !== undefined },
     onDivergence,
@@ -164,6 +166,10 @@ function checkSubscriptions(names: unknown, hasFolder: boolean): void {
 
 function isLocal(name: string): boolean {
   return (LOCAL_OPTIONS as readonly string[]).includes(name);
+}
+
+function previousOptions(given: AnyRelease | undefined, local: object): ReleaseOptions | undefined {
+  return given && { ...releaseOptions(withoutOldOptions(given), local), ...unrecordedOptions(given) };
 }
 
 /** Drops the node's options from a release, because `previous` may be the old program's entire options object. */

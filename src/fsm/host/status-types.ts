@@ -6,7 +6,7 @@ import type { MemberErasureStatus } from './erasure-types.js';
 export interface MemberStatus extends Member, MemberAgreement, MemberErasureStatus {
   /** False if the leader has not heard from the member for some seconds. Other fields are then missing or outdated. */
   readonly isReachable: boolean;
-  /** The version of Node that runs the member. Absent if it has memoir 0.10 or earlier. */
+  /** The version of Node that runs the member. */
   readonly nodeVersion?: string;
   readonly state?: NodeStatus['state'];
   readonly problem?: string;
@@ -65,7 +65,7 @@ export interface NodeStatus extends MemberAgreement {
   readonly leader: string | undefined;
   /** The active release; 0 before the first one. */
   readonly release: number;
-  /** Present while a member has a release that is not active yet. A leader with memoir 0.6 does not report it. */
+  /** Present while a member has a release that is not active yet. */
   readonly activation?: {
     readonly release: number;
     /** `running`: commands wait. `failed`: the state cannot be converted, and the leader awaits `activate()`. */

@@ -70,7 +70,7 @@ export interface RaftOptions {
 const NUMBERS = { snapshotEvery: 8192, entriesKept: 10_240, electionMs: 1000, requestMs: 30_000 } as const;
 /**
  * The most entries between snapshots by default. Bolt deletes them in one transaction, which delays writes, and then
- * lists their free pages in every commit. The raftd of 0.5 and 0.6 ignores this, and uses `snapshotEvery` alone.
+ * lists their free pages in every commit.
  */
 const SNAPSHOT_EVERY_MAX = 65_536;
 const MILLISECONDS_MIN = 10;

@@ -72,7 +72,7 @@ export interface RaftConsensus extends Consensus {
   /**
    * Replaces the option `tls` of this node until it closes. Open connections continue.
    * @throws (rejects) `OptionInvalid`, and keeps the old certificates, if the new one is not valid now under its `ca`,
-   *   if the node runs without `tls`, or if raftd is older than memoir 0.7
+   *   or if the node runs without `tls`
    */
   renewTls(tls: RaftTls): Promise<void>;
 }

@@ -44,7 +44,7 @@ export async function recoverRaft({ dir, advertise, binary, entry }: RecoverRaft
     return JSON.parse((await link.ask(Kind.recover, Buffer.from(request))).toString()) as RaftRecovery;
   } catch (error) {
     if (link.isOpen) throw error;
-    const message = `raftd has ended (${await ended}): repeat the recovery, with the raftd of memoir 0.6 or later`;
+    const message = `raftd has ended (${await ended}): repeat the recovery`;
     throw new MemoirError('OutcomeUnknown', message, { cause: new Error(log.join('\n')) });
   } finally {
     link.close();

@@ -17,6 +17,7 @@
 //   recoveries.ts               where recoveries of a cluster have ended lineages
 //   replays.ts                  how far merged forks have replayed
 //   restores.ts                 where the deliveries after a restore begin
+//   rules.ts                    the outcome rules of a state machine without a release
 //   store-head.ts               where the batches of a single store end, in the history of a cluster
 //   streams.ts                  which event streams are state, and whether one was forgotten
 //   subscription-starts.ts      where the subscriptions of a cluster begin

@@ -3,10 +3,8 @@ import { join } from 'node:path';
 
 import { expect, it } from 'vitest';
 
-import type { ConsensusListener } from '../../../src/entries/fsm.js';
 import { fileLog } from '../../../src/entries/log-file.js';
 import { controlIn, decodeEnvelope, encodeEnvelope, toJson } from '../../../src/fsm/host/envelope.js';
-import { localCluster } from '../../../src/tools/testing/local-cluster.js';
 import golden from '../../golden/cluster-entries.json' with { type: 'json' };
 import { shared } from '../../golden/generators/nodes/cluster.js';
 import { erasing } from '../../golden/generators/nodes/erased-node.js';
@@ -17,7 +15,7 @@ import recorded from '../../golden/recording-entries.json' with { type: 'json' }
 import { recording } from '../../golden/generators/nodes/recording.js';
 import killed from '../../golden/killed-activation-5d8b234/cluster.json' with { type: 'json' };
 import { program } from '../../golden/generators/releases/killed-activation-5d8b234.js';
-import { testCluster } from '../../support/state-machines/nodes.js';
+import { decoded, follower as followerWith, testCluster, upgradeOf } from '../../support/state-machines/nodes.js';
 
 const GOLDEN = join(import.meta.dirname, '../../golden');
 const { hash, oldest, entries } = JSON.parse(readFileSync(join(GOLDEN, 'node-entries.json'), 'utf8')) as {
@@ -26,37 +24,25 @@ const { hash, oldest, entries } = JSON.parse(readFileSync(join(GOLDEN, 'node-ent
   entries: { index: number; term: number; data: string }[];
 };
 
-/** A node that gets only what the test gives it. */
-async function follower(options: object = {}, release: object = second) {
-  const { open, errors, skews } = testCluster();
-  // It starts before the entries, as a founder. A later node would ask the leader for their results.
-  skews.set('a', -Date.now());
-  const cluster = localCluster();
-  let listener!: ConsensusListener;
-  const ignore = () => Promise.resolve();
-  const start = (given: ConsensusListener) => {
-    listener = given;
-    return cluster.member('a').start({ ...given, apply: ignore, restore: ignore, onLeader: () => {} });
-  };
-  return { node: await open('a', { ...release, environment: 'golden', ...options }, { start }), listener, errors };
-}
+const follower = (options: object = {}, release: object = second) =>
+  followerWith({ ...upgradeOf(release), environment: 'golden', ...options });
 
 it('the entries of a node give the same state and the same digests', async () => {
   const { node, listener, errors } = await follower();
-  await listener.apply(entries.map((entry) => ({ ...entry, data: Buffer.from(entry.data, 'base64') })));
+  await listener.apply(decoded(entries));
   expect(node.status()).toMatchObject({ release: 2 });
   expect([node.stateHash(), node.status().divergedAt, errors]).toEqual([hash, undefined, []]);
 });
 
 it('the write sets of an undo and a rebuild give the same state', async () => {
   const { node, listener, errors } = await follower({}, rebuilt);
-  await listener.apply(prepared.entries.map((entry) => ({ ...entry, data: Buffer.from(entry.data, 'base64') })));
+  await listener.apply(decoded(prepared.entries));
   expect([node.stateHash(), node.status().rebuilds, errors]).toEqual([prepared.hash, undefined, []]);
 });
 
 it('a checksum, a retried timer and a recorded command give the same state', async () => {
   const { node, listener } = await follower({}, recording);
-  const all = recorded.entries.map((entry) => ({ ...entry, data: Buffer.from(entry.data, 'base64') }));
+  const all = decoded(recorded.entries);
   for (const text of ['"rules":2,"checksum"', 'memoir.retry-timer'])
     expect(all.some(({ data }) => data.includes(text))).toBe(true);
   await listener.apply(all);
@@ -85,7 +71,7 @@ it('a folder that 0.10 has left in an activation reaches the state of the other 
   cpSync(join(GOLDEN, 'killed-activation-5d8b234/folder'), dir, { recursive: true });
   const log = fileLog({ dir, isCopy: false });
   const { node, listener, errors } = await follower({ log }, program());
-  await listener.apply(killed.entries.map((entry) => ({ ...entry, data: Buffer.from(entry.data, 'base64') })));
+  await listener.apply(decoded(killed.entries));
   expect([node.status().release, node.stateHash(), errors]).toEqual([2, killed.hash, []]);
   const rows = node.store.now() as unknown as Record<'payments' | 'totals', { get(id: string): { cents: number } }>;
   expect([rows.payments.get('a').cents, rows.totals.get('all').cents]).toEqual([300, 14]);
@@ -118,7 +104,7 @@ it.each([golden.rejectEntries, ''])(
   async (rejectEntries) => {
     const log = fileLog({ dir: join(testCluster().root, 'node') });
     const { node, listener, errors } = await follower({ log, rejectEntries }, shared);
-    const all = golden.entries.map((entry) => ({ ...entry, data: Buffer.from(entry.data, 'base64') }));
+    const all = decoded(golden.entries);
     const controls = all.map(({ data }) => controlIn(decodeEnvelope(data)));
     for (const kind of ['positions', 'verdict', 'recover']) expect(controls.map((one) => one?.kind)).toContain(kind);
     expect(controls).toContainEqual(expect.objectContaining({ kind: 'activate', positions: { broker: 4 } }));

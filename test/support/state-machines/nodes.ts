@@ -4,7 +4,13 @@ import { onTestFinished } from 'vitest';
 import { z } from 'zod';
 
 import { commandOn, Rejection, type Command } from '../../../src/entries/commands.js';
-import { openNode, type ClusterNode, type ConsensusPlan, type ReleaseMethods } from '../../../src/entries/fsm.js';
+import {
+  openNode,
+  type ClusterNode,
+  type ConsensusListener,
+  type ConsensusPlan,
+  type ReleaseMethods,
+} from '../../../src/entries/fsm.js';
 import { table, type MemoirError } from '../../../src/entries/index.js';
 import { fileLog } from '../../../src/storage/file/file-log.js';
 import { REAL_RUNTIME, RUNTIME, type Runtime } from '../../../src/fsm/host/runtime.js';
@@ -86,6 +92,31 @@ export function testCluster({ hasFolders = false } = {}) {
   const openThree = async (options: object = v1) =>
     [await open('n1', options), await open('n2', options), await open('n3', options)] as const;
   return { cluster, root, errors, skews, open, openThree };
+}
+
+/** A node that gets only the entries that the test gives to its `listener`. */
+export async function follower(options: object) {
+  const { open, errors, skews } = testCluster();
+  // It starts before the entries, as a founder. A later node would ask the leader for their results.
+  skews.set('a', -Date.now());
+  const cluster = localCluster();
+  let listener!: ConsensusListener;
+  const ignore = () => Promise.resolve();
+  const start = (given: ConsensusListener) => {
+    listener = given;
+    return cluster.member('a').start({ ...given, apply: ignore, restore: ignore, onLeader: () => {} });
+  };
+  return { node: await open('a', options, { start }), listener, errors };
+}
+
+/** The options with which a cluster leaves a release of memoir 0.12 or earlier. */
+export function upgradeOf(previous: object & { readonly release?: number }, definitions: object = previous) {
+  return { ...definitions, release: (previous.release ?? 1) + 1, previous };
+}
+
+/** The entries of a golden file. */
+export function decoded(entries: readonly { index: number; term: number; data: string }[]) {
+  return entries.map((entry) => ({ ...entry, data: Buffer.from(entry.data, 'base64') }));
 }
 
 /** The hashes of nodes that have applied all entries, without duplicates. */

@@ -42,7 +42,9 @@ describe('a projection that was removed from the code', () => {
         on: { changes: { rows: () => {} } },
       }),
     );
-    const [restored, replayed] = [machine({ projections }), filled({ projections })];
+    // With `recomputed`, a snapshot also says at which offset a projection was built.
+    const options = { projections, projectionPast: 'recorded' } as const;
+    const [restored, replayed] = [machine(options), filled(options)];
     await restored.restore(await bytesOf(filled({ projections: [doubled()] })));
     expect(restored.stateHash()).toBe(replayed.stateHash());
     expect(await bytesOf(restored)).toEqual(await bytesOf(replayed));

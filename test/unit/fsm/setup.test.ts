@@ -47,7 +47,9 @@ describe('event streams in `streamsAsState`', () => {
 
   it('change neither hashes nor the format before the entry that switches them on', async () => {
     const nodes = [payingMachine(ON), payingMachine()];
-    agreed(nodes, 'pay', { id: 'a', cents: 1 });
+    // An entry in format 1, since the current rules are a setting, too.
+    const data = nodes[0]!.encode('pay', { id: 'a', cents: 1 }).with(0, 1);
+    for (const node of nodes) node.apply({ index: 1, term: 1, data });
     expect(formatOf(await snapshotOf(nodes[0]!))).toBe('1');
     expect((await restoredFrom(nodes[0]!, payingMachine())).stateHash()).toBe(nodes[1]!.stateHash());
 

@@ -115,7 +115,7 @@ async function warnIfDiverged({ state }: Host, backup: LogPlan): Promise<void> {
 /**
  * A restore that ends a dispute must lose no command, but the chosen node, or its folder, may have been behind.
  *
- * @throws `LogRefused` unless `onDivergence` is `continue`. That gives a warning, since memoir 0.9 accepts the call
+ * @throws `LogRefused` unless `onDivergence` is `continue`, which gives a warning
  */
 function checkHasAllCommands({ machines, settings, state }: Host, backupHead: number): void {
   const offset = lastCommandAfter(machines.current.fsm, backupHead);
@@ -165,7 +165,10 @@ function isOfStore({ release, sequences }: SnapshotSummary): boolean {
 async function stateOf({ releases, hosting }: Host, backup: Backup): Promise<BackupState> {
   const stateIn = (bytes: Uint8Array): BackupState => {
     const summary = summarizeSnapshot(bytes, releases.codecs);
-    return { ...summary, bytes, definitions: releases.find(summary.release, 'the backup') };
+    const definitions = releases.find(summary.release, 'the backup');
+    const superseded = releases.supersededError(summary.release.number, 'the backup');
+    if (superseded !== undefined) throw superseded;
+    return { ...summary, bytes, definitions };
   };
   if (!isFolder(backup)) return stateIn(backup instanceof Uint8Array ? backup : await readAll(backup));
   // Each release is tried, because a folder's release is only known after loading, and the wrong one drops data.

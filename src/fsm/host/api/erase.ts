@@ -10,7 +10,6 @@ import {
 } from '../../../store/facade.js';
 import type { Host } from '../host.js';
 import type { RequestOptions } from '../node-types.js';
-import { ERASURE_RULES } from '../rules.js';
 import { Deadline, LONG_TIMEOUT_MS } from '../runtime.js';
 import { rowsInLineage } from '../subscriptions/position-rows.js';
 import { HistoryRewrite, type RewriteKind } from './history-rewrite.js';
@@ -28,7 +27,6 @@ const ERASURE: RewriteKind = {
   unfinished: (members, index) =>
     `the row is erased, but ${members} may still have files with its values. A member has deleted those when its ` +
     `\`erasedBefore\` in node.status().members reaches ${index}`,
-  needsNewer: undefined,
   endsDispute: false,
 };
 
@@ -38,7 +36,7 @@ const NOT_REACHED = [
   'open views, forks and background projections of any node, until they are closed or rebuilt',
   'messages that subscriptions on other nodes have got and not acknowledged, unless they wait in `handleMessages`',
   'what subscribers have stored. The lineage is new, so streams of rows without `initial` or `markers` fail with ' +
-    'LineageChanged, as do other streams if a member runs memoir 0.8. Named ones continue when they subscribe again',
+    'LineageChanged. Named ones continue when they subscribe again',
   'free space of the disks, which keeps removed data until it is written again',
 ];
 
@@ -59,8 +57,7 @@ export async function eraseInCluster(host: Host, rows: unknown, given: RequestOp
     throw new MemoirError('OptionInvalid', 'erase needs a leader with a `log`: use deleteHistory', { path: 'log' });
   const [first] = targets.map(({ row, options }) => folder.checkErasure(row, options));
   if (first === undefined) return [];
-  const kind = targets.length === 1 ? ERASURE : { ...ERASURE, needsNewer: 'several rows need' };
-  const rewrite = new HistoryRewrite(host, leader, kind, deadline);
+  const rewrite = new HistoryRewrite(host, leader, ERASURE, deadline);
   const { receipts, notReached } = await (first.isDryRun
     ? rewrite.withCopy((copy) => dryRun(rewrite, copy, targets))
     : rewrite.run((copy) => erase(rewrite, copy, targets)));
@@ -100,17 +97,15 @@ async function dryRun(rewrite: HistoryRewrite, copy: ErasableCopy, targets: read
 }
 
 async function erase(rewrite: HistoryRewrite, copy: ErasableCopy, targets: readonly Target[]) {
-  const { host, leader, lineage } = rewrite;
+  const { host, lineage } = rewrite;
   const { fsm, release } = host.machines.current;
   const metaAt = (index: number) => ({ command: 'memoir.erase', index, outcome: 'accepted', term: 0 });
   const last = { lineage: fsm.store.lineage, offset: fsm.store.head };
   const first = fsm.appliedIndex + 1;
   const index = first + targets.length;
-  // Readers continue only if they can do so on every member.
-  const continues = leader.outdatedMembers(ERASURE_RULES).length === 0;
   const writes = {
-    ...rowsInLineage(fsm, release.subscriptions, lineage, continues),
-    sequences: { ...erasedBeforeSequences(index), ...(continues && erasedLineageSequences(last, lineage)) },
+    ...rowsInLineage(fsm, release.subscriptions, lineage),
+    sequences: { ...erasedBeforeSequences(index), ...erasedLineageSequences(last, lineage) },
   };
   const receipts: ErasureReceipt[] = [];
   for (const [i, { row, options }] of targets.entries()) {

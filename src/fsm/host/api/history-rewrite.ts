@@ -14,7 +14,6 @@ import type { Leader } from '../leader/leader.js';
 import { REPORT_MS } from '../leader/members.js';
 import type { MemberStatus } from '../status-types.js';
 import { isRefusal } from '../requests/proposals.js';
-import { ERASURE_RULES } from '../rules.js';
 import { Deadline } from '../runtime.js';
 
 /** How an erasure and a repair differ, apart from their edits. */
@@ -27,8 +26,6 @@ export interface RewriteKind {
   mayBeDone(cause: string): string;
   /** The message for members that have not finished after the switch. */
   unfinished(members: string, index: number): string;
-  /** What needs memoir 0.9 on all members, with its verb; undefined if 0.8 is enough. */
-  readonly needsNewer: string | undefined;
   /** True if the leader's state is to win even if it is disputed. */
   readonly endsDispute: boolean;
 }
@@ -64,7 +61,6 @@ export class HistoryRewrite {
   async run<E extends Edited>(edit: (copy: ErasableCopy) => Promise<E>): Promise<E> {
     const { host, leader } = this;
     await requireAllMembers(host, this.#kind);
-    this.#checkVersions();
     const edited = await leader.runExclusive(() => this.#replace(edit), this.#deadline, this.#kind.endsDispute);
     for (const warning of this.#warnings) host.state.report(warning);
     await this.#whenPurged(edited.index);
@@ -154,7 +150,6 @@ export class HistoryRewrite {
     // Ignore a member list that does not show this offer yet: it may predate the call.
     if (!members.some((member) => member.erasure?.offered?.lineage === this.lineage)) return false;
     checkPresent(members, this.#kind);
-    this.#checkVersions();
     const hasAnswered = ({ erasure }: MemberStatus): boolean => erasure?.answered === this.lineage;
     for (const { id, erasure } of members.filter(hasAnswered))
       if (erasure!.problem !== undefined)
@@ -163,15 +158,6 @@ export class HistoryRewrite {
     if (this.#kind.endsDispute && agreement.dispute !== undefined)
       return members.every((member) => hasAnswered(member) || member.waitingFor !== undefined);
     return members.every(hasAnswered) && this.leader.referee.hasComparedAll(this.#kind.notDone);
-  }
-
-  /** A member with memoir 0.8 expects the snapshot to add exactly two batches. */
-  #checkVersions(): void {
-    const reasons = this.leader.outdatedMembers(ERASURE_RULES).map((id) => `${id} runs an older version of memoir`);
-    const { needsNewer } = this.#kind;
-    if (needsNewer === undefined || reasons.length === 0) return;
-    const message = `${this.#kind.notDone}, because ${needsNewer} memoir 0.9 on all members: ${reasons.join(', and ')}`;
-    throw new MemoirError('LogRefused', message, { reason: 'MemberOutdated', reasons });
   }
 
   async #whenPurged(index: number): Promise<void> {

@@ -6,7 +6,7 @@ import { erasedBeforeSequences, type ErasableCopy } from '../../../store/facade.
 import type { Host } from '../host.js';
 import type { Leader } from '../leader/leader.js';
 import { REPORT_MS } from '../leader/members.js';
-import { NO_ANSWER, UNKNOWN_REQUEST } from '../requests/requests.js';
+import { NO_ANSWER } from '../requests/requests.js';
 import { Deadline } from '../runtime.js';
 import { rowsAfterRepair } from '../subscriptions/position-rows.js';
 import { HistoryRewrite, notDone, requireAllMembers, type Edited, type RewriteKind } from './history-rewrite.js';
@@ -18,7 +18,6 @@ const REPAIR: RewriteKind = {
   unfinished: (members, index) =>
     `the cluster is repaired, but ${members} may still be switching to the new history. A member has finished when ` +
     `its \`erasedBefore\` in node.status().members reaches ${index}`,
-  needsNewer: 'a repair needs',
   endsDispute: true,
 };
 
@@ -53,7 +52,6 @@ async function takeLeadership(host: Host, deadline: Abort): Promise<Leader> {
     checkMayBeChosen(host);
     const outcome = await client.attempt({ kind: 'hand-over', to: consensus.id }, deadline);
     failure = outcome?.status === 'rejected' ? outcome.reason : 'another member was elected';
-    if (messageOf(failure) === UNKNOWN_REQUEST) throw leaderOutdated(state.leader);
     using pause = new Deadline(runtime, { timeoutMs: HANDOVER_MS });
     await state.until(() => host.leader !== undefined || deadline.aborted, pause);
   }
@@ -68,13 +66,4 @@ async function finish({ host, lineage }: HistoryRewrite, copy: ErasableCopy): Pr
   const writes = { ...rowsAfterRepair(fsm, release.subscriptions, lineage), sequences: erasedBeforeSequences(index) };
   const meta = { command: 'memoir.repair', index, outcome: 'accepted', term: 0 };
   return { snapshot: await copy.finish(writes, meta, String(index)), offset, index };
-}
-
-function leaderOutdated(id = 'the leader'): MemoirError {
-  const reasons = [`${id} runs an older version of memoir`];
-  const advice = 'Transfer the leadership to this node first, or upgrade the leader';
-  return new MemoirError('LogRefused', `${REPAIR.notDone}, because ${reasons[0]}. ${advice}`, {
-    reason: 'MemberOutdated',
-    reasons,
-  });
 }

@@ -29,7 +29,6 @@ interface Digests extends Hashes {
 
 interface Outcome {
   readonly index: number;
-  /** As memoir 0.10 computes them. */
   readonly whole: Digests;
   /** Without the error texts of parked timers. The same object if that makes no difference. */
   readonly withoutTexts: Digests;
@@ -95,7 +94,7 @@ export class OutcomeDigests {
 
   /**
    * Compares the digests up to the last one of a check. Returns the index of the first difference, if only results
-   * differ, or if the leader runs memoir 0.9. Other differences are for the majority to judge.
+   * differ, or if the check has no sum. Other differences are for the majority to judge.
    */
   compare(check: Check): number | undefined {
     const leaders = check.withoutTexts ?? check;

@@ -81,13 +81,14 @@ export class Background {
     };
     const sentAt = runtime.elapsed();
     const answer = await client.ask(report);
-    const { members, lineage, index, notReady, activation, rebuilds, servesHistory = false } = answer;
+    const { members, lineage, index, notReady, activation, rebuilds } = answer;
     if (state.leader === leader) {
       state.leaderRebuilds = rebuilds;
-      state.leaderServesHistory = servesHistory;
       state.activation.onLeaderStatus(activation, machines.current.fsm.setup.hosted.release.number);
     }
     if (members.length === 0) return;
+    const superseded = releases.supersededError(members.find(({ id }) => id === leader)?.release);
+    if (superseded !== undefined && notReady === undefined) return state.halt(superseded);
     const { freshness } = state;
     const counts = freshness.hasStarted || notReady === undefined;
     state.members = members;
@@ -107,7 +108,7 @@ export class Background {
 
   #onJudgement({ judgement, members }: Acknowledgement): void {
     const { state, consensus } = this.#parts;
-    if (judgement === undefined || state.isReplacing || state.isClosed) return;
+    if (state.isReplacing || state.isClosed) return;
     // A leader has adopted its judgement already, and may have a newer one by now.
     if (state.leader !== consensus.id) state.agreement.adopt(judgement, consensus.id);
     if (members.some(({ id, agreement }) => id === consensus.id && agreement === 'agrees')) state.agreement.onAgreed();

@@ -36,7 +36,7 @@ export class Agreement {
   #stored: Stored = { lineage: '', stateId: '', findings: NO_FINDINGS };
   #savedText: string | undefined;
   #judgement: Judgement | undefined;
-  /** The first difference from the leader that needs no majority: in a result, or under a leader with memoir 0.9. */
+  /** The first difference from the leader that needs no majority: in a result, or in a stored check without a sum. */
   #mismatch: { readonly index: number; readonly isOfResult: boolean } | undefined;
   #disputedSince = Infinity;
   #reportedDispute: 'awaits voters' | 'no majority' | undefined;
@@ -167,7 +167,7 @@ export class Agreement {
     this.alarms.divergedFromLeader('this node', index);
   }
 
-  /** Call when a majority agrees with this node. That overrules a leader with memoir 0.9. */
+  /** Call when a majority agrees with this node. That overrules a stored check without a sum. */
   onAgreed(): void {
     if (this.#mismatch?.isOfResult === false) this.#mismatch = undefined;
   }

@@ -63,7 +63,7 @@ export class Alarms {
     this.#raise(problem, index, 'Deploy the right code there, and replace the node');
   }
 
-  /** For a difference in a result only, or with memoir 0.9 on either side. */
+  /** For a difference in a result only, or from a stored check without a sum. */
   divergedFromLeader(who: string, index: number): void {
     const problem = `${who} has diverged from the leader: the outcome of entry ${index} is the first that differs`;
     this.#raise(problem, index, 'node.status().members shows which nodes differ: deploy the right code');

@@ -16,8 +16,8 @@ import { Witness } from './witness.js';
 
 export interface ComparedMember extends Member {
   readonly isReachable: boolean;
-  /** Its last report to this leader. One of memoir 0.9 has no evidence. */
-  readonly report: { readonly evidence?: Evidence; readonly waitingFor?: string } | undefined;
+  /** Its last report to this leader. */
+  readonly report: { readonly evidence: Evidence; readonly waitingFor?: string } | undefined;
 }
 
 /** Compares the latest evidence of all members. It depends only on its arguments, so a wrong leader can run it too. */
@@ -35,12 +35,12 @@ export class Comparison {
     this.#lineage = lineage;
     this.#members = members;
     const reported = members.flatMap(({ report, ...member }) =>
-      report?.evidence?.lineage === lineage ? { member, evidence: report.evidence } : [],
+      report?.evidence.lineage === lineage ? { member, evidence: report.evidence } : [],
     );
     this.#merge(known);
     for (const { evidence } of reported) this.#merge(evidence.findings);
     // A dispute is decided by the rule that has found it, since its parties may have no other hashes left.
-    const omitsTexts = members.every(canOmitTexts) && this.#disputes.every((one) => one.omitsTexts === true);
+    const omitsTexts = this.#disputes.every((one) => one.omitsTexts === true);
     this.#omitsTexts = omitsTexts;
     this.#witnesses = reported.map(({ member, evidence }) => new Witness(member, evidence, this.#disputes, omitsTexts));
     this.#confirmed = this.#unjudged.filter((one) => !this.#counts(one) && this.#canConfirm(one));
@@ -69,23 +69,23 @@ export class Comparison {
     if (this.#isDisputed(id)) return { agreement: 'disputed' };
     const witness = this.#witness(id);
     if (witness === undefined) return {};
-    return { agreement: witness.indexes.some((index) => this.hasMajority(id, index)) ? 'agrees' : 'unconfirmed' };
+    return { agreement: witness.indexes.some((index) => this.#hasMajority(id, index)) ? 'agrees' : 'unconfirmed' };
   }
 
   /** Whether a majority of the voters has a member's state at an index. */
-  hasMajority(id: string, index: number): boolean {
+  #hasMajority(id: string, index: number): boolean {
     const [sharing] = this.#majorityIn({ to: index }) ?? [];
     return sharing !== undefined && this.#witness(id)?.agreesWith(sharing, { to: index }) === true;
   }
 
-  /** Whether all members have reported their sample of an index, except those with memoir 0.9. */
+  /** Whether all members have reported their sample of an index. */
   isCompleteAt(index: number): boolean {
-    return this.#members.every((one) => isOutdated(one) || this.#witness(one.id)?.sampleAt(index) !== undefined);
+    return this.#members.every((one) => this.#witness(one.id)?.sampleAt(index) !== undefined);
   }
 
   #merge({ diverged, disputes }: Findings): void {
     const isCurrent = ({ id, stateId }: MemberState): boolean =>
-      this.#members.some((one) => one.id === id && (!one.report || one.report.evidence?.stateId === stateId));
+      this.#members.some((one) => one.id === id && (!one.report || one.report.evidence.stateId === stateId));
     for (const one of diverged) if (isCurrent(one)) this.#addDiverged(one);
     for (const one of disputes) if (one.parties.every(isCurrent)) this.#addDispute(one);
   }
@@ -190,15 +190,6 @@ export class Comparison {
   #isMajority(count: number): boolean {
     return 2 * count > this.#members.filter(({ isVoter }) => isVoter).length;
   }
-}
-
-export function isOutdated({ report }: ComparedMember): boolean {
-  return report !== undefined && report.evidence === undefined;
-}
-
-/** True also for a member that has not reported, or each election would bring the texts back into the comparison. */
-function canOmitTexts({ report }: ComparedMember): boolean {
-  return report === undefined || report.evidence?.canOmitTexts === true;
 }
 
 function areOpposed(disputes: readonly Dispute[], a: Witness, b: Witness): boolean {

@@ -14,14 +14,14 @@
  * - An erasure compares all members while writes are paused. On a healthy leader, it also replaces the wrong state.
  * - The results of its backups have `divergedAt`, and the command line warns. So do a backup to S3 and its restore.
  *
- * With `onDivergence: 'stop'`, its `run`, `read` and `watch` reject with `LogRefused` and the reason `NodeDiverged`,
- * as does a waiting `watch`. A command that was under way rejects with `OutcomeUnknown`. `node.store` stays readable,
- * with its other streams, so that you can inspect the difference.
+ * Unless `onDivergence` is `continue`, its `run`, `read` and `watch` reject with `LogRefused` and the reason
+ * `NodeDiverged`, as does a waiting `watch`. A command that was under way rejects with `OutcomeUnknown`. `node.store`
+ * stays readable, with its other streams, so that you can inspect the difference.
  *
  * The comparison has these limits:
  *
- * - It leaves out the `parked.error` of timers, whose wording varies with Node, unless a member runs memoir 0.10 or
- *   earlier. `stateHash` and `bisect` include that text, so they can differ between members that agree.
+ * - It leaves out the `parked.error` of timers, whose wording varies with Node. `stateHash` and `bisect` include that
+ *   text, so they can differ between members that agree.
  * - Two voters have no majority against each other. Run three or five.
  * - A voter that has stopped within half a second of a difference in events cannot decide it after the others have
  *   restarted. Replacing the wrong node ends that dispute.
@@ -33,7 +33,7 @@ export interface MemberAgreement {
   /**
    * `agrees`: with a majority of the voters. `diverged`: it differs from such a majority, and must be replaced.
    * `disputed`: it differs from another member, and no majority decides. `unconfirmed`: too few voters have been
-   * compared with it. Absent before its first report, and if it or the leader runs memoir 0.9.
+   * compared with it. Absent before its first report.
    */
   readonly agreement?: 'agrees' | 'diverged' | 'disputed' | 'unconfirmed';
   /**
@@ -49,7 +49,7 @@ export interface MemberAgreement {
  * All nodes report `NodeDiverged`. A disputed member that falls behind by more than `entriesKept` keeps its state, and
  * waits for the repair.
  *
- * Only with `onDivergence: 'stop-disputed'` does a disputed node stop, as a diverged one does, and pause its effects:
+ * By default, a disputed node stops, as a diverged one does, and pauses its effects:
  *
  * - It stops as soon as it learns of the dispute, also if the next report of a third member decides that in its favour.
  *   It continues by itself after such a verdict, or after a repair.

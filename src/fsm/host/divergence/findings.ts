@@ -16,7 +16,7 @@ export interface Hashes {
 /** The hashes of a node after an entry. */
 export interface Sample extends Hashes {
   readonly index: number;
-  /** The hashes without the error texts of parked timers. Absent if they are the same, and up to version 0.10. */
+  /** The hashes without the error texts of parked timers. Absent if they are the same. */
   readonly withoutTexts?: Hashes;
   /** The first entry whose digest was not the leader's, in the check that ends at this index. */
   readonly mismatchAt?: number;
@@ -72,8 +72,8 @@ export interface Evidence {
   readonly findings: Findings;
   /** By ascending index. */
   readonly samples: readonly Sample[];
-  /** True if the samples have `withoutTexts` where it matters. Absent up to version 0.10. */
-  readonly canOmitTexts?: boolean;
+  /** Says that the samples have `withoutTexts` where it matters. */
+  readonly canOmitTexts: boolean;
 }
 
 /** The leader's conclusions from the evidence of all members. */

@@ -1,10 +1,10 @@
-import { MemoirError, messageOf } from '../../../core/facade.js';
+import { MemoirError } from '../../../core/facade.js';
 import type { HistoryPart, HistorySource } from '../../../store/facade.js';
 import type { ApplyQueue } from '../applying/apply-queue.js';
 import type { Consensus } from '../consensus.js';
 import { isDivergenceRefusal } from '../divergence/findings.js';
 import { refused } from '../requests/proposals.js';
-import { NO_ANSWER, NO_LEADER, RETRY_MS, UNKNOWN_REQUEST, type LeaderClient } from '../requests/requests.js';
+import { NO_ANSWER, NO_LEADER, RETRY_MS, type LeaderClient } from '../requests/requests.js';
 import { Deadline, sleep, type Runtime } from '../runtime.js';
 import type { NodeState } from '../state/node-state.js';
 import type { HistoryEnd, HistoryRequest, LeaderListing } from './serve-history.js';
@@ -48,7 +48,7 @@ export class LeaderHistory implements HistorySource {
     return this.#sources.size === 1 ? [...this.#sources][0] : undefined;
   }
 
-  /** The leader's newest batch; undefined if the leader runs memoir 0.6, or this node remains the leader. */
+  /** The leader's newest batch; undefined if this node remains the leader. */
   findHead(): Promise<number | undefined> {
     return this.#insist({ kind: 'find-head', ...this.#end }) as Promise<number | undefined>;
   }
@@ -106,11 +106,9 @@ export class LeaderHistory implements HistorySource {
       this.#hasHandedOver = true;
       throw refused('no node with the history has taken the leadership');
     }
-    if (state.leaderServesHistory === false) throw new MemoirError('OffsetCompacted', 'the leader runs memoir 0.5');
     using deadline = new Deadline(runtime, { timeoutMs: FAILING_MS / 3 });
     const outcome = await client.attempt(request, deadline);
     if (outcome?.status === 'fulfilled') return outcome.value;
-    if (request.kind === 'find-head' && messageOf(outcome?.reason) === UNKNOWN_REQUEST) return undefined;
     throw outcome?.reason ?? refused(NO_ANSWER);
   }
 }

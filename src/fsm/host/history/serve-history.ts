@@ -32,8 +32,7 @@ export interface SaveSnapshot extends HistoryEnd {
 }
 
 export interface LeaderListing extends HistoryListing {
-  /** Absent up to version 0.9. */
-  readonly judgement?: Judgement;
+  readonly judgement: Judgement;
 }
 
 export type HistoryRequest = ListHistory | ReadHistory | FindHead | SaveSnapshot;

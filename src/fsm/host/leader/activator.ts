@@ -93,8 +93,6 @@ export class Activator {
       if (blockers.length > 0) return false;
     }
     if (members.compareClocks(settings.clockSkewMax) !== 'agreed') return false;
-    // A majority can found a cluster, but the checksum is recorded only if all members are known to support it.
-    if (isEmpty && release.checksum !== undefined) await this.#awaitReports(-Infinity);
     await this.#run(release);
     return true;
   }
@@ -151,12 +149,6 @@ export class Activator {
     return [...members.blockers(release, since), ...checksumConflicts(release.number, members.statuses())];
   }
 
-  /** The entry's checksum fields. Omitted if a member may run version 0.7, which would ignore them and diverge. */
-  #checksumFields({ checksum }: NodeRelease): Pick<Activate, 'rules' | 'checksum'> {
-    if (checksum === undefined || this.#parts.members.lackingRules(WRITE_SET_RULES).length > 0) return {};
-    return { rules: WRITE_SET_RULES, checksum: checksumDigest(checksum) };
-  }
-
   async #run(release: NodeRelease): Promise<void> {
     const { machines, members, runtime, settings, state, propose } = this.#parts;
     const machine = machines.current;
@@ -175,7 +167,7 @@ export class Activator {
       const lineage = machine.isActive || (settings.hasLineage && offset > 0) ? own : runtime.randomId();
       const message = { kind: 'activate', at: runtime.clock(), release: number, digests, offset, lineage } as const;
       const adopted = release.subscriptions.length > 0 && { positions: members.localOffsets(release.subscriptions) };
-      if ((await propose({ ...message, ...adopted, ...this.#checksumFields(release) }, machine)) === undefined)
+      if ((await propose({ ...message, ...adopted, ...checksumFields(release) }, machine)) === undefined)
         throw refused('the state has changed meanwhile');
     } finally {
       this.#proposing = undefined;
@@ -207,6 +199,10 @@ export class Activator {
       throw notActivated(release.number, cause);
     }
   }
+}
+
+function checksumFields({ checksum }: NodeRelease): Pick<Activate, 'rules' | 'checksum'> {
+  return checksum === undefined ? {} : { rules: WRITE_SET_RULES, checksum: checksumDigest(checksum) };
 }
 
 function notActivated(release: number, cause: unknown): MemoirError {

@@ -2,11 +2,8 @@ import { MemoirError, type Abort } from '../../../core/facade.js';
 import type { Proposer } from '../../../store/facade.js';
 import { encodeWriteSetCommand, WRITE_SET } from '../../write-set-command.js';
 import { noLeader, refused, type Send } from '../requests/proposals.js';
-import { WRITE_SET_RULES } from '../rules.js';
-import { Deadline } from '../runtime.js';
 import type { NodeMachine } from '../state/node-machines.js';
 import type { TaskParts } from './leader-parts.js';
-import { REPORT_MS } from './members.js';
 
 export const WRITES_BLOCKED = 'the leader holds all writes for an undo, a merge, a rebuild, an erasure or a repair';
 
@@ -38,7 +35,6 @@ export class ExclusiveLock {
     const { state, machines, ended, refusal, drain, onChange } = this.#parts;
     if (!endsDispute) await state.until(() => !state.agreement.awaitsVoters || ended.aborted, deadline);
     this.#checkTrusted(endsDispute);
-    await this.#checkMembers();
     // Recheck in a loop, since another task may take the lock before this one resumes.
     while (refusal() !== undefined) {
       if (ended.aborted || deadline.aborted) throw notRun(ended.aborted ? this.#leaderChanged() : refusal());
@@ -58,21 +54,6 @@ export class ExclusiveLock {
       state.askAgain.notify();
       state.changed.notify();
     }
-  }
-
-  /**
-   * Checks that all members run version 0.8 or later, since 0.7 would halt at a write set. A member that is down
-   * fails the check: it may come back with 0.7.
-   */
-  async #checkMembers(): Promise<void> {
-    const { members, machines, consensus, runtime, state } = this.#parts;
-    if (machines.current.release.needsRules) return;
-    members.list = await consensus.members();
-    using deadline = new Deadline(runtime, { timeoutMs: 3 * REPORT_MS });
-    if (await state.until(() => members.lackingRules(WRITE_SET_RULES).length === 0, deadline)) return;
-    const reasons = members.lackingRules(WRITE_SET_RULES);
-    const message = `nothing was changed, because all members must run memoir 0.8 or later: ${reasons.join(', and ')}`;
-    throw new MemoirError('LogRefused', message, { reason: 'MemberOutdated', reasons });
   }
 
   #proposer(machine: NodeMachine, deadline: Abort): Proposer {

@@ -1,6 +1,5 @@
 import { OUTBOX } from '../../outbox-command.js';
 import { RETRY_TIMER } from '../../retry-timer-command.js';
-import { WRITE_SET_RULES } from '../rules.js';
 import type { NodeMachine } from '../state/node-machines.js';
 import type { TaskParts } from './leader-parts.js';
 
@@ -28,8 +27,7 @@ export class LeftWork {
 
   /** Returns true if it has proposed entries. */
   async retry(): Promise<boolean> {
-    const canRetryTimers = this.#timers.length > 0 && this.#parts.members.lackingRules(WRITE_SET_RULES).length === 0;
-    if (canRetryTimers) await this.#propose(RETRY_TIMER, this.#timers);
+    if (this.#timers.length > 0) await this.#propose(RETRY_TIMER, this.#timers);
     else if (this.#deliveries.length > 0) await this.#propose(OUTBOX, this.#deliveries);
     else return false;
     return true;

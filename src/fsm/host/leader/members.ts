@@ -1,6 +1,7 @@
 import type { Member } from '../consensus.js';
 import type { Evidence, Judgement } from '../divergence/findings.js';
 import type { Verdict } from '../envelope.js';
+import { refused } from '../requests/proposals.js';
 import type { MemberStatus, NodeRebuild } from '../status-types.js';
 import type { Runtime } from '../runtime.js';
 import type { ActivationStatus } from '../state/activation-progress.js';
@@ -21,12 +22,16 @@ export interface Report extends Omit<MemberStatus, 'isVoter' | 'isReachable' | '
   readonly releases: readonly number[];
   /** The digest of each release's definitions, in the order of `releases`. */
   readonly digests: readonly string[];
-  /** The member's `RULES`. Absent up to version 0.7. */
-  readonly rules?: number;
+  /** The member's `RULES`. */
+  readonly rules: number;
   /** The index of the entry that the member wants to reject, while it waits for the leader's verdict. */
   readonly rejecting?: number | undefined;
-  /** Absent up to version 0.9. */
-  readonly evidence?: Evidence;
+  readonly evidence: Evidence;
+}
+
+/** A member that is too old to be compared counts as down, so it delays activations, erasures and repairs. */
+export function refuseOutdated({ id, evidence }: Pick<Report, 'id'> & Partial<Report>): void {
+  if (evidence?.canOmitTexts !== true) throw refused(`${id} must run memoir 0.12 or later`);
 }
 
 /** What the leader answers to a report. */
@@ -40,10 +45,9 @@ export interface Acknowledgement {
   readonly notReady?: string;
   readonly activation?: ActivationStatus | undefined;
   readonly rebuilds?: readonly NodeRebuild[];
-  /** Absent in version 0.5. */
-  readonly servesHistory?: true;
-  /** Absent up to version 0.9. */
-  readonly judgement?: Judgement;
+  /** A member with memoir 0.12 asks for no history without this. */
+  readonly servesHistory: true;
+  readonly judgement: Judgement;
 }
 
 interface Received {
@@ -143,22 +147,6 @@ export class Members {
       const isSame = this.#reports.get(id)!.report.digests[releases.indexOf(release)] === digest;
       return isSame || digest === undefined ? [] : `${id} has other definitions for release ${release} than the leader`;
     });
-  }
-
-  /** Says which members may not support a version of the rules, and why. */
-  lackingRules(rules: number): readonly string[] {
-    const outdated = this.outdated(rules);
-    return this.statuses().flatMap(({ id, isReachable }) => {
-      if (id === this.#id) return [];
-      if (!isReachable) return `${id} has not reported to the leader`;
-      return outdated.includes(id) ? `${id} runs an older version of memoir` : [];
-    });
-  }
-
-  /** The members whose last report names an older version of the rules. */
-  outdated(rules: number): readonly string[] {
-    const reports = this.list.flatMap(({ id }) => this.#reports.get(id)?.report ?? []);
-    return reports.filter((report) => (report.rules ?? 1) < rules).map(({ id }) => id);
   }
 
   /** Whether the clocks of a majority of voters are within `skewMax` of the leader's. */

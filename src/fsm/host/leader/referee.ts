@@ -1,6 +1,5 @@
 import { backoffMs, type Backoff } from '../../../core/facade.js';
-import { Comparison, isOutdated } from '../divergence/comparison.js';
-import { divergenceRefusal } from '../divergence/findings.js';
+import { Comparison } from '../divergence/comparison.js';
 import type { MemberStatus } from '../status-types.js';
 import type { TaskParts } from './leader-parts.js';
 import type { Report } from './members.js';
@@ -45,14 +44,11 @@ export class Referee {
    * @throws `LogRefused` if the leader's state may be that of a minority
    */
   hasComparedAll(what: string): boolean {
-    const { state, consensus, members } = this.#parts;
+    const { state } = this.#parts;
     const index = state.agreement.digests.checkedIndex!;
     if (this.#comparison?.isCompleteAt(index) !== true) return false;
     state.agreement.refuseIfInDoubt(what);
-    const differing = members.withReports().find((one) => isOutdated(one) && one.report!.divergedAt !== undefined);
-    if (differing === undefined || this.#comparison.hasMajority(consensus.id, index)) return true;
-    const problem = `${differing.id} differs from the leader, and no majority confirms the leader`;
-    throw divergenceRefusal(what, `${problem}. Upgrade memoir on all members, so that they can be compared`);
+    return true;
   }
 
   /** Offers the leadership to the healthy voters in turn. @throws (rejects) if the transfer fails */

@@ -31,6 +31,8 @@ export async function applyActivation(
     throw new MemoirError('EntryInvalid', `entry ${index} needs a newer version of memoir`, { offset: index });
   const release = releases.find({ number, digests, checksum }, `entry ${index}`);
   const { head, lineage: own } = machines.current.fsm.store;
+  if (head > 0 && !releases.all.includes(release) && machines.current.release !== release)
+    throw new MemoirError('EntryInvalid', `entry ${index} needs release ${number} as \`previous\``, { offset: index });
   if (head === 0 || own !== lineage)
     await machines.replace(await machines.convert(release, { isActive: false, lineage }), 'drop history');
   const { fsm, folder } = machines.current;

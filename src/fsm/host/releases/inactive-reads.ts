@@ -1,5 +1,5 @@
-// A query is written for the tables of one release, but runs on the state of the active one. With
-// `inactiveReads: 'refuse'`, it can then read only the tables that have the same rows in both.
+// A query is written for the tables of one release, but runs on the state of the active one. It can then read
+// only the tables that have the same rows in both.
 
 import { MemoirError } from '../../../core/facade.js';
 import type { ReplicatedFsm } from '../../replicated-fsm.js';

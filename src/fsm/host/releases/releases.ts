@@ -1,8 +1,8 @@
 import { json, MemoirError, sha256, show, toHex, type ByteCodec } from '../../../core/facade.js';
-import type { ActiveRelease, Digests } from '../../../store/facade.js';
+import { hasOldRules, oldRules, withOldRules, type ActiveRelease, type Digests } from '../../../store/facade.js';
 import { buildFsm } from '../../create-fsm.js';
 import type { AnyFsmOptions } from '../../fsm-options.js';
-import { RELEASE, type Hosting } from '../../plan-machine.js';
+import { OLD_RULES, RELEASE, type Hosting, type MachineOptions } from '../../plan-machine.js';
 import type { ReplicatedFsm } from '../../replicated-fsm.js';
 import { toJson } from '../envelope.js';
 import type { GivenRelease } from '../node-internals.js';
@@ -12,15 +12,13 @@ import { recordDigests } from './record-digests.js';
 
 /** A release whose definitions have been validated. */
 export interface NodeRelease extends GivenRelease {
-  readonly options: AnyFsmOptions;
+  readonly options: MachineOptions;
   /** The names of the subscriptions that belong to the cluster. */
   readonly subscriptions: readonly string[];
   readonly digests: Digests;
   /** One hash over `digests` and `skipBackfill`, by which members compare their definitions. */
   readonly digest: string;
   readonly checksum: string | undefined;
-  /** True if the release has an option that version 0.7 refuses, so that every node with it has `WRITE_SET_RULES`. */
-  readonly needsRules: boolean;
   /** An empty machine, which encodes the commands of the release whether it is active or not. */
   readonly encoder: ReplicatedFsm;
 }
@@ -33,9 +31,16 @@ export class Releases {
   readonly previous: NodeRelease | undefined;
   /** Oldest first. */
   readonly all: readonly NodeRelease[];
+  readonly #hosting: Hosting;
+  readonly #givenSuperseded: ReleaseOptions | undefined;
+  #superseded: NodeRelease | undefined;
+  /** The releases whose record was found. Their rules then never change. */
+  readonly #recorded = new Set<NodeRelease>();
 
   /** @throws `DefinitionInvalid` */
-  constructor(newest: ReleaseOptions, previous: ReleaseOptions | undefined, hosting: Hosting) {
+  constructor({ newest, previous, superseded }: GivenReleases, hosting: Hosting) {
+    this.#hosting = hosting;
+    this.#givenSuperseded = superseded;
     this.newest = checkRelease(newest, hosting);
     this.previous = previous && checkRelease(previous, hosting);
     this.all = this.previous === undefined ? [this.newest] : [this.previous, this.newest];
@@ -58,11 +63,27 @@ export class Releases {
 
   /** The codecs with which snapshots may have been written. */
   get codecs(): readonly ByteCodec[] {
-    return [json, ...this.all.flatMap(({ options }) => options.codec ?? [])];
+    const given = [...this.all.map(({ options }) => options), this.#givenSuperseded];
+    return [json, ...given.flatMap((options) => options?.codec ?? [])];
+  }
+
+  /** The release with a number. @param record of that release, or of the next one */
+  numbered(number: number, record: Digests): NodeRelease | undefined {
+    const release = this.all.find((one) => one.number === number);
+    const given = this.#givenSuperseded;
+    if (release !== undefined || given === undefined) return release;
+    if ((given.release ?? 1) !== number || !hasOldRules(record)) return undefined;
+    return (this.#superseded ??= checkRelease(given, this.#hosting));
+  }
+
+  /** The error for a cluster or a backup that ends with the superseded release, which a node cannot serve. */
+  supersededError(active: number | undefined, source = 'the cluster'): MemoirError | undefined {
+    if (active === undefined || active !== this.#superseded?.number) return undefined;
+    return upgradeNeeded(active, source);
   }
 
   /**
-   * The definitions for a state, or for the activation of a release.
+   * The definitions for a state, or for the activation of a release. The release takes the rules of its first record.
    *
    * @param source where the release was found, such as "the folder"; it starts the error message
    * @throws `SchemaIncompatible` if the program lacks the release, or has other definitions under its number
@@ -70,22 +91,52 @@ export class Releases {
   find({ number, digests, checksum }: Omit<ActiveRelease, 'since'>, source: string): NodeRelease {
     const [oldest] = this.all as [NodeRelease];
     if (number === 0) return oldest;
-    const release = this.all.find((one) => one.number === number);
+    const release = this.numbered(number, digests);
     if (release === undefined) {
       const own = this.all.map((one) => one.number).join(' and ');
       const advice = number > oldest.number ? 'Deploy a program with that release' : 'Pass that release as `previous`';
       throw differs(`${source} has release ${number}, and this program has only ${own}. ${advice}`, []);
     }
-    const reasons = differences(digests, release.digests);
+    if (release === this.newest && hasOldRules(digests)) throw upgradeNeeded(number, source);
+    const reasons = differences(digests, this.asRecorded(release, digests).digests);
     if (checksum !== undefined && release.checksum !== undefined && checksum !== checksumDigest(release.checksum))
       reasons.push('the checksum has changed');
-    if (reasons.length === 0) return release;
+    if (reasons.length === 0) return this.adoptRules(release, digests);
     const advice = `Pass the unchanged definitions as \`previous\`, and the changed ones as release ${number + 1}`;
     throw differs(
       `${source} has another release ${number} than this program: ${reasons.join(', ')}. ${advice}`,
       reasons,
     );
   }
+
+  /** Changes the release itself, since the parts of a node compare releases by identity. */
+  adoptRules(release: NodeRelease, record: Digests): NodeRelease {
+    this.#recorded.add(Object.assign(release, this.asRecorded(release, record)));
+    return release;
+  }
+
+  /** A release with the rules in a record, if it can still take those. */
+  asRecorded(release: NodeRelease, record: Digests): NodeRelease {
+    if (release === this.newest || this.#recorded.has(release) || !hasOldRules(record)) return release;
+    const { previous, mode } = release.options;
+    const options = {
+      ...release.options,
+      projectionPast: 'option.projectionPast' in record ? 'recomputed' : 'recorded',
+      [OLD_RULES]: oldRules(record, { ...previous, development: mode !== 'production' }),
+    } as const;
+    const digests = withOldRules(release.digests, record);
+    return { ...release, options, digests, digest: digestOf(digests, options) };
+  }
+}
+
+export interface GivenReleases {
+  readonly newest: ReleaseOptions;
+  readonly previous: ReleaseOptions | undefined;
+  /**
+   * The `previous` of `previous`. An upgrade from memoir 0.12 or earlier takes a release of its own, while a folder or
+   * a log may still have both releases of the old program. A node only catches up through this one.
+   */
+  readonly superseded: ReleaseOptions | undefined;
 }
 
 export type ReleaseOptions = AnyFsmOptions & {
@@ -112,21 +163,14 @@ function checkRelease(
     ...subscriptionDigests(subscriptions),
     ...recordDigests(options),
   };
+  const digest = digestOf(digests, options);
+  return { ...given, number, options, subscriptions: [...subscriptions], digests, digest, checksum, encoder };
+}
+
+function digestOf(digests: Digests, options: AnyFsmOptions): string {
   // A member without the same `skipBackfill` would halt at the activation. Afterwards the option can be removed.
   const compared = [...Object.entries(digests).sort(([a], [b]) => (a < b ? -1 : 1)), ...skippedProjections(options)];
-  const digest = toHex(sha256(toJson(compared))).slice(0, 16);
-  const needsRules = options.rebuild !== undefined || Boolean(options.record);
-  return {
-    ...given,
-    needsRules,
-    number,
-    options,
-    subscriptions: [...subscriptions],
-    digests,
-    digest,
-    checksum,
-    encoder,
-  };
+  return toHex(sha256(toJson(compared))).slice(0, 16);
 }
 
 /** Checks the option `skipBackfill`, and sorts it. */
@@ -147,6 +191,12 @@ export function differences(recorded: Digests, own: Digests): string[] {
       const change = !(name in own) ? 'is missing' : name in recorded ? 'has changed' : 'is new';
       return `the ${name.replace('.', ' ')} ${change}`;
     });
+}
+
+function upgradeNeeded(number: number, source: string): MemoirError {
+  const problem = `${source} has release ${number} of memoir 0.12 or earlier, whose entries follow other rules`;
+  const advice = `Set \`release: ${number + 1}\`, even if nothing else has changed, and pass release ${number} as \`previous\``;
+  return differs(`${problem}. ${advice}`, ['the rules have changed']);
 }
 
 function differs(message: string, reasons: readonly string[]): MemoirError {

@@ -1,6 +1,6 @@
 import { COMMAND_IDS, isPlainObject, OUTCOMES, SESSIONS } from '../../../core/facade.js';
 import { RECORD_DIGEST, type Digests } from '../../../store/facade.js';
-import type { AnyFsmOptions } from '../../fsm-options.js';
+import { OLD_RULES, type MachineOptions } from '../../plan-machine.js';
 
 type Fields = Readonly<Record<string, unknown>>;
 
@@ -14,7 +14,8 @@ const DEFINITIONS = ['tables', 'events', 'projections', 'effects'];
 const SESSION_TABLES: readonly string[] = [SESSIONS, OUTCOMES, COMMAND_IDS];
 
 /** True if two releases would build the same store. Functions cannot be compared, so they must be identical. */
-export function hasSameStore(one: AnyFsmOptions, other: AnyFsmOptions): boolean {
+export function hasSameStore(one: MachineOptions, other: MachineOptions): boolean {
+  if (one[OLD_RULES] !== other[OLD_RULES]) return false;
   const names = Object.keys({ ...one, ...other }).filter((name) => !WITHOUT_DATA.includes(name));
   const option = (options: object, name: string): unknown => (options as Fields)[name];
   return names.every((name) =>

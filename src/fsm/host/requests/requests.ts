@@ -46,7 +46,7 @@ interface Response {
 }
 
 /** Members recognise an older leader by this text, so it must not change. */
-export const UNKNOWN_REQUEST = 'the leader needs a newer version of memoir';
+const UNKNOWN_REQUEST = 'the leader needs a newer version of memoir';
 
 /** Implements `ConsensusListener.respond`. @param leader undefined if this node does not lead */
 export async function respond(leader: Leader | undefined, bytes: Uint8Array): Promise<Uint8Array> {

@@ -225,14 +225,12 @@ type Definitions = Omit<LoadedMachine, 'fsm'>;
 function otherReleaseOf(releases: Releases, snapshot: SnapshotSummary, logWriter = 0): NodeRelease | undefined {
   const { release: saved, writtenBy = saved.number } = snapshot;
   // Up to 0.10, the old store could save a snapshot after the batch of an activation. Its tables are not converted.
-  if (writtenBy < saved.number && logWriter < saved.number)
-    return releases.all.find(({ number }) => number === writtenBy);
+  if (writtenBy < saved.number && logWriter < saved.number) return releases.numbered(writtenBy, saved.digests);
   // A release with the same store definitions can be activated without reopening the store. If the process ended
   // before the next snapshot, only the newest schema in the log names that release.
-  return releases.all.find(
-    ({ number, digests }) =>
-      number === logWriter && logWriter > saved.number && hasSameStoreDigests(saved.digests, digests),
-  );
+  const next = logWriter > saved.number ? releases.numbered(logWriter, saved.digests) : undefined;
+  const isSame = next && hasSameStoreDigests(saved.digests, releases.asRecorded(next, saved.digests).digests);
+  return isSame === true ? releases.adoptRules(next!, saved.digests) : undefined;
 }
 
 function inMemory(fsm: ReplicatedFsm): FolderMachine {

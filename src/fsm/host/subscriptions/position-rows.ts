@@ -116,19 +116,10 @@ export function changedRows(
   return { rows: { [SUBSCRIPTIONS_TABLE]: moved } };
 }
 
-/**
- * The rows with which the valid positions continue after an erasure.
- *
- * @param keepsClaims false if the owners cannot continue, so that the leader must claim the names again
- */
-export function rowsInLineage(
-  fsm: ReplicatedFsm,
-  names: readonly string[],
-  lineage: string,
-  keepsClaims: boolean,
-): InternalWrites {
+/** The rows with which the valid positions continue after an erasure. */
+export function rowsInLineage(fsm: ReplicatedFsm, names: readonly string[], lineage: string): InternalWrites {
   const moved = validRows(fsm, names).map((row) => inLineage(row, fsm.store.lineage, lineage));
-  return { rows: { [SUBSCRIPTIONS_TABLE]: keepsClaims ? moved : moved.map(unclaimed) } };
+  return { rows: { [SUBSCRIPTIONS_TABLE]: moved } };
 }
 
 /** As `rowsInLineage`, but the checkpoints stay in the old lineage, which makes the subscribers reload their copies. */

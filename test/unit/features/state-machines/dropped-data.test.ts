@@ -38,7 +38,7 @@ it.each([
   ['a new table', { tables: { ...stored, more: tableOf({}) } }],
   ['a renamed table', { tables: { jobs, keys: tableOf({}, { aliases: ['tokens'] }) } }],
   ['a migration', { tables: { jobs: tableOf({}), tokens }, migrate: { jobs: { 2: () => ({ id: 'j' }) } } }],
-  ['a stated drop', { tables: { jobs }, drop: 'all' }],
+  ['a stated drop', { tables: { jobs }, drop: ['tokens'] }],
 ])('there is no warning for %s', async (_, options) => {
   expect(await warnings(options)).toEqual([]);
 });

@@ -1,5 +1,5 @@
 import * as t from 'io-ts';
-import { firstValueFrom, take, toArray } from 'rxjs';
+import { firstValueFrom, take, tap, toArray, type Observable } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
 
@@ -94,13 +94,15 @@ describe('a machine with a folder', () => {
 
   it('resumes a named consumer', async () => {
     const { open, filled } = folder();
-    const first = await filled(3);
-    const batches = first.fsm.store.follow({ name: 'mail', hold: true, from: 1 } as never);
-    await batches.next();
-    await batches.next();
+    const options = { environment: 'test' };
+    const first = await filled(3, options);
+    const sequences = first.fsm.setup.hosted.environmentSequences('test');
+    first.fsm.record({ index: 100, term: 1, outcome: 'accepted' }, 0, { sequences });
+    const mails = first.fsm.store.changes({ name: 'mail', from: 1 } as never) as Observable<{ ack?(): void }>;
+    await firstValueFrom(mails.pipe(tap((message) => message.ack!())));
     await first.close();
-    const { fsm, close } = await open();
-    expect((await fsm.store.follow({ name: 'mail', hold: true } as never).next()).value).toMatchObject({ offset: 2 });
+    const { fsm, close } = await open(options);
+    expect(await firstValueFrom(fsm.store.changes({ name: 'mail' } as never))).toMatchObject({ offset: 2 });
     await close();
   });
 
@@ -245,7 +247,7 @@ describe('deleteHistory', () => {
     const { disk, log, filled } = folder(undefined, { snapshotEvery: { batches: 2 } });
     const { fsm, deleteHistory, close } = await filled(6, { keep: 'all' });
     disk.plant('log/snapshot-0000000000000001.avro.aside', new TextEncoder().encode('<1>'));
-    const follower = fsm.store.follow({ name: 'slow', hold: true, from: 1 } as never);
+    const follower = fsm.store.follow({ hold: true, from: 1 });
     await deleteHistory(4);
     expect([...filesWith(disk, '<1>'), ...filesWith(disk, '<2>')]).toEqual([]);
     await expect(follower.next()).rejects.toMatchObject({ code: 'OffsetCompacted' });

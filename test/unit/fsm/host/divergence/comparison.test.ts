@@ -8,7 +8,7 @@ function member(id: string, states: string, fields: Partial<Evidence> = {}): Com
   const samples = states
     .split('')
     .flatMap((one, index) => (one === '-' ? [] : { index, state: one.charCodeAt(0), sum: 0 }));
-  const evidence = { lineage: 'log', stateId: 'first', findings: NO_FINDINGS, samples, ...fields };
+  const evidence = { lineage: 'log', stateId: 'first', findings: NO_FINDINGS, samples, canOmitTexts: true, ...fields };
   return { id, isVoter: true, isReachable: true, report: { evidence } };
 }
 
@@ -85,29 +85,28 @@ it('takes over a verdict from any member, until that state is replaced or remove
   expect(judge(others)).toEqual(NOTHING);
 });
 
-/** A member of this version, whose state has another letter without the error texts. */
+/** A member whose state has another letter without the error texts. */
 function current(id: string, whole: string, withoutTexts: string, fields: Partial<Evidence> = {}): ComparedMember {
   const sample = { index: 0, state: whole.charCodeAt(0), sum: 0 };
   const samples = [{ ...sample, withoutTexts: { state: withoutTexts.charCodeAt(0), sum: 0 } }];
-  return member(id, '', { samples, canOmitTexts: true, ...fields });
+  return member(id, '', { samples, ...fields });
 }
 
-it('leaves out error texts, unless a member reports an older version', () => {
+it('leaves out error texts', () => {
   const two = [current('a', 'x', 's'), current('b', 'y', 's')];
   expect(judge([...two, current('c', 'x', 's')])).toEqual(NOTHING);
   expect(judge([...two, absent('c')])).toEqual(NOTHING);
   expect(judge([...two, current('c', 'x', 't')]).diverged).toBe('c');
-  expect(judge([...two, member('c', 'x')]).diverged).toBe('b');
-  expect(judge([...two, { ...absent('c'), report: {} }]).isDisputed).toBe(true);
 });
 
 it('decides a dispute by the rule that has found it, after its parties have lost their samples', () => {
   const restarted = ['a', 'b'].map((id) => current(id, '-', '-', { samples: [] }));
   const findingsOf = (...parties: readonly ComparedMember[]) =>
     new Comparison('log', [...parties, absent('c')], NO_FINDINGS).judgement.findings;
-  const whole = findingsOf(member('a', 'x'), member('b', 'y'));
+  const found = findingsOf(member('a', 'x'), member('b', 'y'));
+  // As memoir 0.10 has stored it.
+  const whole = { ...found, disputes: found.disputes.map(({ omitsTexts: _, ...rest }) => rest) };
   const withoutTexts = findingsOf(current('a', 'x', 's'), current('b', 'y', 't'));
   expect(judge([...restarted, current('c', 'x', 't')], whole).diverged).toBe('b');
   expect(judge([...restarted, current('c', 'x', 't')], withoutTexts).diverged).toBe('a');
-  expect(judge([...restarted, member('c', 's')], withoutTexts)).toMatchObject({ diverged: '', isDisputed: true });
 });

@@ -19,6 +19,7 @@ it('continues streams that were reading old batches from a folder when it was op
       tables,
       log: fileLog({ dir }),
       keep: { batches: 2 },
+      retain: 'all',
       onError: (error) => errors.push(error),
     });
     return { store, retiring, generation: { store, retired: retiring.signal } as unknown as Generation };

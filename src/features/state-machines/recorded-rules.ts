@@ -1,0 +1,68 @@
+// Reads the outcome rules of stored entries. A release of a node records them among its digests. A machine without a
+// release records only its switch to the current rules.
+
+import { CURRENT_RULES, type OutcomeRules } from '../../core/outcome-rules.js';
+import { activeReleaseIn, type Digests } from '../../log/system-catalog/active-release.js';
+import { rulesVersionIn } from '../../log/system-catalog/rules.js';
+import type { Sequences } from '../../log/system-catalog/sequences.js';
+
+/** The options with which memoir 0.12 or earlier applied a machine's entries. No entry records them. */
+export interface PreviousOptions {
+  /** `shallow` if the program passed that, or ran on memoir 0.4 or earlier. Default: `deep`. */
+  readonly updateCopy?: 'deep' | 'shallow' | undefined;
+  /** True if the program passed that. Development mode has always frozen rows. Default: false. */
+  readonly freezeRows?: boolean | undefined;
+}
+
+/** What decides the rules of version 0, besides the record. */
+export interface UnrecordedRules extends PreviousOptions {
+  readonly development: boolean;
+}
+
+/** The name of the digest of `OutcomeRules.version`. A release with rules of version 0 lacks it. */
+export const RULES_DIGEST = 'option.rules';
+
+/** A release with rules of version 0 has each of these digests only if it has chosen the option. */
+const OPTION_DIGESTS = [
+  'option.edition',
+  'option.updateCopy',
+  'option.undefinedInPatch',
+  'option.readOnlyDates',
+  'option.requireStableRows',
+  'option.requireFreshProjections',
+  'option.projectionPast',
+] as const;
+
+export function hasOldRules(digests: Digests): boolean {
+  return !(RULES_DIGEST in digests);
+}
+
+/** The rules of version 0 for a release with these digests, or with none for a machine without a release. */
+export function oldRules(digests: Digests, unrecorded: UnrecordedRules): OutcomeRules {
+  const has = (name: (typeof OPTION_DIGESTS)[number]): boolean => name in digests;
+  return {
+    version: 0,
+    freezeRows: unrecorded.development || (unrecorded.freezeRows ?? has('option.edition')),
+    readOnlyDates: has('option.readOnlyDates'),
+    updateCopy: has('option.updateCopy') ? 'shallow' : 'deep',
+    undefinedInPatch: has('option.undefinedInPatch') ? 'refuse' : 'clear',
+    requireStableRows: has('option.requireStableRows'),
+    requireFreshProjections: has('option.requireFreshProjections'),
+  };
+}
+
+/** The rules of the entries that follow a state. */
+export function rulesIn(sequences: Sequences, unrecorded: UnrecordedRules): OutcomeRules {
+  const { number, digests } = activeReleaseIn(sequences);
+  if (number > 0) return hasOldRules(digests) ? oldRules(digests, unrecorded) : CURRENT_RULES;
+  if (rulesVersionIn(sequences) > 0) return CURRENT_RULES;
+  return { ...oldRules({}, unrecorded), updateCopy: unrecorded.updateCopy ?? 'deep' };
+}
+
+/** Replaces the digests of a release's rules by those of a record with rules of version 0. */
+export function withOldRules(own: Digests, recorded: Digests): Digests {
+  const isOfRules = ([name]: readonly [string, number]): boolean =>
+    name === RULES_DIGEST || (OPTION_DIGESTS as readonly string[]).includes(name);
+  const definitions = Object.entries(own).filter((entry) => !isOfRules(entry));
+  return Object.fromEntries([...definitions, ...Object.entries(recorded).filter(isOfRules)]);
+}
