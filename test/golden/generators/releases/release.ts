@@ -1,6 +1,6 @@
 /**
- * Writes folders and snapshots of several kinds, and describes what is in them. This file imports only public entries,
- * so that it also runs with the code of older releases.
+ * Writes folders and snapshots of several kinds, and describes what is in them. This file imports only public entries.
+ * The folders `release-…` were written without `retain` and `projectionPast`, and with `commandOn` of `memoir/fsm`.
  */
 import { appendFileSync, cpSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
@@ -8,8 +8,8 @@ import { inspect } from 'node:util';
 
 import * as t from 'io-ts';
 import { createStore, date, openStore, projection, table, valueProjection, type ByteCodec } from 'memoir';
-import { count, groupBy, sum } from 'memoir/folds';
 import { commandOn } from 'memoir/commands';
+import { count, groupBy, sum } from 'memoir/folds';
 import { createFsm } from 'memoir/fsm';
 import { fileLog, type FileLogOptions } from 'memoir/log/file';
 
@@ -56,6 +56,7 @@ export const definitions = {
   events,
   projections: [paid, revenue, spending],
   stateHash: true,
+  projectionPast: 'recorded', // the descriptions have the rows as they were reported
   migrate: {
     orders: {
       2: ({ id, euros }: { id: string; euros: number }) => ({
@@ -72,7 +73,13 @@ export const definitions = {
 export async function openFolder(dir: string, codec: ByteCodec, log: Partial<FileLogOptions> = {}, keep = 100) {
   let now = 1_700_000_000_000;
   const clock = (): number => (now += 1000);
-  return openStore({ ...definitions, clock, keep: { batches: keep }, log: fileLog({ dir, codec, ...log }) });
+  return openStore({
+    ...definitions,
+    clock,
+    keep: { batches: keep },
+    retain: 'all',
+    log: fileLog({ dir, codec, ...log }),
+  });
 }
 type Stored = Awaited<ReturnType<typeof openFolder>>;
 
