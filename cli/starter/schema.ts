@@ -4,9 +4,6 @@ import { event, table } from 'memoir';
 import { sessionTables } from 'memoir/server';
 import * as z from 'zod';
 
-// Safe defaults for the store and its server: see node_modules/memoir/docs/reference/edition.md.
-export const edition = 2027.1;
-
 const Task = z.object({ id: z.string(), owner: z.string(), title: z.string(), done: z.boolean() });
 
 // All current rows are in memory. With these limits, a write fails before a heap of 256 MiB is full, which Node gets in

@@ -49,7 +49,6 @@ export async function openApp<K extends Consensus>(config: Config, releases: Rel
     log: fileLog({ dir: join(config.dir, 'state') }),
     mode: config.mode,
     environment: config.environment,
-    onDivergence: 'stop-disputed', // nodes that differ without a majority answer nothing until a repair
     onError,
   });
   const node = await opening;

@@ -5,9 +5,6 @@ import { table } from 'memoir';
 import { sessionTables } from 'memoir/server';
 import * as z from 'zod';
 
-// Safe defaults for the store and its server: see node_modules/memoir/docs/reference/edition.md.
-export const edition = 2027.1;
-
 const Task = z.object({ id: z.string(), owner: z.string(), title: z.string(), done: z.boolean() });
 
 // All current rows are in memory, twice while a release converts them. With these limits, a command fails before a heap
