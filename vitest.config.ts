@@ -283,6 +283,14 @@ export default defineConfig({
       },
       {
         test: {
+          name: 'previous',
+          include: ['test/previous-release/*.test.ts'],
+          hookTimeout: 600_000,
+          testTimeout: 600_000,
+        },
+      },
+      {
+        test: {
           name: 'containers',
           include: ['test/containers/*.test.ts'],
           globalSetup: ['test/containers/pack.ts'],

@@ -366,12 +366,11 @@ export const NIGHTLY = {
   },
   previous: {
     covers: ['test/previous-release/'],
-    needs: ['servers', 'browsers', 'use_compose'],
+    needs: ['servers'],
     steps: [
       'pack',
+      suite('on_lts tests', ['previous'])('test/previous-release/'),
       suite('on_lts tests', ['mixed'])('test/previous-release/mixed/'),
-      'on_lts step npm run -s test:previous -- "$tarball"', // a cluster test of 0.8 does not start on the oldest Node
-      cluster('test/cluster/earlier-starter.'),
     ],
   },
 };

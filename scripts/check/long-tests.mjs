@@ -15,7 +15,7 @@ const RUNS = new Map([
   ['derived-rows', { sizes: { MEMOIR_SEEDS: 900 }, args: '--project model model/derived-rows' }],
   ['tabs', { sizes: { MEMOIR_SEEDS: 1000 }, args: '--project structures client/tabs' }],
   ['cluster', { sizes: { MEMOIR_SECONDS: 300 }, args: '--project integration store/shared-store' }],
-  ['raft', { sizes: { MEMOIR_SECONDS: 600 }, args: '--project cluster faults divergence' }],
+  ['raft', { sizes: { MEMOIR_SECONDS: 600 }, args: '--project cluster faults' }],
   [
     'consumers',
     { sizes: { MEMOIR_BATCHES: 10_000_000 }, args: '--project isolated consume.slow --testTimeout 900000' },
@@ -23,7 +23,7 @@ const RUNS = new Map([
   ['scenarios', { sizes: { MEMOIR_CONSENSUS: 'raft' }, args: '--project integration integration/scenarios' }],
   ['pipelines', { sizes: { MEMOIR_EVENTS: 300_000 }, args: '--project integration shop-analytics' }],
   ['starters', { sizes: { MEMOIR_SCALE: 1 }, args: '--project integration starter-soak' }],
-  ['deploys', { sizes: { MEMOIR_DEPLOYS: 10 }, args: '--project cluster lost-machine earlier-starter -t deploys' }],
+  ['deploys', { sizes: { MEMOIR_DEPLOYS: 10 }, args: '--project cluster lost-machine -t deploys' }],
   [
     'rebuilds',
     {

@@ -29,7 +29,7 @@ export async function timed(what: string, step: () => Promise<unknown>): Promise
 }
 
 /** What all nodes get. */
-type Settings = Pick<Order, 'onDivergence' | 'editions' | 'parksTimers'>;
+type Settings = Pick<Order, 'onDivergence' | 'parksTimers'>;
 
 interface Founding extends Settings {
   readonly hasProxies?: boolean;

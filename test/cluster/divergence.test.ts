@@ -6,9 +6,6 @@ import { expect, it } from 'vitest';
 import { Cluster, FOUNDERS, until } from './cluster.js';
 import { Writers } from './writers.js';
 
-/** True in `npm run test:long -- raft`. */
-const IS_LONG = process.env['MEMOIR_SECONDS'] !== undefined;
-
 const REFUSED = { code: 'LogRefused', message: expect.stringMatching(/diverged|differs/) };
 
 /** Waits until all nodes list these members as diverged, and the others as agreeing. */
@@ -30,7 +27,7 @@ async function replace(cluster: Cluster, id: string): Promise<void> {
 }
 
 it('keeps every write under load, while first a follower diverges, and then the leader', async () => {
-  const cluster = await Cluster.found({ onDivergence: 'stop' });
+  const cluster = await Cluster.found();
   await untilDiverged(cluster);
   const writers = new Writers(cluster);
   for (const [odd, leader] of [
@@ -58,7 +55,7 @@ it('keeps every write under load, while first a follower diverges, and then the 
 });
 
 it('gives the snapshot of a diverged leader neither to a lagging member nor to a new one', async () => {
-  const cluster = await Cluster.found();
+  const cluster = await Cluster.found({ onDivergence: 'continue' });
   await untilDiverged(cluster);
   await cluster.elect('a');
   const [a, b] = [cluster.node('a'), cluster.node('b')];
@@ -126,25 +123,4 @@ it('ignores the wording of errors, and repairs a dispute from a follower under w
   }
   await until(() => expect(readFileSync(cluster.inbox, 'utf8').split('\n')).toEqual(expect.arrayContaining(ids)));
   expect(await cluster.hashes()).toHaveLength(1);
-});
-
-it.runIf(IS_LONG)('erases despite a member on 0.9 that differs, only if a majority confirms the leader', async () => {
-  const cluster = await Cluster.found({ version: { memoir: '0.9', raftd: 'current' } });
-  const upgrade = async (id: string): Promise<void> => {
-    await cluster.stop(id, 'SIGTERM');
-    await cluster.start(id, [1]);
-    await cluster.untilActive(1);
-    await cluster.node(id).call('increment', 'secret');
-    await cluster.elect('a');
-  };
-  await upgrade('a');
-  await cluster.node('a').call('erase', 'secret');
-  expect(cluster.reports.filter(({ reason }) => reason === 'NodeDiverged')).toEqual([]);
-
-  await cluster.node('c').call('miscount');
-  await cluster.node('a').call('increment', 'counter');
-  await expect(cluster.node('a').call('erase', 'counter')).rejects.toMatchObject(REFUSED);
-  await upgrade('b');
-  await cluster.node('a').call('erase', 'secret');
-  for (const id of FOUNDERS) expect(await cluster.node(id).call('count', 'counter', 60_000)).toBe(1);
 });

@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 
@@ -26,9 +26,6 @@ export function setup(project: TestProject): () => void {
     join(import.meta.dirname, name),
   );
   installPackage(tarball, folder, programs);
-  buildReleased('7e9f0c6d', join(folder, '0.5'), ['--modules']);
-  buildReleased('6a2800aa', join(folder, '0.6'), []);
-  if (process.env['MEMOIR_SECONDS'] !== undefined) buildReleased('9458382b', join(folder, '0.9'));
   project.provide('tarball', tarball);
   project.provide('installed', folder);
   return () => rmSync(folder, { recursive: true });
@@ -60,26 +57,4 @@ export function installPackage(tarball: string, folder: string, programs: readon
   // Without the paths of tsconfig.json, which lead to the sources.
   const options = { bundle: true, format: 'esm', packages: 'external', target: 'node20', tsconfigRaw: {} } as const;
   buildSync({ ...options, entryPoints: [...programs], entryNames: '[name]', outdir: folder });
-}
-
-/** Builds program.ts with the sources of an earlier commit. @param flags for its raftd, built only with them */
-function buildReleased(commit: string, folder: string, flags?: readonly string[]): void {
-  mkdirSync(folder);
-  const archive = join(folder, 'sources.tar');
-  execFileSync('git', ['archive', '--output', archive, commit, 'src', 'raftd', 'tsconfig.json'], { cwd: root });
-  execFileSync('tar', ['-xf', archive], { cwd: folder });
-  if (flags !== undefined) execFileSync(process.execPath, ['raftd/build.mjs', 'build', ...flags], { cwd: folder });
-  buildSync({
-    entryPoints: [join(import.meta.dirname, 'program.ts')],
-    outdir: folder,
-    tsconfig: join(folder, 'tsconfig.json'),
-    bundle: true,
-    format: 'esm',
-    platform: 'node',
-    target: 'node20',
-    nodePaths: [join(root, 'node_modules')],
-    // avsc calls `require`.
-    banner: { js: "const require = process.getBuiltinModule('node:module').createRequire(import.meta.url);" },
-    external: ['fp-ts', 'io-ts', 'rxjs'],
-  });
 }

@@ -31,16 +31,7 @@ const { raft, journal } = JSON.parse(process.argv[2]!) as LocksOrder;
 const onError = reporter(raft.id);
 const consensus = hashicorpRaft({ ...raft, dir: join(raft.dir, 'raft') });
 const log = fileLog({ dir: join(raft.dir, 'store') });
-const node = await openNode({
-  edition: 2027.1,
-  environment: 'test',
-  retain: 'all',
-  tables,
-  commands,
-  consensus,
-  log,
-  onError,
-});
+const node = await openNode({ tables, commands, consensus, log, onError });
 
 /** The id of the worker's session, which `withLock` keeps to itself. */
 let session = '';

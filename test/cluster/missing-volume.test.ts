@@ -1,5 +1,5 @@
 // The supervisor finds an empty DATA_DIR in place of the store that it has served. A rename stands for a mount.
-import { copyFileSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 
 import { beforeEach, expect, it, onTestFinished } from 'vitest';
 
@@ -7,7 +7,7 @@ import { S3Server } from '../support/databases/s3-server.js';
 import { testFolder } from '../support/folders/temporary-folders.js';
 import { HEADERS } from './deploys/clients.js';
 import { expectFailed, Machine, type Program } from './deploys/machine.js';
-import { earlierStarter, failureAfterWrite } from './deploys/releases.js';
+import { failureAfterWrite } from './deploys/releases.js';
 
 const REFUSAL = 'was once empty, and has a different store';
 
@@ -51,12 +51,8 @@ beforeEach(async () => {
   onTestFinished(() => machine.stop());
 });
 
-it.each([
-  ['latest', []],
-  ['earlier', [earlierStarter]],
-])('serves no new store of the %s starter, and serves again when the volume is back', async (_, changes) => {
-  machine.addRelease('first', changes);
-  copyFileSync(machine.pathOf('project/package.json'), machine.pathOf('first/package.json')); // this supervisor
+it('serves no new store, and serves again when the volume is back', async () => {
+  machine.addRelease('first', []);
   await serveOneTask();
   const served = record();
   unmount('volume');

@@ -20,10 +20,10 @@ export interface Order {
   readonly releases: readonly [number, number?];
   readonly raft: Omit<RaftOptions, 'dir'>;
   readonly activation?: 'manual';
-  readonly onDivergence?: 'stop' | undefined;
-  /** The edition of each release, by its number. */
-  readonly editions?: Readonly<Record<number, number>> | undefined;
-  /** Parks the timers of jobs whose ids begin with `broken`. The error of c differs, unless the id has `alike`. */
+  readonly onDivergence?: 'continue' | 'stop' | undefined;
+  /** Further options of the first release, such as those that only the previous version of memoir takes. */
+  readonly firstOptions?: object | undefined;
+  /** Parks the timers of jobs whose ids begin with `broken`. The error of c differs. */
   readonly parksTimers?: boolean | undefined;
   readonly dir: string;
   readonly port: number;
@@ -38,13 +38,13 @@ const {
   port,
   inbox,
   onDivergence,
-  editions,
+  firstOptions,
   parksTimers,
   activation = 'automatic',
 } = JSON.parse(process.argv[2]!) as Order;
 const on = { Due: ({ data }: { readonly data: { readonly id: string } }) => appendFileSync(inbox, `${data.id}\n`) };
 function refuseBroken(_tx: unknown, { data: { id } }: { readonly data: { readonly id: string } }): void {
-  if (id.startsWith('broken')) throw new Error(raft.id === 'c' && !id.includes('alike') ? 'new words' : 'old words');
+  if (id.startsWith('broken')) throw new Error(raft.id === 'c' ? 'new words' : 'old words');
 }
 const parking = () =>
   projection({ name: 'parking', events, tables: { parking: v1.tables.notes }, on: { Due: refuseBroken } });
@@ -52,7 +52,7 @@ const parking = () =>
 const [newest, previous] = releases.map((number) => ({
   ...([v1, v2, v3][number! - 1] as unknown as typeof v2),
   effects: [effects({ name: 'inbox', events, on })],
-  ...(editions && { edition: editions[number!]! }),
+  ...(number === 1 && firstOptions),
   ...((parksTimers === true && { projections: [parking()] }) as object),
 }));
 
@@ -62,15 +62,13 @@ const consensus = hashicorpRaft({ ...raft, dir: join(dir, 'raft') });
 const optional = {
   ...(previous && { previous }),
   ...(onDivergence && { onDivergence }),
-  ...(editions && ({ environment: 'test', retain: 'all' } as const)),
 };
-const node = await openNode({ ...newest!, ...optional, activation, consensus, log, onError });
+const node = await openNode({ ...newest!, ...optional, activation, consensus, log, environment: 'test', onError });
 const handler = serve(node, {
   commands: noteCommands,
   access: { notes: { read: true } },
   authenticate: () => ({ user: { id: 'ada' } }),
   onError,
-  ...(editions && { requireAllow: false }), // the commands have no `allow`
 });
 createServer(nodeHandler(handler)).listen(port, '127.0.0.1');
 
@@ -100,7 +98,6 @@ const calls = {
   count: (id: string, timeoutMs: number) => node.read((db) => db.notes.get(id)?.runs ?? 0, { timeoutMs }),
   watch: (id: string, options: { since?: number; timeoutMs: number }) =>
     node.watch((db) => db.notes.get(id)?.runs ?? 0, options),
-  noteOnce: (id: string) => node.run('note', id, { id, timeoutMs: 60_000 }),
   localCount: (id: string) => node.store.read((db) => db.notes.get(id)?.runs ?? 0),
   rows: () =>
     readRows().catch((error: unknown) => {

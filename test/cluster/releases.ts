@@ -8,20 +8,39 @@ export const events = { Due: t.strict({ id: t.string }) };
 
 const TIMER_MS = 400;
 const job = { id: t.string, runs: t.number };
-const notes = table(t.strict(job), { primaryKey: 'id' });
+const notes = table(t.intersection([t.type(job), t.partial({ label: t.string })]), { primaryKey: 'id' });
 const onNotes = commandOn({ notes }, events);
 
 /** A process that changes this diverges from the others. */
 export const settings = { step: 1 };
 
+const forAll = { allow: true } as const;
+
 /** The same in all releases. */
 export const noteCommands = {
-  note: onNotes(t.string, (tx, id) => tx.notes.put({ id, runs: (tx.notes.get(id)?.runs ?? 0) + settings.step }).runs),
-  forget: onNotes(t.string, (tx, id) => void tx.notes.delete(id)),
-  reject: onNotes(t.string, (tx, id) => {
-    tx.notes.put({ id, runs: 1 });
-    throw new Rejection('Unwanted', `${id} is not wanted`);
-  }),
+  note: onNotes(
+    t.string,
+    (tx, id) => tx.notes.put({ id, runs: (tx.notes.get(id)?.runs ?? 0) + settings.step }).runs,
+    forAll,
+  ),
+  forget: onNotes(t.string, (tx, id) => void tx.notes.delete(id), forAll),
+  reject: onNotes(
+    t.string,
+    (tx, id) => {
+      tx.notes.put({ id, runs: 1 });
+      throw new Rejection('Unwanted', `${id} is not wanted`);
+    },
+    forAll,
+  ),
+  /** Its patch is refused, except in an entry of 0.12 without an edition. */
+  unlabel: onNotes(
+    t.string,
+    (tx, id) => {
+      tx.notes.put({ id, runs: 1, label: 'new' });
+      tx.notes.update(id, { label: undefined } as object);
+    },
+    forAll,
+  ),
 };
 
 const tables1 = { ...sessionTables(), notes, jobs: table(t.strict(job), { primaryKey: 'id' }) };

@@ -9,7 +9,7 @@ import { beforeAll, expect, it, onTestFinished, vi } from 'vitest';
 import { folderIn, suiteFolder } from '../support/folders/temporary-folders.js';
 import { createContainers, PATIENTLY, type Container } from './starter/container.js';
 import { buildImage, rebuildImage, unreadableFiles, type Image } from './starter/image.js';
-import { Load, type Task } from './starter/load.js';
+import { Load, sorted, tasksOf, type Task } from './starter/load.js';
 import { ADD, expectLocalNodes, TASKS } from './starter/local-nodes.js';
 import { composeSpecs, kubernetesResources, podSpecs, secretsOf } from './starter/manifests.js';
 import { createProject, edit, prepareDeploy, shell } from './starter/project.js';
@@ -147,6 +147,27 @@ it('goes through a handler fix, a new field and a rollback under load, with no f
   expectPrivate(nodes[1]!.volume);
 });
 
+it('rolls out the fix of a handler while a dispute has stopped all nodes, and serves after the repair', async () => {
+  const image = await buildImage(project, 'server');
+  const fix = edit(file('definitions/commands.ts'), "idFor('task')", 'crypto.randomUUID()');
+  await run('npm run freeze');
+  const nodes = await found(rebuildImage(image, project, 'server'));
+  const { release } = await nodes[0]!.status();
+  const first = await nodes[0]!.post('/commands', ADD);
+  await expectStatus(nodes, { agreement: 'disputed' });
+  for (const node of nodes) expect(await node.post('/query', TASKS)).toMatchObject({ status: 503 });
+
+  fix();
+  await run('npm run freeze');
+  await rollOut(nodes, image, release + 1);
+  await run(`node_modules/.bin/memoir cluster ${nodes[0]!.volume}/state repair tasks-0 --yes`);
+  await expectStatus(nodes, { state: 'running', agreement: 'agrees' });
+  const { body } = await nodes[1]!.post('/commands', { ...ADD, id: '2' });
+  const acknowledged = sorted([first.body['value'], body['value']] as Task[]);
+  for (const node of nodes) await expect.poll(() => tasksOf(node), PATIENTLY).toEqual(acknowledged);
+  await Promise.all(nodes.map((node) => node.stop()));
+});
+
 /** Starts the services of the Compose file. Until the last one runs, the others are alive, but not ready. */
 async function found(image: Image): Promise<Container[]> {
   const specs = await composeSpecs(project);
@@ -176,14 +197,6 @@ async function rollOut(nodes: readonly Container[], base: Image, release: number
 
 async function expectStatus(nodes: readonly Container[], wanted: object): Promise<void> {
   for (const node of nodes) await expect.poll(() => node.status(), PATIENTLY).toMatchObject(wanted);
-}
-
-async function tasksOf(node: Container): Promise<Task[]> {
-  return sorted((await node.post('/query', TASKS)).body['result'] as Task[]);
-}
-
-function sorted(tasks: readonly Task[]): Task[] {
-  return tasks.toSorted((a, b) => (a.id < b.id ? -1 : 1));
 }
 
 function expectPrivate(dir: string): void {

@@ -23,9 +23,10 @@ export class Clients {
     this.#url = url;
   }
 
-  start(): void {
+  /** @param path what the reader requests */
+  start(path = '/points'): void {
     const write = async () => this.#complete(await this.add());
-    this.#loops = [write, write, write, () => this.request('/points')].map((step) => this.#repeat(step));
+    this.#loops = [write, write, write, () => this.request(path)].map((step) => this.#repeat(step));
   }
 
   async stop(): Promise<void> {

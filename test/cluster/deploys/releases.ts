@@ -1,15 +1,6 @@
 // Releases of the starter, as folders that share one node_modules.
 import { execFileSync } from 'node:child_process';
-import {
-  appendFileSync,
-  cpSync,
-  mkdirSync,
-  readFileSync,
-  renameSync,
-  rmSync,
-  symlinkSync,
-  writeFileSync,
-} from 'node:fs';
+import { appendFileSync, cpSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 import { inject } from 'vitest';
@@ -63,7 +54,7 @@ function all(...changes: readonly Change[]): Change {
   return (server) => changes.forEach((change) => change(server));
 }
 
-/** Puts routes in front of the starter's, in the form of the main.ts of 0.9, so that `route` can extend both. */
+/** Puts routes in front of the starter's, in a form that `route` can extend. */
 const withRoutes = all(
   replace('main.ts', '{ log, standby }', '{ log, standby, signal }'),
   replace(
@@ -91,24 +82,6 @@ const testRoutes = all(
   route('/process', 'response.end(JSON.stringify({ pid: process.pid, release: process.cwd() }))'),
   before('main.ts', 'const api = ', "process.stdout.write('This fails if the output is closed.\\n');"),
   route('/large', `response.end(Buffer.alloc(${LARGE_BYTES}))`),
-);
-
-/** Replaces the files and the scripts by those that `memoir init` of 0.9 wrote. */
-export const earlierStarter = all(
-  (server) => {
-    rmSync(server, { recursive: true });
-    mkdirSync(server);
-    const input = execFileSync('git', ['archive', '9458382b:cli/starter'], { cwd: root });
-    execFileSync('tar', ['-x'], { cwd: server, input });
-    renameSync(join(server, 'package.json.template'), join(server, 'package.json'));
-  },
-  replace('deploy/release-process.ts', '__folder__', 'server'),
-  ...['supervise', 'deploy'].map((name) =>
-    replace('../package.json', `memoir ${name} --folder server`, `node --import tsx server/scripts/${name}.ts`),
-  ),
-  ...[' --require-equal-projections', ' --restart-hung'].map((flag) => replace('../package.json', flag, '')),
-  replace('main.ts', 'else api(', 'else return api('),
-  testRoutes,
 );
 
 /** While the file `slow` exists, these services answer only after the server has begun to drain. */

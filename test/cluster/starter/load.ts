@@ -3,6 +3,7 @@ import { setTimeout } from 'node:timers/promises';
 import { expect, onTestFinished } from 'vitest';
 
 import { PATIENTLY, type Container } from './container.js';
+import { TASKS } from './local-nodes.js';
 
 const WRITERS = 4;
 const COMMAND_MS_MAX = 30_000;
@@ -11,6 +12,14 @@ export interface Task {
   readonly id: string;
   readonly title: string;
   readonly tag?: string;
+}
+
+export async function tasksOf(node: Container): Promise<Task[]> {
+  return sorted((await node.post('/query', TASKS)).body['result'] as Task[]);
+}
+
+export function sorted(tasks: readonly Task[]): Task[] {
+  return tasks.toSorted((a, b) => (a.id < b.id ? -1 : 1));
 }
 
 /** Adds tasks through the ready nodes. A 503 asks for the same command again; any other error is a failure. */

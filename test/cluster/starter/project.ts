@@ -9,7 +9,9 @@ import { root } from '../../support/repository/repository.js';
 
 export type Variables = Readonly<Record<string, string>>;
 
-const VALIDATORS = ['dockerfile-utils@0.16.3', 'kubernetes-types@1.30.0', 'yaml@2.9.1'];
+/** `podSpecs` needs this package in the project. */
+export const YAML = 'yaml@2.9.1';
+const VALIDATORS = ['dockerfile-utils@0.16.3', 'kubernetes-types@1.30.0', YAML];
 const NPM = { npm_config_prefer_offline: 'true', npm_config_audit: 'false', npm_config_fund: 'false' };
 const INSTALLER = join(root, 'scripts/check/install-packages.mjs');
 

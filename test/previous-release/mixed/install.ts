@@ -7,32 +7,30 @@ import type { TestProject } from 'vitest/node';
 
 import { currentTarball, installPackage, installWithNpm, pack } from '../../cluster/install.js';
 import { root } from '../../support/repository/repository.js';
-import { chosenRelease, RELEASES } from '../differences.js';
+import { PREVIOUS_COMMIT } from '../upgrade-steps.js';
 
 declare module 'vitest' {
   export interface ProvidedContext {
-    /** The newest edition that both versions know. */
-    readonly sharedEdition: 2027 | 2027.1;
+    readonly previousTarball: string;
   }
 }
 
-const PROGRAMS = ['../../cluster/program.ts', '../../cluster/client.ts', 'store-program.ts', 'crash-program.ts'].map(
-  (path) => join(import.meta.dirname, path),
+const PROGRAMS = ['../../cluster/program.ts', '../../cluster/client.ts', 'store-program.ts'].map((path) =>
+  join(import.meta.dirname, path),
 );
 
 /** Installs the current package, and the previous release in a subfolder. MEMOIR_PREVIOUS_TARBALL saves its build. */
 export function setup(project: TestProject): () => void {
-  const chosen = chosenRelease();
-  // The programs need an edition, and 0.9 is the first release that has one.
-  const { commit, edition } = chosen.edition === undefined ? RELEASES.get('0.9')! : chosen;
   const folder = mkdtempSync(join(tmpdir(), 'memoir-mixed-'));
-  installPackage(currentTarball(folder), folder, PROGRAMS);
+  const tarball = currentTarball(folder);
+  installPackage(tarball, folder, PROGRAMS);
   const previous = join(folder, 'previous');
   mkdirSync(previous);
-  const tarball = process.env['MEMOIR_PREVIOUS_TARBALL'] ?? packCommit(commit, previous);
-  installPackage(resolve(tarball), previous, PROGRAMS);
+  const previousTarball = resolve(process.env['MEMOIR_PREVIOUS_TARBALL'] ?? packCommit(PREVIOUS_COMMIT, previous));
+  installPackage(previousTarball, previous, PROGRAMS);
   project.provide('installed', folder);
-  project.provide('sharedEdition', edition!);
+  project.provide('tarball', tarball);
+  project.provide('previousTarball', previousTarball);
   return () => rmSync(folder, { recursive: true });
 }
 

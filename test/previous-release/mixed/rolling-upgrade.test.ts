@@ -8,15 +8,21 @@ import type { Version } from '../../cluster/node-process.js';
 import type { Order } from '../../cluster/program.js';
 import { Writers } from '../../cluster/writers.js';
 
-const OLD: Version = { memoir: 'previous' };
-const NEW: Version = { memoir: 'current' };
+const FIRST_OPTIONS = [
+  { name: 'without an edition', firstOptions: {} },
+  { name: 'with the edition 2027.1', firstOptions: { edition: 2027.1 } },
+] as const;
 
 /** Restarts a node, and checks that it runs the raftd of its own version. */
 async function deploy(cluster: Cluster, id: string, version: Version, releases: Order['releases']): Promise<void> {
   expect(await cluster.stop(id, 'SIGTERM')).toBe(0);
   await cluster.start(id, releases, version);
   const { pid } = await cluster.node(id).call('raftStatus');
-  const raftd = join(inject('installed'), version === OLD ? 'previous' : '.', 'node_modules/memoir/raftd');
+  const raftd = join(
+    inject('installed'),
+    version.memoir === 'previous' ? 'previous' : '.',
+    'node_modules/memoir/raftd',
+  );
   expect(readFileSync(`/proc/${pid}/cmdline`, 'utf8')).toContain(raftd);
 }
 
@@ -45,36 +51,54 @@ async function writeUntilSnapshots(cluster: Cluster): Promise<void> {
   });
 }
 
-it('upgrades nodes under writes, with each version leading and a rollback, and activates a release', async () => {
-  const edition = inject('sharedEdition');
-  const cluster = await Cluster.found({ version: OLD, editions: { 1: edition, 2: 2027.1 } });
+it.each(FIRST_OPTIONS)('upgrades a cluster of 0.12 $name node by node, under writes', async ({ firstOptions }) => {
+  const old: Version = { memoir: 'previous', firstOptions };
+  const cluster = await Cluster.found({ version: old });
   const first = await cluster.node('a').call('add', 'first', 60_000);
   const writers = new Writers(cluster);
-  const step = (action: () => Promise<void>) => writers.during(action).then(() => expectNoAlarm(cluster));
-  const restart = (id: string, version: Version) => step(() => deploy(cluster, id, version, [1]));
+  const unlabelled: string[] = [];
+  /** Sends each node a command whose outcome depends on the rules of its entry. */
+  async function expectRules(isAccepted: boolean): Promise<void> {
+    for (const node of cluster.nodes.values()) {
+      const id = `unlabelled ${unlabelled.length}`;
+      const running = node.call('run', 'unlabel', id);
+      if (isAccepted) await running.then(() => unlabelled.push(id));
+      else await expect(running).rejects.toThrow('undefined');
+    }
+  }
+  async function step(action: () => Promise<void>): Promise<void> {
+    await writers.during(action);
+    await expectRules(!('edition' in firstOptions));
+    await expectNoAlarm(cluster);
+  }
+  const upgrade = (id: string) => deploy(cluster, id, { memoir: 'current', firstOptions }, [2, 1]);
   const lead = (id: string) => step(() => cluster.elect(id).then(() => writeUntilSnapshots(cluster)));
 
   // Each version leads both as the minority and as the majority.
   for (const id of ['a', 'b']) {
-    await restart(id, NEW);
+    await step(() => upgrade(id));
     await lead('c');
     await lead('a');
   }
-  await untilAgreeing(cluster, ['a', 'b']);
+  await untilAgreeing(cluster, FOUNDERS);
 
-  // The previous version opens the folders of a leader of the new version.
-  await restart('a', OLD);
+  // Until the activation, a node can return to 0.12, which opens the folders of a leader of the new version.
+  await step(() => deploy(cluster, 'a', old, [1]));
   await lead('a');
-  for (const id of ['a', 'c']) await restart(id, NEW);
+  await step(() => upgrade('a'));
 
-  for (const id of ['a', 'b']) await step(() => deploy(cluster, id, NEW, [2, 1]));
-  await step(() => deploy(cluster, 'c', NEW, [2, 1]).then(() => cluster.untilActive(2)));
+  await writers.during(() => upgrade('c').then(() => cluster.untilActive(2)));
+  await expectRules(false);
   await cluster.node('c').call('add', 'last', 60_000);
   await writers.stop();
 
   const jobs = await writers.checkRows();
   // Each release gives its jobs another weight.
   expect(new Set(jobs.map(({ weight }) => weight))).toEqual(new Set([1, 2]));
+  const { notes } = await cluster.node('a').call('rows');
+  expect(new Set(notes.filter(({ id }) => id.startsWith('unlabelled')))).toEqual(
+    new Set(unlabelled.map((id) => ({ id, runs: 1 }))),
+  );
   const arrived = () => new Set(readFileSync(cluster.inbox, 'utf8').trimEnd().split('\n'));
   await until(() => expect(arrived()).toEqual(new Set(jobs.map(({ id }) => id))));
   for (const node of cluster.nodes.values())
@@ -84,10 +108,21 @@ it('upgrades nodes under writes, with each version leading and a rollback, and a
   await expectNoAlarm(cluster);
 
   await cluster.stop('c', 'SIGTERM');
-  const rollback = cluster.start('c', [2, 1], OLD);
-  if (edition === 2027) return await expect(rollback).rejects.toThrow('got 2027.1');
-  await rollback;
-  await untilAgreeing(cluster, FOUNDERS);
+  await expect(cluster.start('c', [2, 1], old)).rejects.toThrow('SchemaIncompatible');
+});
+
+it.each(FIRST_OPTIONS)('refuses a node of 0.12 $name that lacks `previous`, and keeps its data', async (options) => {
+  const { firstOptions } = options;
+  const cluster = await Cluster.found({ version: { memoir: 'previous', firstOptions } });
+  await cluster.node('a').call('increment', 'counter');
+  await cluster.stop('a', 'SIGTERM');
+  for (const release of [1, 2]) {
+    const refused = cluster.start('a', [release]);
+    await expect(refused).rejects.toThrow('SchemaIncompatible');
+    await expect(refused).rejects.toThrow(/MemoirError: .*previous/);
+  }
+
+  await cluster.start('a', [2, 1], { memoir: 'current', firstOptions });
+  expect(await cluster.node('a').call('increment', 'counter')).toBe(2);
   expect(await cluster.hashes()).toHaveLength(1);
-  await expectNoAlarm(cluster);
 });

@@ -92,7 +92,7 @@ class SharedLog {
 it.each(['one', 'many'] as const)(
   'shares a log in PostgreSQL between two versions, and each writes, saves a snapshot and erases, with writers: %s',
   async (writers) => {
-    const log = new SharedLog({ connectionString: await createDatabase(), writers, edition: inject('sharedEdition') });
+    const log = new SharedLog({ connectionString: await createDatabase(), writers });
     await log.start('previous');
     await log.start('current');
     for (const [active, other, user] of [

@@ -11,10 +11,9 @@ export interface Order {
   readonly id: string;
   readonly connectionString: string;
   readonly writers: 'one' | 'many';
-  readonly edition: 2027 | 2027.1;
 }
 
-const { id, edition, ...logOptions } = JSON.parse(process.argv[2]!) as Order;
+const { id, ...logOptions } = JSON.parse(process.argv[2]!) as Order;
 
 const users = table(z.object({ id: z.string(), email: z.string(), visits: z.int() }), { primaryKey: 'id' });
 const events = {
@@ -36,7 +35,6 @@ const totals = projection({
 });
 
 const store = await openStore({
-  edition,
   tables: { users },
   events,
   projections: [histogram, totals],
