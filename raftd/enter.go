@@ -106,9 +106,9 @@ func voterAt(id, address string) raft.Server {
 }
 
 // clusterToFound lets the founder with the lowest id draw the id of the cluster. The others copy it from any founder
-// that has it. With a founder of memoir 0.5, the cluster starts without an id.
+// that has it.
 func clusterToFound(o options, others map[string]description) (cluster, error) {
-	first, hasLegacy := o.ID, false
+	first := o.ID
 	var founded *cluster
 	for id, address := range o.Bootstrap {
 		other := others[address]
@@ -117,8 +117,6 @@ func clusterToFound(o options, others map[string]description) (cluster, error) {
 		case id == o.ID:
 		case other.ID != id:
 			return cluster{}, wrongMember(id, address, other)
-		case other.isLegacy:
-			hasLegacy = true
 		case !other.IsEmpty && !isFounder:
 			return cluster{}, fmt.Errorf("%s belongs to a cluster with other members, which has no leader yet", address)
 		case !other.IsEmpty:
@@ -130,8 +128,6 @@ func clusterToFound(o options, others map[string]description) (cluster, error) {
 	switch {
 	case founded != nil:
 		return *founded, nil
-	case hasLegacy:
-		return cluster{}, nil
 	case first != o.ID:
 		return cluster{}, fmt.Errorf("waiting for %q to found the cluster", first)
 	}

@@ -1,13 +1,12 @@
 package main
 
 // A connection begins with a greeting, in which both nodes name themselves and their cluster. Each side then decides.
-// The greeting is a probe with the id 0, so that memoir 0.5 answers it, too: with its last index and its id.
+// The greeting is a probe with the id 0. A probe without a greeting only keeps a connection alive.
 
 import (
 	"bufio"
 	"bytes"
 	"context"
-	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -28,8 +27,6 @@ type description struct {
 	LastIndex uint64            `json:"lastIndex,omitempty"`
 	Members   map[string]string `json:"members,omitempty"`
 	IsStalled bool              `json:"isStalled,omitempty"`
-	// True for the raftd of memoir 0.5.
-	isLegacy bool
 }
 
 func (w *network) describe() description {
@@ -40,7 +37,7 @@ func (w *network) describe() description {
 
 func (n *node) answerProbe(greeting []byte) ([]byte, error) {
 	if len(greeting) == 0 {
-		return append(long(n.raft.LastIndex()), n.options.ID...), nil
+		return nil, nil
 	}
 	d := n.network.describe()
 	d.Members, d.IsStalled = n.options.Bootstrap, n.storage.disk.stall() != nil
@@ -74,10 +71,6 @@ func (p *peer) greet() (conn net.Conn, other description, err error) {
 }
 
 func parseDescription(data []byte) (d description, err error) {
-	// Indexes are below 2^53, so their first byte is 0.
-	if len(data) >= 8 && data[0] == 0 {
-		return description{ID: string(data[8:]), LastIndex: binary.BigEndian.Uint64(data), isLegacy: true}, nil
-	}
 	if json.Unmarshal(data, &d) != nil {
 		return d, errors.New("this is not raftd")
 	}
@@ -105,14 +98,13 @@ func (p *peer) probe() (description, error) {
 	return other, nil
 }
 
-// answerGreeting reads nothing if the connection has no greeting, as one from memoir 0.5.
 func answerGreeting(conn net.Conn, in *bufio.Reader, answer answerer) (other description, err error) {
-	if first, err := in.Peek(1); err != nil || first[0] != framesFollow {
-		return description{isLegacy: true}, err
-	}
 	start, err := in.Peek(1 + headerBytes)
-	if err != nil || !bytes.HasSuffix(start, headerOf(kindProbe, 0)[lengthBytes:]) {
-		return description{isLegacy: true}, err
+	if err != nil {
+		return other, err
+	}
+	if start[0] != framesFollow || !bytes.HasSuffix(start, headerOf(kindProbe, 0)[lengthBytes:]) {
+		return other, errors.New("the connection does not begin with a greeting")
 	}
 	in.Discard(1)
 	greeting, err := readFrame(in, greetingBytesMax)
@@ -125,17 +117,6 @@ func answerGreeting(conn net.Conn, in *bufio.Reader, answer answerer) (other des
 	}
 	conn.Write(append(headerOf(kindReply, 0, own), own...))
 	return parseDescription(greeting.data)
-}
-
-// explainRefusal fails the first request of a node of memoir 0.5, which shows the error as its joinProblem.
-func explainRefusal(conn net.Conn, in *bufio.Reader, reason error) {
-	if first, _ := in.ReadByte(); first != framesFollow {
-		return
-	}
-	if request, err := readFrame(in, requestBytesMax); err == nil {
-		data := append([]byte{refused}, reason.Error()...)
-		conn.Write(append(headerOf(kindError, request.id, data), data...))
-	}
 }
 
 // check is like checkPeer, and also refuses another member than the intended one.

@@ -93,6 +93,7 @@ func optionsOf(t *testing.T, electionMs int64, peers ...*fakePeer) options {
 	}
 	for _, p := range peers {
 		o.Bootstrap[p.address] = p.address
+		p.founders.Store(o.Bootstrap)
 	}
 	return o
 }
@@ -197,42 +198,39 @@ func (p *process) expectEnd(message string) {
 	}
 }
 
-// fakePeer is a node of memoir 0.5 that grants every vote, and accepts every entry. Its id is its address.
+// fakePeer is a node of a cluster without an id that grants every vote, and accepts every entry. Its id is its address.
 type fakePeer struct {
 	*raft.NetworkTransport
 	address  string
 	identity *identity
+	// The members with which it claims to have founded the cluster.
+	founders *atomic.Value
 }
 
 // newFakePeer fails the requests for which onRequest returns an error.
 func newFakePeer(onRequest func(command any) error) *fakePeer {
-	return newAnsweringPeer(onRequest, func(byte, []byte) ([]byte, error) { return long(1), nil })
+	return newAnsweringPeer(onRequest, func(byte, []byte) ([]byte, error) { return []byte(`{"lastIndex":1}`), nil })
 }
 
 func newAnsweringPeer(onRequest func(command any) error, answer answerer) *fakePeer {
 	w := newNetwork()
 	w.takesRaft.Store(true)
+	founders := &atomic.Value{}
 	go w.serve(func(kind byte, data []byte) ([]byte, error) {
 		reply, err := answer(kind, data)
 		if kind != kindProbe || err != nil {
 			return reply, err
 		}
 		d := must(parseDescription(reply))
-		if d.ID = w.options.Advertise; d.isLegacy {
-			return append(reply, d.ID...), nil
-		}
+		d.ID = w.options.Advertise
+		d.Members, _ = founders.Load().(map[string]string)
 		return json.Marshal(d)
 	})
-	p := &fakePeer{raft.NewNetworkTransport(w, 1, testTimeout, io.Discard), w.options.Advertise, w.identity}
+	p := &fakePeer{raft.NewNetworkTransport(w, 1, testTimeout, io.Discard), w.options.Advertise, w.identity, founders}
 	go func() {
 		for rpc := range p.Consumer() {
 			err := onRequest(rpc.Command)
-			switch rpc.Command.(type) {
-			case *raft.RequestPreVoteRequest:
-				if d, _ := parseDescription(must(answer(kindProbe, nil))); d.isLegacy {
-					err = io.EOF
-				}
-			case *raft.InstallSnapshotRequest:
+			if _, isSnapshot := rpc.Command.(*raft.InstallSnapshotRequest); isSnapshot {
 				io.Copy(io.Discard, rpc.Reader)
 			}
 			rpc.Respond(struct{ Granted, Success bool }{err == nil, err == nil}, err)

@@ -117,7 +117,7 @@ func (n *node) agreeOnID() {
 			continue
 		}
 		// The barrier commits the configuration, so that only these members can lead next.
-		if !n.areAllUpgraded() || n.barrier() != nil {
+		if !n.haveAllJoined() || n.barrier() != nil {
 			continue
 		}
 		if err := n.proposeID(term); err != nil {
@@ -135,9 +135,9 @@ func (n *node) clusterID() string {
 	return ""
 }
 
-func (n *node) areAllUpgraded() bool {
+func (n *node) haveAllJoined() bool {
 	for _, one := range n.otherMembers() {
-		if other, err := n.network.member(one).probe(); err != nil || other.isLegacy || other.IsEmpty {
+		if other, err := n.network.member(one).probe(); err != nil || other.IsEmpty {
 			return false
 		}
 	}

@@ -52,27 +52,24 @@ func TestLearnsFromAnyMemberThatTheIDIsFinalAndKeepsItsConnections(t *testing.T)
 }
 
 func TestCompletesTheProposalOfAnEarlierLeaderAfterACrash(t *testing.T) {
-	var isUpgraded, stores atomic.Bool
+	var hasJoined, stores atomic.Bool
 	var proposals atomic.Int32
 	other := newAnsweringPeer(acceptAll, func(kind byte, _ []byte) ([]byte, error) {
 		if kind == kindStoreID && !stores.Load() {
 			proposals.Add(1)
 			return nil, io.EOF
 		}
-		if isUpgraded.Load() {
-			return []byte("{}"), nil
-		}
-		return long(1), nil
+		return []byte("{}"), nil
 	})
 	o := optionsOf(t, 60_000, other, newAnsweringPeer(acceptAll, func(byte, []byte) ([]byte, error) {
-		return []byte(`{"isEmpty":` + strconv.FormatBool(!isUpgraded.Load()) + "}"), nil
+		return []byte(`{"isEmpty":` + strconv.FormatBool(!hasJoined.Load()) + "}"), nil
 	}))
 	p := start(t, o)
 	check(p.proposeID("earlier", 1))
 	p.kill()
 	o.ElectionMs = 500
 	p = startLeader(t, o)
-	isUpgraded.Store(true)
+	hasJoined.Store(true)
 	until(t, "it has proposed twice", func() bool { return proposals.Load() >= 2 })
 	if p.cluster().IsFinal {
 		t.Fatal("the id is final although a member lacks it")
@@ -84,6 +81,7 @@ func TestCompletesTheProposalOfAnEarlierLeaderAfterACrash(t *testing.T) {
 func TestRefusesAllTrafficWithoutItsID(t *testing.T) {
 	p := startLeader(t, optionsOf(t, 100))
 	w := newNetwork()
+	w.takesRaft.Store(true)
 	target := w.peer(p.options.Address)
 	for _, own := range []cluster{{}, newCluster()} {
 		check(w.identity.set(own))
@@ -97,9 +95,9 @@ func TestRefusesAllTrafficWithoutItsID(t *testing.T) {
 			}
 		}
 	}
-	legacy := must(raft.NewTCPTransport("127.0.0.1:0", nil, 1, testTimeout, io.Discard))
+	ungreeted := must(raft.NewTCPTransport("127.0.0.1:0", nil, 1, testTimeout, io.Discard))
 	heartbeat := raft.AppendEntriesRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}, Term: 99}
-	err := legacy.AppendEntries("a", raft.ServerAddress(p.options.Address), &heartbeat, &raft.AppendEntriesResponse{})
+	err := ungreeted.AppendEntries("a", raft.ServerAddress(p.options.Address), &heartbeat, &raft.AppendEntriesResponse{})
 	if err == nil || p.status().Term >= 99 || !strings.Contains(p.log(), "another cluster") {
 		t.Errorf("a heartbeat was not refused: %v", err)
 	}
@@ -126,7 +124,6 @@ func TestFoundersAgreeOnOneID(t *testing.T) {
 		{empty, description{ID: "a"}, `the address of "c", c:1, leads to "a"`},
 		{empty, founded, "the cluster copied"},
 		{description{IsEmpty: true}, empty, "^the cluster [A-Z2-7]{26}"},
-		{empty, description{isLegacy: true}, "without an id.*nil"},
 		{empty, description{Cluster: newCluster(), Members: map[string]string{"c": "c:1"}}, "other members"},
 	} {
 		one.a.ID, one.c.ID = "a", cmp.Or(one.c.ID, "c")

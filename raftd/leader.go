@@ -8,8 +8,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// idAt returns the id of the member with an address; empty if there is none. Raft knows the id of a leader only from its
-// requests, and those of memoir 0.5 have none.
+// idAt returns the id of the member with an address; empty if there is none.
 func (n *node) idAt(address raft.ServerAddress) string {
 	if string(address) == n.options.Advertise {
 		return n.options.ID

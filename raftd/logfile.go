@@ -23,7 +23,6 @@ type logFile struct {
 }
 
 func openLogFile(path string, lockTimeout time.Duration) (*logFile, error) {
-	// Not NoFreelistSync: the Bolt of memoir 0.5 could not open the file after a rollback.
 	f := &logFile{path: path, options: &bolt.Options{Timeout: lockTimeout}}
 	return f, f.open()
 }

@@ -106,7 +106,7 @@ func (n *node) changeMembers(kind byte, data []byte) ([]byte, error) {
 	switch {
 	case kind == kindAdmit:
 		if own, _ := n.network.identity.get(); own.ID != "" && own.ID != asked.ClusterID {
-			return nil, fail(refused, "%q lacks the id of this cluster, which needs the raftd of memoir 0.6", asked.ID)
+			return nil, fail(refused, "%q lacks the id of this cluster", asked.ID)
 		}
 		if isMember {
 			if err := n.removeForgetful(known); err != nil {

@@ -80,7 +80,6 @@ func (w *network) route(conn net.Conn, answer answerer) {
 	host, _, _ := net.SplitHostPort(conn.RemoteAddr().String())
 	validity, err := w.checkPeer(other, host)
 	if err != nil {
-		explainRefusal(conn, in, err)
 		conn.Close()
 		return
 	}

@@ -43,13 +43,6 @@ func (p *peer) connect() (net.Conn, error) {
 		conn.Close()
 		return nil, unreachable{err}
 	}
-	if other.isLegacy {
-		// memoir 0.5 takes only frames after the greeting.
-		conn.Close()
-		if conn, err = p.open(); err != nil {
-			return nil, err
-		}
-	}
 	return closeAfter(validity, conn), nil
 }
 

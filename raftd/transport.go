@@ -72,8 +72,7 @@ func isHeartbeat(request *raft.AppendEntriesRequest) bool {
 func heartbeatOf(leader options, term uint64) *raft.AppendEntriesRequest {
 	address := []byte(leader.Advertise)
 	header := raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(leader.ID), Addr: address}
-	//lint:ignore SA1019 memoir 0.5 reads only the field Leader
-	return &raft.AppendEntriesRequest{RPCHeader: header, Term: term, Leader: address}
+	return &raft.AppendEntriesRequest{RPCHeader: header, Term: term}
 }
 
 // after returns the request without entries that follows another.
@@ -161,20 +160,13 @@ func (t *transport) InstallSnapshot(
 	return err
 }
 
-// RequestPreVote grants the pre-vote of a running node of memoir 0.5, whose Raft would close the connection. Otherwise,
-// a majority that includes such a node might never elect a leader. It probes each time, since a node can be rolled back.
-//
-// Safety: a pre-vote only permits an election, in which that node votes by the usual rules.
+// RequestPreVote repeats a refused request for a while, if the voter cannot win the election itself.
 func (t *transport) RequestPreVote(
 	id raft.ServerID, address raft.ServerAddress, request *raft.RequestPreVoteRequest, response *raft.RequestPreVoteResponse,
 ) error {
 	voter, err := t.network.member(member{ID: string(id), Address: string(address)}).probe()
 	if err != nil {
 		return err
-	}
-	if voter.isLegacy {
-		response.Term, response.Granted = request.Term, true
-		return nil
 	}
 	// A voter refuses until it misses the leader, too. It then wins the election itself, unless its log is shorter. In
 	// that case, Raft would ask it again only after another timeout.

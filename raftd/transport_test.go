@@ -170,8 +170,8 @@ func TestChoosesASuccessorThatIsAliveAndUpToDate(t *testing.T) {
 }
 
 func TestSendsNothingToAnotherMemberAtTheAddress(t *testing.T) {
-	current, legacy := startFollower(t), newFakePeer(acceptAll)
-	for id, at := range map[string]string{"a": current.options.Address, legacy.address: legacy.address} {
+	current, fake := startFollower(t), newFakePeer(acceptAll)
+	for id, at := range map[string]string{"a": current.options.Address, fake.address: fake.address} {
 		sender, address := newTransport(newNetwork(), &storage{}), raft.ServerAddress(at)
 		heartbeat := heartbeatOf(sender.network.options, 1)
 		check(sender.AppendEntries(raft.ServerID(id), address, heartbeat, &raft.AppendEntriesResponse{})) // fills the pool
