@@ -31,12 +31,15 @@ import type { TypeOf } from '../codecs/values/codec.js';
  * library's list of all issues. If the schema would silently drop a key, such as a misspelled one, memoir throws
  * `UnknownField`.
  *
- * An update can still give an absent field its default, and `put` transforms the whole row.
- * That option's checks validate each row twice, unless its Zod schema has only types and limits. They do not cover
- * folds, erasures or migration steps. A transform must not modify its argument, or change the keys of a record. To keep
- * the result of a transform typed, state its type: `.transform(slugOf).pipe(z.string())`. Schemas must be synchronous.
- * Run asynchronous checks before the transaction. In a state machine, a default must not read the clock or generate a
- * random id: put such a default in the schema of the command.
+ * A write also throws `RowInvalid` unless the schema accepts its own output unchanged, and so does an update in which
+ * the schema would change a value that the update leaves alone. An update can still give an absent field its default,
+ * and `put` transforms the whole row. These checks validate each row twice, unless its Zod schema has only types and
+ * limits. They do not cover folds, erasures or migration steps.
+ *
+ * A transform must not modify its argument, or change the keys of a record. To keep the result of a transform typed,
+ * state its type: `.transform(slugOf).pipe(z.string())`. Schemas must be synchronous. Run asynchronous checks before
+ * the transaction. In a state machine, a default must not read the clock or generate a random id: put such a default in
+ * the schema of the command.
  *
  * On Node, a store from `memoir` compiles the Zod schema of each table, which can halve the time of a write. It
  * compiles scalars with Zod's own checks and formats, enums, literals, objects, arrays, records with string keys,

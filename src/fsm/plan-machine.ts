@@ -59,17 +59,7 @@ export interface MachinePlan {
 /** @throws `DefinitionInvalid` */
 export function planMachine(options: MachineOptions, hosting: Hosting | undefined): MachinePlan {
   checkOptions(options, hosting !== undefined);
-  const {
-    commands,
-    effects,
-    skipBackfill,
-    rebuild,
-    record = false,
-    onInvalid,
-    contiguous,
-    previous,
-    ...rest
-  } = options;
+  const { commands, effects, skipBackfill, rebuild, record, onInvalid, contiguous, previous, ...rest } = options;
   const isActive = hosting?.isActive === true;
   const development = options.mode !== 'production';
   const unrecorded = { ...checkPreviousOptions(previous), development };
@@ -102,20 +92,16 @@ export function planMachine(options: MachineOptions, hosting: Hosting | undefine
     const setup = attached!;
     const setTime = (at: number): void => void (now = at);
     const writeSets = hosting && new WriteSets(store, setTime);
-    const ofNode = hosting && {
-      [OUTBOX]: outboxCommand(),
-      [WRITE_SET]: writeSetCommand(),
-      [RETRY_TIMER]: retryTimerCommand(setup),
-    };
     const own = commands as Readonly<Record<string, AnyCommand>>;
-    const all = { ...own, ...setupCommands(setup), ...ofNode };
+    const all = { ...own, ...setupCommands(setup), ...(hosting && nodeCommands(setup)) };
     const applier = new EntryApplier({
       store,
       guard,
       setup,
       commands: new Map(Object.entries(all)),
       codec: options.codec ?? json,
-      recorder: isActive && record !== false ? new EntryRecorder(own, record, setup.hosted) : undefined,
+      recorder:
+        isActive && record !== undefined && record !== false ? new EntryRecorder(own, record, setup.hosted) : undefined,
       onInvalid: onInvalid ?? 'halt',
       hasSameInputs: isActive,
       contiguous: contiguous ?? false,
@@ -128,6 +114,10 @@ export function planMachine(options: MachineOptions, hosting: Hosting | undefine
     return new ReplicatedFsm({ store, applier, guard, setup, writeSets, commandNames: Object.keys(commands) });
   };
   return { storeOptions, complete };
+}
+
+function nodeCommands(setup: MachineSetup) {
+  return { [OUTBOX]: outboxCommand(), [WRITE_SET]: writeSetCommand(), [RETRY_TIMER]: retryTimerCommand(setup) };
 }
 
 /** Warnings are delivered between the entries of a group, which share one purity guard. */

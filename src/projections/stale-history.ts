@@ -1,7 +1,5 @@
 import { show, type MemoirError } from '../platform/errors.js';
 import type { ProjectionParts } from './projections-feature.js';
-import type { AnyBatch } from '../log/batch.js';
-import { projectionStatus } from '../log/system-catalog/projection-versions.js';
 import type { OffsetRange } from '../log/history/archive.js';
 import type { Steps } from '../platform/async/steps.js';
 import type { Pacer } from '../platform/scheduling/pacer.js';
@@ -58,26 +56,9 @@ export function* warnOfStaleDiff(parts: ProjectionParts, from: number, to: numbe
   }
 }
 
-/** Warns if a search of the log passes a batch that was written without the projection of a table that it reads. */
-export function warnIfMissed(
-  parts: ProjectionParts,
-  read: readonly string[],
-  { offset, sequences = {} }: AnyBatch,
-): void {
-  for (const { name: projection, tables } of parts.settings.projections) {
-    const status = projectionStatus(sequences, projection);
-    // The first batch has the versions of all projections of its writer.
-    const isMissed = offset === 1 ? status === undefined : status === 'missed';
-    const table = isMissed ? read.find((name) => tables.has(name)) : undefined;
-    if (table === undefined) continue;
-    const message = `batch ${offset} was written without the projection ${projection}`;
-    warnOfMissingRows(parts, 'firstWhere', { table, projection }, { message });
-  }
-}
-
 function warnOfMissingRows(
   { settings }: ProjectionParts,
-  method: 'history' | 'diff' | 'firstWhere',
+  method: 'history' | 'diff',
   { table, projection }: { readonly table: string; readonly projection: string },
   { message }: { readonly message: string },
 ): void {

@@ -45,11 +45,8 @@ export async function deciderStateAt<T extends Tables, E extends Events, S, F ex
 ): Promise<DeciderState<S>> {
   checkOptions('deciderStateAt', options, ['from', 'signal']);
   const past = internalsOf(store)[PAST]?.();
-  if (past?.foldStream === undefined) {
-    const message = 'deciderStateAt needs the store itself, not a wrapper or one of an older memoir';
-    throw new MemoirError('OptionInvalid', message);
-  }
-  const { foldStream } = past;
-  const work = (view: ViewFacade) => foldStream(view, { ...options, stream, by });
+  if (past === undefined)
+    throw new MemoirError('OptionInvalid', 'deciderStateAt needs the store itself, not a wrapper');
+  const work = (view: ViewFacade) => past.foldStream(view, { ...options, stream, by });
   return runSteps(past.workAt(at, work, { signal: options.signal, label: 'deciderStateAt()' }));
 }

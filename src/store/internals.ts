@@ -45,7 +45,6 @@ export const STORED_LAST_BATCH = Symbol.for('memoir.storedLastBatch');
 /** The internals of every store of `memoir`. */
 export interface ReaderInternals {
   [HISTOGRAMS](): Histograms;
-  /** Absent in version 0.4. */
   [PAST](): PastReads;
   /** @throws `StoreClosed` */
   [SETUP](): StoreSetup;
@@ -54,21 +53,21 @@ export interface ReaderInternals {
 /** Reads of the past that load only what they need. */
 export interface PastReads {
   workAt<A>(point: number | Date | Position, work: PastWork<A>, options: PastWorkOptions): Steps<A>;
-  /** By table: the offset before which its states are recomputed. Absent before version 0.10, as is the next. */
-  boundaries?(): ReadonlyMap<string, number>;
-  converter?(signal?: Abort): BatchConverter;
+  /** By table: the offset before which its states are recomputed. */
+  boundaries(): ReadonlyMap<string, number>;
+  converter(signal?: Abort): BatchConverter;
   batches(from: number, to: number): Promise<readonly AnyBatch[]>;
-  /** Work for `workAt`. Absent before version 0.10. */
-  readonly foldStream?: <S>(view: ViewFacade, fold: StreamFold<S>) => Steps<DeciderState<S>>;
-  /** True if a logged deletion only marks versions that an erasure has removed. Absent before version 0.10. */
-  isRemoval?(table: string, change: { readonly kind: ChangeKind; readonly offset: number }): boolean;
+  /** Work for `workAt`. */
+  readonly foldStream: <S>(view: ViewFacade, fold: StreamFold<S>) => Steps<DeciderState<S>>;
+  /** True if a logged deletion only marks versions that an erasure has removed. */
+  isRemoval(table: string, change: { readonly kind: ChangeKind; readonly offset: number }): boolean;
   timeline(query: (view: never) => unknown, options: TimelineOptions): Observable<TimelinePoint<unknown>>;
 }
 
 /** The internals of the stores that run transactions. */
 export interface WriterInternals extends HasWrittenBatches {
   readonly [IS_ASYNC]: boolean;
-  /** True while a call of `erase` or `restore` is pending, which delays `close`. Absent before version 0.11. */
+  /** True while a call of `erase` or `restore` is pending, which delays `close`. */
   readonly [IS_REWRITING]: boolean;
   /** As `lastBatch`, without a copy of its changes. */
   [STORED_LAST_BATCH](): AnyBatch | undefined;
@@ -83,13 +82,13 @@ export interface MachineInternals extends ReaderInternals {
   [COMPACT](before: number): unknown;
 }
 
-/** The internals of the stores that write to a durable log. Absent up to version 0.5. */
+/** The internals of the stores that write to a durable log. */
 export interface LoggedInternals {
   /** @throws `StoreClosed`, `OptionInvalid` */
   [CONSUMER_ADMIN](): ConsumerAdmin;
 }
 
-/** The internals of the stores on a shared log. Absent up to version 0.8. */
+/** The internals of the stores on a shared log. */
 export interface SharedInternals {
   /**
    * If the head of the log cannot be confirmed, transactions with this body reject with `LogRefused` instead of their
@@ -127,23 +126,23 @@ export interface StoreSetup {
   readonly findFloor: () => Promise<void>;
   /** The store's `environment` option. */
   readonly environment?: string | undefined;
-  /** Says how the log's environment differs from the store's, if it does. Absent in version 0.4. */
-  readonly environmentMismatch?: () => string | undefined;
-  /** See copy-validity.ts. Both are absent in version 0.4. */
-  readonly tableVersions?: () => ReadonlyMap<string, TableVersion>;
-  readonly tablesOutdatedBy?: (batch: AnyBatch) => readonly string[];
-  /** Reads a snapshot of the store with its codec. Absent in version 0.4. */
-  readonly readSnapshot?: (bytes: Uint8Array) => Promise<VerifiedSnapshot>;
-  /** The name of that codec. Absent before version 0.6. */
-  readonly codec?: string;
-  /** Lists a stopped projection of the previous store in `stats` until it closes. Absent before version 0.7. */
-  readonly adoptStopped?: (projected: object, failure: MemoirError | undefined) => void;
-  /** See `ErasedLineages.has`. Absent before version 0.9. */
-  readonly isInErasedLineage?: (batch: Position) => boolean;
+  /** Says how the log's environment differs from the store's, if it does. */
+  readonly environmentMismatch: () => string | undefined;
+  /** See copy-validity.ts. */
+  readonly tableVersions: () => ReadonlyMap<string, TableVersion>;
+  readonly tablesOutdatedBy: (batch: AnyBatch) => readonly string[];
+  /** Reads a snapshot of the store with its codec. */
+  readonly readSnapshot: (bytes: Uint8Array) => Promise<VerifiedSnapshot>;
+  /** The name of that codec. */
+  readonly codec: string;
+  /** Lists a stopped projection of the previous store in `stats` until it closes. */
+  readonly adoptStopped: (projected: object, failure: MemoirError | undefined) => void;
+  /** See `ErasedLineages.has`. */
+  readonly isInErasedLineage: (batch: Position) => boolean;
   /** A replica of 0.12 in the same process asks for the erased values only if it finds this. */
   readonly erasures: 'handled';
-  /** Throws if a mirror needs the option `environment`, and the store lacks it. Absent before version 0.9. */
-  readonly checkEnvironment?: () => void;
+  /** Throws if a mirror needs the option `environment`, and the store lacks it. */
+  readonly checkEnvironment: () => void;
   /** Only for a node's store: true once it runs another state machine, so that this setup is out of date. */
   readonly isReplaced?: () => boolean;
   /** Undefined for a store without a schema history. */

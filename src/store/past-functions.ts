@@ -74,11 +74,8 @@ export async function readAt<
 ): Promise<A> {
   checkArguments('readAt', store, query);
   checkOptions('readAt', options, ['signal', 'projections']);
-  if (options.projections !== undefined && internalsOf(store)[PAST]?.().boundaries === undefined)
-    throw new MemoirError(
-      'OptionInvalid',
-      'projections needs the store itself, not a wrapper or one of an older memoir',
-    );
+  if (options.projections !== undefined && internalsOf(store)[PAST] === undefined)
+    throw new MemoirError('OptionInvalid', 'projections needs the store itself, not a wrapper');
   return (await runSteps(workOnPast(store, at, queryWork(query), { ...options, label: 'readAt()' }))) as A;
 }
 
@@ -116,10 +113,10 @@ export function timeline<S extends Tables, E extends Events, A, const P extends 
   checkArguments('timeline', store, query);
   const past = internalsOf(store)[PAST]?.();
   if (past !== undefined) return past.timeline(query, options) as Observable<TimelinePoint<A>>;
-  throw new MemoirError('OptionInvalid', 'timeline needs the store itself, not a wrapper or one of an older memoir');
+  throw new MemoirError('OptionInvalid', 'timeline needs the store itself, not a wrapper');
 }
 
-/** As `PastReads.workAt`. A user's wrapper of a store, or a store of version 0.4, loads its whole state. */
+/** As `PastReads.workAt`. A user's wrapper of a store loads its whole state. */
 export function* workOnPast<A>(
   store: Pick<ReadableStore<Tables>, 'asOfAsync'>,
   point: number | Date | Position,

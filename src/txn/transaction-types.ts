@@ -114,8 +114,8 @@ export interface TransactOptions<S extends Tables = Tables> {
    */
   readonly input?: unknown;
   /**
-   * Appends a batch even if nothing changed, so that subscribers see it and its id is remembered. Without this option,
-   * `onError` gets a warning if an empty transaction is retried with the same id and then writes. `false` disables it.
+   * Appends a batch even if nothing changed, so that subscribers see it and its id is remembered. With `false`, an
+   * empty transaction that is retried with the same id runs again.
    * Default: true with an `id`, and otherwise false.
    */
   readonly evenEmpty?: boolean;

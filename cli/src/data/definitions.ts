@@ -154,7 +154,7 @@ function refuseOlderCopy(path: string, version: string): void {
   throw new Failure(
     EXIT.usage,
     `${path} uses memoir ${version}, which is older than this command line (${manifest.version}): ` +
-      'run "npx memoir" in the folder of that program',
+      'run "npx --no-install memoir" in the folder of that program',
   );
 }
 

@@ -22,7 +22,7 @@ export function writerOf(tx: unknown, { name }: TableSchema): Writer {
 
 /** Checks the references of further rows at the end of the transaction. */
 export function deferReferences(writer: Writer): void {
-  writer[DEFER_CONSTRAINTS]?.();
+  writer[DEFER_CONSTRAINTS]();
 }
 
 /** The key by which `get` finds a row; undefined if the row lacks a part of it. */

@@ -37,8 +37,14 @@ export interface EventOptions<D> {
   readonly migrate?: { readonly [version: number]: (data: never, batch: EventOrigin) => unknown };
   /**
    * Declares which fields hold personal data, and whose; `erase` then replaces exactly these fields. Pass a list if
-   * they belong to several people, or an empty list if there are none. Default: `erase` searches the event's data for
-   * the erased strings.
+   * they belong to several people, or an empty list if there are none. `erase` requires it on every event type.
+   *
+   * If a migration step computes a personal field, older events store the fields that the step reads, so declare those
+   * too, with the same field of the row in `from`. Keep them in the type as optional fields; adding them again warns
+   * with `NameSuspicious`. Their replacements must fit the stored types, so `undefined` does not replace a field that
+   * was required. From them, the step must compute the replacement of the personal field. If the step changes the type
+   * of a field, let the schema accept a replacement of the stored type, and let the step leave it unchanged. Until
+   * then, `erase` refuses to erase such an event.
    */
   readonly personal?: NoInfer<PersonalFields<D> | readonly PersonalFields<D>[]>;
 }

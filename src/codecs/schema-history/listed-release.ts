@@ -1,6 +1,6 @@
 import type { Definition, Definitions } from './release-recorder.js';
 import { releaseDigests } from './add-release.js';
-import type { OwnRelease, Releases } from './releases.js';
+import type { Releases } from './releases.js';
 import type { Release, SchemaHistory } from './schema-history.js';
 import type { TableSchema } from '../schema/store-schema.js';
 import { systemTable } from '../schema/table-roles.js';
@@ -9,7 +9,7 @@ import { getOrInsert } from '../../platform/collections/maps.js';
 import { MemoirError } from '../../platform/errors.js';
 
 /** Everything that a log records about a release, as plain data. Functions are represented by their names. */
-export interface DescribedRelease extends OwnRelease {
+export interface DescribedRelease extends Definitions {
   readonly upgrades: readonly string[];
   /** For each upgrade, the tables and fields that it reads. */
   readonly reads: readonly (readonly string[])[];

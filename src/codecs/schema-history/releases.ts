@@ -38,9 +38,6 @@ export interface CaughtUpHistory {
 /** Adds the releases that a log has missed to its history. */
 export type CatchUp = (found: FoundHistory) => CaughtUpHistory;
 
-/** The definitions that a store was opened with. Exported because `.d.ts` files generated with 0.4 may refer to it. */
-export type OwnRelease = Definitions;
-
 /** A schema of a running store. */
 export interface RunningSchema extends StoreSchema {
   readonly tables: Definitions['tables'];
@@ -50,7 +47,7 @@ export interface RunningSchema extends StoreSchema {
 
 /** The history of a log, as a running store knows it, and the place of the store's own release in it. */
 export class Releases {
-  own: OwnRelease;
+  own: Definitions;
   #found: FoundHistory = { history: emptyHistory(), recorded: 0, newest: undefined };
   #catchUp: CatchUp = (found) => found;
   /** The history that was found, with the releases that the log has missed. */
@@ -68,7 +65,7 @@ export class Releases {
   /** The number of releases that the data had when they were opened. */
   #countAtStart = 0;
 
-  constructor(own: OwnRelease) {
+  constructor(own: Definitions) {
     this.own = own;
   }
 
@@ -107,7 +104,7 @@ export class Releases {
   }
 
   /** Switches to a node's next release, which has the same tables. @param written the store's schema until now */
-  continueAs({ nodeRelease, drop = [] }: OwnRelease, written: StoreSchema): void {
+  continueAs({ nodeRelease, drop = [] }: Definitions, written: StoreSchema): void {
     this.own = { ...this.own, nodeRelease, drop };
     this.start([written]);
   }
@@ -205,7 +202,7 @@ export class Releases {
     return this.#newerEffects;
   }
 
-  #forSameLog(own: OwnRelease): Releases {
+  #forSameLog(own: Definitions): Releases {
     const other = new Releases(own);
     other.isSingleStore = this.isSingleStore;
     other.#countAtStart = this.#countAtStart;

@@ -150,7 +150,7 @@ export interface TableWriter<R, K, I, W = unknown> extends TableReader<R, K, I> 
   put(row: Written<R, W>): R;
   /**
    * Updates a row and returns it as stored. Pass the fields to change, or a function that takes the current row and
-   * returns the new row. Undefined removes an optional field, unless the store's `undefinedInPatch` refuses the patch.
+   * returns the new row. To remove an optional field, pass a function: a patch with `undefined` throws `RowInvalid`.
    *
    * @throws `RowNotFound`; `KeyChanged` if the update changes the primary key; and the errors of `insert`
    */

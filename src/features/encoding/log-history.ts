@@ -44,7 +44,7 @@ export async function newestStoredSchema(log: ReadableLog): Promise<StoreSchema 
 }
 
 /** The schemas that the current state was written with, and all that the log can list without reading its entries. */
-export async function olderSchemas(log: Log): Promise<readonly StoreSchema[]> {
+async function olderSchemas(log: Log): Promise<readonly StoreSchema[]> {
   const snapshot = await snapshotSchema(log);
   const ranges = log.schemas?.() ?? (await schemasAfter(log, snapshot?.offset ?? 0));
   const distinct = ranges.filter(({ schema }, i) => schema.fingerprint !== ranges[i - 1]?.schema.fingerprint);

@@ -70,7 +70,7 @@ export class PreparedErasure {
     this.redactor.checkWith(checkReplacements(parts));
     this.cascaded = new CascadedTexts(parts, referrers.cascaded);
     const { findings } = this.redactor;
-    const unchosen = request.texts === undefined ? { texts: [] } : texts.own();
+    const unchosen = request.texts === undefined ? { texts: [], spared: [] } : texts.own();
     this.#unchosen = new UnchosenTexts(parts, unchosen, findings);
     this.#leftovers = new Leftovers(parts, [this.cascaded, this.#unchosen]);
     this.undeclared = new UndeclaredSearch(parts, this.#plan, referrers.cascaded, unchosen.texts);

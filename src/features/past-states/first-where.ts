@@ -66,7 +66,7 @@ function* firstCommitted(
   }
 }
 
-export function checkCondition(condition: unknown): void {
+function checkCondition(condition: unknown): void {
   if (typeof condition === 'function') return;
   throw new MemoirError('OptionInvalid', `a condition must be a function of a view, got ${show(condition)}`);
 }

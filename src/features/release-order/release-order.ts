@@ -129,7 +129,8 @@ export class ReleaseOrder {
       const isTakenBack = this.#isAbandoned(release) || release.wasRefused === true;
       // Data that the running release defines must survive a rollback, and an import, which can be newer than the list.
       const sparesOwn = hasData && (isNewer || isTakenBack || !isOfSet);
-      // All drops are skipped if their extent is unknown: with `'all'`, or with a script's partial definitions.
+      // All drops are skipped if their extent is unknown: with the `'all'` that 0.12 and older can have listed, or
+      // with a script's partial definitions.
       const sparesAll = hasData && isTakenBack && (release.drop === 'all' || this.number === Infinity);
       const applied = sparesAll ? { ...release, drop: [] } : release;
       const { history, ...place } = this.#withRelease(result.history, applied, isIncomplete(found), sparesOwn);

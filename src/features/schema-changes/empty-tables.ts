@@ -3,14 +3,12 @@
 import type { CurrentSchema } from '../../codecs/evolution/current-schema.js';
 import { checkReadable, unreadableTables } from '../../codecs/evolution/incompatibilities.js';
 import { SchemaMapping } from '../../codecs/evolution/schema-mapping.js';
-import { hasName } from '../../codecs/schema-history/schema-history.js';
 import type { ByteCodec } from '../../codecs/schema/byte-codec.js';
 import type { StoreSchema } from '../../codecs/schema/store-schema.js';
 import type { ReadableLog } from '../../log/byte-log.js';
 import { schemaInNotes } from '../../log/format/schema-notes.js';
 import { schemasAfter } from '../encoding/log-history.js';
 import { snapshotSchema } from '../../log/format/stored-schemas.js';
-import type { ReleaseWarning } from './name-warnings.js';
 import { changeOf, type ReleaseChange } from './release-changes.js';
 import { withoutRows, type TableSearch } from './row-search.js';
 
@@ -50,22 +48,6 @@ async function schemasOfState(log: ReadableLog, current: CurrentSchema) {
   const ranges = await schemasAfter(log, snapshot?.offset ?? 0);
   const ofBatches = ranges.map(({ schema, to }) => use(schemaInNotes(schema.notes), to, 'the log'));
   return snapshot === undefined ? ofBatches : [use(snapshot.schema, snapshot.offset, 'the snapshot'), ...ofBatches];
-}
-
-/** Removes the refusals of `drop: 'all'` that concern only tables without rows. */
-export async function withoutEmptyTables(
-  found: readonly ReleaseWarning[],
-  { written, current, history }: SchemaMapping,
-  log: ReadableLog,
-  codec: ByteCodec,
-): Promise<readonly ReleaseWarning[]> {
-  if (!current.releases!.ignoresEmptyTables(written)) return found;
-  const idsOf = ({ level, fields: { table } }: ReleaseWarning): string[] =>
-    level === 'refusal' && table !== undefined
-      ? history.tables.filter((one) => hasName(one, table)).map(({ ids }) => ids[0]!)
-      : [];
-  const empty = await withoutRows({ log, current, codec }, new Map(found.flatMap(idsOf).map((id) => [id, log.head])));
-  return found.filter((one) => idsOf(one).length === 0 || idsOf(one).some((id) => !empty.has(id)));
 }
 
 /** Lists the redefined empty tables, for the plan of a release that can open the log. */

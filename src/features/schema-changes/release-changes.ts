@@ -42,8 +42,6 @@ export interface Turnover {
   readonly added: readonly Added[];
   /** True for the fields of rows that a step converts. */
   readonly isMigrated?: boolean;
-  /** True if the turnover belongs to an earlier release. */
-  readonly isPast?: boolean;
 }
 
 /** A table, an event type or a field. */

@@ -183,7 +183,7 @@ export class HostedState {
 
   /**
    * Requires a release to name the removed tables of a log-based projection in `drop`, since a cluster may lack the
-   * history to rebuild them. For folds this only warns, since memoir 0.6 allows it.
+   * history to rebuild them. For folds this only warns, since stored activations can have them.
    *
    * @throws `SchemaIncompatible`
    */

@@ -4,6 +4,7 @@
 // A machine marks the entries that it encodes unless it has applied older ones and has not switched. So a new log
 // begins with the current rules, and an older one waits for its operator.
 
+import { json } from '../../codecs/json/json-codec.js';
 import { lockDates } from '../../codecs/values/read-only-dates.js';
 import { protect } from '../../codecs/values/protect.js';
 import { guardRow } from '../../codecs/values/row-guards.js';
@@ -43,7 +44,7 @@ export class RuleSwitch {
 
   /** Takes the rules of a snapshot before it is loaded, since they say whether its rows are frozen. */
   beforeRestore(bytes: Uint8Array, codec: ByteCodec = this.#parts.settings.codec): void {
-    this.#use(rulesIn(summarizeSnapshot(bytes, [codec]).sequences, this.#unrecorded));
+    this.#use(rulesIn(summarizeSnapshot(bytes, [json, codec]).sequences, this.#unrecorded));
   }
 
   /** Takes the rules of the present state. Call after a restore, even a failed one. */

@@ -7,7 +7,7 @@ import type { TableStatistics } from '../../engine/views/statistics.js';
 import type { Condition } from '../checked-query.js';
 import { isComparison } from './comparisons.js';
 import { compileCondition, conjunctsOf } from './condition.js';
-import { isLowerCase, topLevelField } from './index-coverage.js';
+import { topLevelField } from './index-coverage.js';
 import { keyFor, scansFor, type Scan } from './index-scan.js';
 import type { Read } from './plan-types.js';
 import { typeOf } from './values.js';
@@ -45,7 +45,7 @@ export function exactRangesOf(read: Read, table: TableStatistics): ExactRanges |
   const filters = filtersOf(read);
   for (const { scan, position } of scansFor(read, table)) {
     const index = table.indexes[position]!.plan;
-    if (isLowerCase(index) || scan.sorted.length < (read.order?.length ?? 0)) continue;
+    if (index.lower || scan.sorted.length < (read.order?.length ?? 0)) continue;
     const ranges = index.kind === 'each' ? onElement(scan, filters) : onFields(scan, index, filters, table);
     if (ranges !== undefined) return ranges;
   }

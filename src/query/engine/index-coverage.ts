@@ -15,14 +15,6 @@ export type KeyCondition = Membership | Comparison;
 /** The conditions that can narrow a scan, for a field of the index. */
 export type ConditionsOn = (field: string) => readonly KeyCondition[];
 
-/**
- * True if an index has its strings in lower case. The command line plans reads on the views of a program's own copy of
- * memoir, and in version 0.3 only `fold` shows this: its definitions have no `lower`.
- */
-export function isLowerCase(index: Pick<IndexDefinition, 'fold'> & { readonly lower?: boolean }): boolean {
-  return index.lower ?? index.fold('A') === 'a';
-}
-
 /** The field that a path names; undefined for a nested value, which no index can have. */
 export function topLevelField(path: Path): string | undefined {
   return path.length === 1 ? path[0] : undefined;

@@ -3,7 +3,7 @@ import type { TableDefinition } from '../../codecs/definitions/table.js';
 import type { Key, KeyPart } from '../../codecs/keys/key.js';
 import { WITH_PRIMARY_KEY, type TableStatistics } from '../../engine/views/statistics.js';
 import { INEQUALITIES, isComparison, isInequality } from './comparisons.js';
-import { conditionsFor, isLowerCase, topLevelField, type ConditionsOn, type KeyCondition } from './index-coverage.js';
+import { conditionsFor, topLevelField, type ConditionsOn, type KeyCondition } from './index-coverage.js';
 import type { IndexScan, Plan, PrefixPart, Read } from './plan-types.js';
 import { idOf } from './values.js';
 
@@ -105,7 +105,7 @@ function scanOf(
   const isUnique = unique && prefixLength === named.length;
 
   // Entries with equal keys are in the order of the primary key, so a range can continue into its fields.
-  const entryFields = kind === 'primaryKey' || isLowerCase(index) ? named : [...named, ...table.primaryKey];
+  const entryFields = kind === 'primaryKey' || index.lower ? named : [...named, ...table.primaryKey];
   // The conditions for an `each` index are on the element, so they cannot bound the primary key that follows it.
   const boundedField = (kind === 'each' ? named : entryFields)[prefixLength];
   const bounds = isUnique || boundedField === undefined ? {} : boundsOf(usableOn(boundedField));
@@ -117,12 +117,12 @@ function scanOf(
 /** True if an index can match a join key exactly. That is required, because the executor does not recheck it. */
 function canLookUp(index: IndexDefinition, key: readonly string[]): boolean {
   const repeatsField = new Set(key).size < key.length;
-  return index.kind !== 'each' && !isLowerCase(index) && !repeatsField;
+  return index.kind !== 'each' && !index.lower && !repeatsField;
 }
 
 /** True if an index's case suits a condition. Lower-casing preserves equality and prefixes, but not order. */
 function fitsCase(index: IndexDefinition, { kind, ignoreCase }: KeyCondition): boolean {
-  return isLowerCase(index) ? kind === 'in' || kind === 'startsWith' : !ignoreCase;
+  return index.lower ? kind === 'in' || kind === 'startsWith' : !ignoreCase;
 }
 
 interface Prefixes {
@@ -178,7 +178,7 @@ function boundsOf(conditions: readonly KeyCondition[]): IndexScan['bounds'] {
 type SortFields = readonly (string | undefined)[];
 
 function sortFieldsOf(index: IndexDefinition, entryFields: readonly string[]): SortFields {
-  if (isLowerCase(index)) return [];
+  if (index.lower) return [];
   return index.kind === 'each' ? [undefined, ...entryFields.slice(1)] : entryFields;
 }
 

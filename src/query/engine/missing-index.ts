@@ -3,7 +3,7 @@ import type { TableDefinition } from '../../codecs/definitions/table.js';
 import type { TableStatistics } from '../../engine/views/statistics.js';
 import { isInequality } from './comparisons.js';
 import { conjunctsOf } from './condition.js';
-import { elementConditionsOf, isLowerCase, isRequired, keyConditionsOf, topLevelField } from './index-coverage.js';
+import { elementConditionsOf, isRequired, keyConditionsOf, topLevelField } from './index-coverage.js';
 import type { KeyCondition } from './index-coverage.js';
 import { isFullScan } from './index-scan.js';
 import type { Plan, Read } from './plan-types.js';
@@ -74,7 +74,7 @@ function isAsGood(index: IndexDefinition, ideal: IdealIndex, read: Read, table: 
     equal.includes(field) || following.includes(field) || isRequired(table, field);
   if (sparse && !named.every(isInEveryMatch)) return false;
   const needsExactCase = following.length > 0 || read.key.length > 0;
-  if (needsExactCase && isLowerCase(index)) return false;
+  if (needsExactCase && index.lower) return false;
   const beginsWithEqual = equal.every((_, i) => equal.includes(named[i]!));
   const nextFields = [...named, ...table.primaryKey].slice(equal.length);
   return beginsWithEqual && following.every((field, i) => nextFields[i] === field);
@@ -98,7 +98,7 @@ function missingLowerIndex(read: Read, { definition, indexes }: TableStatistics)
     .filter(({ kind, ignoreCase }) => ignoreCase && (kind === 'in' || kind === 'startsWith'))
     .map(fieldOf);
   if (field === undefined) return undefined;
-  if (indexes.some(({ plan }) => isLowerCase(plan) && plan.named[0] === field)) return undefined;
+  if (indexes.some(({ plan }) => plan.lower && plan.named[0] === field)) return undefined;
   return `{ on: ${listOf([field])}, lower: true${sparseOption([field], definition)} }`;
 }
 

@@ -1,30 +1,14 @@
-import type { ByteLog, LogPlan } from '../../log/byte-log.js';
-import type { IndexableLog, IndexedLog } from '../../log/stored/indexed-log.js';
+import type { IndexedLog } from '../../log/stored/indexed-log.js';
 import { isCompacted } from '../../log/position.js';
 import type { Keep } from '../../log/retention/retention-options.js';
 import { binarySearch } from '../../platform/collections/binary-search.js';
 import type { Pacer } from '../../platform/scheduling/pacer.js';
 import type { Steps } from '../../platform/async/steps.js';
 import type { FullParts } from '../full-parts.js';
-import { recordBeyond } from './recorded-retention.js';
 
-/** What decides the retention of a log if the options of the store do not. */
-export interface LogDefaults {
-  readonly log: ByteLog & IndexableLog;
-  readonly plan: LogPlan;
-}
-
-/** What a log retains; `window` stands for the batches in memory. */
-export function retentionOf(
-  { retain, keep }: FullParts['settings'],
-  { streams }: FullParts['metadata'],
-  { log, plan }: LogDefaults,
-): Keep | 'window' {
-  if (retain !== undefined) return retain;
-  if (log.history === 'all' || (log.history === 'kept' && plan.snapshotEvery === undefined)) return 'all';
-  // Lift the default limit of an older release's folder once it has event streams: a decider needs all events.
-  if (log.markKept !== undefined && streams.size > 0) return 'all';
-  return recordBeyond(keep, log) ?? keep;
+/** What a store lets its log retain. Only `retain` sets a limit, whichever release has created the log. */
+export function retentionOf({ retain }: FullParts['settings']): Keep {
+  return retain ?? 'all';
 }
 
 /**

@@ -11,7 +11,7 @@ import { platform } from '../../platform/platform.js';
 import { settled, type Steps } from '../../platform/async/steps.js';
 import { definitionsOf } from '../../engine/tables/engine-definitions.js';
 import { withoutOldValues } from '../../txn/metadata/erases.js';
-import { recordSavedRetention } from '../archive/recorded-retention.js';
+import { recordRetention } from '../archive/recorded-retention.js';
 import type { FullParts } from '../full-parts.js';
 import { checkPlan } from '../opening/open-log.js';
 import { snapshotOf, wholeStateAt } from './whole-state.js';
@@ -37,7 +37,7 @@ export async function saveFork(parts: FullParts, plan: LogPlan, check: () => voi
     check();
     if (log.head > 0)
       throw new MemoirError('LogNotEmpty', `the log already has data up to offset ${log.head}: save to a new folder`);
-    recordSavedRetention(log, plan);
+    recordRetention(undefined, log, plan);
     const target = { log, codec: plan.codec };
     if (head > 0) await read.run((pacer) => writeHistory(parts, target, head, pacer)).finally(check);
   } finally {

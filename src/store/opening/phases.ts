@@ -23,19 +23,17 @@ export async function closeOnError<A>(resource: { close(): Promise<void> }, phas
   }
 }
 
-/** Prepares a log for a store that writes to it. Returns the settings, adjusted to what the log retains. */
-export async function prepareLog(given: FullSettings, log: ByteLog, plan: LogPlan): Promise<FullSettings> {
-  const settings = recordRetention(given, log, plan);
+/** Prepares a log for a store that writes to it. */
+export async function prepareLog(settings: FullSettings, log: ByteLog, plan: LogPlan): Promise<void> {
+  recordRetention(settings.retain, log, plan);
   if (log.warning !== undefined) settings.onError(log.warning);
   if (settings.snapshot !== undefined) await initializeLog(settings.snapshot, settings, log);
-  return settings;
 }
 
 /** Like `prepareLog`, but also deletes snapshots after the head, which in a shared log could be another process's. */
-export async function prepareExclusiveLog(given: FullSettings, log: ByteLog, plan: LogPlan): Promise<FullSettings> {
-  const settings = await prepareLog(given, log, plan);
+export async function prepareExclusiveLog(settings: FullSettings, log: ByteLog, plan: LogPlan): Promise<void> {
+  await prepareLog(settings, log, plan);
   await dropSnapshotsAfterHead(log);
-  return settings;
 }
 
 export type QueueOptions = Omit<CommitQueueParts, keyof CommitterParts | 'randomId'>;

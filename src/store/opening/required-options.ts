@@ -3,7 +3,6 @@
 
 import { requireEnvironmentFor } from '../../features/effects/environment.js';
 import type { LogPlan } from '../../log/byte-log.js';
-import { DEFAULT_KEEP } from '../../log/retention/retention-options.js';
 import { invalidDefinition, type MemoirError } from '../../platform/errors.js';
 import type { FullSettings } from '../full-settings.js';
 
@@ -15,13 +14,13 @@ export function checkRequiredOptions(settings: FullSettings, log: Limits, retain
   if (settings.outbox !== undefined) requireEnvironmentFor('effects', settings);
   if (settings.isForTool || retain !== undefined) return;
   if ((settings.options.keep ?? log.keep ?? 'all') !== 'all')
-    throw retainMissing('with `keep`, which can otherwise delete history from the log, and not only from memory');
+    throw retainMissing('with `keep`, which limits only the history in memory');
   if (log.hasDefaultLimit === true) throw defaultLimitError();
 }
 
-/** The error for a log that deletes old batches by default. */
+/** The error for a log whose database is not made to hold all history. */
 export function defaultLimitError(): MemoirError {
-  return retainMissing(`for this log, which otherwise retains only the last ${DEFAULT_KEEP.batches} batches`);
+  return retainMissing('for this log, whose database may be too small for all history');
 }
 
 function retainMissing(when: string): MemoirError {

@@ -1,10 +1,9 @@
 import type { NamedConsumers } from '../../features/consumers/named-consumers.js';
-import type { StoredMetadata } from '../../features/encoding/stored-metadata.js';
 import type { RecoveredState } from '../../features/snapshots/recovered-state.js';
 import { DEFAULT_KEEP } from '../../log/retention/retention-options.js';
 import { platform } from '../../platform/platform.js';
 import type { ArchivedLog } from '../archive/log-archive.js';
-import { retentionOf, type LogDefaults } from '../archive/retention-limit.js';
+import { retentionOf } from '../archive/retention-limit.js';
 import type { FullParts } from '../full-parts.js';
 import type { FullSettings } from '../full-settings.js';
 
@@ -14,14 +13,14 @@ const RECOVERED_MAX = 4096;
 /** Decides which batches recovery keeps in memory. */
 export interface HistoryWindow {
   /** The offset of the oldest batch to keep. Recovery raises it to the floor of the log if it is lower. */
-  readonly firstOffset: (snapshot: Pick<RecoveredState, 'head' | 'at'> | undefined, metadata: StoredMetadata) => number;
+  readonly firstOffset: (snapshot: Pick<RecoveredState, 'head' | 'at'> | undefined) => number;
   /** Tells retention which batches must stay in memory. Called before any are added. */
   readonly attach?: (parts: FullParts) => void;
 }
 
 /** True if old batches can be read synchronously when they are needed, so that recovery need not load them. */
-export function readsOnDemand({ retain }: FullSettings, log: ArchivedLog): boolean {
-  return retain !== 'window' && log.canIndex === true;
+export function readsOnDemand({ readsOnlyWindow }: FullSettings, log: ArchivedLog): boolean {
+  return readsOnlyWindow !== true && log.canIndex === true;
 }
 
 /** True if all batches of the window must be decoded, to learn the sizes of rows or the versions of projections. */
@@ -37,12 +36,12 @@ export function fullWindow({ keep }: FullSettings, log: ArchivedLog, defaultBatc
 
 /** The window that `keep` allows, without older batches if they can be read on demand. */
 export function defaultWindow(settings: FullSettings, log: ArchivedLog): HistoryWindow {
-  // Cap the batch count if the log has its own retention: it may far exceed the age or size limit of `keep`.
-  const full = fullWindow(settings, log, settings.retain === 'window' ? Infinity : DEFAULT_KEEP.batches);
+  // Cap the batch count: what the log retains may far exceed the age or size limit of `keep`.
+  const full = fullWindow(settings, log, DEFAULT_KEEP.batches);
   if (!readsOnDemand(settings, log)) return full;
   return {
-    firstOffset(snapshot, metadata) {
-      const first = full.firstOffset(snapshot, metadata);
+    firstOffset(snapshot) {
+      const first = full.firstOffset(snapshot);
       if (snapshot === undefined) return first;
       if (settings.hasDefaultKeep && log.head - snapshot.head > RECOVERED_MAX) return log.head + 1 - RECOVERED_MAX;
       // If a wrong clock has dated the newest batch in the future, loading it corrects its time.
@@ -62,18 +61,17 @@ export function keepSkippedHashes(settings: FullSettings, log: ArchivedLog, { me
 }
 
 /** The default window, and the batches that named consumers still need, unless the log can always supply them. */
-export function consumersWindow(settings: FullSettings, from: LogDefaults, consumers?: NamedConsumers): HistoryWindow {
-  const base = defaultWindow(settings, from.log);
-  const isLogComplete = (metadata: StoredMetadata): boolean =>
-    readsOnDemand(settings, from.log) && retentionOf(settings, metadata, from) === 'all';
+export function consumersWindow(settings: FullSettings, log: ArchivedLog, consumers?: NamedConsumers): HistoryWindow {
+  const base = defaultWindow(settings, log);
+  const isLogComplete = readsOnDemand(settings, log) && retentionOf(settings) === 'all';
   return {
-    firstOffset(snapshot, metadata) {
-      const first = base.firstOffset(snapshot, metadata);
-      return consumers === undefined || isLogComplete(metadata) ? first : Math.min(first, consumers.oldestHeld);
+    firstOffset(snapshot) {
+      const first = base.firstOffset(snapshot);
+      return consumers === undefined || isLogComplete ? first : Math.min(first, consumers.oldestHeld);
     },
     attach(parts) {
       base.attach?.(parts);
-      parts.retention.isLogComplete = isLogComplete(parts.metadata);
+      parts.retention.isLogComplete = isLogComplete;
       consumers?.attach(parts);
     },
   };

@@ -40,7 +40,7 @@ export async function loadState(settings: FullSettings, log: ArchivedLog, option
   const { state, history, replaced } = options;
   if (state === undefined)
     return await RecoveredState.load({ ...replaced, settings }, log, (empty) => fill(empty, settings, log, options));
-  const firstKept = Math.max(log.floor, history.firstOffset(state, state.metadata));
+  const firstKept = Math.max(log.floor, history.firstOffset(state));
   state.stopNotingPast();
   return { state, firstKept, window: entriesFrom(log, firstKept), read: state.read };
 }
@@ -52,7 +52,7 @@ async function fill(
   options: LoadOptions,
 ): Promise<LoadedLog> {
   const { history, schedule } = options;
-  const firstToKeep = (loaded?: RecoveredState) => Math.max(log.floor, history.firstOffset(loaded, state.metadata));
+  const firstToKeep = (loaded?: RecoveredState) => Math.max(log.floor, history.firstOffset(loaded));
   await checkChangedTables(log, state.schemas.current, settings.codec);
   const prefetches = !readsOnDemand(settings, log) && !needsDecoded(settings);
   const prefetched = prefetches ? await readBeforeSnapshot(log, firstToKeep()) : [];

@@ -3,8 +3,7 @@ import type { FullParts } from '../full-parts.js';
 import type { FullSettings } from '../full-settings.js';
 
 /**
- * What the command line adds to the plan of a log that it only reads. They are not store options, because it may call
- * an older copy of memoir, which would refuse unknown options.
+ * What the command line adds to the plan of a log that it only reads. They are not options of a store.
  */
 export interface ReadRestrictions {
   /** The tables to load. Views refuse the others, and batches lack their changes. Default: all. */

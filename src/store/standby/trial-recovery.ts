@@ -1,9 +1,8 @@
 import { loadHistory } from '../../features/encoding/log-history.js';
 import { pendingUpgrades } from '../../features/upgrades/pending-upgrades.js';
-import type { LogPlan, StandbyLog } from '../../log/byte-log.js';
+import type { StandbyLog } from '../../log/byte-log.js';
 import { MemoirError } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
-import { recordRetention } from '../archive/recorded-retention.js';
 import { commitToMemory } from '../full-parts.js';
 import type { FullSettings } from '../full-settings.js';
 import { checkDefinitions } from '../opening/phases.js';
@@ -34,13 +33,10 @@ export interface TrialControl {
  * @throws (rejects) the errors of opening
  */
 export async function recoverOnTrial(
-  given: FullSettings,
+  settings: FullSettings,
   source: StandbyLog,
-  plan: LogPlan,
   { checkWanted, hasLock }: TrialControl,
 ): Promise<Trial> {
-  // The record changes only in the memory of the source.
-  const settings = recordRetention(given, source, plan);
   const pause = (): Promise<void> => platform.pause().then(checkWanted);
   const onError = (error: unknown): void => {
     // Only the owner of the lock can set a damaged snapshot aside, so that it does not count as a fallback.

@@ -48,7 +48,7 @@ export class WarmState {
     const source = await plan.standBy!();
     try {
       const origin = await originOf(source);
-      const trial = await unlessOutdated(origin, () => recoverOnTrial(settings, source, plan, control));
+      const trial = await unlessOutdated(origin, () => recoverOnTrial(settings, source, control));
       // A store completes its indexes in the background, which is better than a longer pause.
       if (!control.hasLock()) trial.state.engine.completeIndexes();
       return new WarmState(settings, trial, origin, control);

@@ -16,7 +16,7 @@ import { toMemoirError } from '../../storage/file/files/file-errors.js';
 import { segmentsIn } from '../../storage/file/files/file-names.js';
 import { listIfExists, type Disk } from '../../storage/file/host/disk.js';
 import { nodeHost } from '../../storage/file/host/node-host.js';
-import { FILE_MODE, FOLDER_MODE } from '../../storage/file/host/private-modes.js';
+import { FILE_MODE, FOLDER_MODE } from '../../platform/runtime/private-modes.js';
 import { acquireWriterLock, type WriterLock } from '../../storage/file/lock/writer-lock.js';
 import { MemoirError, show } from '../../platform/errors.js';
 import { getOrInsert } from '../../platform/collections/maps.js';

@@ -2,7 +2,7 @@ import { readdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { removeIfExists } from '../../storage/file/files/atomic-write.js';
 import { hasCode, type Disk } from '../../storage/file/host/disk.js';
-import { FILE_MODE } from '../../storage/file/host/private-modes.js';
+import { FILE_MODE } from '../../platform/runtime/private-modes.js';
 import { fromFileName, toFileName } from './folder-names.js';
 
 /** The wake-up times of stores, as empty files named `<store>.<time in base 36>`, so that one listing reads all. */

@@ -29,7 +29,8 @@ import {
  * import { fileLog } from 'memoir/log/file';
  *
  * const tables = { notes: table(t.strict({ id: t.string }), { primaryKey: 'id' }) };
- * await using store = await openStore({ tables, log: fileLog({ dir: mkdtempSync(join(tmpdir(), 'notes-')) }) });
+ * const log = fileLog({ dir: mkdtempSync(join(tmpdir(), 'notes-')) });
+ * await using store = await openStore({ tables, log, environment: 'production' });
  * store.changes({ name: 'search' }).subscribe().unsubscribe();
  * await store.transact((tx) => tx.notes.insert({ id: 'n1' }));
  * for (const { name, lag } of await listConsumers(store)) console.log(name, lag); // search 1
@@ -66,7 +67,8 @@ export async function listConsumers(store: NamedConsumerMethods): Promise<readon
  * import { fileLog } from 'memoir/log/file';
  *
  * const tables = { notes: table(t.strict({ id: t.string }), { primaryKey: 'id' }) };
- * await using store = await openStore({ tables, log: fileLog({ dir: mkdtempSync(join(tmpdir(), 'notes-')) }) });
+ * const log = fileLog({ dir: mkdtempSync(join(tmpdir(), 'notes-')) });
+ * await using store = await openStore({ tables, log, environment: 'production' });
  * store.changes({ name: 'search' }).subscribe().unsubscribe();
  * await store.transact((tx) => tx.notes.insert({ id: 'n1' }));
  * const { skipped } = await changeConsumer(store, { name: 'search', action: 'seek', after: 1 });

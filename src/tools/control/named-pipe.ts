@@ -2,7 +2,7 @@ import { createHash, randomUUID } from 'node:crypto';
 import { readFile, realpath, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 
-import { FILE_MODE } from '../../storage/file/host/private-modes.js';
+import { FILE_MODE } from '../../core/facade.js';
 import { listen, type Endpoint } from './endpoint.js';
 
 const TOKEN_FILE = 'control.pipe';

@@ -95,7 +95,7 @@ export function oldestBatch(source: Source): number {
 
 /** By table: the offset before which its states are recomputed. Empty if the past is read as it was recorded. */
 export function boundariesOf(source: Source): ReadonlyMap<string, number> {
-  return internalsOf(source)[PAST]?.().boundaries?.() ?? new Map();
+  return internalsOf(source)[PAST]?.().boundaries() ?? new Map();
 }
 
 export function boundaryOf(source: Source, table: string): number {

@@ -2,8 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { open, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 
-import { messageOf } from '../../core/facade.js';
-import { FILE_MODE } from '../../storage/file/host/private-modes.js';
+import { FILE_MODE, messageOf } from '../../core/facade.js';
 
 /** Enough to open a log and to write for a while. A smaller write can succeed on a disk that is nearly full. */
 const TRIAL_BYTES = 4 * 2 ** 20;

@@ -67,7 +67,7 @@ export function mirrorSettings(store: unknown, options: AnyOptions, opened?: Dat
   if (setup === undefined) throw invalid('the first argument must be a store of the entry `memoir`');
   checkOptions('mirror', options, OPTIONS);
   // A running mirror continues when a cluster activates a release that has the requirement.
-  if (opened === undefined) setup.checkEnvironment?.();
+  if (opened === undefined) setup.checkEnvironment();
   const { name = 'default', prefix = '', timeoutMs = 30_000, onError = setup.onError } = options;
   checkName('name', name);
   if (prefix !== '') checkName('prefix', prefix);
@@ -84,15 +84,15 @@ export function mirrorSettings(store: unknown, options: AnyOptions, opened?: Dat
   const layout = layoutOf(tables, events, prefix);
   const mark = `memoir_mirror_${digestOfText(name)}`;
   const database = opened ?? databaseOf(options, timeoutMs);
-  const { whenErased, findFloor, environment, environmentMismatch = () => undefined, isReplaced = () => false } = setup;
+  const { whenErased, findFloor, environment, environmentMismatch, isReplaced = () => false } = setup;
   const trace: MirrorSettings['trace'] = (target, field) =>
     setup.trace(target.isEvent ? 'events' : 'tables', target.source, field);
   const versions = (): string => {
-    const all = setup.tableVersions?.();
-    return digestOfText(tables.map((table) => all?.get(table.name)?.definition).join());
+    const all = setup.tableVersions();
+    return digestOfText(tables.map((table) => all.get(table.name)?.definition).join());
   };
   const isOutdatedBy = (batch: AnyBatch): boolean =>
-    setup.tablesOutdatedBy?.(batch).some((table) => layout.tables.has(table)) === true;
+    setup.tablesOutdatedBy(batch).some((table) => layout.tables.has(table));
   const ofStore = {
     store: source,
     versions,

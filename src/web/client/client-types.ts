@@ -52,10 +52,7 @@ export interface ConnectOptions<S extends Tables, C, U extends User = User> {
   readonly storage?: string;
   /** How long rows stay synced after the last subscriber of their query has left, in ms. Default: 5,000. */
   readonly lingerMs?: number;
-  /**
-   * As for a store. In `development`, rows are frozen so that they cannot be modified by accident. Default:
-   * `development`.
-   */
+  /** As for a store: `development` adds checks that find mistakes. Default: `development`. */
   readonly mode?: 'development' | 'production';
   /**
    * Called with errors that no caller can catch: those that a subscriber or another callback throws, a storage failure,

@@ -142,7 +142,6 @@ export class SyncedClient {
       version: () => [replica.local.serverRow({ table, key }), this.peek(row).isLoading, replica.state!.revokedAt],
       epoch: () => [replica.wholeStates, replica.state!.lastErasure],
       read: (signal) => this.#reads.history({ table, key, limit: options.limit }, signal),
-      readOnlyDates: replica.local.guards.readOnlyDates,
       onError: this.#onError,
     });
   }

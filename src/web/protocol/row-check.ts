@@ -11,8 +11,8 @@ import { withNestedAliases } from './definitions.js';
 export type CheckRow = (row: unknown, mayLack: (name: string) => boolean) => boolean;
 
 /**
- * Checks the rows of a server that does not read a client's definitions. They may have further fields, but not one that
- * the client knows as the former name of a missing field.
+ * Checks the rows that a client has stored without a digest of their table. They may have further fields, but not one
+ * that the client knows as the former name of a missing field.
  */
 export function rowCheck(name: string, table: Table): CheckRow {
   const root = withNestedAliases(definitionOf(name, table));

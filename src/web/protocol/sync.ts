@@ -95,8 +95,8 @@ export interface SyncUpdate {
 
 /** Information about a sync stream and its subscriptions. */
 export interface SyncStart {
-  /** The id of the stream, for `replaces`. Servers of memoir 0.3 send none. */
-  readonly stream?: string | undefined;
+  /** The id of the stream, for `replaces`. */
+  readonly stream: string;
   /** If the subscriptions of the stream were changed: the `revision` of that request. */
   readonly revision?: number | undefined;
   /**

@@ -41,8 +41,8 @@ export interface MaintainerHost {
    * Undefined if the state is not in memory or has erased values, which is never so at the head.
    */
   viewAt(offset: number): ViewFacade | undefined;
-  /** True if `viewAt` shows other rows than `asOf`. Absent in a store of memoir 0.9 or earlier. */
-  isWrongInMemory?(offset: number): boolean;
+  /** True if `viewAt` shows other rows than `asOf`. */
+  isWrongInMemory(offset: number): boolean;
   /** Keeps the state at an offset, and later ones, in memory. It does not count towards `pinnedBytesMax`. */
   pin(offset: number, label: string): TransactionPin;
   /** Counts a run or an update of a query, for `stats`. */

@@ -65,8 +65,8 @@ export class Leftovers {
   }
 
   #searchEvent({ type: event, data, stream }: Omit<AnyEvent, 'position'>, offset: number): void {
-    const { personal, shape } = this.#events.get(event) ?? {};
-    this.#searchData(data, { offset, place: 'event', event }, personal !== undefined, shape && fixedTextsOf(shape));
+    const shape = this.#events.get(event)?.shape;
+    this.#searchData(data, { offset, place: 'event', event }, shape !== undefined, shape && fixedTextsOf(shape));
     this.#searchData(stream, { offset, place: 'stream', event });
   }
 

@@ -14,11 +14,7 @@ export class UnchosenTexts {
   readonly #distinctive: TextReplacer;
   readonly #doubtful: DoubtfulTexts;
 
-  constructor(
-    { engine }: ErasureParts,
-    { texts, spared = [] }: Pick<ErasurePlan, 'texts' | 'spared'>,
-    findings: Findings,
-  ) {
+  constructor({ engine }: ErasureParts, { texts, spared }: Pick<ErasurePlan, 'texts' | 'spared'>, findings: Findings) {
     this.mayBeIn = byteSearch(texts.map(({ old }) => old));
     this.#tables = engine.tables;
     this.#findings = findings;

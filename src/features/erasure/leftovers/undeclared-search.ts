@@ -10,7 +10,6 @@ import type { ErasureParts } from '../erasure-parts.js';
 import type { UndeclaredData } from '../erasure-types.js';
 import type { ErasurePlan, OldText, RowPatch } from '../targets/erasure-plan.js';
 import { RowPatches } from '../targets/row-patches.js';
-import { fixedTextsOf, WITHOUT_CODEC, type FixedTexts } from '../texts/fixed-texts.js';
 import { ERASED_TEXT } from '../texts/old-texts.js';
 import { isCount, valuesIn } from '../texts/plain-values.js';
 import { TextReplacer } from '../texts/text-replacer.js';
@@ -22,8 +21,8 @@ const OWN_META = new Set([...OF_COMMANDS, 'erases', 'merges', 'timer', 'undoes',
 const OF_ENTRIES = ['index', 'term'];
 
 /**
- * Finds events, `meta` and commands about an erased row that declare no personal fields, and hold values that a string
- * search cannot recognise as personal.
+ * Finds data about an erased row that hold values which a string search cannot recognise as personal: events of types
+ * that the release does not define, and `meta` and commands that declare no personal fields.
  */
 export class UndeclaredSearch {
   readonly #events: ReadonlyMap<string, EventDefinition>;
@@ -87,7 +86,7 @@ export class UndeclaredSearch {
     if (rebuiltBy(batch) === undefined) this.searchMeta(meta, offset);
     const record = storedRecordOf(meta);
     if (record === undefined || record.inputRules !== undefined) return;
-    if (this.#keepsValues(record.input, WITHOUT_CODEC) && (isOwn || this.#isAbout([record.input, record.user.id])))
+    if (this.#keepsValues(record.input) && (isOwn || this.#isAbout([record.input, record.user.id])))
       this.#add({ kind: 'command', name: record.name, offset });
   }
 
@@ -95,8 +94,7 @@ export class UndeclaredSearch {
   searchMeta(meta: Meta, offset: number): void {
     const given = givenMeta(meta, this.#settings);
     if (!this.#isAbout(given.map(([, value]) => value)) || this.#isDeclared(meta)) return;
-    for (const [name, value] of given)
-      if (this.#keepsValues(value, WITHOUT_CODEC)) this.#add({ kind: 'meta', name, offset });
+    for (const [name, value] of given) if (this.#keepsValues(value)) this.#add({ kind: 'meta', name, offset });
   }
 
   /** Searches a row, including the event copy in a row of a timer, a delivery or `streamsAsState`. */
@@ -112,10 +110,9 @@ export class UndeclaredSearch {
   }
 
   #searchEvent({ type, data, stream }: Omit<AnyEvent, 'position'>, offset: number, isOwn = false): void {
-    const definition = this.#events.get(type);
-    if (definition?.personal !== undefined) return;
-    const fixed = definition === undefined ? WITHOUT_CODEC : fixedTextsOf(definition.shape);
-    if (this.#keepsValues(data, fixed) && (isOwn || this.#isAbout([data, stream])))
+    // Every defined type declares its personal fields.
+    if (this.#events.has(type)) return;
+    if (this.#keepsValues(data) && (isOwn || this.#isAbout([data, stream])))
       this.#add({ kind: 'event', name: type, offset });
   }
 
@@ -132,11 +129,11 @@ export class UndeclaredSearch {
     return this.#marks.isIn(data) || valuesIn(data).some((value) => this.#tellingKeys.has(value));
   }
 
-  #keepsValues(data: unknown, { literals }: FixedTexts): boolean {
+  #keepsValues(data: unknown): boolean {
     return valuesIn(data).some((value) => {
       if (typeof value !== 'string') return !this.#keys.has(value);
       if (this.#erased.fields !== undefined || value === ERASED_TEXT || this.#keyTexts.has(value)) return false;
-      return !literals.has(value) && !this.#distinctive.isIn(value);
+      return !this.#distinctive.isIn(value);
     });
   }
 

@@ -48,7 +48,7 @@ export class DataRedactor {
   readonly #keys: TextReplacer;
 
   constructor(
-    { texts, spared = [], keys = [], timerKeys, outcomes }: ErasurePlan,
+    { texts, spared, keys, timerKeys, outcomes }: ErasurePlan,
     { settings, patches, findings }: DataRedactorParts,
   ) {
     const replacer = (isWanted: (text: OldText) => boolean | undefined): TextReplacer =>
@@ -101,6 +101,7 @@ export class DataRedactor {
     const fixed = definition === undefined ? WITHOUT_CODEC : fixedTextsOf(definition.shape);
     const place = { offset, place: 'event', event: type } as const;
     const context = origin.isOwn || [stream, event.data];
+    // `erase` requires `personal` on every defined type, but the replica of a source on 0.12 can lack it.
     const data =
       definition?.personal === undefined
         ? this.searched(event.data, fixed, context, place)

@@ -62,8 +62,7 @@ export class Redactor {
     this.#folded = new Set(settings.projections.flatMap(({ tables }) => [...tables.keys()]));
     for (const patch of plan.patches) patches.add(patch);
     for (const [input, offset] of plan.touched ?? []) findings.touch(input, offset);
-    const { searched = Array.from(this.#folded, (table) => [table] as const) } = plan;
-    this.searched = new Map(searched.map(([table, before = Infinity]) => [table, before]));
+    this.searched = new Map(plan.searched.map(([table, before = Infinity]) => [table, before]));
     this.#data = new DataRedactor(plan, { settings, patches, findings });
     this.#records = new RecordRedactor(this.#data, new RecordedRules(patches, engine.tables));
     this.#ownBatches = new Set(plan.ownBatches);

@@ -210,7 +210,7 @@ function redactorFor({ plan, offset }: CommittedPlan, parts: ErasureParts, defin
     tables.has(target.table) ? { ...target, table: '' } : target,
     ...others.filter(({ table }) => !tables.has(table)).map(untilCorrected),
   ];
-  const searched = (plan.searched ?? []).filter(([table]) => !tables.has(table));
+  const searched = plan.searched.filter(([table]) => !tables.has(table));
   return Redactor.of({ plan: { ...plan, patches, searched }, offset }, parts);
 }
 

@@ -33,9 +33,8 @@ export function checkRules({ settings, engine }: ErasureParts): void {
   if (undeclared.length === 0) return;
   throw invalidDefinition(
     `events.${undeclared[0]}.personal`,
-    `is required, since erase would search the events ${undeclared.join(', ')} and could alter unrelated ones. ` +
-      'Nothing was erased. Define each with `event(schema, { personal })`, where `[]` says that no field is ' +
-      'personal',
+    `is required, since erase must know the personal fields of the events ${undeclared.join(', ')}. Nothing was ` +
+      'erased. Define each with `event(schema, { personal })`, where `[]` says that no field is personal',
   );
 }
 
@@ -82,8 +81,10 @@ export class DeclaredFields {
     };
     const erased = fields.map(([name]) => name);
     const masked = withFields(stored.withoutDropped(data, erased), fields, shape, namesOf);
-    if (stored.isMigrated && !equalPlain(stored.toPresent(masked, origin), withFields(present, fields, shape)))
-      throw migrationError(type, origin.offset);
+    if (stored.isMigrated) {
+      const migrated = migrateErased(() => stored.toPresent(masked, origin), type, origin.offset);
+      if (!equalPlain(migrated, withFields(present, fields, shape))) throw migrationError(type, origin.offset);
+    }
     for (const field of erased.filter((name) => stored.copies?.includes(name))) {
       const wanted = getOwn(withFields(present, fields, shape), field);
       if (!equalPlain(getOwn(stored.toPresent(masked, origin), field), wanted))
@@ -132,11 +133,23 @@ function copyError(event: string, field: string, offset: number): MemoirError {
   return new MemoirError('SchemaIncompatible', message, { event, offset, reasons: [reason] });
 }
 
-function migrationError(event: string, offset: number): MemoirError {
+/** Migrates an erased event. The steps have accepted its original, so a failure is due to a replacement. */
+function migrateErased(migrate: () => Row, event: string, offset: number): Row {
+  try {
+    return migrate();
+  } catch (error) {
+    throw error instanceof MemoirError && error.code === 'SchemaIncompatible'
+      ? migrationError(event, offset, error)
+      : error;
+  }
+}
+
+function migrationError(event: string, offset: number, cause?: MemoirError): MemoirError {
   const reason = `event ${event}: batch ${offset} is from before a migration step that computes a personal field`;
   const message =
-    `${reason}. Nothing was erased. Remove \`personal\` from this event type and erase again: memoir then searches ` +
-    'its data for the erased strings. If the field keeps its name in the step, you can instead declare a ' +
-    'replacement that the step leaves unchanged';
-  return new MemoirError('SchemaIncompatible', message, { event, offset, reasons: [reason] });
+    `${reason}. Nothing was erased. Declare the stored fields that the step reads in \`personal\`, too; if the type ` +
+    'no longer has them, add them as optional fields. Map them to the same field of the row in `from`. Their ' +
+    'replacements must fit the stored types, and from these the step must compute the replacement of the personal ' +
+    `field${cause === undefined ? '' : `. With the present ones, it fails: ${cause.message}`}`;
+  return new MemoirError('SchemaIncompatible', message, { event, offset, reasons: [reason], ...(cause && { cause }) });
 }

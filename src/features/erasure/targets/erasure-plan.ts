@@ -36,21 +36,18 @@ export interface RowPatch {
   readonly to?: number;
 }
 
-/**
- * What a batch erases, as plain data. Replicas get it as `meta.erases.old` of the batch; it is never written to a log.
- * A source with an older version of memoir sends none of the optional members.
- */
+/** What a batch erases, as plain data. Replicas get it as `meta.erases.old` of the batch; it is never in a log. */
 export interface ErasurePlan {
   /** The row that is erased, followed by others that change with it. */
   readonly patches: readonly [RowPatch, ...RowPatch[]];
   readonly texts: readonly OldText[];
   /** Values of other rows that contain one of the texts. Occurrences of these values are left intact. */
-  readonly spared?: readonly string[];
+  readonly spared: readonly string[];
   /** The parts of the key by which data about the row are recognised. */
-  readonly keys?: readonly string[];
+  readonly keys: readonly string[];
   /** The tables of projections whose rows are searched for the texts, in all states or in those before an offset. */
-  readonly searched?: readonly (readonly [table: string, before?: number])[];
-  /** See `Findings`. */
+  readonly searched: readonly (readonly [table: string, before?: number])[];
+  /** See `Findings`. This and the following members are set once the history is redacted. */
   readonly touched?: readonly (readonly [input: string, offset: number])[];
   /** See `Redactor`. */
   readonly ownBatches?: readonly number[];

@@ -69,11 +69,10 @@ async function stageUpTo(parts: CopyParts, end: SnapshotBytes, isSuspect: boolea
   const leader = new LeaderHistory(parts, end);
   const { judgement } = await leader.list();
   const { id } = connection()!.consensus;
-  if (judgement !== undefined) agreement.adopt(judgement, id);
+  agreement.adopt(judgement, id);
   if (agreement.lineage === end.lineage && agreement.isDisputed(id))
     throw divergenceRefusal('this node keeps its state', 'it may be the right one');
-  if (isSuspect || (judgement !== undefined && hasFindings(judgement.findings)))
-    return await stageFreshState(parts, end);
+  if (isSuspect || hasFindings(judgement.findings)) return await stageFreshState(parts, end);
   const stage = machines.current.folder!.stageHistory;
   return { history: await copyHistory({ source: leader, stage, end, head: sharedHead(parts, end) }) };
 }

@@ -1,4 +1,4 @@
-import { MemoirError, type Abort } from '../../../core/facade.js';
+import type { Abort, MemoirError } from '../../../core/facade.js';
 import type { Proposer } from '../../../store/facade.js';
 import { encodeWriteSetCommand, WRITE_SET } from '../../write-set-command.js';
 import { noLeader, refused, type Send } from '../requests/proposals.js';

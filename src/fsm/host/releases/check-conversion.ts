@@ -7,7 +7,7 @@ import type { NodeRelease, Releases } from './releases.js';
 
 /**
  * Checks at startup that the previous release can be converted to the newest one without losing data by accident.
- * Every dropped table and field must be named in `drop`; `drop: 'all'` does not count.
+ * Every dropped table and field must be named in `drop`.
  *
  * @throws (rejects) `SchemaIncompatible`
  */

@@ -195,8 +195,8 @@ export function differences(recorded: Digests, own: Digests): string[] {
 
 function upgradeNeeded(number: number, source: string): MemoirError {
   const problem = `${source} has release ${number} of memoir 0.12 or earlier, whose entries follow other rules`;
-  const advice = `Set \`release: ${number + 1}\`, even if nothing else has changed, and pass release ${number} as \`previous\``;
-  return differs(`${problem}. ${advice}`, ['the rules have changed']);
+  const raise = `Set \`release: ${number + 1}\`, even if nothing else has changed`;
+  return differs(`${problem}. ${raise}, and pass release ${number} as \`previous\``, ['the rules have changed']);
 }
 
 function differs(message: string, reasons: readonly string[]): MemoirError {

@@ -26,7 +26,7 @@ export async function resumingProjection(
     build(sources, projection, { ...options, snapshot: undefined }).catch(async (error: unknown) => {
       if ((error as Partial<MemoirError>).code !== 'OffsetCompacted') throw error;
       // The earlier batches are gone, so the projection resumes from a snapshot of its own state.
-      const snapshot = await readSnapshot!(await present().snapshot().toBytes());
+      const snapshot = await readSnapshot(await present().snapshot().toBytes());
       return build(sources, projection, { ...options, snapshot });
     });
   const rebuild = async (): Promise<void> => {

@@ -230,7 +230,7 @@ function otherReleaseOf(releases: Releases, snapshot: SnapshotSummary, logWriter
   // before the next snapshot, only the newest schema in the log names that release.
   const next = logWriter > saved.number ? releases.numbered(logWriter, saved.digests) : undefined;
   const isSame = next && hasSameStoreDigests(saved.digests, releases.asRecorded(next, saved.digests).digests);
-  return isSame === true ? releases.adoptRules(next!, saved.digests) : undefined;
+  return isSame === true ? releases.adoptRules(next, saved.digests) : undefined;
 }
 
 function inMemory(fsm: ReplicatedFsm): FolderMachine {

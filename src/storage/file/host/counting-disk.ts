@@ -1,10 +1,11 @@
-import { forwardingDisk, type Disk, type DiskFile } from './disk.js';
+import { forwardingDisk, type Disk, type DiskFile, type SyncDisk, type SyncDiskFile } from './disk.js';
 
 /** A disk that reports the number of bytes of each read. */
 export function countingDisk(disk: Disk, onRead: (bytes: number) => void): Disk {
   return {
     ...forwardingDisk(disk),
     open: async (path, ...how) => countingFile(await disk.open(path, ...how), onRead),
+    ...(disk.blocking && { blocking: countingSyncDisk(disk.blocking, onRead) }),
   };
 }
 
@@ -22,5 +23,20 @@ function countingFile(file: DiskFile, onRead: (bytes: number) => void): DiskFile
     truncate: (size) => file.truncate(size),
     sync: () => file.sync(),
     close: () => file.close(),
+  };
+}
+
+function countingSyncDisk(disk: SyncDisk, onRead: (bytes: number) => void): SyncDisk {
+  return { ...disk, open: (path, ...how) => countingSyncFile(disk.open(path, ...how), onRead) };
+}
+
+function countingSyncFile(file: SyncDiskFile, onRead: (bytes: number) => void): SyncDiskFile {
+  return {
+    ...file,
+    read(into, at) {
+      const count = file.read(into, at);
+      onRead(count);
+      return count;
+    },
   };
 }

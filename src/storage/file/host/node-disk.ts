@@ -18,7 +18,7 @@ import { platform } from '../../../platform/platform.js';
 import { BlockingWrites } from './blocking-writes.js';
 import { hasCode, type Disk, type DiskFile } from './disk.js';
 import { flagsFor, folderFlags, isAt, isFolderSyncRefused, nodeSyncDisk } from './node-sync-disk.js';
-import { FILE_MODE, FOLDER_MODE } from './private-modes.js';
+import { FILE_MODE, FOLDER_MODE } from '../../../platform/runtime/private-modes.js';
 
 /** Node rejects reads of more than 2^31 − 1 bytes. */
 const READ_MAX = 2 ** 30;

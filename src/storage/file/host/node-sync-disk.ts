@@ -17,7 +17,7 @@ import {
 } from 'node:fs';
 
 import { hasCode, type SyncDisk, type SyncDiskFile } from './disk.js';
-import { FILE_MODE } from './private-modes.js';
+import { FILE_MODE } from '../../../platform/runtime/private-modes.js';
 
 const FLAGS = { read: 'r', change: 'r+', create: 'w+' } as const;
 

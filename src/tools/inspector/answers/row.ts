@@ -70,7 +70,7 @@ function changesNear(source: Source, table: string, key: unknown, offset: number
       searched += batch.changes.length;
       const change = batch.changes.find((one) => one.table === table && equalPlain(one.key, key));
       const version = change && { ...batch, ...change };
-      if (version !== undefined && past?.isRemoval?.(table, version) !== true) found.push(version);
+      if (version !== undefined && past?.isRemoval(table, version) !== true) found.push(version);
     }
     return found;
   };

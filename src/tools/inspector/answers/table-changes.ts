@@ -11,7 +11,7 @@ export class TableChanges {
   constructor(source: Source, table: string) {
     this.#source = source;
     this.#table = table;
-    this.#converter = internalsOf(source)[PAST]?.().converter?.();
+    this.#converter = internalsOf(source)[PAST]?.().converter();
   }
 
   /**

@@ -4,16 +4,16 @@ interface Locks {
   query?(): Promise<{ readonly held: readonly { readonly name: string }[] }>;
 }
 
-export type Release = () => void;
+type Release = () => void;
 
 const locksOfHost = (): Locks | undefined => (globalThis as { navigator?: { locks?: Locks } }).navigator?.locks;
 
 /** Takes a lock without waiting. Returns false if somebody else has it, and undefined if the page has no locks. */
-export function tryLock(name: string, mode: 'exclusive' | 'shared'): Promise<Release | false | undefined> {
+function tryLock(name: string): Promise<Release | false | undefined> {
   return new Promise((resolve) => {
     const hold = (lock: object | null): unknown =>
       lock === null ? resolve(false) : new Promise<void>((release) => resolve(release));
-    const request = locksOfHost()?.request(name, { mode, ifAvailable: true }, hold);
+    const request = locksOfHost()?.request(name, { mode: 'exclusive', ifAvailable: true }, hold);
     if (request === undefined) resolve(undefined);
     else request.catch(() => resolve(undefined));
   });
@@ -37,7 +37,7 @@ export class LockHolder {
     this.release();
     const turn = this.#turn;
     for (const name of names) {
-      const release = await tryLock(name, 'exclusive');
+      const release = await tryLock(name);
       if (release === false) continue;
       if (release === undefined) return undefined;
       if (turn === this.#turn) this.#release = release;

@@ -1,10 +1,9 @@
 import {
   createStore,
+  freezePlain,
   getOrInsert,
-  guardRow,
   type CoreStore,
   type CoreStoreOptions,
-  type RowGuards,
   type Tables,
   type View,
 } from '../../../core/facade.js';
@@ -58,7 +57,6 @@ interface Overlay {
 export class LocalStore {
   readonly store: CoreStore<Tables>;
   readonly #tables: ReadonlyMap<string, MirrorTable>;
-  readonly guards: RowGuards;
   #overlay: Overlay | undefined;
   #isTrusted = false;
 
@@ -71,7 +69,6 @@ export class LocalStore {
       return mirrorTable(name, options.tables, fields, () => this.#isTrusted);
     });
     this.#tables = new Map(tables.map((one) => [one.name, one]));
-    this.guards = { freezeRows: true, readOnlyDates: true };
     this.store = createStore({
       ...options,
       tables: Object.fromEntries(tables.map(({ name, table }) => [name, table])),
@@ -127,7 +124,7 @@ export class LocalStore {
   resultOf(selection: Selection, local: unknown, groups?: RelatedGroups): Synced<unknown> {
     const fill = (run: Run): unknown => groups!.fill(selection, local, run, this.#overlay?.coverage.server ?? run);
     const value = groups ? this.store.read((view) => fill(new Run(view))) : local;
-    if (groups) guardRow(value, this.guards);
+    if (groups) freezePlain(value, true);
     if (!tablesOf(selection).some((table) => this.#overlay?.changes.has(table))) return { value, isLoading: false };
     const { coverage, changes } = this.#overlay!;
     const changesOf = (table: string): readonly ChangedRow[] =>

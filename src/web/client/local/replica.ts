@@ -1,6 +1,6 @@
 import {
   equalPlain,
-  guardRow,
+  freezePlain,
   MemoirError,
   messageOf,
   type CoreStoreOptions,
@@ -79,7 +79,7 @@ export class ClientReplica {
   /** Moves to another state of the server. @param isWhole true if `rows` replace all that the client holds */
   advance(state: ServerState, rows: ServerRows, isWhole: boolean): void {
     let { local } = this;
-    for (const result of Object.values(state.results)) if (!Object.isFrozen(result)) guardRow(result, local.guards);
+    for (const result of Object.values(state.results)) if (!Object.isFrozen(result)) freezePlain(result, true);
     const dropped = isWhole
       ? Array.from(local.serverRows(), ([id, one]) => [id, { ...one, row: undefined }] as const)
       : [];
@@ -177,6 +177,7 @@ export class ClientReplica {
   readonly #syncedQueries = (): SyncedQueries => {
     const { subscriptions = [], served = [], stream } = this.state ?? {};
     const selections = subscriptions.flatMap((one, i) => (served[i] === 'rows' && this.#parts.selectionOf(one)) || []);
+    // A state that memoir 0.3 has stored has no `stream`, and only one row for each filter.
     return { selections, rowsPerHasFilter: stream === undefined ? 1 : HAS_ROWS };
   };
 }

@@ -9,12 +9,14 @@ export type Subscribed = Pick<Query, 'key' | 'data'>;
 type Named = Pick<ServerState, 'store'>;
 
 /** What the client knows of the server's state, besides its rows. It is stored with them. */
-export interface ServerState extends SyncStart {
+export interface ServerState extends Omit<SyncStart, 'stream'> {
+  /** The id of the stream that sent this state. Absent if memoir 0.3 has stored it. */
+  readonly stream?: string | undefined;
   /** The subscriptions of the stream that sent this state. */
   readonly subscriptions: readonly Subscribed[];
   /** The digest of the table definitions of the client that received this state. */
   readonly tables?: string;
-  /** The digest of each of those tables. Memoir 0.10 stores none. */
+  /** The digest of each of those tables. Absent if memoir 0.10 or older has stored the state. */
   readonly digests?: Readonly<Record<string, string>>;
   /** The name of its store, if the server has chosen that among many. */
   readonly store?: string | undefined;
@@ -102,6 +104,6 @@ export function includes(state: ServerState | undefined, command: QueuedCommand)
   if (acceptedAt !== undefined && hasReached(state.position, acceptedAt)) return true;
   if (applied !== undefined || sentAt === undefined || (ANY_CLIENT in state.applied && state.stream !== undefined))
     return false;
-  // Memoir 0.3 has stored or sent this state, which says nothing about the command's tab.
+  // Memoir 0.3 has stored this state, which says nothing about the command's tab.
   return sentAfter !== undefined && hasReached(sentAfter, state.position) ? false : undefined;
 }

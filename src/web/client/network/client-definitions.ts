@@ -1,13 +1,12 @@
 import { getOwn, type Tables } from '../../../core/facade.js';
 import { describeTable, digestOfText, type WireTable } from '../../protocol/definitions.js';
 import { rowCheck, type CheckRow } from '../../protocol/row-check.js';
-import type { SyncUpdate } from '../../protocol/sync.js';
-import type { QueryData } from '../../../query/facade.js';
+import type { SyncStart } from '../../protocol/sync.js';
 import type { ServerRows } from '../local/local-store.js';
 import type { ServerState } from '../local/server-state.js';
 import { ServerError, type Post } from './transport.js';
 
-/** Sends the client's table definitions to the server, and validates rows from servers that ignore them. */
+/** Sends the client's table definitions to the server, and compares them with those of stored rows. */
 export class ClientDefinitions {
   /** One digest of all table definitions. */
   readonly digest: string;
@@ -47,14 +46,10 @@ export class ClientDefinitions {
     }
   };
 
-  /** Call for each update, with the state after it. @throws `ServerError` if it has a row that does not fit */
-  receive({ start, put = {}, results = {} }: SyncUpdate, { versions, hidden, subscriptions }: ServerState): void {
+  /** Call when a stream starts, or its subscriptions change. */
+  noteStart({ versions = {} }: SyncStart): void {
     // A client cannot see `migrate` steps, so it adopts the first version that a server reports for each table.
-    if (start !== undefined) this.#versions = new Map([...Object.entries(versions ?? {}), ...this.#versions]);
-    // A server that reports versions has checked the rows.
-    if (versions !== undefined) return;
-    for (const [table, rows] of Object.entries(put)) for (const row of rows) this.#checkRow(table, row, hidden);
-    for (const [i, result] of Object.entries(results)) this.checkResult(subscriptions[Number(i)]!.data, result);
+    this.#versions = new Map([...Object.entries(versions), ...this.#versions]);
   }
 
   /** The client's tables whose stored rows it can use. Without a digest of each table, the rows are checked. */
@@ -67,33 +62,8 @@ export class ClientDefinitions {
     return fitting;
   }
 
-  /** Checks the fields that the rows in a result have, without their related rows. */
-  checkResult({ from, groupBy, measures, with: related = {} }: QueryData, result: unknown): void {
-    if (groupBy !== undefined || measures !== undefined) return;
-    for (const row of result as readonly object[]) {
-      const fields = Object.entries(row).filter(([name]) => !Object.hasOwn(related, name));
-      this.#checkRow(from, Object.fromEntries(fields), undefined);
-    }
-  }
-
-  #checkRow(table: string, row: unknown, hidden: ServerState['hidden'] | undefined): void {
-    if (!this.#fits(table, row, hidden)) throw rowsDoNotFit();
-  }
-
-  /** @param hidden the fields that rows may lack; undefined for all */
-  #fits(table: string, row: unknown, hidden: ServerState['hidden'] | undefined): boolean {
-    const mayLack = (name: string): boolean =>
-      !hidden || (Object.hasOwn(hidden, table) && hidden[table]!.includes(name));
+  #fits(table: string, row: unknown, hidden: ServerState['hidden']): boolean {
+    const mayLack = (name: string): boolean => Object.hasOwn(hidden, table) && hidden[table]!.includes(name);
     return this.#checks.get(table)?.(row, mayLack) !== false;
   }
-}
-
-export function rowsDoNotFit(): ServerError {
-  return new ServerError({
-    title: 'Conflict',
-    status: 409,
-    code: 'SchemaIncompatible',
-    reason: 'ClientTooOld',
-    detail: "the server's rows do not fit the client's tables: reload the page",
-  });
 }

@@ -18,7 +18,6 @@ export interface HistoryParts {
   /** A value that changes when existing history may have changed, as after an erasure or new access rights. */
   readonly epoch: () => unknown;
   readonly read: (signal: AbortSignal) => Promise<HistoryResponse>;
-  readonly readOnlyDates: boolean;
   readonly onError: (error: unknown) => void;
 }
 
@@ -38,7 +37,7 @@ export function liveHistory(parts: HistoryParts): Observable<SyncedHistory<unkno
         signal.throwIfAborted();
         answered = answer.position;
         const isNew = !equalPlain([answer.changes, answer.hasMore], [last?.changes, last?.hasMore]);
-        freezePlain((last = answer).changes, parts.readOnlyDates);
+        freezePlain((last = answer).changes, true);
         if (isNew) sink.next({ value: answer.changes.slice(), isLoading: false, hasMore: answer.hasMore });
       } catch (error) {
         if (!isFinal(error)) throw error;

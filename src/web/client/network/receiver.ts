@@ -10,7 +10,7 @@
 
 import { backoffMs, type Backoff, type Tables } from '../../../core/facade.js';
 import { ANY_CLIENT, CLIENTS_MAX, type SyncRequest } from '../../protocol/sync.js';
-import { rowsDoNotFit, type ClientDefinitions } from './client-definitions.js';
+import type { ClientDefinitions } from './client-definitions.js';
 import type { ClientStatus } from '../client-types.js';
 import type { CommandQueue } from '../queue/command-queue.js';
 import type { ClientReplica } from '../local/replica.js';
@@ -20,7 +20,7 @@ import type { ClientStorage } from '../storage/storage.js';
 import { StreamPermit } from './stream-permit.js';
 import type { Subscriptions } from '../subscriptions.js';
 import { SyncStream, type Update } from './sync-stream.js';
-import { isUnreadable, noStoreOf, serverIsBehind, ServerError } from './transport.js';
+import { isUnreadable, noStoreOf, rowsDoNotFit, serverIsBehind, ServerError } from './transport.js';
 
 /** The pauses between requests for a query whose projection is being rebuilt. */
 const STALE_BACKOFF: Backoff = { firstMs: 250, maxMs: 5000, jitter: 'equal' };
@@ -88,9 +88,8 @@ export class Receiver {
   noteCommands(): void {
     const { queue } = this.#parts;
     // A polling tab asks immediately for the results of its own commands.
-    const isDue =
-      this.#stream !== undefined || queue.all.some((one) => queue.isOwn(one) && one.acceptedAt !== undefined);
-    if (isDue && !this.#knowsTabs()) this.loop.wake();
+    if (this.#stream === undefined && queue.all.some((one) => queue.isOwn(one) && one.acceptedAt !== undefined))
+      this.loop.wake();
   }
 
   /** Asks the server to report revocations for the histories of a table, until the returned function is called. */
@@ -107,7 +106,6 @@ export class Receiver {
       this.noStore = noStore;
       this.#closeStream();
       replica.deleteRows();
-      // Repeat this for each refusal: a tab of memoir 0.10 may have stored its rows again.
       storage?.deleteRows();
     }
     onChange((this.#isOnline &&= this.#stream !== undefined));
@@ -160,14 +158,7 @@ export class Receiver {
   #fits(wanted: readonly Subscribed[]): boolean {
     const keys = this.#keys;
     if (this.#histories.some((table) => !this.#watched.includes(table))) return false;
-    return this.#knowsTabs() && wanted.length === keys?.size && wanted.every(({ key }) => keys.has(key));
-  }
-
-  /** True if there is a stream, and it reports on all tabs. A server of memoir 0.3 does so only for named ones. */
-  #knowsTabs(): boolean {
-    const state = this.#stream?.state;
-    if (state === undefined) return false;
-    return state.stream !== undefined || this.#clients().every((client) => client in state.applied);
+    return this.#stream !== undefined && wanted.length === keys?.size && wanted.every(({ key }) => keys.has(key));
   }
 
   /** The ids of the tabs whose progress the stream must report. Tabs beyond the limit have only unsent commands. */

@@ -16,7 +16,6 @@ interface QueryResponse {
   readonly result: unknown;
   readonly next?: string;
   readonly previous?: string;
-  readonly versions?: object;
 }
 
 /** One-off reads from the server. They never return an older state than the client has already seen. */
@@ -35,10 +34,9 @@ export class ServerReads {
 
   async page({ data }: Query, { at, signal }: ServerQueryOptions): Promise<QueryPage<unknown>> {
     const body = { query: data, at: toWire(at) };
-    const { result, next, previous, versions } = await (at === undefined
+    const { result, next, previous } = await (at === undefined
       ? this.#readPresent<QueryResponse>('query', body, signal)
       : this.#read<QueryResponse>('query', body, signal));
-    if (versions === undefined) this.#definitions.checkResult(data, result);
     return { rows: result, ...(next !== undefined && { next }), ...(previous !== undefined && { previous }) };
   }
 

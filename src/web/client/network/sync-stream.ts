@@ -103,7 +103,7 @@ export class SyncStream {
     const revision = message.start?.revision ?? 0;
     const state = stateAfter(this.state, message, this.#asked.get(revision)!, this.#errors);
     for (const older of this.#asked.keys()) if (older <= revision) this.#asked.delete(older);
-    this.#definitions.receive(message, state);
+    if (message.start !== undefined) this.#definitions.noteStart(message.start);
     const update = (this.#update ??= { rows: new Map(), isWhole: message.type === 'state', failures: new Map() });
     collectRows(update.rows, message, this.#tables);
     for (const [index, problem] of this.#errors) update.failures.set(state.subscriptions[index]!.key, problem);

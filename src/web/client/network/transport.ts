@@ -72,6 +72,17 @@ export function serverIsBehind(): ServerError {
   return new ServerError({ title: 'Service Unavailable', status: 503, code: 'OffsetInFuture', detail });
 }
 
+/** The error for rows that the client's tables refuse. */
+export function rowsDoNotFit(): ServerError {
+  return new ServerError({
+    title: 'Conflict',
+    status: 409,
+    code: 'SchemaIncompatible',
+    reason: 'ClientTooOld',
+    detail: "the server's rows do not fit the client's tables: reload the page",
+  });
+}
+
 /**
  * Sends JSON to a route of the server.
  *
@@ -85,9 +96,6 @@ export function storeIn({ headers }: Response): string | undefined {
   const name = headers.get(STORE_HEADER);
   return name === null ? undefined : decodeURIComponent(name);
 }
-
-/** Servers with earlier versions of memoir refuse these members of some requests, which also work without them. */
-const OPTIONAL_MEMBERS = ['definitions', 'histories', 'lineage', 'replaces', 'user'];
 
 /**
  * @param onError gets the errors of the function `headers`
@@ -108,28 +116,22 @@ export function poster(
       throw error;
     }
   }
-  const post: Post = async (path, body, signal, store = options.store) => {
+  return async (path, body, signal, store = options.store) => {
     const named: Record<string, string> = store === undefined ? {} : { [STORE_HEADER]: encodeURIComponent(store) };
     const given = await currentHeaders();
     const init = {
       method: 'POST',
       headers: { ...given, ...named, 'content-type': 'application/json' },
-      body: JSON.stringify(body),
+      // Send the expected user id: tabs share cookies, so another user may be logged in by now.
+      body: JSON.stringify({ ...body, user: user.id }),
       signal: signal ?? null,
     };
     const response = await Promise.resolve((send ?? fetch)(base + path, init)).catch(explainFailure);
     const chosen = storeIn(response);
     if (response.status === 200 && chosen !== undefined) onStore(chosen, path);
     if (response.status === 200) return response;
-    const problem = await problemIn(response);
-    const { [problem.path ?? '']: refused, ...rest } = body as Readonly<Record<string, unknown>>;
-    // Retry without the refused member, but only this request: the next one may reach a newer server.
-    if (problem.status === 400 && refused !== undefined && OPTIONAL_MEMBERS.includes(problem.path!))
-      return post(path, rest, signal, store);
-    throw new ServerError(problem);
+    throw new ServerError(await problemIn(response));
   };
-  // Send the expected user id: tabs share cookies, so another user may be logged in by now.
-  return (path, body, signal, store) => post(path, { ...body, user: user.id }, signal, store);
 }
 
 /** Reads the problem details of an error response, or builds them if it has none, such as a proxy's error page. */

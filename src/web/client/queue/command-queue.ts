@@ -16,13 +16,12 @@ import { rejectionOfRefusal, type Rejection } from '../../../commands/rejection.
 import { sequenceId } from '../../../features/sessions/caller.js';
 import type { CommandOutcome } from '../../protocol/commands.js';
 import type { Refusal } from '../../../features/sessions/outcomes.js';
-import { isUndo } from '../../protocol/undo.js';
 import { readWire } from '../../protocol/wire-values.js';
 import type { WaitingCommand } from '../client-types.js';
 
 /**
  * Identifies the store of a state or a command. The name takes precedence, since a restore changes the lineage. A
- * server with one store, or with memoir 0.4, sends no name, and then only the lineage is known.
+ * server with one store sends no name, and then only the lineage is known.
  */
 export interface Origin {
   readonly store?: string;
@@ -88,8 +87,6 @@ export class CommandQueue {
   /** The commands that another tab has removed from the storage, each with the time when this tab noticed. */
   readonly #removedAt = new WeakMap<QueuedCommand, number>();
   readonly #ended = new WeakSet<QueuedCommand>();
-  /** The ids of the commands that are known to have had no effect, since the queue was last empty. */
-  readonly #ineffective = new Set<string>();
 
   get all(): readonly QueuedCommand[] {
     return this.#commands;
@@ -119,11 +116,6 @@ export class CommandQueue {
 
   hasEnded(command: QueuedCommand): boolean {
     return this.#ended.has(command);
-  }
-
-  /** True if the command with this id was refused, or was an undo or a redo that found nothing. */
-  hadNoEffect(id: string): boolean {
-    return this.#ineffective.has(id);
   }
 
   nextSequence(): number {
@@ -163,8 +155,6 @@ export class CommandQueue {
       const isConfirmed = outcome.status === 'rejected' && outcome.repeated && outcome.reason === 'CommandExpired';
       if (outcome.status === 'accepted' || (isConfirmed && !this.isOwn(command))) {
         command.acceptedAt ??= outcome.position;
-        if (isUndo(command.name) && 'value' in outcome && outcome.value === null)
-          this.#ineffective.add(idOfCommand(command));
         if (this.#waiters.has(command) && 'value' in outcome) this.#waiters.get(command)!.value = outcome.value;
       } else {
         const isInputInvalid = outcome.path?.startsWith('input') === true;
@@ -215,9 +205,6 @@ export class CommandQueue {
   }
 
   #dropEnded(): void {
-    for (const command of this.#commands)
-      if (command.refusal !== undefined) this.#ineffective.add(idOfCommand(command));
     this.#commands = this.#commands.filter((command) => !this.#ended.has(command));
-    if (this.#commands.length === 0) this.#ineffective.clear();
   }
 }

@@ -1,4 +1,4 @@
-// In a patch, `undefined` removes a field. In a command's input, it counts as missing, and programs rely on that (ADR
+// In a row, `undefined` removes a field. In a command's input, it counts as missing, and programs rely on that (ADR
 // 064). So the client dry-runs the handler with and without the undefined properties, and warns if the writes differ.
 
 import { equalPlain, getOwn, isPlainObject, type Warn } from '../../../core/facade.js';

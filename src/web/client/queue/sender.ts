@@ -3,19 +3,15 @@
 // Invariants:
 // - Before a command is sent, it is stored with its place in the queue, and marked as sent.
 // - A command is given up only if the server cannot read it, and no reload of the page would change that.
-// - An old server, which refuses the target of an undo, gets the undo without it, unless the target had no effect.
 
 import { equalPlain, type Position } from '../../../core/facade.js';
 import type { CommandsRequest, CommandsResponse } from '../../protocol/commands.js';
 import type { Refusal } from '../../../features/sessions/outcomes.js';
-import type { Problem } from '../../protocol/problem.js';
-import { isUndo } from '../../protocol/undo.js';
 import { readWire } from '../../protocol/wire-values.js';
 import type { CurrentStore } from '../current-store.js';
 import type { ClientCommands } from './client-commands.js';
 import { describe, type CommandQueue, type Origin, type QueuedCommand } from './command-queue.js';
 import type { Confirmer } from './confirmer.js';
-import { targetOf } from './undo-targets.js';
 import { DEPLOY_MS, RetryLoop, type Attempt } from '../network/retry-loop.js';
 import type { ClientStorage } from '../storage/storage.js';
 import { isUnreadable, needOf, ServerError, type Post } from '../network/transport.js';
@@ -25,8 +21,6 @@ const REQUEST_COMMANDS_MAX = 256;
 
 /** How long another open tab has to send its commands itself, in ms. */
 const HEAD_START_MS = 1000;
-
-const NOTHING_TO_UNDO: Refusal = { code: 'UndoUnavailable', message: 'the command to take back has had no effect' };
 
 export interface SenderParts {
   readonly queue: CommandQueue;
@@ -145,29 +139,17 @@ export class Sender {
     const definitions = Object.fromEntries(
       [...new Set(commands.map(({ name }) => name))].map((name) => [name, digestOf(name)]),
     );
-    const send = async (confirmed: number, firstInput = first.input): Promise<CommandsResponse> => {
+    const send = async (confirmed: number): Promise<CommandsResponse> => {
       const request: CommandsRequest = {
         client: first.client,
         confirmed,
         definitions,
         ...(lineage !== undefined && { lineage }),
-        commands: commands.map(({ sequence, name, version, input, sentAt }, i) => {
-          return {
-            sequence,
-            name,
-            version,
-            input: i === 0 ? firstInput : input,
-            age: Math.max(0, Date.now() - sentAt!),
-          };
+        commands: commands.map(({ sequence, name, version, input, sentAt }) => {
+          return { sequence, name, version, input, age: Math.max(0, Date.now() - sentAt!) };
         }),
       };
-      try {
-        return readWire(await (await post('commands', request, signal, store)).json()) as CommandsResponse;
-      } catch (error) {
-        const isRefused = firstInput !== null && error instanceof ServerError && refusesTarget(error.problem, first);
-        if (!isRefused || queue.hadNoEffect(targetOf(first)!)) throw error;
-        return send(confirmed, null);
-      }
+      return readWire(await (await post('commands', request, signal, store)).json()) as CommandsResponse;
     };
     try {
       return await send(queue.isOwn(first) ? first.sequence - 1 : 0);
@@ -191,7 +173,6 @@ export class Sender {
       return true;
     };
     if (isUnreadable(problem)) return halve({ code, message });
-    if (refusesTarget(problem, commands[0]!)) return halve(NOTHING_TO_UNDO);
     const command = commands[Number(path.split('.')[1])];
     if (command === undefined || (needOf(problem) !== 'reload' && reason !== 'ClientTooNew')) return false;
     // The commands before the refused one can run, in a smaller request.
@@ -203,17 +184,11 @@ export class Sender {
   /** True for a command that neither the server nor this page has, although the page was loaded after it was made. */
   #isObsolete(command: QueuedCommand, reason: string | undefined): boolean {
     const { queue, commands } = this.#parts;
+    if (!queue.inherited.has(command)) return false;
     const version = commands.versionOf(command.name);
-    // A server of memoir 0.3 has no undo.
-    if (!queue.inherited.has(command)) return isUndo(command.name);
     if (reason === 'ClientTooNew') return (version ?? 0) < command.version && Date.now() - command.sentAt! > DEPLOY_MS;
     return version === undefined || (reason === 'ClientTooOld' && version > command.version);
   }
-}
-
-/** True if a server of memoir 0.8 or earlier has refused a request because its first command has a target. */
-function refusesTarget({ reason, path }: Problem, first: QueuedCommand): boolean {
-  return reason === 'DefinitionsDiffer' && path === 'commands.0.input' && targetOf(first) !== undefined;
 }
 
 /** The items before the first one that fails a test. */

@@ -5,7 +5,7 @@ import { isUndo, REDO, UNDO, type UndoInput } from '../../protocol/undo.js';
 import { idOfCommand, type QueuedCommand } from './command-queue.js';
 
 /** The id of the command that an undo or a redo names, if any. */
-export function targetOf({ name, input }: QueuedCommand): string | undefined {
+function targetOf({ name, input }: QueuedCommand): string | undefined {
   return isUndo(name) ? (input as UndoInput)?.id : undefined;
 }
 

@@ -8,8 +8,6 @@
 // - An accepted command stays until the stored rows include it, so that a page without a network still shows it.
 // - A refused command stays until its tab has the outcome, or has closed. In that case, the tab that removes it
 //   reports it.
-// - Tabs of memoir 0.3 may read and write the same records. They take over those of any tab that holds no lock, and
-//   store their own without numbers.
 
 import { answerTo, groupBy, type IndexedDb, type ObjectStore } from '../../../core/facade.js';
 import type { CommandQueue, QueuedCommand } from '../queue/command-queue.js';
@@ -105,11 +103,6 @@ export class SharedQueue {
     for (const stored of records) {
       const key = keyOf(stored);
       const own = this.#known.get(key);
-      // A tab of memoir 0.3 has written one of this tab's commands again, after it had been answered and removed.
-      if (own === undefined && this.#queue.isOwn(stored)) {
-        store.delete(key);
-        continue;
-      }
       const record = numbered(own === undefined ? stored : withFactsOf(own, stored), kept.at(-1)?.order ?? 0);
       const isOrphan = record.refusal !== undefined && !this.#queue.isOwn(record) && !facts.isOpenTab(record.client);
       const hasEnded = own !== undefined && this.#queue.hasEnded(own);
@@ -129,7 +122,7 @@ export class SharedQueue {
 
   /** @param expected the commands that were stored before the records were read */
   #receive(records: readonly StoredCommand[], expected: Map<string, QueuedCommand>): void {
-    // A tab of memoir 0.3 can write a record again that has been removed, and that the queue still has.
+    // A tab repeats a first write whose outcome is unknown, so a removed record that the queue still has can return.
     const queued = new Map(this.#queue.all.map((command) => [keyOf(command), command]));
     const commands = records.map(({ order: _order, ...record }) => {
       const key = keyOf(record);
@@ -169,7 +162,7 @@ function numbered(record: StoredCommand, previous: number): StoredCommand {
 
 /**
  * Sorts stored commands by `order`. Among those not yet numbered, this tab's come last, since the others were left by
- * tabs that stopped earlier. Commands of memoir 0.3 have no `order`, and are merged in by timestamp.
+ * tabs that stopped earlier. Those that memoir 0.3 has stored have no `order`, and are merged in by timestamp.
  */
 function inOrder(records: readonly StoredCommand[], ownClient: string): readonly StoredCommand[] {
   const byTime = records.toSorted((a, b) => a.at - b.at);

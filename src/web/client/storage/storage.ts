@@ -4,7 +4,7 @@
 // - No data depends on a lock, a clock or a message. A tab's lock only tells that it is open, and a message only tells
 //   the others to read the commands again.
 // - Nothing waits for the database longer than two seconds. Its writes still happen, in order, if it answers later.
-// - The name, the version and the object stores are those of memoir 0.3, whose tabs may be open at the same time.
+// - The name, the version and the object stores never change, so every release finds what the others have stored.
 
 import { answerTo, IndexedDb, MemoirError, messageOf, settlesWithin, type ObjectStores } from '../../../core/facade.js';
 import { rejectionOf, type CommandQueue, type QueuedCommand } from '../queue/command-queue.js';
@@ -160,7 +160,7 @@ export class ClientStorage {
     // Drop the resume token of an unchecked state, so that the server resends all rows.
     const usable = state?.isChecked ? state : state && { ...state, token: '' };
     if (usable !== undefined) restore(usable, new Map(rows.map((row) => [idOfRow(row), row])));
-    this.#rows = new StoredRows(database, `${this.#name}.${STATE}`, source, () => void this.#rowsJob.run());
+    this.#rows = new StoredRows(database, source, () => void this.#rowsJob.run());
     this.#rows.restore(usable);
     this.#parts.onCommands();
   }
@@ -242,10 +242,10 @@ export class ClientStorage {
     await this.#queueJob.run();
   }
 
-  /** Notifies the other tabs. Sends this tab's id, which memoir 0.3 uses to decide whose commands to take over. */
+  /** Notifies the other tabs. */
   #announce(): void {
     // oxlint-disable-next-line unicorn/require-post-message-target-origin -- a channel has no such parameter
-    this.#channel?.postMessage(this.#parts.queue.client);
+    this.#channel?.postMessage(undefined);
   }
 
   async #waitFor(work: Promise<void>): Promise<void> {

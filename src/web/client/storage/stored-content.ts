@@ -32,7 +32,7 @@ export interface StoredState extends ServerState {
 
 /**
  * Takes the place of a state whose store the server has refused. No store has its lineage, so only a state that arrives
- * later replaces it. No release has its digest of tables, so those of memoir 0.10 do not restore it either.
+ * later replaces it. No release has its digest of tables, which marks it as deleted.
  */
 export const DELETED: StoredState = {
   position: { lineage: '', offset: 0 },

@@ -5,7 +5,6 @@
 //   they have changed, which its token identifies. Otherwise all rows are replaced, or none.
 // - No state replaces a newer one of its lineage. One of another lineage replaces it only if it has arrived after this
 //   tab saw that lineage stored.
-// - A tab of memoir 0.3 writes without these checks while it holds the lock `state`. No other tab writes then.
 
 import { answerTo, equalPlain, type IndexedDb, type ObjectStores } from '../../../core/facade.js';
 import { HEARTBEAT_MS } from '../../protocol/sync.js';
@@ -13,7 +12,6 @@ import type { ServerRows } from '../local/local-store.js';
 import { isHidden } from '../browser/page.js';
 import { hasReached, isOlder, type ServerState } from '../local/server-state.js';
 import { DELETED, STATE, type StoredContent, type StoredState } from './stored-content.js';
-import { tryLock } from '../browser/web-locks.js';
 
 /**
  * How long the stored state may lag before another tab replaces it, in ms. The tab that wrote it can update it
@@ -44,7 +42,6 @@ export class StoredRows {
   /** The stored state, as this tab saw it last. */
   stored: StoredState | undefined;
   readonly #database: IndexedDb<StoredContent>;
-  readonly #lockName: string;
   readonly #source: RowSource;
   readonly #onDue: () => void;
   /** The tab's state at the last write, and its rows that have changed since; undefined if all may have. */
@@ -63,9 +60,8 @@ export class StoredRows {
   #isRewound = false;
 
   /** @param onDue asks for a call of `write` */
-  constructor(database: IndexedDb<StoredContent>, lockName: string, source: RowSource, onDue: () => void) {
+  constructor(database: IndexedDb<StoredContent>, source: RowSource, onDue: () => void) {
     this.#database = database;
-    this.#lockName = lockName;
     this.#source = source;
     this.#onDue = onDue;
   }
@@ -118,20 +114,15 @@ export class StoredRows {
   /** Calls must not overlap. */
   async write(): Promise<void> {
     if (this.#source.state === undefined) return;
-    const release = await tryLock(this.#lockName, 'shared');
-    try {
-      const work = async (stores: ObjectStores<StoredContent>): Promise<StoredState | undefined> => {
-        const stored = await answerTo(stores.state.get(STATE));
-        return release === false || this.#source.state === undefined ? stored : this.#writeOver(stored, stores);
-      };
-      this.stored = await this.#database.transact('readwrite', work, ['state', 'rows']);
-      if (this.#isOwn(this.stored)) this.#isRewound = false;
-      this.#isInUse &&= this.#lacksQueries(this.stored);
-    } finally {
-      if (release) release();
-    }
+    const work = async (stores: ObjectStores<StoredContent>): Promise<StoredState | undefined> => {
+      const stored = await answerTo(stores.state.get(STATE));
+      return this.#source.state === undefined ? stored : this.#writeOver(stored, stores);
+    };
+    this.stored = await this.#database.transact('readwrite', work, ['state', 'rows']);
+    if (this.#isOwn(this.stored)) this.#isRewound = false;
+    this.#isInUse &&= this.#lacksQueries(this.stored);
     const needed = this.#needed;
-    if (release === false || needed === undefined || this.#isStored(needed, this.stored)) return;
+    if (needed === undefined || this.#isStored(needed, this.stored)) return;
     this.#timer ??= setTimeout(() => {
       this.#timer = undefined;
       this.#overdue = needed;

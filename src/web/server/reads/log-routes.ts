@@ -109,7 +109,7 @@ function lastBatchOf({ store }: ReadParts, { incoming, query }: RequestContext):
 /** Moves a position from before an erasure in a cluster to the current lineage. */
 function continued({ store }: ReadParts, last: number | Position): number | Position {
   if (typeof last === 'number' || last.lineage === store.lineage) return last;
-  const isContinued = internalsOf(store)[SETUP]?.().isInErasedLineage?.(last) === true;
+  const isContinued = internalsOf(store)[SETUP]?.().isInErasedLineage(last) === true;
   return isContinued ? { lineage: store.lineage, offset: last.offset } : last;
 }
 

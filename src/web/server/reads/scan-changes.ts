@@ -27,7 +27,7 @@ export function* scanBatches(
   const { reader, scheduler } = parts;
   using recorded = new BatchReader(parts, request);
   using charge = request.charge();
-  using converter = reader.states.recomputedPast?.converter?.(request.signal);
+  using converter = reader.states.recomputedPast?.converter(request.signal);
   for (let next = from; next <= to;) {
     let batches = yield* recorded.group(next, to);
     if (converter !== undefined && next <= reader.boundaryOf(tables)) {
@@ -57,7 +57,7 @@ export function scanRow(
         if (scheduler.isDue()) yield;
         if (table !== row.table || idOfKey(key) !== id) continue;
         const change = { offset, at, meta, kind, before, after } as StoredChange;
-        if (offset <= boundary || past?.isRemoval?.(table, change) !== true) visit(change);
+        if (offset <= boundary || past?.isRemoval(table, change) !== true) visit(change);
       }
     }
   });

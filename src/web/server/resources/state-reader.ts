@@ -63,7 +63,7 @@ export class StateReader {
 
   /** By table: the offset before which its states are recomputed. Empty if the past is read as it was recorded. */
   get boundaries(): ReadonlyMap<string, number> {
-    return this.states.recomputedPast?.boundaries?.() ?? NO_BOUNDARIES;
+    return this.states.recomputedPast?.boundaries() ?? NO_BOUNDARIES;
   }
 
   /** The first state in which none of some tables is recomputed. It is Infinity while one of them awaits a build. */

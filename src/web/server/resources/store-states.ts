@@ -65,7 +65,7 @@ export class StoreStates implements Maintainer {
 
   /** True if a past state must be reconstructed, although `viewAt` has a view of it. */
   isWrongInMemory(offset: number): boolean {
-    return this.#host.isWrongInMemory?.(offset) === true;
+    return this.#host.isWrongInMemory(offset);
   }
 
   pin(offset: number): StatePin {
