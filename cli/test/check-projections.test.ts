@@ -8,7 +8,6 @@ import { expect, it, onTestFinished, vi } from 'vitest';
 import { testFolder } from '../../test/support/folders/temporary-folders.js';
 import { copiesIn } from '../../test/support/projections/copies.js';
 import { loadDefinitions } from '../src/data/definitions.js';
-import { planProgram } from '../src/data/plan-program.js';
 import { NO_OVERLAP_VARIABLE } from '../src/supervisor/release-plan.js';
 import { copies, tables } from './support/changed-fold.js';
 import { memoir, valuesIn } from './support/memoir.js';

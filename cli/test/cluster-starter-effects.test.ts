@@ -15,8 +15,12 @@ const Id = z.object({ id: z.string() });
 const events = { Added: Id };
 const command = commandOn(tables, events).forUser();
 const commands = {
-  add: command(z.object({ title: z.string() }), (tx, { title }) => void tx.emit('Added', { id: title })),
-  complete: command(Id, (tx, { id }) => void tx.tasks.put({ id, owner: 'ada', title: id, done: true })),
+  add: command(z.object({ title: z.string() }), (tx, { title }) => void tx.emit('Added', { id: title }), {
+    allow: true,
+  }),
+  complete: command(Id, (tx, { id }) => void tx.tasks.put({ id, owner: 'ada', title: id, done: true }), {
+    allow: true,
+  }),
 };
 
 it('lets effects run commands, and builds them once for releases that share them', async () => {

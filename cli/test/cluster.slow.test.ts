@@ -24,7 +24,13 @@ async function twoNodes(release = v1) {
   const start = async (id: string) => {
     const dir = testFolder();
     const folder = id === 'a' && { log: fileLog({ dir }) };
-    const node = await openNode({ ...release, ...folder, consensus: cluster.member(id), onError: () => undefined });
+    const node = await openNode({
+      ...release,
+      ...folder,
+      environment: 'test',
+      consensus: cluster.member(id),
+      onError: () => undefined,
+    });
     const control = await openControlSocket(node, { dir });
     onTestFinished(() => control.close().then(() => node.close()));
     await node.run('add', id);
@@ -54,11 +60,14 @@ it('names the problems of other members, and accepts missing fields', async () =
   const { a } = await twoNodes();
   const status = a.node.status();
   const withMember = (fields: Partial<MemberStatus>) => {
-    const members = [...status.members, { id: 'c', isVoter: true, isReachable: true, ...fields }];
+    const members = [
+      ...status.members,
+      { id: 'c', isVoter: true, isReachable: true, state: 'running' as const, ...fields },
+    ];
     vi.spyOn(a.node, 'status').mockReturnValue({ ...status, members });
     return a.run();
   };
-  expect(await withMember({})).toMatchObject({ code: 0, out: expect.stringMatching(/^c +voter( +\?){5}$/m) });
+  expect(await withMember({})).toMatchObject({ code: 0, out: expect.stringMatching(/^c +voter +running( +\?){4}$/m) });
   expect(await withMember({ isReachable: false })).toMatchObject(failure(10, 'c is unreachable'));
   expect(await withMember({ halted: 'disk full' })).toMatchObject(failure(10, 'c: disk full'));
   expect(await withMember({ divergedAt: 7 })).toMatchObject(failure(10, 'at index 7'));

@@ -11,8 +11,8 @@ const BILLING = { name: 'billing', from: 1 };
 /** A folder with three batches, of which billing has acknowledged none. */
 async function folder() {
   const dir = testFolder();
-  await writeTasks(dir);
-  await using store = await openTasks(dir);
+  await writeTasks(dir, { environment: 'test' });
+  await using store = await openTasks(dir, { environment: 'test' });
   store.changes(BILLING).subscribe().unsubscribe();
   return { dir, consumers: (...args: string[]) => memoir('consumers', dir, ...args) };
 }
@@ -25,7 +25,7 @@ it('lists and moves the consumers of a folder', async () => {
   expect((await consumers()).out).toMatch(/^name +status +offset +lag +age\nbilling +held +0 +3 +\d+ d\n$/);
   await consumers('seek', 'billing', '--after', '2026-03-02');
   expect((await consumers('seek', 'billing', '--after', '2')).out).toContain('skips nothing\nrepeats batch 3');
-  await using store = await openTasks(dir);
+  await using store = await openTasks(dir, { environment: 'test' });
   const message = await firstValueFrom(store.changes(BILLING));
   message.ack();
   expect(message.offset).toBe(3);
@@ -41,7 +41,7 @@ it('removes a consumer, and reports the batches that it had not read', async () 
 it('`reload` makes a subscription receive all rows again at its next start', async () => {
   const { dir, consumers } = await folder();
   const markers = async () => {
-    await using store = await openTasks(dir);
+    await using store = await openTasks(dir, { environment: 'test' });
     const found: unknown[] = [];
     store.changes({ name: 'search', initial: true, tables: ['stock'], markers: true }).subscribe(({ marker, ack }) => {
       found.push(marker);
@@ -74,7 +74,7 @@ it('refuses wrong arguments', async () => {
 
 it('reads beside a program, and moves its subscriber through the control socket', async () => {
   const { dir, consumers } = await folder();
-  await using store = await openTasks(dir);
+  await using store = await openTasks(dir, { environment: 'test' });
   const offsets: number[] = [];
   store
     .changes({ ...BILLING, maxUnacked: 1 })

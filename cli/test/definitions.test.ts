@@ -67,12 +67,12 @@ it.each([
   ['privateFolders', 'export const privateFolders = false;'],
   ['requireRetain', 'export default { requireRetain: true };'],
 ])('refuses definitions that export %s', async (name, text) => {
-  const { code, err } = await memoir('schema', '--definitions', moduleWith(text));
+  const { code, err } = await memoir('schema', '--table', 'tasks', '--definitions', moduleWith(text));
   expect([code, err]).toEqual([2, expect.stringContaining(`exports "${name}", which is not an option: remove it`)]);
 });
 
 it.each(['0.12.0', '0.9.3'])('refuses a program with memoir %s', async (version) => {
-  const { code, err } = await memoir('schema', '--definitions', programWith(version));
+  const { code, err } = await memoir('schema', '--table', 'tasks', '--definitions', programWith(version));
   expect([code, err]).toEqual([2, expect.stringContaining(`uses memoir ${version}, which is older than this command`)]);
 });
 

@@ -1,10 +1,11 @@
 import { cpSync, existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-import { openStore, type MemoirError } from 'memoir';
+import { openStore } from 'memoir';
 import { fileLog } from 'memoir/log/file';
 import { expect, it } from 'vitest';
 
+import type { RetentionRecorder } from '../../src/log/retention/retention-record.js';
 import { testFolder } from '../../test/support/folders/temporary-folders.js';
 import { golden, memoir, memoirIn, valuesIn } from './support/memoir.js';
 import { modulePath, openTasks, writeTasks } from './support/task-store.js';
@@ -159,11 +160,10 @@ it('upgrades the data before it deletes old batches, which an upgrade may need',
 });
 
 /** The reasons of the warnings that a program with `keep` alone gets. */
-async function warningsWithKeep(dir: string): Promise<readonly unknown[]> {
-  const reasons: unknown[] = [];
-  const onError = (error: unknown) => void reasons.push((error as MemoirError).reason);
-  await using _store = await openStore({ tables: notes, log: fileLog({ dir }), keep: { batches: 1 }, onError });
-  return reasons;
+async function recordedRetention(dir: string): Promise<string | undefined> {
+  const log = await fileLog({ dir }).open();
+  await log.close();
+  return (log as RetentionRecorder).retention?.text;
 }
 
 async function addNote(dir: string, options: object): Promise<void> {
@@ -187,12 +187,12 @@ it('preserves the retention policy in an updated backup, and in a point-in-time 
     expect((await memoir('restore', backup, to, '--at', at)).code).toBe(0);
     return to;
   };
-  await addNote(dir, { keep: { batches: 1 } });
+  await addNote(dir, { retain: { batches: 1 } });
   await fileLog({ dir }).updateBackup(backup);
-  expect(await warningsWithKeep(await restoredAt('1'))).toEqual([]);
+  expect(await recordedRetention(await restoredAt('1'))).toBe('{"batches":1}');
   await addNote(dir, { retain: 'all' });
   await fileLog({ dir }).updateBackup(backup);
-  expect(await warningsWithKeep(await restoredAt('2'))).toEqual(['RetentionUnstated']);
+  expect(await recordedRetention(await restoredAt('2'))).toBe('all');
 });
 
 it('names the damaged file of the original when a backup is refused', async () => {

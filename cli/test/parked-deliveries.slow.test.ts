@@ -31,7 +31,12 @@ type Send = (id: string) => void;
 
 function definitionsOf(send: Send | undefined) {
   const on = { Added: ({ data }: { data: { id: string } }) => send!(data.id) };
-  return { tables, events, ...(send && { effects: [effects({ name: 'mails', events, retry: { times: 0 }, on })] }) };
+  return {
+    tables,
+    events,
+    environment: 'test',
+    ...(send && { effects: [effects({ name: 'mails', events, retry: { times: 0 }, on })] }),
+  };
 }
 
 async function startServer(dir: string, send?: Send) {

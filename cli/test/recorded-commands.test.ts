@@ -12,7 +12,7 @@ import { memoir, memoirIn } from './support/memoir.js';
 it('memoir log shows a recorded command in a line of its own', async () => {
   const dir = testFolder();
   await using store = await openStore({ tables: sessionTables(), log: fileLog({ dir }) });
-  const login = commandOn({})(t.strict({ mail: t.string, pin: t.number }), () => 0, { omit: ['pin'] });
+  const login = commandOn({})(t.strict({ mail: t.string, pin: t.number }), () => 0, { allow: true, omit: ['pin'] });
   const handler = serve(store, { commands: { login }, authenticate: () => ({ user: { id: 'ada' } }), record: true });
   const body = JSON.stringify({ id: '1', name: 'login', input: { mail: 'a@example.org', pin: 1234 } });
   const headers = { 'content-type': 'application/json' };

@@ -60,6 +60,7 @@ it('reaches the state of a folder with its deliveries and generated ids', async 
   const mail = effects({ name: 'mail', events, on: { Added: () => Promise.resolve() } });
   const { store } = await runningShop({
     effects: [mail],
+    environment: 'test',
     stateHash: true,
     streamsAsState: ['a'],
     retain: 'all',
@@ -95,7 +96,7 @@ it('exits with 9 if a handler needs an unrecorded user field, and reports compac
 
 it('prints the corrections that a later command overwrites', async () => {
   const dir = testFolder();
-  const open = command(t.string, (tx, id) => tx.accounts.insert({ id, owner: 'clerk', balance: 0 }));
+  const open = command(t.string, (tx, id) => tx.accounts.insert({ id, owner: 'clerk', balance: 0 }), { allow: true });
   const { store, send } = recordedShop({}, { commands: { ...commands, open } });
   for (const name of ['open', 'rename']) for (const id of ['a', 'b']) await send(name, id);
   await (await store.fork()).save(fileLog({ dir }));

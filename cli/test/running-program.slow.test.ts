@@ -5,12 +5,11 @@ import { connect } from 'node:net';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
-import { serialize } from 'node:v8';
 
 import { openStore } from 'memoir';
 import { askProgram, openControlSocket } from 'memoir/control';
 import { fileLog } from 'memoir/log/file';
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it } from 'vitest';
 
 import { testFolder } from '../../test/support/folders/temporary-folders.js';
 import { memoir } from './support/memoir.js';
@@ -91,25 +90,6 @@ it('undo says that the program has ended before it answered', async () => {
     err: expect.stringMatching(/ended before it answered: repeat/) as string,
   });
   await new Promise((resolve) => server.close(resolve));
-});
-
-it.each([
-  [{ code: 'Conflict', reason: 'RowsChanged' }, 6, '. On the command line, pass --merge'],
-  [
-    { code: 'Conflict', reason: 'MergeConflict' },
-    6,
-    '. On the command line, pass --resolve to decide, or --dry-run to see all',
-  ],
-  [{ code: 'OptionInvalid' }, 2, ''],
-])('undo reports %o from a program on 0.5, which sends no summary', async (reply, code, advice) => {
-  const dir = join(testFolder(), 'data');
-  await writeTasks(dir);
-  const server = createServer((_, response) =>
-    response.setHeader('connection', 'close').end(serialize({ ...reply, message: 'refused' })),
-  );
-  onTestFinished(() => void server.close());
-  await once(server.listen(join(dir, 'control.sock')), 'listening');
-  expect(await memoir('undo', dir, '3')).toEqual({ code, out: '', err: `memoir: refused${advice}\n` });
 });
 
 it('undo does not rewrite a row key that looks like an API option in its error message', async () => {

@@ -3,10 +3,9 @@ import { join } from 'node:path';
 import * as t from 'io-ts';
 import { openStore, table } from 'memoir';
 import { fileLog } from 'memoir/log/file';
-import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { describe, expect, it } from 'vitest';
 
 import { testFolder } from '../../test/support/folders/temporary-folders.js';
-import { Source } from '../src/data/source.js';
 import { memoir, valuesIn } from './support/memoir.js';
 
 const COUNT = 'select count(*) as n from tickets';

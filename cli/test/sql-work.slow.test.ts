@@ -1,9 +1,7 @@
 import * as t from 'io-ts';
-import { createStore, describeSchema, table } from 'memoir';
+import { createStore, table } from 'memoir';
 import { describe, expect, it } from 'vitest';
 
-import { parseSchema } from '../src/data/schema.js';
-import { prepare } from '../src/sql/prepare.js';
 import { sqlOn } from './support/shop-store.js';
 
 const SIZE = 3000;

@@ -101,8 +101,8 @@ it('refuses a projection diff that starts before its source table was migrated',
 
 it('refuses the states from which an erasure has taken rows, also without the definitions', async () => {
   const dir = testFolder();
-  const { tables, projections } = migrated;
-  await using store = await openStore({ tables, projections, log: fileLog({ dir, fsync: 'never' }) });
+  const { tables, projections, projectionPast } = migrated;
+  await using store = await openStore({ tables, projections, projectionPast, log: fileLog({ dir, fsync: 'never' }) });
   for (const id of [1, 2]) await store.transact((tx) => tx.orders.insert({ id, customer: 'lovelace', price: 5 }));
   await store.erase({ table: 'orders', key: 1 }, { allowIncomplete: true });
   expect(() => store.asOf(2).totals).toThrow('incomplete');

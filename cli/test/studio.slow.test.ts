@@ -44,7 +44,7 @@ it('memoir studio shows a folder, follows its program, and learns of new tables'
   await store.close();
 
   const shops = table(t.strict({ name: t.string }), { primaryKey: 'name' });
-  const newer = await openStore({ tables: { ...tables, shops }, log: fileLog({ dir }), drop: 'all' });
+  const newer = await openStore({ tables: { ...tables, shops }, log: fileLog({ dir }), drop: ['perQueue', 'Shipped'] });
   await newer.transact((tx) => tx.shops.insert({ name: 'paris' }));
   await newer.close();
   await vi.waitFor(async () => expect(await get('/rows?table=shops')).toContain('paris'), SOON);

@@ -283,7 +283,10 @@ it('sends stored commands if the stored rows do not fit the tables of a new rele
 
 it.each([
   ['has removed', {}],
-  ['reads in another version', { vote: commandOn(deskTables).forUser()(t.number, () => null, { version: 2 }) }],
+  [
+    'reads in another version',
+    { vote: commandOn(deskTables).forUser()(t.number, () => null, { allow: true, version: 2 }) },
+  ],
 ])('reports a stored command that the new release %s, and sends the others', async (_, changed) => {
   const { first, storage } = await storedDesk();
   first.disconnect();
@@ -345,7 +348,7 @@ it('refuses a stored command with its input if that no longer fits, and runs the
   first.run('vote', 't1').catch(ignore);
   first.run('move', { id: 't1', team: 'blue' }).catch(ignore);
   await first.close();
-  const commands = { ...deskCommands, vote: commandOn(deskTables).forUser()(t.number, ignore) };
+  const commands = { ...deskCommands, vote: commandOn(deskTables).forUser()(t.number, ignore, { allow: true }) };
   const { store, clientOf } = servedDesk({ commands });
   const errors: unknown[] = [];
   const next = clientOf('ada', { storage, commands, onError: (error: unknown) => errors.push(error) });

@@ -43,6 +43,7 @@ async function found() {
       events,
       commands,
       subscriptions: ['broker'],
+      environment: 'test',
       rejectEntries,
       consensus: hashicorpRaft({
         ...optionsOf(id),

@@ -1,10 +1,10 @@
 // Three releases of a program. A job counts how often its command has run, so a repetition shows.
 import * as t from 'io-ts';
-import { schedule, table } from 'memoir';
+import { event, schedule, table } from 'memoir';
 import { commandOn, Rejection } from 'memoir/commands';
 import { sessionTables } from 'memoir/server';
 
-export const events = { Due: t.strict({ id: t.string }) };
+export const events = { Due: event(t.strict({ id: t.string }), { personal: [] }) };
 
 const TIMER_MS = 400;
 const job = { id: t.string, runs: t.number };
@@ -37,7 +37,7 @@ export const noteCommands = {
     t.string,
     (tx, id) => {
       tx.notes.put({ id, runs: 1, label: 'new' });
-      tx.notes.update(id, { label: undefined } as object);
+      tx.notes.update(id, { label: undefined });
     },
     forAll,
   ),

@@ -25,8 +25,8 @@ async function loadCopy() {
   const command = memoir.commandOn(tables).forUser();
   const Id = memoir.withShape(z.string().min(2), t.string);
   const commands = {
-    add: command(Id, (tx, id) => void tx.tasks.insert({ id, listId: 'home', due: new Date(5) })),
-    get: command(z.string(), (tx, id) => tx.tasks.getOrThrow(id)),
+    add: command(Id, (tx, id) => void tx.tasks.insert({ id, listId: 'home', due: new Date(5) }), { allow: true }),
+    get: command(z.string(), (tx, id) => tx.tasks.getOrThrow(id), { allow: true }),
   };
   const all = memoir.queryOn(tables)('tasks', { with: { list: true }, limit: 5 });
   return { ...memoir, tables, commands, all };

@@ -4,9 +4,8 @@ import { backups } from './features/backups.js';
 import { bodyReads } from './features/body-reads.js';
 import { clock } from './features/clock.js';
 import { compaction } from './features/compaction.js';
-import { consumers, namedConsumers } from './features/consumers.js';
+import { consumers } from './features/consumers.js';
 import { dryRuns } from './features/dry-runs.js';
-import { edition } from './features/edition.js';
 import { effects } from './features/effects.js';
 import { erasure } from './features/erasure.js';
 import { events } from './features/events.js';
@@ -27,6 +26,7 @@ import { merges } from './features/merges.js';
 import { migrations } from './features/migrations.js';
 import { mirrors } from './features/mirrors.js';
 import { modifyingCaller } from './features/modifying-caller.js';
+import { namedConsumers } from './features/named-consumers.js';
 import { onlineRebuilds } from './features/online-rebuilds.js';
 import { partialReads } from './features/partial-reads.js';
 import { pending } from './features/pending.js';
@@ -36,6 +36,7 @@ import { projections } from './features/projections.js';
 import { rebuilds } from './features/rebuilds.js';
 import { recordedCommands } from './features/recorded-commands.js';
 import { references } from './features/references.js';
+import { refusals } from './features/refusals.js';
 import { reopening } from './features/reopening.js';
 import { replays } from './features/replays.js';
 import { restore } from './features/restore.js';
@@ -106,7 +107,7 @@ export const features = [
   backups,
   personalFields,
   mirrors,
-  edition,
+  refusals,
   modifyingCaller,
   standby,
 ];

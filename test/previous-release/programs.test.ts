@@ -17,11 +17,18 @@ const PATHS = ['README.md', 'docs', 'examples', 'package.json', 'tsconfig.json',
 
 /** The arguments of tsx. The other examples never end, take minutes, or have no program, and are only compiled. */
 const EXAMPLES = [
-  ...['wallet', 'task-server', 'bank/main', 'bank/incident', 'shop/main'],
+  'wallet',
+  'task-server',
+  'bank/main',
+  'bank/incident',
+  'shop/main',
   ...['attachments', 'documents', 'locks', 'login', 'permissions', 'presence', 'statecharts'].map(
     (one) => `recipes/${one}`,
   ),
-  ...['git-time-machine/main', 'helpdesk/main', 'raft-task-server/main', 'cluster/main'],
+  'git-time-machine/main',
+  'helpdesk/main',
+  'raft-task-server/main',
+  'cluster/main',
 ];
 
 const folder = suiteFolder();

@@ -1,7 +1,7 @@
 // Replaces the starter's main.ts in tests of the supervisor. It has no store. Files in the release's folder control it:
 // `pause-<step>` and `fail-<step>` act while they exist, and `migrates` makes the data too new for other releases.
-// `block-<step>` blocks the event loop. `rewrites` stands for a running erasure, and `cools` for its effect on a standby.
-// With `fails-orders`, /order answers 503 in the drain.
+// `block-<step>` blocks the event loop. `rewrites` stands for a running erasure, and `cools` for its effect on a
+// standby. With `fails-orders`, /order answers 503 in the drain.
 import { once } from 'node:events';
 import { existsSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';

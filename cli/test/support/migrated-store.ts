@@ -8,4 +8,5 @@ const orders = table(t.strict({ id: t.number, customer: t.string, price: t.numbe
 
 export const tables = { orders };
 export const projections = [groupBy({ name: 'totals', of: tables, by: 'customer', measures: { price: sum('price') } })];
+export const projectionPast = 'recorded';
 export const migrate = { orders: { 2: (row: { price: number }) => ({ ...row, price: row.price * 100 }) } };

@@ -1,5 +1,5 @@
 import * as t from 'io-ts';
-import { date, openStore, table } from 'memoir';
+import { date, event, openStore, table } from 'memoir';
 import { count, groupBy } from 'memoir/folds';
 import { fileLog } from 'memoir/log/file';
 
@@ -17,14 +17,16 @@ export const tables = {
   tasks: table(Task, { primaryKey: 'id', indexes: { byNote: { on: ['note'], unique: true, sparse: 'null' } } }),
   stock: table(t.strict({ shop: t.string, part: t.Int, count: t.Int }), { primaryKey: ['shop', 'part'] }),
 };
-export const events = { Shipped: t.strict({ task: t.string }) };
+export const events = { Shipped: event(t.strict({ task: t.string }), { personal: [] }) };
 export const projections = [
   groupBy({ name: 'perQueue', of: { tasks: tables.tasks }, by: 'queue', measures: { tasks: count() } }),
 ];
 
 export const modulePath = import.meta.filename;
 
-export async function openTasks(dir: string) {
+type TaskOptions = { readonly environment?: string };
+
+export async function openTasks(dir: string, options: TaskOptions = {}) {
   return openStore({
     tables,
     events,
@@ -32,12 +34,13 @@ export async function openTasks(dir: string) {
     log: fileLog({ dir }),
     onError: () => undefined,
     clock: () => Date.UTC(2026, 2, 1),
+    ...options,
   });
 }
 
 /** Writes three batches, the last one by ada. */
-export async function writeTasks(dir: string): Promise<void> {
-  const store = await openTasks(dir);
+export async function writeTasks(dir: string, options: TaskOptions = {}): Promise<void> {
+  const store = await openTasks(dir, options);
   await store.transact((tx) => {
     tx.tasks.insert({ id: 't1', queue: 'mail', priority: 7, done: false, due: new Date(0), note: undefined });
     tx.tasks.insert({ id: 't2', queue: 'print', priority: 3, done: false, due: undefined, note: null });

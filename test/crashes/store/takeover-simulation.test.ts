@@ -8,6 +8,7 @@ import { SimulatedDisk } from '../../support/logs/simulated-disk.js';
 import { SimulatedProcess } from '../../support/logs/simulated-process.js';
 import { testSeeds } from '../../support/random/random-seed.js';
 import { TestRandom } from '../../support/random/test-random.js';
+import { readNamed } from '../../support/stores/named-reader.js';
 
 // A store commits transactions while a standby follows it. Then a sync fails, or not, and the store is closed or
 // killed. The oracle is a cold open of a copy of the disk: the standby's store must have the same rows, past, ids,
@@ -61,6 +62,7 @@ class Program {
       tables,
       events,
       effects: [mails],
+      environment: 'test',
       keep,
       retain: 'all',
       log: { ...plan, isLocked: async () => this.isHeldBack || (await plan.isLocked!()) },
@@ -147,12 +149,12 @@ class Takeovers {
     }
   }
 
-  async #transact(store: Store): Promise<void> {
+  async #transact(store: Store): Promise<number> {
     const key = this.#random.below(8);
     const isDeleted = this.#random.bool(0.2);
     const id = `t${this.#ids.length}`;
     this.#ids.push(id);
-    await store.transact(
+    const { offset } = await store.transact(
       (tx) => {
         const n = tx.nextId('n');
         if (isDeleted) tx.items.delete(key);
@@ -161,12 +163,15 @@ class Takeovers {
       },
       { id },
     );
+    return offset;
   }
 
-  /** Adds a named consumer that reads the newest batch. */
+  /** Adds a named consumer that reads a new transaction. It would get no message for the batch of an effect. */
   async #consume(store: Store): Promise<void> {
-    const from = store.head;
-    for await (const _ of store.follow({ hold: true, name: `export-${from}`, from })) break;
+    const from = await this.#transact(store);
+    const reader = readNamed(store, { name: `export-${from}`, from });
+    await reader.next();
+    reader.finish();
   }
 
   async #stop(writer: Program): Promise<void> {

@@ -13,6 +13,7 @@ import { modulePath, writeTasks } from '../../../cli/test/support/task-store.js'
 import { PostgresServer, sql } from '../../support/databases/postgres-server.js';
 import { testFolder } from '../../support/folders/temporary-folders.js';
 import { snapshotBytes } from '../../support/logs/snapshot-bytes.js';
+import { readNamed } from '../../support/stores/named-reader.js';
 
 const SECRET = 'readers-secret';
 const DEFINITIONS = ['--definitions', modulePath];
@@ -38,7 +39,7 @@ const on = (name: string, command: string, ...args: string[]) => memoir(command,
 async function start(options: SharedLogOptions) {
   const errors: unknown[] = [];
   const log = postgresLog({ connectionString: server.url, ...options });
-  const store = await openStore({ ...mailing, log, onError: (error) => errors.push(error) });
+  const store = await openStore({ ...mailing, environment: 'test', log, onError: (error) => errors.push(error) });
   onTestFinished(() => store.close());
   const put = (count: number) => store.transact((tx) => tx.stock.put({ shop: 'paris', part: 1, count }));
   await put(1);
@@ -153,15 +154,13 @@ it('does not displace the writer, and writes through its control socket or after
   expect(errors).toEqual([]);
 });
 
-it.each(['present', 'older'])('refuses the control socket of another log, with the %s memoir', async (version) => {
-  const [production, staging] = [`production-${version}`, `staging-${version}`];
-  const { store, put } = await start({ name: production });
+it('refuses the control socket of another log', async () => {
+  const [production, staging] = ['production', 'staging'];
+  const { store } = await start({ name: production });
   await start({ name: staging });
-  if (version === 'older') await put(3);
   const { head } = store;
-  const withoutLineage = { head, transact: store.transact.bind(store), undo: store.undo.bind(store) };
   const dir = testFolder();
-  await using _control = await openControlSocket(version === 'older' ? withoutLineage : store, { dir });
+  await using _control = await openControlSocket(store, { dir });
   const importTo = (name: string) => on(name, 'import', 'stock', stockFile(), '--control', dir, ...DEFINITIONS);
   for (const { code, err } of [await importTo(staging), await on(staging, 'undo', String(head), '--control', dir)]) {
     expect(err).toContain(`does not match log ${staging}`);
@@ -206,7 +205,7 @@ it('undoes the batches of an actor beside many writers', async () => {
 it('delivers no effects', async () => {
   const log = postgresLog({ connectionString: server.url, name: 'due', writers: 'many' });
   const idle = { ...log, runsEffects: false };
-  const store = await openStore({ ...mailing, log: idle });
+  const store = await openStore({ ...mailing, environment: 'test', log: idle });
   const { offset } = await store.transact((tx) => tx.emit('Shipped', { task: 't1' }));
   await store.close();
   await on('due', 'import', 'stock', stockFile(), ...MAILING);
@@ -235,8 +234,7 @@ it('frees a log from a writer without heartbeats', async () => {
 it('compacts while the program runs, and keeps what a consumer has not read', async () => {
   const { store, errors, put } = await start({ name: 'compact' });
   const unread = store.head;
-  const consumer = store.follow({ name: 'search', hold: true, from: unread })[Symbol.asyncIterator]();
-  await consumer.next();
+  await readNamed(store, { name: 'search', from: unread }).next();
   for (const count of [3, 4, 5]) await put(count).then(() => store.saveSnapshot());
   expect(valuesIn(await on('compact', 'compact', '--keep=0', '--json'))).toMatchObject([{ floor: unread }]);
   await put(6);

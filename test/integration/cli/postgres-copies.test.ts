@@ -2,7 +2,7 @@ import { cpSync, readdirSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 
 import * as t from 'io-ts';
-import { effects, openStore, readSnapshot, table, type LogPlan } from 'memoir';
+import { effects, event, openStore, readSnapshot, table, type LogPlan } from 'memoir';
 import { avro } from 'memoir/avro';
 import { LogMaintenance } from 'memoir/internal/postgres';
 import { fileLog } from 'memoir/log/file';
@@ -15,6 +15,7 @@ import { TransactionStore } from '../../../src/storage/postgres/maintenance/tran
 import { sql } from '../../support/databases/postgres-server.js';
 import { createDatabase } from '../../support/databases/shared-postgres.js';
 import { testFolder } from '../../support/folders/temporary-folders.js';
+import { readNamedUpTo } from '../../support/stores/named-reader.js';
 
 const databaseUrl = await createDatabase();
 
@@ -42,7 +43,7 @@ async function contentsOf(plan: LogPlan) {
 }
 
 const tables = { people: table(t.strict({ id: t.number, name: t.string }), { primaryKey: 'id' }) };
-const events = { Joined: t.strict({ id: t.number }) };
+const events = { Joined: event(t.strict({ id: t.number }), { personal: [] }) };
 
 async function open(log: LogPlan) {
   const sent: number[] = [];
@@ -52,7 +53,14 @@ async function open(log: LogPlan) {
     events,
     on: { Joined: ({ data }) => Promise.resolve(void sent.push(data.id)) },
   });
-  const store = await openStore({ tables, events, effects: [mails], log, onError: (error) => errors.push(error) });
+  const store = await openStore({
+    tables,
+    events,
+    effects: [mails],
+    environment: 'test',
+    log,
+    onError: (error) => errors.push(error),
+  });
   onTestFinished(() => store.close());
   const add = (id: number) =>
     store.transact((tx) => {
@@ -94,13 +102,12 @@ it('moves consumers and erasures along, and makes the effects of each copy wait'
   const dir = newDir();
   const { store } = await filled(fileLog({ dir }));
   await store.erase({ table: 'people', key: 1 });
-  for await (const { offset } of store.follow({ name: 'search', hold: true, from: 1 })) if (offset === 4) break;
+  await readNamedUpTo(store, { name: 'search', from: 1 }, 4);
   await store.close();
   const back = newDir();
   await copy(dir, databaseUrl, 'moved');
   await copy(databaseUrl, back, 'moved');
-  const nextOf = async ({ store: one }: { store: typeof store }) =>
-    (await one.follow({ name: 'search', hold: true })[Symbol.asyncIterator]().next()).value as unknown;
+  const nextOf = ({ store: one }: { store: typeof store }) => readNamedUpTo(one, { name: 'search' });
   const next = await nextOf(await open(fileLog({ dir })));
   for (const log of [inPostgres('moved'), fileLog({ dir: back })]) {
     const moved = await open(log);

@@ -152,20 +152,20 @@ describe('a node with entries of 0.12', () => {
 
   it.each([false, true])('gets the current rules with the next release (folder: %s)', async (hasFolders) => {
     const { open, errors } = testCluster({ hasFolders });
-    const { member } = await clusterWith(decoded(mixedNode.entries));
+    const cluster = await clusterWith(decoded(mixedNode.entries));
     const options = { ...upgradeOf(program()), activation: 'manual' };
     const rejectedBy = async ({ run }: { run(name: string, input: null): Promise<unknown> }) => {
       const outcomes = await Promise.allSettled(REFUSED.map((name) => run(name, null)));
       return REFUSED.filter((_, i) => outcomes[i]!.status === 'rejected');
     };
-    const node = await open('a', options, member('a'));
+    const node = await open('a', options, cluster.member('a'));
     await node.read(() => undefined);
     expect(await rejectedBy(node.previous!)).toEqual(mixedNode.rejected);
     await node.activate();
     expect(await rejectedBy({ run: (name, input) => node.run(name, input) })).toEqual(REFUSED);
     const hash = node.stateHash();
     await node.close();
-    const again = await open('a', options, member('a'));
+    const again = await open('a', options, cluster.member('a'));
     expect([await again.read(() => again.stateHash()), errors]).toEqual([hash, []]);
   });
 
@@ -185,8 +185,8 @@ describe('a node with entries of 0.12', () => {
   });
 
   it('halts, and activates nothing, if the cluster ends with the release before `previous`', async () => {
-    const { member } = await clusterWith(decoded(storedNode.entries));
-    const node = await testCluster().open('a', upgradeOf(upgradeOf(program())), member('a'));
+    const cluster = await clusterWith(decoded(storedNode.entries));
+    const node = await testCluster().open('a', upgradeOf(upgradeOf(program())), cluster.member('a'));
     await expect.poll(() => node.status().halted).toContain('pass release 1 as `previous`');
     expect([node.status().release, node.stateHash()]).toEqual([1, storedNode.stateHash]);
   });

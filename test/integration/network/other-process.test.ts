@@ -31,7 +31,7 @@ function listenFor(store: object, options = {}): Promise<string> {
 
 async function openShared(medium: BlockMedium, options = {}) {
   const log = sharedLog(() => Promise.resolve(medium.open()), { name: 'board', ...options });
-  const store = await openStore({ tables: serverTables, log });
+  const store = await openStore({ tables: serverTables, log, retain: 'all' });
   onTestFinished(() => store.close());
   return store;
 }

@@ -41,7 +41,7 @@ export const commandsWithFee = (fee: number) => ({
   ),
 });
 
-export const shop = { edition: 2027.1, environment: 'test', tables, events, commands: commandsWithFee(0) };
+export const shop = { environment: 'test', tables, events, commands: commandsWithFee(0) };
 
 /** A projection of rows: the sum of each customer's orders, without those below `totalMin`. */
 export const ordered = ({ version = 1, totalMin = 0 } = {}) =>

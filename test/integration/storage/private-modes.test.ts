@@ -129,9 +129,8 @@ it.each<readonly [string, (dir: string) => unknown]>([
 ])('%s has no option privateFolders', async (_, call) => {
   await FakeS3.start();
   const dir = testFolder();
-  await expect(Promise.resolve(dir).then(call)).rejects.toMatchObject({
-    path: 'privateFolders',
-    message: expect.stringMatching(/has no option|is not an option/) as unknown,
-  });
+  await expect(Promise.resolve(dir).then(call)).rejects.toThrow(
+    /has no option "privateFolders"|^privateFolders: unknown option/,
+  );
   expect(readdirSync(dir)).toEqual([]);
 });

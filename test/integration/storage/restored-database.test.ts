@@ -20,7 +20,8 @@ it.each(['etcd', 'nats'] as const)('notices that %s was restored from a backup',
   onTestFinished(() => server.stop());
   const errors: unknown[] = [];
   const open = async () => {
-    const store = await openStore({ tables, log: logs[kind](server.urls[0]!), onError: (e) => void errors.push(e) });
+    const log = logs[kind](server.urls[0]!);
+    const store = await openStore({ tables, log, retain: 'all', onError: (e) => void errors.push(e) });
     onTestFinished(() => store.close());
     return store;
   };

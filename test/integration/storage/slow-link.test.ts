@@ -57,7 +57,12 @@ describe.concurrent.each(engines)('a log in $name', ({ start, log, bytesPerByte 
     const errors: unknown[] = [];
     const open = async (url: string) => {
       const options = { name: 'slow', writers: 'many', keep: { batches: 1 }, snapshotEvery: { batches: 1e6 } } as const;
-      const store = await openStore({ tables, log: log(url, options), onError: (error) => void errors.push(error) });
+      const store = await openStore({
+        tables,
+        log: log(url, options),
+        retain: options.keep,
+        onError: (error) => void errors.push(error),
+      });
       onTestFinished(() => store.close());
       return store;
     };
@@ -81,12 +86,14 @@ describe.concurrent.each(engines)('a log in $name', ({ start, log, bytesPerByte 
     await near.waitFor((await insert(far, ROW_BYTES)).offset);
     for (let id = 1; id <= rows; id++)
       expect(far.now().notes.get(id)?.text === near.now().notes.getOrThrow(id).text).toBe(true);
-    // Its own block comes back, and the checks during and after the append each read a large block.
-    await sleep(5_000);
-    // An idle store checks every second that the log still has its last block.
-    const before = proxy.receivedBytes;
-    await sleep(5_000);
-    expect(proxy.receivedBytes - before).toBeLessThan(1.5 * bytesPerByte * ROW_BYTES);
+    // Its own block comes back, the checks of the append each read a large block, and the index reads blocks once.
+    // After that, an idle store only checks every second that the log still has its last block.
+    const receivedWhileIdle = async () => {
+      const before = proxy.receivedBytes;
+      await sleep(5_000);
+      return proxy.receivedBytes - before;
+    };
+    await expect.poll(receivedWhileIdle, { timeout: 30_000 }).toBeLessThan(1.5 * bytesPerByte * ROW_BYTES);
     expect(errors).toEqual([]);
   });
 });

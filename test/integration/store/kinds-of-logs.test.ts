@@ -6,7 +6,7 @@ import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import * as z from 'zod';
 
 import { commandOn } from '../../../src/entries/commands.js';
-import { decideOn, decider, effects, openStore, schedule, table } from '../../../src/entries/index.js';
+import { decideOn, decider, effects, event, openStore, schedule, table } from '../../../src/entries/index.js';
 import { fileLog } from '../../../src/entries/log-file.js';
 import { postgresLog } from '../../../src/entries/log-postgres.js';
 import { serve, sessionTables } from '../../../src/entries/server.js';
@@ -14,10 +14,14 @@ import { sql } from '../../support/databases/postgres-server.js';
 import { createDatabase } from '../../support/databases/shared-postgres.js';
 import { suiteFolder } from '../../support/folders/temporary-folders.js';
 import { useSmallRuns } from '../../support/logs/small-runs.js';
+import { readNamedUpTo } from '../../support/stores/named-reader.js';
 
 const cards = table(z.object({ id: z.string(), owner: z.string(), n: z.number() }), { primaryKey: 'id' });
 const tables = { cards, ...sessionTables() };
-const events = { Paid: z.object({ n: z.number() }), Due: z.object({}) };
+const events = {
+  Paid: event(z.object({ n: z.number() }), { personal: [] }),
+  Due: event(z.object({}), { personal: [] }),
+};
 const total = decider({
   initialState: () => 0,
   evolve: (sum, { data }: { type: 'Paid'; data: { n: number } }) => sum + data.n,
@@ -46,6 +50,7 @@ describe.each(Object.entries(LOGS))('an old store in %s', (_, logOf) => {
       events,
       log: logOf(name),
       keep: { batches: 5 },
+      environment: 'test',
       retain: 'all',
       onError,
       ...options,
@@ -87,7 +92,9 @@ describe.each(Object.entries(LOGS))('an old store in %s', (_, logOf) => {
 
   it('runs a decider on an old stream, in a served command and in `transactAsync`', async () => {
     const store = await open();
-    const pay = commandOn(tables, events).forUser()(z.number(), (tx, n) => decideOn(tx, 'rare', total, n).state);
+    const pay = commandOn(tables, events).forUser()(z.number(), (tx, n) => decideOn(tx, 'rare', total, n).state, {
+      allow: true,
+    });
     const handler = serve(store, { commands: { pay }, authenticate: () => ({ user: { id: 'ada' } }) });
     onTestFinished(() => handler.close());
     const body = JSON.stringify({ id: 'c1', name: 'pay', input: 9 });
@@ -115,15 +122,13 @@ describe.each(Object.entries(LOGS))('an old store in %s', (_, logOf) => {
     expect([await offsetsOf(store, 'card-rare'), await offsetsOf(store, 'rare')]).toEqual([RARE, []]);
   });
 
-  it('holds batches for a named follower across a restart, and deletes them when it is removed', async () => {
+  it('holds batches for a consumer across a restart, and deletes them when it is removed', async () => {
     const first = await open();
-    for await (const { offset } of first.follow({ name: 'audit', from: 1, hold: true })) if (offset === 20) break;
+    await readNamedUpTo(first, { name: 'audit', from: 1 }, 20);
     await first.close();
     const store = await open({ retain: { batches: 10 } });
     await store.saveSnapshot();
-    const loop = store.follow({ name: 'audit', hold: true });
-    expect((await loop.next()).value).toMatchObject({ offset: 20 });
-    await loop.return!();
+    expect(await readNamedUpTo(store, { name: 'audit' })).toBe(20);
     await store.removeConsumer('audit');
     await store.transact((tx) => tx.cards.delete('busy'));
     await store.saveSnapshot();

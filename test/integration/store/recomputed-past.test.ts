@@ -67,7 +67,8 @@ describe('a recomputed past on PostgreSQL', () => {
   it('keeps a mirror equal to the present across a rebuild', async () => {
     const ledger = newLedger();
     const site = mirrorSite({ url: connectionString });
-    await using store = await ledger.deploy([{ version: 1 }], 10);
+    const release = { version: 1, environment: 'test' };
+    await using store = await ledger.deploy([release], 10);
     await site.once(store, { tables: ['postings'] });
     await ledger.write(store, 5);
     await store.rebuild(projectionsOf(2)[3]);

@@ -29,9 +29,10 @@ const tens = Array.from({ length: 15 }, (_, i) => 10 * (i + 1));
 
 describe('a folder of 9f0e254', () => {
   it.each([
-    ['it has streams', 'streams', {}],
-    ['the program chooses to', 'rows', { retain: 'all' }],
-  ])('retains all batches if %s, gets a `memoir.keep` header, and is indexed', async (_, name, options) => {
+    ['with streams', 'streams', {}],
+    ['without streams', 'rows', {}],
+    ['with `retain`', 'rows', { retain: 'all' }],
+  ])('retains all batches %s, gets a `memoir.keep` header, and is indexed', async (_, name, options) => {
     const folder = copyOf(`ledger-9f0e254/${name}`);
     expect(folder.contents('log').join()).not.toContain('memoir.keep');
     const store = await folder.open(options);
@@ -42,15 +43,6 @@ describe('a folder of 9f0e254', () => {
     expect(again.history('accounts', 0).map(({ offset }) => offset)).toEqual(tens);
     expect(again.asOf(15).accounts.get(0)?.cents).toBe(10);
     expect(folder.errors).toEqual([]);
-  });
-
-  it('gets no `memoir.keep` header without event streams or `retain`', async () => {
-    const folder = copyOf('ledger-9f0e254/rows');
-    await using store = await folder.open();
-    await store.transact((tx) => tx.accounts.delete(1));
-    await store.saveSnapshot();
-    expect(folder.contents('log').join()).not.toContain('memoir.keep');
-    expect(store.history('accounts', 0)).toHaveLength(15);
   });
 });
 

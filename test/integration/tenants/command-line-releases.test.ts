@@ -93,7 +93,10 @@ describe.each(KINDS)('a sleeping store in %s', (_, newSet) => {
       const tables = { ...release.tables, ...sessionTables() };
       const extend = ({ customers }: Tx, id: string) =>
         customers!.update(id, { [field]: `${customers!.get(id)![field] as string} 2` })['id'];
-      return { options: { tables }, commands: { extend: commandOn(tables)(z.string(), extend as never) } };
+      return {
+        options: { tables },
+        commands: { extend: commandOn(tables)(z.string(), extend as never, { allow: true }) },
+      };
     };
     const { options, commands } = served(first, 'street');
     await deploy(options, ['a'], async (store) => {

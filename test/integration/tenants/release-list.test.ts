@@ -1,5 +1,5 @@
 // What the catalog of many stores keeps about their releases.
-import { readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 import { openStore } from 'memoir';
@@ -69,8 +69,12 @@ describe.each(kinds)('the list of releases in %s', (_kind, newLogs) => {
 });
 
 it('does not let the drops of old releases destroy an imported store', async () => {
-  const { deploy, start } = deployer(fileLogs({ dir: testFolder() }));
-  await deploy({ tables: { notes: rowsWith() }, drop: 'all' });
+  const set = testFolder();
+  const { deploy, start } = deployer(fileLogs({ dir: set }));
+  await deploy({ tables: { notes: rowsWith() } });
+  // Versions up to 0.12 could record `drop: 'all'`.
+  const record = join(set, 'releases/1');
+  writeFileSync(record, JSON.stringify({ ...(JSON.parse(readFileSync(record, 'utf8')) as object), drop: 'all' }));
   const dir = testFolder();
   const tables = { ...withStreets, notes: rowsWith() };
   await using single = await openStore({ tables: { ...tables, tags: rowsWith() }, log: fileLog({ dir }) });

@@ -81,16 +81,19 @@ describe.each(kinds)('a store in %s that stays closed throughout a release', (_k
     const { deploy } = deployer(newLogs());
     await deploy({ tables: withStreets }, BOTH, addAda);
     const tables = { customers: rowsWith({ street: z.int() }), notes: rowsWith() };
-    await expect(deploy({ tables, drop: 'all' }, ['busy'])).rejects.toMatchObject({ code: 'SchemaIncompatible' });
+    await expect(deploy({ tables, drop: ['customers.street'] }, ['busy'])).rejects.toMatchObject({
+      code: 'SchemaIncompatible',
+    });
     const migrate = { customers: { 2: ({ id, street }: Row) => ({ id, street: String(street).length }) } };
     expect(await deploy({ tables, migrate }, BOTH, rowsOf('customers'))).toEqual(twice([{ id: 'ada', street: 9 }]));
   });
 
-  it("keeps a field that the release would have destroyed by `drop: 'all'` without its alias", async () => {
-    const { deploy } = deployer(newLogs());
+  it('keeps a field whose alias the missed release has forgotten', async () => {
+    const { deploy, errors } = deployer(newLogs());
     await deploy({ tables: withStreets }, BOTH, addAda);
-    const renamed = (options?: object) => ({ tables: { customers: rowsWith({ road: text }, options) }, drop: 'all' });
-    await expect(deploy(renamed(), ['busy'])).rejects.toMatchObject({ reason: 'LikelyRename' });
+    const renamed = (options?: object) => ({ tables: { customers: rowsWith({ road: text }, options) } });
+    await deploy(renamed(), ['busy']);
+    expect(errors).toMatchObject([{ reason: 'LikelyRename' }]);
     const mended = renamed({ fields: { road: { aliases: ['street'] } } });
     expect(await deploy(mended, BOTH, rowsOf('customers'))).toEqual(twice([{ id: 'ada', road: 'Mill Lane' }]));
   });
@@ -99,7 +102,7 @@ describe.each(kinds)('a store in %s that stays closed throughout a release', (_k
     const { deploy, errors } = deployer(newLogs());
     await deploy({ tables: withStreets }, BOTH, addAda);
     await deploy({ tables: { customers: rowsWith() } }, ['busy']);
-    const third = { tables: { customers: rowsWith({ note: text }) }, drop: 'all' };
+    const third = { tables: { customers: rowsWith({ note: text }) } };
     expect([await deploy(third, BOTH, rowsOf('customers')), errors]).toEqual([twice([{ id: 'ada' }]), []]);
   });
 
@@ -122,7 +125,7 @@ describe.each(kinds)('a store in %s that stays closed throughout a release', (_k
   it("runs the missed release's data upgrade before applying that release's `drop`", async () => {
     const { deploy } = deployer(newLogs());
     await deploy({ tables: withStreets }, BOTH, addAda);
-    await deploy({ ...splitRelease(), drop: 'all' }, ['busy']);
+    await deploy({ ...splitRelease(), drop: ['customers.street'] }, ['busy']);
     const third = splitRelease({ customers: rowsWith({ street: z.int().optional() }) });
     const both = (store: Store) => [rowsOf('customers')(store), rowsOf('addresses')(store)];
     expect(await deploy(third, BOTH, both)).toEqual(twice([[{ id: 'ada' }], [{ id: 'ada', street: 'Mill Lane' }]]));
@@ -132,7 +135,7 @@ describe.each(kinds)('a store in %s that stays closed throughout a release', (_k
     const { deploy } = deployer(newLogs());
     const addTwo = write((tx) => ['ada', 'bob'].map((id) => tx['customers']!.insert({ id, street: id })));
     await deploy({ tables: withStreets }, ['quiet'], addTwo);
-    await deploy({ ...splitRelease(), drop: 'all' });
+    await deploy({ ...splitRelease(), drop: ['customers.street'] });
     const { tables } = splitRelease({ notes: rowsWith() });
     const portions = { of: 'customers', rows: 1 };
     let calls = 0;
@@ -238,7 +241,7 @@ describe.each(kinds)('a store in %s that stays closed throughout a release', (_k
     await deploy({ tables: withStreets }, BOTH, addAda);
     const second = splitRelease();
     await deploy(second, ['busy']);
-    const third = { tables: second.tables, drop: 'all' };
+    const third = { tables: second.tables, drop: ['customers.street'] };
     await deploy(
       third,
       ['busy', 'new'],
@@ -255,7 +258,7 @@ describe.each(kinds)('a store in %s that stays closed throughout a release', (_k
   it('opens in an older release without the missed upgrade, and runs the upgrade on redeploy', async () => {
     const { deploy, errors } = deployer(newLogs());
     await deploy({ tables: withStreets }, ['other']);
-    const second = { ...splitRelease(), drop: 'all' };
+    const second = { ...splitRelease(), drop: ['customers.street'] };
     await deploy(
       { tables: withStreets },
       ['quiet'],
@@ -270,7 +273,7 @@ describe.each(kinds)('a store in %s that stays closed throughout a release', (_k
 
   it('still needs the missed data upgrade if the store was created after a rollback', async () => {
     const { deploy } = deployer(newLogs());
-    const second = { ...splitRelease(), drop: 'all' };
+    const second = { ...splitRelease(), drop: ['customers.street'] };
     await deploy({ tables: withStreets });
     await deploy(second);
     await deploy({ tables: withStreets }, ['new'], addAda);
@@ -378,7 +381,7 @@ describe.each(kinds)('a store in %s that stays closed throughout a release', (_k
 
   it('can be rolled back to a release from before the store was created', async () => {
     const { deploy } = deployer(newLogs());
-    const first = { tables: withStreets, drop: 'all' };
+    const first = { tables: withStreets, drop: ['invoices'] };
     const second = { tables: { ...withStreets, invoices: rowsWith() } };
     await deploy(first);
     await deploy(

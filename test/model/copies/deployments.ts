@@ -41,8 +41,7 @@ const commands = {
   ask: commandOn(tables, events)(Mail, (tx, mail) => write(tx as never, mail)),
 };
 
-const rules = { hideErased: true, incrementalErasure: true };
-const definitions = { ...rules, tables, events, projections: [contacts], onError() {} } as const;
+const definitions = { environment: 'test', tables, events, projections: [contacts], onError() {} } as const;
 
 export interface Deployment {
   /** The store from which the copies are fed. */
@@ -81,8 +80,8 @@ function closedAfterTest<A extends { close(): unknown }>(resource: A): A {
 async function twoProcesses(writers: 'one' | 'many'): Promise<Deployment> {
   const medium = new BlockMedium();
   const log = sharedLog(() => Promise.resolve(medium.openErasable()), { name: 'copies', writers });
-  const writer = closedAfterTest(await openStore({ ...definitions, log }));
-  return ofStores(writer, closedAfterTest(await openStore({ ...definitions, log })));
+  const open = async () => closedAfterTest(await openStore({ ...definitions, log, retain: 'all' }));
+  return ofStores(await open(), await open());
 }
 
 export const DEPLOYMENTS: Readonly<Record<string, () => Deployment | Promise<Deployment>>> = {

@@ -1,7 +1,7 @@
 // History that is dropped by `keep` or `compact`, or kept as checkpoints in place of rows.
 import { idle } from '../../support/async/background-work.js';
 import { feature } from '../harness/feature.js';
-import { WRITABLE } from '../harness/kinds.js';
+import { ON_A_LOG, WRITABLE } from '../harness/kinds.js';
 import { expectTrue } from '../harness/match.js';
 import { step } from '../harness/part.js';
 
@@ -15,7 +15,11 @@ export const compaction = feature({
   start(world, tookEffect, { keep, history, snapshotEvery }) {
     const { model } = world;
     return {
-      options: () => ({ keep: { batches: keep }, ...(history && { history: { ...history } }) }),
+      options: () => ({
+        keep: { batches: keep },
+        ...(world.is(ON_A_LOG) && { retain: { batches: keep } }),
+        ...(history && { history: { ...history } }),
+      }),
       logOptions: () => (snapshotEvery === undefined ? {} : { snapshotEvery }),
       steps: {
         'let checkpoints be written': step({ run: idle }),

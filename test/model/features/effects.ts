@@ -5,10 +5,11 @@ import { STORE_PARTS } from '../../../src/store/store-reader.js';
 import type { WritableStoreParts } from '../../../src/store/writable-store.js';
 import { feature } from '../harness/feature.js';
 import { WRITABLE } from '../harness/kinds.js';
-import { expectMatch, expectTrue, Pattern } from '../harness/match.js';
+import { expectMatch, expectTrue } from '../harness/match.js';
 import { attemptAsync, signal, until } from '../harness/outcome.js';
 import { step } from '../harness/part.js';
 import type { Row } from '../harness/store-types.js';
+import { goneTexts } from './erased-texts.js';
 import { eventTypes } from './events.js';
 
 /** A slow receiver answers with an error when it is set to something else. */
@@ -19,9 +20,8 @@ const FAILED = 'cannot send: ';
 export const effects = feature({
   name: 'effects',
   kinds: WRITABLE,
-  // A program that keeps its name must behave like one without, also after restores and in its readers.
-  settings: (random) => ({ isNamed: random.pick([false, true]) }),
-  start(world, tookEffect, { isNamed }) {
+  settings: (random) => ({ resumesLater: random.pick([false, true]) }),
+  start(world, tookEffect, { resumesLater }) {
     const { model } = world;
     let [receiver, answer, erasures] = ['up' as Receiver, signal(), 0];
     let hasFailed = false;
@@ -92,14 +92,15 @@ export const effects = feature({
         const { data } = model.events().find((one) => one.data['no'] === event.data['no'])!;
         expectMatch('a parked event', event.data, data);
         expectTrue('a delivery is parked without a crash', !parked!.error.includes('has crashed'), parked);
-        if (data['text'] instanceof Pattern) expectMatch('the error of a parked event', parked!.error, data['text']);
+        const left = goneTexts(world).filter((text) => parked!.error.includes(text));
+        expectTrue('the error of a parked event has an erased text', left.length === 0, left);
       }
     }
 
-    /** After a restore, and in a store that starts from a snapshot, effects wait. Named programs resume later. */
+    /** After a restore, and in a store that starts from a snapshot, effects wait. */
     async function resume(): Promise<void> {
       const { effects: outbox, lineage } = world.writer;
-      if (!isNamed) return void (await attemptAsync(() => outbox.resume('mails', { from: 'earliest' })));
+      if (!resumesLater) return void (await attemptAsync(() => outbox.resume('mails', { from: 'earliest' })));
       if (world.writer.stats().effects[0]!.state !== 'waiting') pause = undefined;
       else if (pause === undefined || !isSameLog(pause.lineage, lineage))
         pause = { lineage, restored: new Set(outbox.due().map(({ key }) => key)) };
@@ -115,9 +116,9 @@ export const effects = feature({
     }
 
     return {
+      needsEnvironment: true,
       options: () => ({
         events: eventTypes,
-        ...(isNamed && { environment: 'production' }),
         effects: [defineEffects({ name: 'mails', events: eventTypes, on: { Noted: send }, retry: { times: 0 } })],
       }),
       steps: {

@@ -1,4 +1,4 @@
-// What an erasure does to the texts of events and `meta` that declare nothing. Its search is exact in the clear cases;
+// What an erasure does to the texts of `meta` that are not declared. Its search is exact in the clear cases;
 // in the others, the model accepts any text.
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -58,7 +58,7 @@ export function oldTextsOf({ entries }: Model, { table, key, fields }: Erasure, 
   return { all: textsFrom(0, true), certain, ofOthers, spared: textsFrom(floor - 1, false) };
 }
 
-/** @param isDeclared true if events and `meta` declare their personal fields, so that only a note is searched */
+/** @param isDeclared true if `meta` declares its personal fields, so that only a note is searched */
 export function redactTexts(model: Model, { all, certain, ofOthers, spared }: OldTexts, isDeclared: boolean): void {
   function redact(value: unknown): unknown {
     if (typeof value !== 'string' && !(value instanceof Redacted)) return value;
@@ -71,11 +71,8 @@ export function redactTexts(model: Model, { all, certain, ofOthers, spared }: Ol
   }
   const redactAll = (row: Row): Row =>
     Object.fromEntries(Object.entries(row).map(([name, one]) => [name, redact(one)]));
-  if (!isDeclared) return model.rewriteFacts(redactAll, redactAll);
-  model.rewriteFacts(
-    (data) => data,
-    (meta) => ({ ...meta, note: redact(meta['note']) }),
-  );
+  const redactNote = (meta: Row): Row => ({ ...meta, note: redact(meta['note']) });
+  model.rewriteFacts((data) => data, isDeclared ? redactNote : redactAll);
 }
 
 /** The erased texts that the model has nowhere else. */

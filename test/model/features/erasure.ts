@@ -51,20 +51,12 @@ export const erasure = feature({
       expectTrue('an erasure fails', isRight, outcome);
     }
 
-    /** The amount in an event about an erased person stays unless it is declared, and the receipt says so. */
-    function expectUndeclared({ table, key, fields }: Erasure, receipt: ErasureReceipt): void {
-      const isListed = receipt.undeclared.some(({ name }) => name === 'Noted');
-      const events = model.entries.slice(receipt.historyFrom).flatMap((entry) => entry.events);
-      const isAbout = table === 'people' && fields === undefined && events.some(({ data }) => data['person'] === key);
-      if (world.features.has('personal fields')) expectTrue('a declared event is listed', !isListed, receipt);
-      else if (isAbout) expectTrue('an undeclared event is not listed', isListed && !receipt.isComplete, receipt);
-    }
-
     function eraseInModel(erasing: Erasure, receipt: ErasureReceipt, floor: number): void {
       transactions.adoptUpTo(receipt.offset - 1);
       const present = model.last.state;
       const texts = oldTextsOf(model, erasing, floor);
-      expectUndeclared(erasing, receipt);
+      const isListed = receipt.undeclared.some(({ name }) => name === 'Noted');
+      expectTrue('a declared event is listed', !isListed, receipt);
       eraseRows(model, erasing);
       for (const part of world.parts) part.eraseDeclared?.(erasing);
       redactTexts(model, texts, world.features.has('personal fields'));

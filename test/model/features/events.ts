@@ -1,6 +1,6 @@
 import * as t from 'io-ts';
 
-import { MemoirError } from '../../../src/entries/index.js';
+import { event } from '../../../src/entries/index.js';
 import { feature } from '../harness/feature.js';
 import { expectMatch, expectTrue } from '../harness/match.js';
 import { attempt, until } from '../harness/outcome.js';
@@ -11,7 +11,10 @@ import { KEYS, TEXTS } from './rows.js';
 export const STREAMS = ['north', 'north-east'];
 
 /** `no` tells the events of a program apart. */
-export const eventTypes = { Noted: t.strict({ no: t.number, person: t.string, text: t.string, amount: t.number }) };
+export const Noted = t.strict({ no: t.number, person: t.string, text: t.string, amount: t.number });
+
+/** An erasure leaves these events alone, unless the feature `personal fields` replaces the declaration. */
+export const eventTypes = { Noted: event(Noted, { personal: [] }) };
 
 export function expectEvents(found: readonly Event[], expected: readonly Event[]): void {
   const [a, b] = [found, expected].map((all) => all.map(({ data, position }) => ({ data, position })));
@@ -75,7 +78,6 @@ export const events = feature({
       async finish() {
         for (const name of STREAMS) await read(name);
       },
-      expectsError: (error) => error instanceof MemoirError && error.reason === 'StreamsNotRetained',
     };
   },
 });

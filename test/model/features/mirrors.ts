@@ -74,6 +74,7 @@ export const mirrors = feature({
     }
 
     return {
+      needsEnvironment: true,
       steps: {
         'start or stop the mirror': step({
           run() {

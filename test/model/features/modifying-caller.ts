@@ -11,11 +11,7 @@ import { drawKey } from './rows.js';
 /** Tells whether the caller must leave a value alone. `name` is the field that holds it. */
 type IsSpared = (name: string, value: object) => boolean;
 
-/** In production, callers get the stored rows and the stored data of events. */
-const isStored: IsSpared = (name, value) =>
-  ['before', 'after', 'data'].includes(name) || ('id' in value && !('offset' in value) && !('root' in value));
-
-/** `freezeRows` protects neither the data of events, nor Dates and bytes. */
+/** Freezing protects neither the data of events, nor Dates and bytes. */
 const isStoredAndMutable: IsSpared = (name, value) =>
   name === 'data' || value instanceof Date || value instanceof Uint8Array;
 
@@ -63,39 +59,30 @@ function expectFrozenChanges(value: unknown, seen = new Set<unknown>()): void {
 
 export const modifyingCaller = feature({
   name: 'a modifying caller',
-  settings: (random) => ({ freezeRows: random.bool(0.7), readOnlyDates: random.bool(0.5) }),
-  start(world, tookEffect, settings) {
-    const { freezeRows } = settings;
-    // `createFsm` refuses the option.
-    const readOnlyDates = settings.readOnlyDates && world.kind !== 'state machine';
-    return {
-      options: () => ({ freezeRows, ...(readOnlyDates && { readOnlyDates }) }),
-      onShared(value, what) {
-        if (readOnlyDates && what === 'result') expectReadOnlyDates(value);
-        if (what !== 'result' || world.mode !== 'production') deface(value, undefined);
-        else if (!freezeRows) deface(value, isStored);
-        else {
-          expectFrozenChanges(value);
-          deface(value, isStoredAndMutable);
-        }
-        tookEffect();
-      },
-      checkView(db) {
-        if (readOnlyDates)
-          for (const table of Object.keys(world.tables)) expectReadOnlyDates([...db[table]!.scan()], true);
-      },
-      expectsError: (error) => error instanceof MemoirError && error.reason === 'StoredValueModified',
-      statements: {
-        postpone: statement({
-          draw: (random) => drawKey(random, world, 'orders'),
-          run: (tx, key) =>
-            tx['orders']!.update(key, (row) => {
-              const due = row['due'] as Date;
-              due.setTime(due.getTime() + MINUTE);
-              return { ...row };
-            }),
-        }),
-      },
-    };
-  },
+  start: (world, tookEffect) => ({
+    onShared(value, what) {
+      if (what === 'result') expectReadOnlyDates(value);
+      if (what !== 'result' || world.mode !== 'production') deface(value, undefined);
+      else {
+        expectFrozenChanges(value);
+        deface(value, isStoredAndMutable);
+      }
+      tookEffect();
+    },
+    checkView(db) {
+      for (const table of Object.keys(world.tables)) expectReadOnlyDates([...db[table]!.scan()], true);
+    },
+    expectsError: (error) => error instanceof MemoirError && error.reason === 'StoredValueModified',
+    statements: {
+      postpone: statement({
+        draw: (random) => drawKey(random, world, 'orders'),
+        run: (tx, key) =>
+          tx['orders']!.update(key, (row) => {
+            const due = row['due'] as Date;
+            due.setTime(due.getTime() + MINUTE);
+            return { ...row };
+          }),
+      }),
+    },
+  }),
 });

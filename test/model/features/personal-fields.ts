@@ -1,9 +1,9 @@
-// Events and `meta` declare their personal fields. An erasure replaces exactly these, and searches no event for texts.
+// Events and `meta` declare their personal fields. An erasure replaces exactly these.
 import { event } from '../../../src/entries/index.js';
 import { feature } from '../harness/feature.js';
 import { ERASABLE } from '../harness/kinds.js';
 import type { Row } from '../harness/store-types.js';
-import { eventTypes } from './events.js';
+import { Noted } from './events.js';
 
 const personal = {
   table: 'people',
@@ -17,7 +17,7 @@ export const personalFields = feature({
   kinds: ERASABLE,
   start: ({ model }, tookEffect) => ({
     options: () => ({
-      events: { Noted: event(eventTypes.Noted, { personal }) },
+      events: { Noted: event(Noted, { personal }) },
       personalMeta: { table: 'people', key: 'person', fields: { age: undefined } },
     }),
     eraseDeclared({ table, key, fields }) {

@@ -4,7 +4,7 @@ import * as t from 'io-ts';
 import { date } from '../../../src/entries/index.js';
 import type { TestRandom } from '../../support/random/test-random.js';
 import { feature } from '../harness/feature.js';
-import { expectMatch } from '../harness/match.js';
+import { expectMatch, expectTrue } from '../harness/match.js';
 import { rowsOf } from '../harness/model.js';
 import { statement, step } from '../harness/part.js';
 import type { Row } from '../harness/store-types.js';
@@ -119,7 +119,9 @@ export const rows = feature({
       checkView(db, offset) {
         for (const table of Object.keys(world.tables)) {
           const expected = rowsOf(world.model.stateAt(offset), table);
-          expectMatch(`the rows of ${table}`, world.share([...db[table]!.scan()]), expected);
+          const found = [...db[table]!.scan()];
+          expectTrue('a row is not frozen', found.every(Object.isFrozen), found);
+          expectMatch(`the rows of ${table}`, world.share(found), expected);
         }
       },
       finish() {

@@ -11,7 +11,7 @@ import type { World } from '../harness/world.js';
 export type PastGrant = 'granted' | 'denied' | 'absent';
 
 /** The order with a key in the state at an offset, if the user may see it. */
-function visibleOrder(model: Model, grant: PastGrant, key: string, offset: number): Row | undefined {
+function visibleOrder(model: Model, key: string, offset: number): Row | undefined {
   const rowAt = (table: string, id: unknown, at: number) => model.stateAt(at)[table]?.[id as string];
   const isOpen = (person: unknown, at: number): boolean => (rowAt('people', person, at)?.['city'] ?? 'Rom') !== 'Rom';
   /** The last state that has the row which had a key at an offset. */
@@ -25,11 +25,11 @@ function visibleOrder(model: Model, grant: PastGrant, key: string, offset: numbe
     if (rowAt('people', person, at) === undefined) return false;
     const lastOfPerson = lastWith('people', person, at);
     const isOpenNow = lastOfPerson === model.head && isOpen(person, model.head);
-    if (grant === 'absent' || last === model.head) return isOpenNow;
+    if (last === model.head) return isOpenNow;
     return isOpen(person, last) && (isOpenNow || lastOfPerson === last);
   };
   const newest = [...model.entries.keys()].findLast((at) => rowAt('orders', key, at) !== undefined)!;
-  const isSuccessorHidden = grant === 'granted' && newest > last && !visibleOrder(model, grant, key, newest);
+  const isSuccessorHidden = newest > last && !visibleOrder(model, key, newest);
   return passes(offset) && passes(last) && !isSuccessorHidden ? rowAt('orders', key, offset) : undefined;
 }
 
@@ -53,9 +53,9 @@ export async function checkServedPast(
     reason?: string;
     changes?: { position: Row; kind: string }[];
   };
-  if (grant === 'denied') return expectMatch('a denied past', [read.code, reason], ['OptionInvalid', 'PastDenied']);
+  if (grant !== 'granted') return expectMatch('a denied past', [read.code, reason], ['OptionInvalid', 'PastDenied']);
 
-  const orders = rowsOf(model.stateAt(at), 'orders').filter(({ id }) => visibleOrder(model, grant, id as string, at));
+  const orders = rowsOf(model.stateAt(at), 'orders').filter(({ id }) => visibleOrder(model, id as string, at));
   expectMatch(
     'the past orders of a user',
     read.code ?? read.value,
@@ -63,7 +63,7 @@ export async function checkServedPast(
   );
   const expected = [...model.entries.keys()].slice(at + 1).flatMap((offset) => {
     if (matches(model.stateAt(offset - 1)['orders']?.[key], model.stateAt(offset)['orders']?.[key])) return [];
-    const [before, after] = [offset - 1, offset].map((one) => visibleOrder(model, grant, key, one));
+    const [before, after] = [offset - 1, offset].map((one) => visibleOrder(model, key, one));
     if (before === undefined) return after === undefined ? [] : [[offset, 'insert']];
     return [[offset, after === undefined ? 'delete' : 'update']];
   });

@@ -153,7 +153,9 @@ class Seat {
   /** Returns true if the subscriber has caught up. */
   async check(): Promise<boolean> {
     const { world } = this;
-    if (!this.isWanted) return false;
+    // A read-only store refuses `after` until the first batch has recorded the environment.
+    const isTooEarly = world.kind === 'read-only' && this.plan.keepsPosition && world.model.head === 0;
+    if (!this.isWanted || isTooEarly) return false;
     const copy = (this.copy ??= new Copy(world, this.plan, this.#name));
     const { subscriber } = copy;
     if (subscriber.store === undefined) copy.subscribe(this.#store);
@@ -188,8 +190,8 @@ class Seat {
 
 export const subscriptions = feature({
   name: 'subscriptions',
-  settings: (random) => ({ plans: [drawPlan(random), drawPlan(random)], incrementalErasure: random.bool(0.7) }),
-  start(world, tookEffect, { plans, incrementalErasure }) {
+  settings: (random) => ({ plans: [drawPlan(random), drawPlan(random)] }),
+  start(world, tookEffect, { plans }) {
     const seats = plans.map((plan, i) => new Seat(world, plan, `copy ${i}`));
     const drawSeat = (random: TestRandom): number => random.below(seats.length);
     let wasHandover = false;
@@ -203,7 +205,7 @@ export const subscriptions = feature({
     }
 
     return {
-      options: () => ({ incrementalErasure }),
+      needsEnvironment: true,
       steps: {
         'start or stop a subscriber': step({
           weight: 1.5,

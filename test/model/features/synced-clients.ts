@@ -24,7 +24,6 @@ const optionsWith = (grant: PastGrant) => ({
     people: { read: () => ({ city: { ne: 'Rom' } }), hide: ['mail'] },
     orders: { read: () => ({ $has: { buyer: { city: { ne: 'Rom' } } } }), past: PAST[grant] },
   },
-  defaultPast: grant === 'absent',
   limits: { requestsPerSecond: Infinity, msPerQuery: Infinity },
 });
 
@@ -36,7 +35,7 @@ function visibleIn(state: State) {
 
 export const syncedClients = feature({
   name: 'synced clients',
-  settings: (random) => ({ past: random.pick<PastGrant>(['granted', 'denied', 'absent']) }),
+  settings: (random) => ({ past: random.pick<PastGrant>(['granted', 'granted', 'granted', 'denied', 'absent']) }),
   start(world, tookEffect, { past }) {
     let handler: ServedHandler | undefined;
     let running:

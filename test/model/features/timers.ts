@@ -147,8 +147,7 @@ export const timers = feature({
         );
       },
       expectsError: (error) =>
-        error instanceof MemoirError &&
-        ['TimerParked', 'StreamsNotRetained', 'OverdueRunDropped', 'RunPostponed'].includes(error.reason!),
+        error instanceof MemoirError && ['TimerParked', 'OverdueRunDropped', 'RunPostponed'].includes(error.reason!),
     };
   },
 });

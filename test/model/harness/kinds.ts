@@ -93,7 +93,7 @@ const sharedBy =
       // takeover: when a restored snapshot names a process that is gone.
       const options = { name: 'model', writers, takeoverMs: writers === 'one' ? 600_000 : 500, ...site.logOptions() };
       const log = sharedLog(() => Promise.resolve(site.medium.open()), options);
-      return openStore(Object.assign(site.options(), { log }) as never);
+      return openStore({ retain: 'all', ...site.options(), log } as never);
     };
     return deploymentOf(await open(), await open());
   };

@@ -19,6 +19,8 @@ export interface Part extends Rules {
   schemaOf?(plan: TablePlan): Schema | undefined;
   /** Options of the store. Lists of several features are joined. */
   options?(tables: Tables): object;
+  /** It reaches other systems, so a store on a log needs the option `environment`. */
+  readonly needsEnvironment?: boolean;
   /** Options of its log. */
   logOptions?(): object;
   /** The commands that its servers run. */

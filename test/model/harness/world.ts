@@ -72,6 +72,10 @@ export class World implements Site {
     return this.stores.at(-1)!;
   }
 
+  get needsEnvironment(): boolean {
+    return this.is(ON_A_LOG) && this.parts.some((part) => part.needsEnvironment);
+  }
+
   is(some: readonly KindName[] | undefined): boolean {
     return some?.includes(this.kind) ?? true;
   }
@@ -120,6 +124,7 @@ export class World implements Site {
     const tables = (this.tables = this.defineTables());
     const onError = (error: unknown): unknown => this.#errors.push(error);
     const options: Record<string, unknown> = { tables, mode, onError, clock: () => this.time, stateHash: true };
+    if (this.needsEnvironment) options['environment'] = 'production';
     for (const [name, value] of this.parts.flatMap((part) => Object.entries(part.options?.(tables) ?? {})))
       options[name] = Array.isArray(value) ? [options[name] ?? [], value].flat() : value;
     this.#passed.push(options['keep'], options['history'], options['streamsAsState'], options['personalMeta']);
@@ -219,7 +224,9 @@ export class World implements Site {
   /** Compares a table of a projection, which a past state may lack after an erasure or a change of definitions. */
   unlessStale(offset: number, compare: () => void): void {
     const outcome = attempt(compare);
-    const mayBeStale = outcome.code === 'ProjectionStale' && offset < this.derivedFrom;
+    // To recompute a state, a store may need batches that it cannot read synchronously.
+    const isRefused = outcome.code === 'ProjectionStale' || outcome.reason === 'AsyncReadNeeded';
+    const mayBeStale = isRefused && offset < this.derivedFrom;
     expectTrue('a projection cannot be read', outcome.code === undefined || mayBeStale, outcome);
   }
 

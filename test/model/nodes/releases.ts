@@ -5,7 +5,7 @@ import { avro } from '../../../src/entries/avro.js';
 import { commandOn } from '../../../src/entries/commands.js';
 import { pipeline, scanBy } from '../../../src/entries/folds.js';
 import type { ClusterNode, Committed, RequestOptions } from '../../../src/entries/fsm.js';
-import { effects, projection, schedule, table } from '../../../src/entries/index.js';
+import { effects, event, projection, schedule, table } from '../../../src/entries/index.js';
 
 const Line = z.object({ position: z.number(), id: z.string(), at: z.number() });
 export type Line = z.infer<typeof Line>;
@@ -14,7 +14,7 @@ const Counter = z.object({ key: z.string(), n: z.number() });
 const User = z.object({ id: z.string(), email: z.string() });
 const Lease = z.object({ id: z.string(), until: z.number() });
 const leasesOf = <L extends typeof Lease>(Row: L) => table(Row as typeof Lease, { primaryKey: 'id', expires: 'until' });
-const events = { Rang: z.object({ id: z.string(), dueAt: z.number() }) };
+const events = { Rang: event(z.object({ id: z.string(), dueAt: z.number() }), { personal: [] }) };
 
 const tables1 = {
   journal: table(Line, { primaryKey: 'position' }),
@@ -144,6 +144,7 @@ function definitionsOf(release: number, program: Program): object {
   const migrate = { counters: { 2: (counter: object) => ({ ...counter, unit: 'piece' }) } };
   return {
     release,
+    environment: 'production',
     events,
     commands: commandsOf(release, program),
     effects: [effect],

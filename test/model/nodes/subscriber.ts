@@ -33,7 +33,8 @@ export class Subscriber {
         this.next = node.store.now().journal.size;
         this.#from = { lineage, offset: head + 1 };
       } else if (lineage === this.#from.lineage && head + 1 < this.#from.offset) return;
-      this.#subscription = node.store.changes({ from: this.#from, tables: ['journal', 'leases'] }).subscribe({
+      const options = { from: this.#from, tables: ['journal', 'leases'], erasures: 'handled' } as const;
+      this.#subscription = node.store.changes(options).subscribe({
         next: (item) => this.#onItem(item as unknown as Item),
         error: (error: MemoirError) => this.#onError(error),
       });

@@ -21,7 +21,7 @@ export const CASES = [
   'recorded: a refusal of a lost state',
   'recorded: a real deletion in a lost state',
   'recorded: an undeployed projection',
-  'recomputed: with the edition',
+  'recomputed: by default',
   'recomputed: rows that were never recorded',
   'recomputed: rows that differ from the recorded ones',
   'recomputed: a lost state',

@@ -91,7 +91,7 @@ export class PastCheck {
     reach(
       recorded ? 'recomputed: rows that differ from the recorded ones' : 'recomputed: rows that were never recorded',
     );
-    reach('recomputed: with the edition', past === 'edition');
+    reach('recomputed: by default', past === 'default');
     reach('recomputed: a lost state', model.isLost(table, offset));
     reach('recomputed: from rows, without the first batches', store.retainedFrom > 1);
   }

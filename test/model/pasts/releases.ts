@@ -19,7 +19,7 @@ export const HEIRLOOM = 'heirloom';
 export const PASTS = {
   recorded: { projectionPast: 'recorded' },
   recomputed: { projectionPast: 'recomputed' },
-  edition: { edition: 2027.1 },
+  default: {},
 } as const;
 
 export type Past = keyof typeof PASTS;
@@ -36,7 +36,7 @@ export interface Release {
 }
 
 export function drawPast(random: TestRandom): Past {
-  return random.pick(['recorded', 'recorded', 'recomputed', 'edition'] as const);
+  return random.pick(['recorded', 'recorded', 'recomputed', 'default'] as const);
 }
 
 export function firstRelease(random: TestRandom): Release {

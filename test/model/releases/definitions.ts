@@ -47,6 +47,9 @@ export function define(name: string, kind: Kind, more: Partial<Definition> = {})
 
 export const keyField = () => define('id', 'text', { isFixed: true });
 
+/** The field of events that is declared as personal. It belongs to the user `k1`. */
+export const SIGNATURE = 'signature';
+
 export function firstRelease(): Release {
   const isOptional = true;
   const address = [define('street', 'text'), define('zip', 'int', { isOptional })];
@@ -60,12 +63,15 @@ export function firstRelease(): Release {
   const notes = [define('title', 'text', { isFixed: true }), define('stars', 'int', { isOptional })];
   const jobs = [keyField(), define('cost', 'int'), define('level', 'enum'), define('notes', 'list', { fields: notes })];
   const card = define('card', 'object', { isOptional, fields: [define('holder', 'text')] });
+  const signature = define(SIGNATURE, 'text', { isFixed: true });
   const fields = [
     // A log that has none of the tables of a program is refused.
     define('anchor', 'table', { isFixed: true, fields: [keyField()] }),
     define('users', 'table', { fields: users }),
     define('jobs', 'table', { fields: jobs }),
-    define('Paid', 'event', { fields: [define('cents', 'int'), define('memo', 'text', { isOptional }), card] }),
+    define('Paid', 'event', {
+      fields: [define('cents', 'int'), define('memo', 'text', { isOptional }), card, signature],
+    }),
     define('Noted', 'event', { fields: [define('text', 'text'), define('mood', 'enum')] }),
   ];
   return { number: 1, root: define('', 'root', { fields }) };

@@ -2,10 +2,11 @@
 import { expectMatch, expectTrue, show } from '../harness/match.js';
 import { attemptAsync } from '../harness/outcome.js';
 import { UNIQUE_TEXT } from './data.js';
+import { SIGNATURE } from './definitions.js';
 import type { Dice } from './dice.js';
 import type { Bound, Identity } from './history.js';
 import type { Data } from './migration.js';
-import type { Model, Write } from './model.js';
+import { typeOf, type Emitted, type Model, type Write } from './model.js';
 import { hasValue, idOf, inVersionOf, LeftOut, storeFields, type Stored } from './values.js';
 import type { World } from './world.js';
 import { pickTable, pickWriter } from './writes.js';
@@ -38,6 +39,17 @@ function eraseField(table: Bound, field: Bound, write: Write): void {
   // A default is not personal.
   const isDefault = [...field.identity.defaults.values()].some(({ value }) => value === values[idOf(field)]);
   if (hasValue(values, field) && !isDefault) write.row = { version, values: { ...values, [idOf(field)]: 'erased' } };
+}
+
+/** Only the types that the release does not define are searched for texts. Returns the erased signature, if any. */
+function eraseFromEvent(root: Bound, event: Emitted, texts: readonly string[], isSigner: boolean): string[] {
+  const type = typeOf(root, event);
+  if (type === undefined) event.data = without(texts, event.data) as Stored;
+  const field = type?.fields.find(({ definition }) => definition.name === SIGNATURE);
+  const { version, values } = event.data;
+  if (!isSigner || field === undefined || !hasValue(values, field)) return [];
+  event.data = { version, values: { ...values, [idOf(field)]: 'erased' } };
+  return textsIn(values[idOf(field)]);
 }
 
 /** A row that lacks the field gets the new value in the batch of the erasure. */
@@ -88,10 +100,12 @@ export async function erase(world: World, dice: Dice): Promise<void> {
   }
 
   if (field !== undefined) for (const write of writes) eraseField(table, field, write);
-  for (const batch of model.batches) {
-    if (field === undefined) batch.writes = batch.writes.filter((write) => !writes.includes(write));
-    for (const event of batch.events) event.data = without(texts, event.data) as Stored;
-  }
+  else for (const batch of model.batches) batch.writes = batch.writes.filter((write) => !writes.includes(write));
+  const isSigner = field === undefined && table.definition.tag === 'users' && key === 'k1';
+  const events = model.batches.flatMap((batch) => batch.events);
+  const signatures = events.flatMap((event) => eraseFromEvent(process.bound, event, texts, isSigner));
+  if (signatures.length > 0) world.effects.push('erase from events');
+  texts.push(...signatures);
   const own = field ? setField(model, table, key, field) : [];
   model.batches.push({ at: world.now, meta: { erases: target }, writes: own, events: [] });
   model.noteWriter(process.bound);

@@ -2,7 +2,7 @@
 import * as z from 'zod';
 
 import { event, projection, table } from '../../../src/entries/index.js';
-import { dropListOf, nameOf, placesIn, type Definition, type Release } from './definitions.js';
+import { dropListOf, nameOf, placesIn, SIGNATURE, type Definition, type Release } from './definitions.js';
 import { migrate, type BatchFacts, type Data } from './migration.js';
 import type { Change, Tx } from '../harness/store-types.js';
 
@@ -35,6 +35,12 @@ function stepsOf({ migrations }: Definition) {
   return Object.fromEntries(steps);
 }
 
+function personalOf({ fields }: Definition, { root }: Release): never[] {
+  if (!fields.some(({ name }) => name === SIGNATURE)) return [];
+  const users = root.fields.filter(({ tag }) => tag === 'users');
+  return users.map(({ name }) => ({ table: name, key: () => 'k1', fields: { [SIGNATURE]: 'erased' } }) as never);
+}
+
 export function mirroredIn({ root }: Release): Definition | undefined {
   return root.fields.find(({ tag }) => tag === 'jobs');
 }
@@ -65,7 +71,11 @@ export function optionsOf(release: Release, mirror: Mirror = 'none') {
   for (const owner of release.root.fields) {
     const schema = schemaOf(owner) as never;
     if (owner.kind === 'event') {
-      events[owner.name] = event(schema, { ...notesOf(owner), migrate: stepsOf(owner) });
+      events[owner.name] = event(schema, {
+        ...notesOf(owner),
+        migrate: stepsOf(owner),
+        personal: personalOf(owner, release),
+      });
       continue;
     }
     tables[owner.name] = table(schema, { primaryKey: 'id', ...notesOf(owner) });

@@ -29,6 +29,7 @@ const REQUIRED = [
   'stop one of two',
   'erase a row',
   'erase a field',
+  'erase from events',
   'serve a client of another release',
   'tell a client to reload',
   'a copy is loaded again',

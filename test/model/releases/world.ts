@@ -128,7 +128,7 @@ export class World {
       ...optionsOf(release, mirror),
       ...(streamsAsState && { streamsAsState }),
       ...(keepsLittle && { keep: { batches: 3 } }),
-      updateCopy: release.number % 2 === 0 ? 'shallow' : 'deep',
+      environment: 'production',
       retain: 'all',
       log: this.site.log(),
       clock: () => this.now,

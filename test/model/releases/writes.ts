@@ -45,8 +45,10 @@ function callsFor(how: string, key: string, before: Data | undefined, after: Dat
       ['delete', key],
       ['insert', after],
     ];
-  if (how === 'update by function') return [['update', key, (row: Data) => ({ ...after, ...unchangedIn(row, after) })]];
   const changed = Object.keys({ ...before, ...after }).filter((name) => !matches(before[name], after[name]));
+  // A patch cannot clear a field.
+  if (how === 'update by function' || changed.some((name) => after[name] === undefined))
+    return [['update', key, (row: Data) => ({ ...after, ...unchangedIn(row, after) })]];
   return [['update', key, Object.fromEntries(changed.map((name) => [name, after[name]]))]];
 }
 

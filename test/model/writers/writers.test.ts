@@ -53,7 +53,7 @@ async function runProgram(random: TestRandom, isLinearizable: boolean) {
   const stores = [];
   for (let i = 0; i < 3; i++) {
     const log = sharedLog(() => Promise.resolve(medium.open(faults)), { name: 'model', writers: 'many' });
-    stores.push(await openStore({ tables, log }));
+    stores.push(await openStore({ tables, log, retain: 'all' }));
   }
   const history: Operation<Input, Output>[] = [];
   let time = 0;

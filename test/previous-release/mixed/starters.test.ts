@@ -87,6 +87,9 @@ it('upgrades the cluster node by node under load, and fails no command', async (
   await upgradeCopy(old, project, 'server/definitions/schema.ts');
   await shell(fromChangelog('npx --no-install memoir-raftd build'), project);
   await shell(fromChangelog('npm run freeze'), project);
+  const imported = "(await importFile(folder, 'schema.ts')) as typeof Schema";
+  const withoutEdition = fromChangelog(`const { edition: _, ...schema } = ${imported} & { edition?: number };`);
+  edit(join(project, fromChangelog('server/releases.ts')), `const schema = ${imported};`, withoutEdition);
   await shell('npm run typecheck && npm test', project);
   for (const [i, node] of [...nodes.entries()].toReversed()) {
     expect(await node.status()).toMatchObject({ release: 1 });

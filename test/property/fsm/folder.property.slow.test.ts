@@ -61,7 +61,8 @@ class Run {
 
   async open(): Promise<void> {
     const errors: unknown[] = (this.#errors = []);
-    const options = { ...RELEASES[this.#release]!, keep: { batches: 4 }, onError: (e: unknown) => void errors.push(e) };
+    const onError = (error: unknown) => void errors.push(error);
+    const options = { ...RELEASES[this.#release]!, keep: { batches: 4 }, projectionPast: 'recorded', onError } as const;
     this.#machine = await this.#host.fireTimersUntil(openMachine(options, hosting, { log: this.#log }));
     const { fsm } = this.#machine;
     for (const { entry } of this.#states.slice(fsm.store.head + 1)) fsm.apply(entry!);

@@ -117,7 +117,7 @@ it('a store on a log equals a model, even if appends fail, and recovers all ackn
         const session = new Session(world, nested);
         await session.open(keep, every);
         await run(list, session, world);
-        for (const error of session.errors) expect(error).toMatchObject({ reason: 'IdNotRecorded' });
+        expect(session.errors).toEqual([]);
         const damaged = isDamaged ? damage(medium) : undefined;
         const reopened = new Session(world);
         await reopened.open('all', 1000);

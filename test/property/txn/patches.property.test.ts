@@ -3,6 +3,7 @@ import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
 import { createStore, date, MemoirError, table } from '../../../src/entries/index.js';
+import { olderRules } from '../../support/stores/older-rules.js';
 
 const optional = { text: t.string, when: date, toString: t.string, 'a "b"': t.boolean };
 const required = { id: t.string, n: t.number, list: t.array(t.string), inner: t.strict({ n: t.Int }) };
@@ -27,8 +28,10 @@ const patches = fc.array(fc.oneof({ arbitrary: validField, weight: 6 }, { arbitr
   maxLength: 5,
 });
 
-function storeWithRow() {
-  const store = createStore({ tables: { items }, mode: 'production' });
+const CLEARS = olderRules({ undefinedInPatch: 'clear' });
+
+function storeWithRow(options = {}) {
+  const store = createStore({ tables: { items }, mode: 'production', ...options });
   store.transact((tx) => tx.items.insert({ id: 'a', n: 1, list: [], inner: { n: 1 } } as never));
   return store;
 }
@@ -44,19 +47,30 @@ function update(store: ReturnType<typeof storeWithRow>, change: unknown) {
 }
 
 describe('an update with a patch', () => {
-  it('has the result or the error of a function that spreads the row and the patch', () => {
+  it.each([
+    ['but refuses undefined', {}],
+    ['also for undefined in an entry of 0.12', CLEARS],
+  ])('has the result or the error of a function that spreads the row and the patch, %s', (_, rules) => {
     fc.assert(
       fc.property(fc.array(patches, { maxLength: 8 }), (all) => {
-        const [patched, spread] = [storeWithRow(), storeWithRow()];
+        const [patched, spread] = [storeWithRow(rules), storeWithRow(rules)];
         for (const fields of all) {
           const patch = Object.fromEntries(fields as [string, unknown][]);
-          expect(update(patched, patch)).toEqual(update(spread, (row: object) => ({ ...row, ...patch })));
+          const isRefused = rules !== CLEARS && Object.values(patch).includes(undefined);
+          expect(update(patched, patch)).toEqual(
+            isRefused
+              ? ['RowInvalid', expect.stringContaining('has undefined for')]
+              : update(spread, (row: object) => ({ ...row, ...patch })),
+          );
         }
       }),
     );
   });
 
-  it('reads only own, enumerable fields, and each once', () => {
+  it.each([
+    ['once for undefined and once to store it', {}, 2],
+    ['once in an entry of 0.12', CLEARS, 1],
+  ])('writes only own, enumerable fields, and reads each %s', (_, rules, times) => {
     let reads = 0;
     const patch = Object.create(
       { __proto__: null, hasOwnProperty: 0, text: 'inherited' },
@@ -65,7 +79,9 @@ describe('an update with a patch', () => {
         list: { value: ['hidden'] },
       },
     ) as unknown;
-    expect(update(storeWithRow(), patch)).toEqual(Object.entries({ id: 'a', n: 2, list: [], inner: { n: 1 } }));
-    expect(reads).toBe(1);
+    expect(update(storeWithRow(rules), patch)).toEqual(
+      Object.entries({ id: 'a', n: times + 1, list: [], inner: { n: 1 } }),
+    );
+    expect(reads).toBe(times);
   });
 });

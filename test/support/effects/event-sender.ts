@@ -40,7 +40,14 @@ export async function openSender(dir: string, socketPath: string, fsync?: FileLo
     snapshotEvery: { batches: 40 },
     keep: { batches: 50 },
   });
-  const store = await openStore({ tables, events, effects: [sending], log });
+  const store = await openStore({
+    tables,
+    events,
+    effects: [sending],
+    log,
+    retain: { batches: 50 },
+    environment: 'test',
+  });
   return {
     /** Emits the next event, in one of four streams or in none. */
     emit: () =>

@@ -1,12 +1,13 @@
 import * as t from 'io-ts';
 
-import { effects, table, type EffectContext, type EffectOptions } from '../../../src/entries/index.js';
+import { effects, event, table, type EffectContext, type EffectOptions } from '../../../src/entries/index.js';
 import { platform } from '../../../src/platform/platform.js';
 
 // A store whose events send mails.
 
 export const tables = { tickets: table(t.strict({ id: t.string }), { primaryKey: 'id' }) };
-export const events = { Opened: t.strict({ id: t.string }), Closed: t.strict({ id: t.string }) };
+const ofTicket = () => event(t.strict({ id: t.string }), { personal: { table: 'tickets', key: 'id', fields: {} } });
+export const events = { Opened: ofTicket(), Closed: ofTicket() };
 
 export type Handler = (id: string, context: EffectContext) => unknown;
 

@@ -7,9 +7,9 @@ import { openStore, table, type LogPlan } from 'memoir';
 export const people = table(t.strict({ id: t.number, name: t.string }), { primaryKey: 'id' });
 
 /** A store in which batch n has the time n × 1000. */
-export async function openPeople(log: LogPlan) {
+export async function openPeople(log: LogPlan, options: { readonly environment?: string } = {}) {
   let now = 0;
-  const store = await openStore({ tables: { people }, log, clock: () => now, onError: () => undefined });
+  const store = await openStore({ tables: { people }, log, clock: () => now, onError: () => undefined, ...options });
   const add = async (count: number, name = 'Person'): Promise<void> => {
     for (let i = 0; i < count; i++) {
       const id = store.head + 1;

@@ -1,4 +1,4 @@
-import { effects, openStore, table, type MemoirError, type StandbyOptions } from 'memoir';
+import { effects, event, openStore, table, type MemoirError, type StandbyOptions } from 'memoir';
 import type { ClaimedLogOptions } from 'memoir/s3';
 import { z } from 'zod';
 
@@ -7,7 +7,7 @@ import { Machine, type MemoryBucket } from './memory-bucket.js';
 
 const TAKEOVER_MS = 1500;
 const tables = { notes: table(z.object({ id: z.number(), text: z.string() }), { primaryKey: 'id' }) };
-const events = { Added: z.object({ id: z.number() }) };
+const events = { Added: event(z.object({ id: z.number() }), { personal: [] }) };
 
 /** A program with an effect and a claimed log. It runs rounds and renews its claim only when the test says so. */
 export class ClaimingProgram {

@@ -15,8 +15,8 @@ export class SimulatedFolder {
     return this.host.plan(this.disk, { segmentBytes: 3000 });
   }
 
-  open(): ReturnType<typeof openPeople> {
-    return this.host.fireTimersUntil(openPeople(this.log));
+  open(options?: Parameters<typeof openPeople>[1]): ReturnType<typeof openPeople> {
+    return this.host.fireTimersUntil(openPeople(this.log, options));
   }
 
   /** The folder as a new process finds it. */

@@ -78,6 +78,7 @@ export function open(log: LogPlan, release: Release, options: Options = {}) {
   return openStore({
     tables: { items },
     projections,
+    projectionPast: 'recorded',
     log,
     retain: 'all',
     keep: { batches: 2 },

@@ -1,12 +1,12 @@
 import { z } from 'zod';
 
-import { table, valueProjection, type DurableStore, type ScrubStats } from '../../../src/entries/index.js';
+import { event, table, valueProjection, type DurableStore, type ScrubStats } from '../../../src/entries/index.js';
 import { eventually } from '../async/eventually.js';
 
 export const Order = z.object({ id: z.int(), net: z.number(), tax: z.number() });
 export type Order = z.infer<typeof Order>;
 export const orders = table(Order, { primaryKey: 'id' });
-export const events = { Refunded: z.object({ net: z.number() }) };
+export const events = { Refunded: event(z.object({ net: z.number() }), { personal: [] }) };
 
 export const net = (order: Order): number => order.net;
 export const gross = (order: Order): number => order.net + order.tax;

@@ -27,18 +27,6 @@ export function deploy(tables: Tables, rows: Rows, { migrate = {}, ...options }:
   return { handler, put };
 }
 
-/** A server as it was before clients sent their definitions: it refuses that member. */
-export function withoutDefinitions(handler: Handler): Handler {
-  return async (request) => {
-    if (!('definitions' in ((await request.clone().json()) as object))) return handler(request);
-    const problem = { status: 400, code: 'OptionInvalid', reason: 'RequestInvalid', path: 'definitions' };
-    return new Response(JSON.stringify(problem), {
-      status: 400,
-      headers: { 'content-type': 'application/problem+json' },
-    });
-  };
-}
-
 /** A client, with the requests that it has sent and all the text that it has received. */
 export function openTab<S extends Tables, C extends Record<string, object>>(tables: S, first: Handler, commands?: C) {
   let handler = first;

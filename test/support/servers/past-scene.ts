@@ -104,13 +104,7 @@ export class PastScene {
   /** What `served` must have returned. */
   modelled() {
     const offsets = Array.from({ length: this.store.head + 1 }, (_, offset) => offset);
-    const model = new PastModel(
-      offsets.map(this.#rowsAt),
-      this.#erasures,
-      this.#rules,
-      this.#tablesWithSetNull,
-      this.#tablesWithPast,
-    );
+    const model = new PastModel(offsets.map(this.#rowsAt), this.#erasures, this.#rules, this.#tablesWithSetNull);
     const states = offsets.map((at) => perTable((name) => IDS.flatMap((id) => model.visibleAt(name, id, at) ?? [])));
     const changes: string[] = [];
     const historyOf = (name: Name, id: number) =>

@@ -1,7 +1,7 @@
 import * as t from 'io-ts';
 
 import { commandOn, Rejection } from '../../../src/entries/commands.js';
-import { createStore, table, type ReadableStore, type Transaction } from '../../../src/entries/index.js';
+import { createStore, event, table, type ReadableStore, type Transaction } from '../../../src/entries/index.js';
 import { serve, sessionTables } from '../../../src/entries/server.js';
 import { authenticate, poster, queue, results } from './served-bank.js';
 
@@ -17,7 +17,7 @@ const comments = table(t.strict({ id: t.string, card: t.string }), {
 const bans = table(t.strict({ user: t.string, card: t.string }), { primaryKey: ['user', 'card'] });
 const cursors = table(t.strict({ id: t.string, until: t.number }), { primaryKey: 'id', expires: 'until' });
 const tables = { cards, comments, bans, cursors };
-const events = { Starred: t.strict({ by: t.number }) };
+const events = { Starred: event(t.strict({ by: t.number }), { personal: [] }) };
 
 export const boardOptions = { tables: { ...tables, ...sessionTables() }, events };
 export const command = commandOn(tables, events).forUser<{ id: string }>();

@@ -2,7 +2,7 @@ import * as t from 'io-ts';
 import { onTestFinished } from 'vitest';
 
 import { commandOn } from '../../../src/entries/commands.js';
-import { createStore, table } from '../../../src/entries/index.js';
+import { createStore, event, table } from '../../../src/entries/index.js';
 import { fromWire, toWire } from '../../../src/web/protocol/wire-values.js';
 import { serve, sessionTables, type ServerHandler } from '../../../src/entries/server.js';
 import { authenticate, postRequest } from './served-bank.js';
@@ -49,7 +49,10 @@ export const seen = (id: number, project = 'a', title = `t${id}`) => ({ id, proj
 
 /** In batch 1, `ada` and `boss` get the project `a` with the tickets 1 and 2, and `bob` gets `b` with ticket 3. */
 export function deskStore(options: object = {}, firstTitle = 't1') {
-  const events = { Noted: t.strict({ to: t.string }), Audited: t.strict({ text: t.string }) };
+  const events = {
+    Noted: event(t.strict({ to: t.string }), { personal: [] }),
+    Audited: event(t.strict({ text: t.string }), { personal: [] }),
+  };
   const store = createStore({ tables: { ...deskTables, ...sessionTables() }, events, ...options });
   store.transact((tx) => {
     for (const id of ['a', 'b']) tx.projects.insert({ id, budget: 100 });

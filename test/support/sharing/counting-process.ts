@@ -47,6 +47,7 @@ const store = await openStore({
   log: openLog(engine, urls, { name: log, writers, keep: { batches: 2000 }, snapshotEvery: { batches: 1500 } }),
   stateHash: true,
   keep: { batches: 2000 },
+  retain: { batches: 2000 },
   onError: (error) => console.error(options.process, error),
 });
 store.writer().subscribe(({ role }) => say({ role, at: now() }));

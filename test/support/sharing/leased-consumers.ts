@@ -1,9 +1,12 @@
 // What named consumers do on every shared log.
 import { expect, it, onTestFinished, vi } from 'vitest';
 
+import { listConsumers } from '../../../src/entries/control.js';
 import { openStore } from '../../../src/entries/index.js';
 import { sharedLog, type BlockStore } from '../../../src/entries/log-shared.js';
 import { platform } from '../../../src/platform/platform.js';
+import { readNamed } from '../stores/named-reader.js';
+import type { Subscribable } from '../stores/subscribers.js';
 import { tables } from './counters.js';
 
 /** Connects to the log with a name. */
@@ -12,12 +15,12 @@ export type Connect = (name: string) => Promise<BlockStore>;
 /** The lease of an owner that a busy machine must not make look silent, in ms. */
 const PATIENT_MS = 1200;
 
-export const MAILER = { name: 'mailer', hold: true, from: 1 } as const;
+export const MAILER = { name: 'mailer', from: 1 } as const;
 
-export async function offsetsOf(items: AsyncIterator<{ readonly offset: number }>, count: number): Promise<number[]> {
-  const offsets: number[] = [];
-  while (offsets.length < count) offsets.push(((await items.next()).value as { readonly offset: number }).offset);
-  return offsets;
+/** Stores a consumer that has acknowledged nothing. */
+export async function register(store: Subscribable, options: object): Promise<void> {
+  readNamed(store, options).stop();
+  await listConsumers(store as never);
 }
 
 /** Returns a function that opens one more process on a new log. */
@@ -26,7 +29,8 @@ export function processesOn(connect: Connect, usualMs: number) {
   return async (options: object = {}, takeoverMs = usualMs) => {
     const blocks = await connect(name);
     const log = sharedLog(() => Promise.resolve(blocks), { name, writers: 'many', takeoverMs });
-    const store = await openStore({ tables, log, keep: { batches: 2 }, ...options });
+    const history = { keep: { batches: 2 }, retain: { batches: 2 } };
+    const store = await openStore({ tables, log, environment: 'test', ...history, ...options });
     onTestFinished(() => store.close());
     const write = async (count: number): Promise<void> => {
       for (let i = 0; i < count; i++)
@@ -76,13 +80,13 @@ function testHandover(connect: Connect, takeoverMs: number): void {
     const open = processesOn(connect, takeoverMs);
     const [a, b] = [await open({}, 60_000), await open()];
     await a.write(5);
-    const first = a.store.follow(MAILER);
-    expect(await offsetsOf(first, 1)).toEqual([1]);
-    const second = offsetsOf(b.store.follow(MAILER), 3);
-    expect(await offsetsOf(b.store.follow({ ...MAILER, name: "other's/名" }), 1)).toEqual([1]);
-    expect(await offsetsOf(first, 2)).toEqual([2, 3]);
+    const first = readNamed(a.store, MAILER);
+    expect(await first.take(1)).toEqual([1]);
+    const second = readNamed(b.store, MAILER).take(3);
+    expect(await readNamed(b.store, { ...MAILER, name: "other's/名" }).take(1)).toEqual([1]);
+    expect(await first.take(2)).toEqual([2, 3]);
+    first.stop();
     await a.store.close();
-    expect(await first.next()).toMatchObject({ done: true });
     expect(await second).toEqual([3, 4, 5]);
   });
 
@@ -90,11 +94,11 @@ function testHandover(connect: Connect, takeoverMs: number): void {
     const open = processesOn(connect, takeoverMs);
     const [a, b] = [await open({}, PATIENT_MS), await open()];
     await a.write(1);
-    const loop = a.store.follow(MAILER);
+    const loop = readNamed(a.store, MAILER);
     await loop.next();
     await expect(a.store.removeConsumer('mailer')).rejects.toThrow('is following already');
     await expect(b.store.removeConsumer('mailer')).rejects.toThrow('is following in another process');
-    await loop.return!();
+    loop.stop();
     await b.store.removeConsumer('mailer');
     await expect(a.store.removeConsumer('mailer')).rejects.toThrow('there is no consumer');
   });
@@ -105,32 +109,31 @@ function testPauses(connect: Connect, takeoverMs: number): void {
     const open = processesOn(connect, takeoverMs);
     const [a, b] = [await open(), await open({}, successorMs)];
     await a.write(6);
-    const loop = a.store.follow(MAILER);
-    await offsetsOf(loop, 2);
+    const loop = readNamed(a.store, MAILER);
+    await loop.take(2);
     await vi.waitFor(() => expect(b.store.consumers()).toMatchObject([{ offset: 1 }]), { interval: 5, timeout: 9000 });
     return { open, a, b, loop, resume: await a.pause() };
   }
 
   it('takes over from a paused owner, which neither gets a batch nor moves the position', async () => {
     const { b, loop, resume } = await withPausedOwner();
-    const second = b.store.follow(MAILER);
-    expect(await offsetsOf(second, 4)).toEqual([2, 3, 4, 5]);
-    const later = offsetsOf(loop, 2);
-    await second.return!();
+    const second = readNamed(b.store, MAILER);
+    expect(await second.take(4)).toEqual([2, 3, 4, 5]);
+    const later = loop.take(2);
+    second.stop();
     resume();
     expect(await later).toEqual([5, 6]);
   });
 
   it('does not let a former owner remove the name', async () => {
     const { a, b, loop, resume } = await withPausedOwner(PATIENT_MS);
-    const ending = loop.return!();
+    loop.stop();
     const removing = a.store.removeConsumer('mailer');
-    const second = b.store.follow(MAILER);
+    const second = readNamed(b.store, MAILER);
     await second.next();
     resume();
     await expect(removing).rejects.toThrow('is following in another process');
-    await ending;
-    expect(await offsetsOf(second, 1)).toEqual([3]);
+    expect(await second.take(1)).toEqual([3]);
   });
 
   it('removes the name of a silent owner, which does not bring it back', async () => {
@@ -147,13 +150,15 @@ function testHolding(connect: Connect): void {
   it('keeps unread batches when another process compacts, until they are read', async () => {
     const open = processesOn(connect, 60_000);
     const [a, b] = [await open(), await open()];
-    a.store.follow(MAILER);
+    await register(a.store, MAILER);
     await a.store.close();
     await b.compact();
     expect(b.store.holders()).toMatchObject([{ label: 'the consumer mailer', offset: 0 }]);
-    const loop = (await open()).store.follow(MAILER);
-    expect(await offsetsOf(loop, 6)).toEqual([1, 2, 3, 4, 5, 6]);
-    await loop.return!();
+    const { store } = await open();
+    const loop = readNamed(store, MAILER);
+    expect(await loop.take(6)).toEqual([1, 2, 3, 4, 5, 6]);
+    loop.stop();
+    await listConsumers(store);
     await b.compact();
     expect(() => b.store.follow({ from: 5 })).toThrow('the oldest readable batch is 6');
   });
@@ -162,10 +167,10 @@ function testHolding(connect: Connect): void {
     const open = processesOn(connect, 60_000);
     let now = Date.now();
     const [a, b] = [await open(), await open({ clock: () => (now += 1000) })];
-    await a.store.follow({ ...MAILER, holdLimit }).return!();
+    await register(a.store, { ...MAILER, holdLimit });
     await b.compact();
     const { store } = await open();
     expect(store.consumers()).toMatchObject([{ status: 'released' }]);
-    await expect(store.follow(MAILER).next()).rejects.toMatchObject({ code: 'OffsetCompacted', holder: 'mailer' });
+    await expect(readNamed(store, MAILER).next()).rejects.toMatchObject({ code: 'OffsetCompacted', holder: 'mailer' });
   });
 }

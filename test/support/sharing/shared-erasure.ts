@@ -2,7 +2,7 @@ import * as t from 'io-ts';
 import { expect, it, onTestFinished } from 'vitest';
 
 import { count, groupBy } from '../../../src/entries/folds.js';
-import { effects, openStore, table } from '../../../src/entries/index.js';
+import { effects, event, openStore, table } from '../../../src/entries/index.js';
 import type { BlockStore } from '../../../src/storage/blocks/block-store.js';
 import { sharedLog, type SharedLogOptions } from '../../../src/storage/blocks/shared-log.js';
 import { platform } from '../../../src/platform/platform.js';
@@ -17,7 +17,16 @@ export interface ErasableLog {
 const tables = {
   people: table(t.strict({ id: t.string, email: t.string, visits: t.number }), { primaryKey: 'id' }),
 };
-const events = { MailSent: t.strict({ to: t.string }) };
+const events = {
+  MailSent: event(t.strict({ to: t.string }), {
+    personal: {
+      table: 'people',
+      key: ({ to }) => to.replace(/@.*/, '-id'),
+      fields: { to: 'erased' },
+      from: { to: 'email' },
+    },
+  }),
+};
 
 const byEmail = groupBy({ name: 'byEmail', of: tables, by: 'email', measures: { n: count() } });
 const byVisits = groupBy({ name: 'byVisits', of: tables, by: 'visits', measures: { n: count() } });
@@ -42,6 +51,7 @@ async function open(log: ErasableLog, options: Partial<SharedLogOptions> = {}, a
     tables,
     events,
     log: plan,
+    retain: 'all',
     ...more,
     stateHash: true,
     onError: (error) => errors.push(error),
@@ -280,7 +290,7 @@ export function sharedErasure(create: () => ErasableLog): void {
       retry: { times: 0 },
       on: { MailSent: ({ data }) => held.pass().then(() => Promise.reject(new Error(`no mailbox ${data.to}`))) },
     });
-    const join = () => open(log, {}, undefined, { effects: [mails] });
+    const join = () => open(log, {}, undefined, { effects: [mails], environment: 'test' });
     const first = await join();
     await fill(first, ['ada']);
     await held.reached;

@@ -5,7 +5,7 @@ import { effects } from '../../../src/entries/index.js';
 import { events, namesOf, programWith, REFUSED, until, untilListed } from './diverging-nodes.js';
 import type { TestNode } from './nodes.js';
 
-/** A program with `stop-disputed` whose nodes all differ in its first release, and what it delivers. */
+/** A program whose nodes all differ in its first release, and what it delivers. */
 export class DisputedProgram {
   /** The names that the effect has got. */
   readonly sent: string[] = [];
@@ -16,12 +16,12 @@ export class DisputedProgram {
 
   /** @param setting the name that the node's commands write */
   faulty(setting: string) {
-    return { ...this.#release(setting), onDivergence: 'stop-disputed' };
+    return this.#release(setting);
   }
 
   /** With a second release, in which all nodes write `fixed`. */
   fixed(setting: string) {
-    return { ...this.#release('fixed'), release: 2, previous: this.#release(setting), onDivergence: 'stop-disputed' };
+    return { ...this.#release('fixed'), release: 2, previous: this.#release(setting) };
   }
 
   #release(setting: string) {

@@ -6,10 +6,10 @@ import { z } from 'zod';
 
 import { commandOn } from '../../../src/entries/commands.js';
 import type { ConsensusPlan } from '../../../src/entries/fsm.js';
-import { schedule } from '../../../src/entries/index.js';
+import { event, schedule } from '../../../src/entries/index.js';
 import { testCluster, v1, type TestNode } from './nodes.js';
 
-export const events = { Named: z.object({ name: z.string() }) };
+export const events = { Named: event(z.object({ name: z.string() }), { personal: [] }) };
 const command = commandOn(v1.tables, events);
 
 /** A program whose commands `name` and `announce` depend on a setting of its machine. */
@@ -21,7 +21,7 @@ export function programWith(name: string) {
     remind: command(z.null(), (tx) => schedule(tx, 'Named', { name: 'timer' }, { at: tx.at })),
     tick: command(z.null(), (tx) => schedule(tx, 'Named', { name: 'tick' }, { key: 'tick', at: tx.at, repeat: 500 })),
   };
-  return { ...v1, events, commands };
+  return { ...v1, environment: 'test', events, commands };
 }
 
 export const REFUSED = { code: 'LogRefused', reason: 'NodeDiverged' };

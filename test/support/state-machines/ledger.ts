@@ -64,9 +64,11 @@ export const copies = (version = 1) =>
   });
 
 const commands = {
-  set: command(Amount, (tx, account) => void tx.accounts.put(account)),
-  pay: command(Amount, (tx, payment) => void tx.emit('Paid', payment, { stream: `account-${payment.id}` })),
-  total: command(z.string(), (tx, id) => tx.totals.get(id)?.cents),
+  set: command(Amount, (tx, account) => void tx.accounts.put(account), { allow: true }),
+  pay: command(Amount, (tx, payment) => void tx.emit('Paid', payment, { stream: `account-${payment.id}` }), {
+    allow: true,
+  }),
+  total: command(z.string(), (tx, id) => tx.totals.get(id)?.cents, { allow: true }),
 };
 
 export const ledger = { tables, events, commands, streamsAsState: ['account-'], projections: [totals()] };

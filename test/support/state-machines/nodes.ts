@@ -110,8 +110,9 @@ export async function follower(options: object) {
 }
 
 /** The options with which a cluster leaves a release of memoir 0.12 or earlier. */
-export function upgradeOf(previous: object & { readonly release?: number }, definitions: object = previous) {
-  return { ...definitions, release: (previous.release ?? 1) + 1, previous };
+export function upgradeOf(previous: object, definitions: object = previous) {
+  const { release = 1 } = previous as { readonly release?: number };
+  return { ...definitions, release: release + 1, previous };
 }
 
 /** The entries of a golden file. */

@@ -24,7 +24,9 @@ export function useSets() {
 export function deployer(logs: StoreLogs) {
   const errors: unknown[] = [];
   const start = async (release: object): Promise<Stores<Store>> => {
-    const teams = await openStores({ logs, onError: (error: unknown) => errors.push(error), ...release } as never);
+    const onError = (error: unknown) => errors.push(error);
+    const environment = 'effects' in release ? 'test' : undefined;
+    const teams = await openStores({ logs, onError, environment, ...release } as never);
     onTestFinished(() => teams.close());
     return teams as unknown as Stores<Store>;
   };

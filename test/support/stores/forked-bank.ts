@@ -1,10 +1,10 @@
 import * as t from 'io-ts';
 
-import { projection, table, type Transaction } from '../../../src/entries/index.js';
+import { event, projection, table, type Transaction } from '../../../src/entries/index.js';
 
 export const accounts = table(t.strict({ id: t.string, owner: t.string, cents: t.number }), { primaryKey: 'id' });
 const tables = { accounts };
-const events = { Paid: t.strict({ cents: t.number }) };
+const events = { Paid: event(t.strict({ cents: t.number }), { personal: [] }) };
 export const bank = { tables, events, stateHash: true };
 
 export const turnover = projection({

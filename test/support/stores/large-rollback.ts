@@ -29,7 +29,8 @@ export function invoiceReleases(log: LogPlan, bytes: number) {
     return { events, projections: [invoices], log, retain: 'all', mode: 'production', onError } as const;
   }
 
-  const open = (version: number, options: object = {}) => openStore({ ...optionsOf(version), ...options });
+  const open = (version: number, options: object = {}) =>
+    openStore({ ...optionsOf(version), projectionPast: 'recorded', ...options });
   type Store = Awaited<ReturnType<typeof open>>;
   const issue = (store: Store, from: number, count = 1) =>
     store.transact((tx) => {

@@ -1,7 +1,14 @@
 import * as t from 'io-ts';
 import { onTestFinished } from 'vitest';
 
-import { openStore, table, type DurableStore, type MemoirError, type Tables } from '../../../src/entries/index.js';
+import {
+  event,
+  openStore,
+  table,
+  type DurableStore,
+  type MemoirError,
+  type Tables,
+} from '../../../src/entries/index.js';
 import type { FileLogOptions } from '../../../src/entries/log-file.js';
 import { idle } from '../async/background-work.js';
 import { SimulatedDisk } from '../logs/simulated-disk.js';
@@ -10,7 +17,7 @@ import { SimulatedHost } from '../logs/simulated-host.js';
 // A store with a long history: batch n sets the account n % 10 to n, and can emit an event in its stream.
 
 export const tables = { accounts: table(t.strict({ id: t.Int, cents: t.Int }), { primaryKey: 'id' }) };
-export const events = { Paid: t.strict({ cents: t.Int }) };
+export const events = { Paid: event(t.strict({ cents: t.Int }), { personal: [] }) };
 
 export type Ledger<S extends Tables = typeof tables> = DurableStore<S, typeof events>;
 

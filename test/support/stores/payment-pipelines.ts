@@ -1,10 +1,14 @@
 import * as t from 'io-ts';
-import { createStore, table, type MemoirError } from 'memoir';
+import { createStore, event, table, type MemoirError } from 'memoir';
 import { ofType, pipeline, put, scanBy, type PipelineOptions } from 'memoir/folds';
 import { filter, finalize, groupBy, map, mergeMap, scan } from 'rxjs';
 
 export const users = table(t.strict({ id: t.string, city: t.string }), { primaryKey: 'id' });
-export const events = { Paid: t.strict({ user: t.string, sum: t.number }), Left: t.strict({ user: t.string }) };
+export const Payment = t.strict({ user: t.string, sum: t.number });
+export const events = {
+  Paid: event(Payment, { personal: [] }),
+  Left: event(t.strict({ user: t.string }), { personal: [] }),
+};
 const Total = t.strict({ user: t.string, sum: t.number });
 export const tables = { totals: table(Total, { primaryKey: 'user', indexes: { bySum: ['sum'] } }) };
 
@@ -56,6 +60,7 @@ export function counted(pipe: Pipe) {
 }
 
 interface Options {
+  readonly events?: typeof events;
   readonly projections?: readonly ReturnType<typeof totalsOf>[];
   readonly mode?: 'development' | 'production';
   readonly keep?: { readonly batches: number };

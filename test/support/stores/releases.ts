@@ -35,7 +35,8 @@ export const dataIn = (stream: string) => (store: Store) => Array.from(store.str
 
 /** Without tables of its own, a release has the table `other`. */
 export async function openRelease(release: Release, log: LogPlan) {
-  return (await openStore({ tables: { other: rowsWith() }, ...release, log })) as unknown as Store & {
+  const required = { retain: 'all', ...('effects' in release && { environment: 'test' }) } as const;
+  return (await openStore({ tables: { other: rowsWith() }, ...required, ...release, log })) as unknown as Store & {
     sync(): Promise<void>;
   };
 }

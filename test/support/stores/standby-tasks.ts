@@ -1,4 +1,4 @@
-import { openStore, table, type DurableStore } from 'memoir';
+import { event, openStore, table, type DurableStore } from 'memoir';
 import { fileLog, type FileLogOptions } from 'memoir/log/file';
 import { onTestFinished } from 'vitest';
 import * as z from 'zod';
@@ -8,7 +8,7 @@ const indexes = { byOwner: ['owner'] } as const;
 
 export const tasks = table(z.object(fields), { primaryKey: 'id', indexes });
 export const users = table(z.object({ id: z.int() }), { primaryKey: 'id' });
-export const events = { Paid: z.object({ n: z.int() }) };
+export const events = { Paid: event(z.object({ n: z.int() }), { personal: [] }) };
 
 /** The options of the release that has the folder open. */
 export const release = { tables: { tasks, users }, events, stateHash: true };

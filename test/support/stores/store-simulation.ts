@@ -4,7 +4,7 @@ import { avro } from '../../../src/entries/avro.js';
 import { createStore, MemoirError, openStore, readSnapshot, table } from '../../../src/entries/index.js';
 import type { DurableStore, Keep, Store, VerifiedSnapshot } from '../../../src/entries/index.js';
 import type { FileLogOptions } from '../../../src/entries/log-file.js';
-import { SimulatedDisk, withReader, type DiskFault, type System } from '../logs/simulated-disk.js';
+import { MachineDown, SimulatedDisk, withReader, type DiskFault, type System } from '../logs/simulated-disk.js';
 import { SimulatedHost } from '../logs/simulated-host.js';
 import { TestRandom } from '../random/test-random.js';
 
@@ -161,7 +161,8 @@ export class StoreSimulation {
         return result;
       },
       (error: unknown) => {
-        const { code } = error as MemoirError;
+        // The crash can also hit a read, such as that of the batch with a repeated id.
+        const code = error instanceof MachineDown ? 'OutcomeUnknown' : (error as MemoirError).code;
         check(['LogRefused', 'OutcomeUnknown', 'Aborted'].includes(code), `transaction ${id}: ${String(error)}`);
         if (isNew && code !== 'OutcomeUnknown') log.possible = Math.min(log.possible, expected.offset - 1);
         // Transactions that a restore aborted do not mean that the store has failed.

@@ -46,13 +46,7 @@ export async function workWithoutStorage(world: World, user: User): Promise<void
 }
 
 export async function finish(world: World, user: User): Promise<void> {
-  const isRollback = world.mode === 'mixed' && world.random.bool(0.5);
-  if (isRollback) {
-    for (const tab of world.tabs) await user.leave(tab, world.random.pick(['close', 'kill'] as const));
-    await user.open(undefined, 'released');
-  }
   await settleOnline(world, user);
-  if (world.mode === 'mixed') return;
   await wakeAll(world, user);
   await eventually(world, SETTLING_MS, () => [...convergenceFaults(world), ...leftoverFaults(world)]);
 }

@@ -63,7 +63,7 @@ export function leftoverFaults(world: World): string[] {
   ];
 }
 
-/** A page that ends takes with it what it could not store. The released client also stores too late. */
+/** A page that ends takes with it what it could not store. */
 function mayBeLost({ mode }: World, { tab, wasStored }: MadeCommand): boolean {
-  return tab.page.state === 'ended' && !wasStored && (mode === 'stalling' || tab.release === 'released');
+  return tab.page.state === 'ended' && !wasStored && mode === 'stalling';
 }

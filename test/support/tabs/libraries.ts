@@ -1,8 +1,6 @@
 /** memoir as scripts that can be loaded many times, each time with other globals and with fresh module state. */
-import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { compileFunction } from 'node:vm';
-import { gunzipSync } from 'node:zlib';
 
 import { buildSync } from 'esbuild';
 import * as t from 'io-ts';
@@ -22,11 +20,11 @@ export interface Definitions {
   readonly queryOn: typeof queryOn;
 }
 
-interface ClientLibrary extends Definitions {
+export interface ClientLibrary extends Definitions {
   readonly connect: typeof connect;
 }
 
-interface ServerLibrary extends Definitions {
+export interface ServerLibrary extends Definitions {
   readonly createStore: typeof createStore;
   readonly openReplica: typeof openReplica;
   readonly serve: typeof serve;
@@ -42,13 +40,7 @@ const DEFINITIONS = `
   export { commandOn, Rejection } from './commands.js';
   export { queryOn } from './query.js';`;
 
-export const loadClient = {
-  present: loader<ClientLibrary>(bundle(`${DEFINITIONS} export { connect } from './client.js';`)),
-  /** Release 0.4, which gives the same guarantees. */
-  previous: loader<ClientLibrary>(unzip('client-81871ed.js.gz')),
-  /** Release 0.3. */
-  released: loader<ClientLibrary>(unzip('client-50a5953.js.gz')),
-};
+export const loadClient = loader<ClientLibrary>(bundle(`${DEFINITIONS} export { connect } from './client.js';`));
 
 export const loadServer = loader<ServerLibrary>(
   bundle(`${DEFINITIONS}
@@ -56,13 +48,10 @@ export const loadServer = loader<ServerLibrary>(
     export { serve, sessionTables } from './server.js';`),
 );
 
-function unzip(name: string): string {
-  return gunzipSync(readFileSync(join(root, 'test/golden', name))).toString();
-}
-
-function bundle(contents: string): string {
+/** @param resolveDir the folder from which `contents` imports */
+export function bundle(contents: string, resolveDir = join(root, 'src/entries')): string {
   const { outputFiles } = buildSync({
-    stdin: { contents, resolveDir: join(root, 'src/entries') },
+    stdin: { contents, resolveDir },
     bundle: true,
     format: 'cjs',
     target: 'es2022',
@@ -73,7 +62,7 @@ function bundle(contents: string): string {
 }
 
 /** Compiles a CommonJS script as a function whose parameters hide the globals. Each call must give the same names. */
-function loader<Library>(script: string): (globals: Globals) => Library {
+export function loader<Library>(script: string): (globals: Globals) => Library {
   let compiled: Function | undefined;
   return (globals) => {
     const module = { exports: {} };

@@ -5,7 +5,6 @@
 import { finish } from './checkpoints.js';
 import { orderFaults } from './checks.js';
 import { changeNetwork, possibleSteps } from './steps.js';
-import type { Release } from './tab.js';
 import { User } from './user.js';
 import { World, type Mode } from './world.js';
 
@@ -15,18 +14,11 @@ const FIRST_CARDS = 6;
 /** The longest pauses between two steps, in ms. The short ones let a step meet the work of the step before it. */
 const PAUSES_MS = [5, 50, 50, 300, 300, 1500, 6000];
 
-/**
- * @param releases the clients under test
- * @throws if a guarantee does not hold, with the seed and the steps
- */
-export async function simulateTabs(
-  mode: Mode,
-  seed: number,
-  releases: readonly Release[] = ['present'],
-): Promise<World> {
+/** @throws if a guarantee does not hold, with the seed and the steps */
+export async function simulateTabs(mode: Mode, seed: number): Promise<World> {
   const world = new World(mode, seed);
   try {
-    await takeSteps(world, new User(world, mode === 'mixed' ? [...releases, 'released'] : releases));
+    await takeSteps(world, new User(world));
     return world;
   } catch (error) {
     const journal = world.server.journal.map(({ label, isAccepted }, i) => `${i}:${label}${isAccepted ? '' : '!'}`);
@@ -41,10 +33,10 @@ export async function simulateTabs(
 }
 
 async function takeSteps(world: World, user: User): Promise<void> {
-  const { random, loop, mode } = world;
+  const { random, loop } = world;
   for (let i = 0; i < FIRST_CARDS; i++) await user.writeAsAnotherUser('add');
   changeNetwork(world);
-  const tabs = mode !== 'mixed' && random.bool(0.2) ? 8 : 2;
+  const tabs = random.bool(0.2) ? 8 : 2;
   for (let i = 0; i < tabs; i++) await user.open();
   for (let i = 0; i < STEPS; i++) {
     await loop.advance(random.below(random.pick(PAUSES_MS)));

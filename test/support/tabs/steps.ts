@@ -6,8 +6,6 @@ import type { World } from './world.js';
 
 const MINUTE_MS = 60_000;
 
-/** A released client holds a connection in each tab, so with more tabs it leaves none for commands. */
-const MIXED_TABS_MAX = 4;
 const TABS_MAX = 9;
 
 type Step = () => unknown;
@@ -24,9 +22,8 @@ function tabSteps(world: World, user: User): (readonly [number, Step])[] {
   const suspended = tabs.filter(({ page }) => !page.isRunning);
   const onOneOf = (some: readonly Tab[], weight: number, act: (tab: Tab) => Promise<unknown>) =>
     [some.length === 0 ? 0 : weight, () => act(random.pick(some))] as const;
-  const hasRoom = tabs.length < (world.mode === 'mixed' ? MIXED_TABS_MAX : TABS_MAX);
   return [
-    [hasRoom ? 8 : 0, () => user.open()],
+    [tabs.length < TABS_MAX ? 8 : 0, () => user.open()],
     onOneOf(runningTabs, 24, (tab) => user.makeCommand(tab)),
     onOneOf(runningTabs, 8, (tab) => commandAndLeave(world, user, tab)),
     onOneOf(runningTabs, 10, (tab) => user.toggleQuery(tab)),
@@ -35,8 +32,7 @@ function tabSteps(world: World, user: User): (readonly [number, Step])[] {
     onOneOf(runningTabs, 4, (tab) => user.leave(tab, random.pick(['freeze', 'cache'] as const))),
     onOneOf(tabs, 3, (tab) => user.leave(tab, random.pick(['close', 'kill'] as const))),
     onOneOf(suspended, 7, (tab) => user.wake(tab)),
-    // The released client never opens the database again.
-    onOneOf(world.mode === 'mixed' ? [] : runningTabs, 2, (tab) => closeConnection(world, tab)),
+    onOneOf(runningTabs, 2, (tab) => closeConnection(world, tab)),
   ];
 }
 

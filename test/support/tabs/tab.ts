@@ -8,8 +8,6 @@ import { loadClient } from './libraries.js';
 import { USER } from './server.js';
 import type { View } from './views.js';
 
-export type Release = keyof typeof loadClient;
-
 export interface Emission extends Synced<unknown> {
   readonly view: View;
 }
@@ -35,14 +33,13 @@ export class Tab {
 
   constructor(
     readonly name: string,
-    readonly release: Release,
     browser: Browser,
     observer: TabObserver,
   ) {
     this.page = new Page(browser);
     this.openedAt = browser.loop.now;
     this.#observer = observer;
-    const memoir = loadClient[release](this.page.globals());
+    const memoir = loadClient(this.page.globals());
     const tables = defineTables(memoir);
     const commands = defineCommands(memoir, tables, (tx, command) => handle(memoir, tx, command));
     const onError = (error: unknown): void => observer.onError(this, error);
@@ -58,10 +55,7 @@ export class Tab {
   /** The labels in `status.waiting`, each with whether it is marked as needing the server. */
   get waiting(): ReadonlyMap<string, boolean> {
     return new Map(
-      this.status.waiting.map((one) => [
-        (one.input as Command['input']).label,
-        Boolean(Reflect.get(one, 'needsServer')),
-      ]),
+      this.status.waiting.map((one) => [(one.input as Command['input']).label, one.needsServer !== undefined]),
     );
   }
 

@@ -1,7 +1,7 @@
 /** What the user does with tabs and cards. The user acts in one visible tab at a time. */
 import { LISTS, type Command } from './board.js';
 import type { MadeCommand } from './made-command.js';
-import type { Release, Tab } from './tab.js';
+import type { Tab } from './tab.js';
 import { VIEWS, type View } from './views.js';
 import type { World } from './world.js';
 
@@ -15,17 +15,14 @@ const NAMES: readonly Command['name'][] = ['add', 'add', 'edit', 'edit', 'edit',
 
 export class User {
   readonly #world: World;
-  readonly #releases: readonly Release[];
   #count = 0;
 
-  /** @param releases those that a page may load */
-  constructor(world: World, releases: readonly Release[]) {
+  constructor(world: World) {
     this.#world = world;
-    this.#releases = releases;
   }
 
-  open(views: readonly View[] = this.#someViews(), release = this.#world.random.pick(this.#releases)): Promise<Tab> {
-    return this.#world.open(release, views);
+  open(views: readonly View[] = this.#someViews()): Promise<Tab> {
+    return this.#world.open(views);
   }
 
   async reload(tab: Tab): Promise<void> {
@@ -35,10 +32,8 @@ export class User {
   }
 
   async leave(tab: Tab, how: 'close' | 'kill' | 'freeze' | 'cache'): Promise<void> {
-    // A released client that has lost its locks in the cache damages the stored rows, whatever the other tabs do.
-    const step = how === 'cache' && tab.release === 'released' ? 'freeze' : how;
-    this.#world.note(`${step} ${tab.name}`);
-    await tab.page[step]();
+    this.#world.note(`${how} ${tab.name}`);
+    await tab.page[how]();
   }
 
   async wake(tab: Tab): Promise<void> {

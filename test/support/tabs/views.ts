@@ -74,21 +74,17 @@ interface CountedList extends ListWithCards {
   readonly cardsByList: { readonly count: number };
 }
 
-/** A tab of release 0.4 gets it as a result, without the effects of commands, and may store it so for the others. */
 const countedLists: View = {
   name: 'lists with cards and their count',
   query: (query) =>
     query('lists', { with: { cards: { orderBy: { rank: 'asc' } }, cardsByList: { measures: { count: 'count' } } } }),
   held: () => [],
   cardsIn: listsWithCards.cardsIn,
-  allows(lists: readonly CountedList[], possible) {
-    const { cards } = possible;
-    const served = { ...possible, versions: new Map(cards.map((card) => [card.id, [card]])) };
-    return (
-      [possible, served].some((one) => listsWithCards.allows(lists as never, one)) &&
-      lists.every(({ id, cardsByList }) => cardsByList.count === cards.filter(({ listId }) => listId === id).length)
-    );
-  },
+  allows: (lists: readonly CountedList[], possible) =>
+    listsWithCards.allows(lists as never, possible) &&
+    lists.every(
+      ({ id, cardsByList }) => cardsByList.count === possible.cards.filter(({ listId }) => listId === id).length,
+    ),
 };
 
 const listsInUse: View = {

@@ -12,15 +12,14 @@ import { EventLoop } from './event-loop.js';
 import type { MadeCommand } from './made-command.js';
 import { ResultChecker } from './result-checker.js';
 import { Server } from './server.js';
-import { Tab, type Emission, type Release } from './tab.js';
+import { Tab, type Emission } from './tab.js';
 import type { View } from './views.js';
 
 /**
  * - `sound`: the storage answers, and all guarantees hold.
  * - `stalling`: the storage stops answering for a while, also because a page is suspended in a transaction.
- * - `mixed`: some tabs have the client of release 0.3.
  */
-export type Mode = 'sound' | 'stalling' | 'mixed';
+export type Mode = 'sound' | 'stalling';
 
 /** The time that a tab gets to store the state which includes a confirmed command, in ms. */
 const STORING_MS = 200;
@@ -78,12 +77,12 @@ export class World {
     });
   }
 
-  async open(release: Release, views: readonly View[]): Promise<Tab> {
-    const name = `${release === 'present' ? 'tab' : 'old tab'} ${this.#checkers.size + 1}`;
+  async open(views: readonly View[]): Promise<Tab> {
+    const name = `tab ${this.#checkers.size + 1}`;
     this.note(`open ${name} with ${views.map((view) => `"${view.name}"`).join(', ')}`);
     let tab!: Tab;
     await this.loop.run(() => {
-      tab = new Tab(name, release, this.browser, { onUpdate: this.#onUpdate, onError: this.#onError });
+      tab = new Tab(name, this.browser, { onUpdate: this.#onUpdate, onError: this.#onError });
       this.#checkers.set(tab, new ResultChecker(tab, this.server, this.commands));
       for (const view of views) tab.subscribe(view);
     });
@@ -101,8 +100,6 @@ export class World {
     };
     const onRejected = (error: unknown): void => {
       made.outcome = 'rejected';
-      // A released tab that takes over from a cached page confirms its outcomes, and the server then forgets them.
-      if (this.mode === 'mixed' && (error as { code?: string }).code === 'OutcomeUnknown') return;
       if (this.#rejectedBy(error) === made) made.isReported = true;
       else this.fail(`${made.label} rejects with ${inspect(error)}, which is not the server's outcome`);
     };
@@ -128,7 +125,6 @@ export class World {
 
   readonly #onUpdate = (tab: Tab, emissions: readonly Emission[]): void => {
     if (this.mode === 'sound') return this.#checkers.get(tab)!.check(emissions);
-    if (tab.release === 'released') return;
     // Without one order of all commands, what remains of a true result is that no command shows twice.
     for (const { view, value, isLoading } of emissions) {
       const card = view.cardsIn(value as never).find(({ trail }) => new Set(trail).size < trail.length);
@@ -144,7 +140,7 @@ export class World {
     const isOfStorage = name === 'MemoirError' && ['LogRefused', 'OutcomeUnknown'].includes(code);
     if (rejected !== undefined) rejected.isReported = true;
     else if (mayStorageFail && isOfStorage) this.warned.add(tab);
-    else if (tab.release !== 'released') this.fail(`${tab.name} reports ${inspect(error)}`);
+    else this.fail(`${tab.name} reports ${inspect(error)}`);
   };
 
   /** The command that the server has rejected with this error, if any. */

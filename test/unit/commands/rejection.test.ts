@@ -12,11 +12,15 @@ const throwing = (mode: 'development' | 'production', thrown: () => unknown) =>
     tables,
     mode,
     commands: {
-      fail: command(t.strict({}), (tx) => {
-        tx.rows.put({ id: 'a', n: 1 });
-        throw thrown();
-      }),
-      ask: command(t.strict({}), () => 1),
+      fail: command(
+        t.strict({}),
+        (tx) => {
+          tx.rows.put({ id: 'a', n: 1 });
+          throw thrown();
+        },
+        { allow: true },
+      ),
+      ask: command(t.strict({}), () => 1, { allow: true }),
     },
   });
 
@@ -59,8 +63,8 @@ describe('a command that throws', () => {
     const fsm = createFsm({
       tables,
       commands: {
-        ask: command(t.strict({}), () => 1),
-        nest: command(t.strict({}), (): unknown => apply(9, 'ask')),
+        ask: command(t.strict({}), () => 1, { allow: true }),
+        nest: command(t.strict({}), (): unknown => apply(9, 'ask'), { allow: true }),
       },
     });
     const apply = (index: number, name: 'ask' | 'nest'): unknown =>

@@ -111,11 +111,11 @@ describe('a read through the store inside a body', () => {
 
   it('begins a stream after a pending batch, and a reader with a position no later than that batch', async () => {
     const log = sharedLog(() => Promise.resolve(new BlockMedium().open()), { name: 'test' });
-    const store: Store = await openStore({ ...definitions, log });
+    const store: Store = await openStore({ ...definitions, log, retain: 'all', environment: 'test' });
     onTestFinished(() => store.close());
     void book(store, 'blue', 'ada');
     const seen = { changes: [] as unknown[], consume: [] as number[], named: [] as number[], after: [] as number[] };
-    const followers = await inBody(store, () => {
+    const { follower } = await inBody(store, () => {
       const from = store.head + 1;
       store.changes({ from, markers: true }).subscribe((item) => seen.changes.push(['marker' in item, item.offset]));
       store.consume(({ offset }) => void seen.consume.push(offset), { from, policy: { buffer: 9 } });
@@ -123,11 +123,9 @@ describe('a read through the store inside a body', () => {
       store
         .changes({ from, after: undefined })
         .subscribe((one) => void (one.changes.length > 0 && seen.after.push(one.offset)));
-      return [store.follow({ from }), store.follow({ from, name: 'follower', hold: true })];
+      return { follower: store.follow({ from }) };
     });
-    expect(await Promise.all(followers.map((one) => one.next()))).toMatchObject(
-      [2, 1].map((offset) => ({ value: { offset } })),
-    );
+    expect(await follower.next()).toMatchObject({ value: { offset: 2 } });
     await expect
       .poll(() => seen)
       .toEqual({
@@ -168,7 +166,7 @@ describe('a read through the store inside a body', () => {
   });
 
   it('keeps its state while later batches are committed, and releases it when closed', async () => {
-    const { store } = await open({ keep: { batches: 1 } });
+    const { store } = await open({ keep: { batches: 1 }, retain: 'all' });
     void book(store, 'blue', 'ada');
     const view = await inBody(store, () => store.now());
     for (const guest of ['bo', 'cy']) await book(store, 'blue', guest);
@@ -236,7 +234,7 @@ describe('with many writers', () => {
     const connection = new LaggingConnection(medium.open());
     const connect = async (blocks = medium.open()): Promise<Store> => {
       const log = sharedLog(() => Promise.resolve(blocks), { name: 'test', writers: 'many' });
-      const store = await openStore({ ...definitions, log });
+      const store = await openStore({ ...definitions, log, retain: 'all' });
       onTestFinished(() => store.close());
       return store;
     };

@@ -20,7 +20,7 @@ function inMemory(options = {}) {
 async function onSharedLog() {
   const medium = new BlockMedium();
   const log = sharedLog(() => Promise.resolve(medium.openErasable()), { name: 'test', writers: 'many' });
-  const store = await openStore({ tables, log, keep: { batches: 1 }, retain: 'all' });
+  const store = await openStore({ tables, log, keep: { batches: 1 }, retain: 'all', environment: 'test' });
   onTestFinished(() => store.close());
   for (const [i, n] of DAYS.entries()) await store.transact((tx) => tx.rows.put({ id: 'a', n: i + 1 }), { at: day(n) });
   expect(store.floor).toBe(6);
@@ -98,7 +98,6 @@ describe('a Date as a bound', () => {
     const { store, log } = await onSharedLog();
     expect(await firstValueFrom(store.changes({ name: 'a', from: day(5) }))).toMatchObject({ offset: 4 });
     expect(await firstOf(readLog({ tables, log, from: day(4) }))).toBe(2);
-    await expect(firstOf(store.follow({ name: 'c', hold: true, from: day(5) }))).rejects.toThrow('Pass an offset');
     expect(await firstOf(readLog({ tables, log, from: day(11) }))).toBeUndefined();
   });
 });

@@ -86,7 +86,8 @@ describe('a text in chunks', () => {
     const receipt = await store.erase({ table: 'documents', key: 'one' });
     const inserts = [2, 3].map((offset) => store.batch(offset).events[0]!.data.insert);
     expect([receipt.isComplete, read('one'), inserts, read('two')]).toEqual([true, '', ['', ''], kept]);
-    expect(() => store.asOf(5).chunks.scan({ prefix: ['two'] })).toThrow('table chunks is incomplete');
+    using past = store.asOf(store.head - 1);
+    expect(['one', 'two'].map((doc) => textOf([...past.chunks.scan({ prefix: [doc] })]))).toEqual(['', kept]);
   });
 });
 

@@ -5,7 +5,7 @@ import { z } from 'zod';
 
 import { commandOn, Rejection } from '../../../src/entries/commands.js';
 import { createFsm } from '../../../src/entries/fsm.js';
-import { effects, openStore, recordedCommand, schedule, table } from '../../../src/entries/index.js';
+import { effects, event, openStore, recordedCommand, schedule, table } from '../../../src/entries/index.js';
 import { fileLog } from '../../../src/entries/log-file.js';
 import { replay } from '../../../src/entries/replay.js';
 import { serve, sessionTables } from '../../../src/entries/server.js';
@@ -18,7 +18,7 @@ const tables = {
   locks: table(z.object({ id: z.string(), until: z.number() }), { primaryKey: 'id', expires: 'until' }),
   ...sessionTables(),
 };
-const events = { Due: z.object({}) };
+const events = { Due: event(z.object({}), { personal: [] }) };
 const command = commandOn(tables, events);
 
 /** Writes all that a handler can know of its entry. */

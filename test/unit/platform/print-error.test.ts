@@ -21,7 +21,7 @@ it('prints a warning in one line with the place of the call, however few frames 
   const tables = { tasks: table(z.object({ id: z.int(), level: z.int().default(1) }), { primaryKey: 'id' }) };
   const store = createStore({ tables, onError: printError });
   store.transact((tx) => tx.tasks.insert({ id: 1, level: 5 }));
-  expect(printedBy(() => store.transact((tx) => tx.tasks.update(1, { level: undefined as never })))).toEqual([
+  expect(printedBy(() => store.transact((tx) => tx.tasks.update(1, (row) => ({ ...row, level: undefined }))))).toEqual([
     ['memoir: warning:', expect.stringMatching(/^an update .* \(DefaultRestored, at .*print-error.test.ts:\d+:\d+\)$/)],
   ]);
   expect(Error.stackTraceLimit).toBe(2);

@@ -20,7 +20,7 @@ describe('a warning', () => {
     const onError = (): void => void store.transact((tx) => tx.tasks.insert({ id: 2 }));
     const store = createStore({ tables, onError });
     store.transact((tx) => tx.tasks.insert({ id: 1, level: 5 }));
-    store.transact((tx) => tx.tasks.update(1, { level: undefined as never }));
+    store.transact((tx) => tx.tasks.update(1, (row) => ({ ...row, level: undefined })));
     expect(store.now().tasks.size).toBe(2);
   });
 

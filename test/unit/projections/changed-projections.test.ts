@@ -33,7 +33,7 @@ let dir: string;
 beforeEach(() => void (dir = testFolder()));
 
 const openWith = (totals = totalsOf()) =>
-  openStore({ tables: { orders }, projections: [totals], log: fileLog({ dir }) });
+  openStore({ tables: { orders }, projections: [totals], projectionPast: 'recorded', log: fileLog({ dir }) });
 const openWithout = () => openStore({ tables: { orders }, log: fileLog({ dir }) });
 type Writer = Awaited<ReturnType<typeof openWithout>>;
 
@@ -70,18 +70,19 @@ describe('a projection added to an existing log', () => {
   });
 
   it('continues from its last state if the log is compacted', async () => {
-    const log = () => fileLog({ dir, segmentBytes: 1, keep: { batches: 8 } });
-    const first = await openStore({ tables: { orders }, projections: [totalsOf()], log: log() });
+    const options = { tables: { orders }, log: fileLog({ dir, segmentBytes: 1 }), retain: { batches: 8 } };
+    const first = await openStore({ ...options, projections: [totalsOf()] });
     for (let n = 0; n < 3; n++) {
       await insertOrders(first, 5);
       await first.saveSnapshot();
     }
     await first.close();
-    const second = await openStore({ tables: { orders }, log: log() });
+    const second = await openStore(options);
     await insertOrders(second, 4);
     await second.saveSnapshot();
     await second.close();
-    const third = await openStore({ tables: { orders }, projections: [totalsOf()], log: log() });
+    await options.log.compact({ keep: 8 });
+    const third = await openStore({ ...options, projections: [totalsOf()], projectionPast: 'recorded' });
     expect(third.floor).toBeGreaterThan(1);
     expect(third.now().totals.get('ada')?.orders).toBe(19);
     await third.close();
@@ -132,7 +133,12 @@ describe('a projection added to an existing log', () => {
       },
     });
     for (let n = 0; n < 2; n++) {
-      const store = await openStore({ tables: { orders }, projections: [next], log: fileLog({ dir }) });
+      const store = await openStore({
+        tables: { orders },
+        projections: [next],
+        projectionPast: 'recorded',
+        log: fileLog({ dir }),
+      });
       expect([...store.now().totals.scan()]).toEqual([{ who: 'ada', sum: 20 }]);
       expect(() => store.asOf(2).totals).toThrow(expect.objectContaining({ code: 'ProjectionStale' }));
       store.check();
@@ -145,7 +151,7 @@ describe('a projection added to an existing log', () => {
 
   it('is rebuilt from the rows of a snapshot taken without it', async () => {
     const totals = totalsOf('rows');
-    const options = { tables: { orders }, projections: [totals] };
+    const options = { tables: { orders }, projections: [totals], projectionPast: 'recorded' } as const;
     const first = createStore(options);
     first.transact((tx) => tx.orders.insert({ id: 'o1', customer: 'ada', cents: 1 }));
     const second = createStore({ tables: { orders }, snapshot: await readSnapshot(await first.snapshot().toBytes()) });
@@ -191,7 +197,7 @@ it('a projection can be read after a migration of a log that has a snapshot and 
 
 it('a read-only store still refuses the states before a migration when it has read an erased log again', async () => {
   const projections = [groupBy({ name: 'sums', of: { orders }, by: 'id', measures: { cents: sum('cents') } })];
-  const options = { tables: { orders }, projections, log: fileLog({ dir }) };
+  const options = { tables: { orders }, projections, projectionPast: 'recorded', log: fileLog({ dir }) } as const;
   const old = await openStore(options);
   for (const id of ['o1', 'o2']) await old.transact((tx) => tx.orders.insert({ id, customer: id, cents: 1 }));
   await old.close();

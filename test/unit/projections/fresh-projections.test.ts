@@ -3,6 +3,7 @@ import * as z from 'zod';
 
 import { count, groupBy } from '../../../src/entries/folds.js';
 import { createStore, readStale, table, valueProjection, type Transaction } from '../../../src/entries/index.js';
+import { olderRules } from '../../support/stores/older-rules.js';
 
 const customers = table(z.object({ id: z.string() }), { primaryKey: 'id' });
 const orders = table(z.object({ id: z.int(), customer: z.string(), until: z.int() }), {
@@ -29,7 +30,7 @@ describe.each([
   ['transactAsync', 'production'],
 ] as const)('the body of %s in %s', (method, mode) => {
   function setUp(options: object = {}) {
-    const store = createStore({ ...definitions, edition: 2027.1, mode, clock: () => 0, ...options });
+    const store = createStore({ ...definitions, mode, clock: () => 0, ...options });
     store.transact((tx) => [tx.customers.insert({ id: 'ada' }), tx.orders.insert(order(1))]);
     return async (body: (tx: Tx) => unknown) => (await store[method as 'transactAsync'](body as never)).result;
   }
@@ -89,19 +90,15 @@ describe.each([
     });
   });
 
-  it('gets no warning within readStale if the rule is off', async () => {
-    const warnings: unknown[] = [];
-    const run = setUp({ edition: 2027, mode: 'development', onError: (warning: unknown) => warnings.push(warning) });
-    await run((tx) => [tx.orders.insert(order(2)), readStale(tx, () => tx.counts.size)]);
-    expect(warnings).toEqual([]);
-    await run((tx) => [tx.orders.insert(order(3)), tx.counts.size]);
-    expect(warnings).toMatchObject([{ reason: 'FoldPending' }]);
+  it('gets the earlier rows in an entry of 0.12 without the rule', async () => {
+    const run = setUp(olderRules({ requireFreshProjections: false }));
+    expect(await run((tx) => [tx.orders.insert(order(2)).id, tx.counts.get('ada')?.orders])).toEqual([2, 1]);
   });
 });
 
 it('does not count the deletion of expired rows as a write of the body', () => {
   let now = 0;
-  const store = createStore({ ...definitions, requireFreshProjections: true, clock: () => now });
+  const store = createStore({ ...definitions, clock: () => now });
   store.transact((tx) => [tx.customers.insert({ id: 'ada' }), tx.orders.insert(order(1))]);
   now = 20;
   const { changes } = store.transact((tx) => [tx.emit('Viewed', {}), tx.counts.size]);

@@ -65,7 +65,7 @@ describe('a projection of a projection', () => {
 
   it('reads batches that only the log outside the process has', async () => {
     const log = new MemoryMedium().plan();
-    await using store = await openStore({ tables, log, keep: { batches: 1 } });
+    await using store = await openStore({ tables, log, keep: { batches: 1 }, retain: 'all' });
     await order(store, 'ada', 'bob', 'ada');
     expect(store.floor).toBe(3);
     const first = await store.project(counts);

@@ -28,14 +28,6 @@ function rowsRead(run: (view: typeof db) => unknown): number {
 }
 
 describe('the planner', () => {
-  it('recognises a lower-case index in a view from memoir 0.3, whose definitions lack the `lower` flag', () => {
-    const statistics = Reflect.get(db.users, 'statistics') as { indexes: readonly { plan: object }[] };
-    const indexes = statistics.indexes.map(({ plan }) => ({ plan: { ...plan, lower: undefined } }));
-    const view = { users: { scan: () => [], statistics: { ...statistics, indexes } } };
-    const byName = query('users', { orderBy: { name: 'asc' }, limit: 1 });
-    expect(byName.explain(view as never)).toContain('sort by name');
-  });
-
   it.each<[string, Query<unknown, typeof db>, number]>([
     ['order and limit', query('issues', { where: { status: 'open' }, orderBy: { modified: 'desc' }, limit: 5 }), 5],
     [

@@ -20,7 +20,7 @@ const shared = (medium: BlockMedium) =>
 const kinds = {
   memory: (more: object) => createStore({ tables, events, ...more }),
   durable: (more: object) => openStore({ tables, events, log: new MemoryMedium().plan(), ...more }),
-  shared: (more: object) => openStore({ tables, events, log: shared(new BlockMedium()), ...more }),
+  shared: (more: object) => openStore({ tables, events, retain: 'all', log: shared(new BlockMedium()), ...more }),
 };
 
 const noting = (note: (callback: string) => void) =>
@@ -74,7 +74,7 @@ describe.each(['memory', 'durable', 'shared'] as const)('a %s store that a reque
         throw new Error('no answer');
       };
       const bell = effects({ name: 'bell', events, on: { Rang }, retry: { times: 1, firstMs: 1 } });
-      return { effects: [bell], onError: () => note('onError') };
+      return { effects: [bell], environment: 'test', onError: () => note('onError') };
     });
     await inRequests((id) => store.transact((tx) => tx.emit('Rang', { id })));
     await expect.poll(() => seen).toEqual(withoutContext('A', 'B', 'onError'));
@@ -107,8 +107,8 @@ describe('a log with many writers', () => {
   it('runs a body again in the context of its caller', async () => {
     const { request, seen, note } = watchContexts();
     const medium = new BlockMedium();
-    await using one = await openStore({ tables, log: shared(medium) });
-    await using two = await openStore({ tables, log: shared(medium) });
+    await using one = await openStore({ tables, retain: 'all', log: shared(medium) });
+    await using two = await openStore({ tables, retain: 'all', log: shared(medium) });
     let runs = 0;
     const write = (store: typeof one, id: string) =>
       request.run(id, () =>

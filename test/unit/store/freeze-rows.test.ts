@@ -1,4 +1,4 @@
-// The option `freezeRows`: in production mode, rows are frozen however they have entered a store.
+// In production mode too, rows are frozen however they have entered a store.
 import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
@@ -13,15 +13,14 @@ import { sharedLog } from '../../../src/entries/log-shared.js';
 import { fileLogs, openStores } from '../../../src/entries/stores.js';
 import { localCluster } from '../../../src/entries/testing.js';
 import { SEGMENT_BATCHES } from '../../../src/log/memory/memory-log.js';
-import { errorOf } from '../../support/assertions/thrown-errors.js';
 import { idle } from '../../support/async/background-work.js';
 import { testFolder } from '../../support/folders/temporary-folders.js';
 import { BlockMedium } from '../../support/logs/memory-block-store.js';
+import { olderRules } from '../../support/stores/older-rules.js';
 
 const Note = t.strict({ id: t.number, text: t.string, tags: t.array(t.strict({ name: t.string })) });
 const tables = { notes: table(Note, { primaryKey: 'id' }) };
-const unfrozen = { tables, mode: 'production' } as const;
-const options = { ...unfrozen, freezeRows: true } as const;
+const options = { tables, mode: 'production' } as const;
 const note = (id: number, text = 'first') => ({ id, text, tags: [{ name: 'a' }] });
 
 interface Writable {
@@ -63,21 +62,19 @@ describe('a write', () => {
     expect([given, given.tags].map(Object.isFrozen)).toEqual([false, false]);
   });
 
-  it('freezes its row in development mode, but by default not in production', () => {
-    const isFrozen = (given: object): boolean =>
-      Object.isFrozen(createStore({ tables, ...given }).transact((tx) => tx.notes.insert(note(1))).result);
-    expect([{ mode: 'production' }, { freezeRows: false }].map(isFrozen)).toEqual([false, true]);
+  it('does not freeze its row in an entry of 0.12 without the rule', () => {
+    const store = createStore({ ...options, ...olderRules({ freezeRows: false }) });
+    expect(Object.isFrozen(store.transact((tx) => tx.notes.insert(note(1))).result)).toBe(false);
   });
 
-  it('has none of the other checks of development mode, and leaves Dates and bytes mutable', () => {
+  it('has none of the other checks of development mode, and leaves bytes mutable', () => {
     const scans = table(t.strict({ id: t.number, at: date, image: bytes }), { primaryKey: 'id' });
     const store = createStore({ ...options, tables: { scans } });
     const given = Object.defineProperty({ id: 0, at: new Date(0), image: Uint8Array.of(1) }, 'id', { get: () => 1 });
     const row = store.transact((tx) => tx.scans.insert(given)).result;
-    row.at.setTime(5);
     row.image.fill(5);
     expect(Object.isFrozen(row)).toBe(true);
-    expect(store.now().scans.get(1)).toEqual({ id: 1, at: new Date(5), image: Uint8Array.of(5) });
+    expect(store.now().scans.get(1)).toEqual({ id: 1, at: new Date(0), image: Uint8Array.of(5) });
   });
 
   it('freezes the rows of an asynchronous transaction', async () => {
@@ -90,14 +87,14 @@ describe('a write', () => {
     const totals = groupBy({ name: 'totals', of: tables, by: ['text'], measures: { notes: count() } });
     const store = await filled(createStore({ ...options, projections: [totals] }));
     expect(Array.from(store.now().totals.scan(), Object.isFrozen)).toEqual([true, true]);
-    const snapshot = (await filled(createStore(unfrozen))).snapshot();
+    const snapshot = (await filled(createStore(options))).snapshot();
     await store.restore(await readSnapshot(await snapshot.toBytes()), { projections: 'build' });
     expect(Array.from(store.now().totals.scan(), Object.isFrozen)).toEqual([true, true]);
   });
 });
 
 describe('rows are frozen that come from', () => {
-  const snapshotOfNotes = async () => readSnapshot(await (await filled(createStore(unfrozen))).snapshot().toBytes());
+  const snapshotOfNotes = async () => readSnapshot(await (await filled(createStore(options))).snapshot().toBytes());
 
   it('the option `snapshot`, with its newest batch', async () => {
     const store = createStore({ ...options, snapshot: await snapshotOfNotes() });
@@ -117,7 +114,7 @@ describe('rows are frozen that come from', () => {
   ])('%s, in a writer and in a read-only store', async (_, hasSnapshot) => {
     const log = fileLog({ dir: testFolder() });
     {
-      await using earlier = await filled(await openStore({ ...unfrozen, log }));
+      await using earlier = await filled(await openStore({ ...options, log }));
       if (hasSnapshot) await earlier.saveSnapshot();
     }
     for (const readOnly of [false, true]) {
@@ -130,19 +127,18 @@ describe('rows are frozen that come from', () => {
   it('another writer of a shared log', async () => {
     const medium = new BlockMedium();
     const log = sharedLog(() => Promise.resolve(medium.open()), { name: 'notes', writers: 'many' });
-    await using store = await openStore({ ...options, log });
-    await using other = await openStore({ ...unfrozen, log });
+    await using store = await openStore({ ...options, log, retain: 'all' });
+    await using other = await openStore({ ...options, log, retain: 'all' });
     await filled(other);
     await expect.poll(() => store.head).toBe(2);
     expectFrozen(...store.now().notes.scan());
   });
 
   it('the batches that a replica applies', async () => {
-    const source = await filled(createStore(unfrozen));
+    const source = await filled(createStore(options));
     const replica = openReplica(options);
-    for (const offset of [1, 2]) replica.apply(source.batch(offset));
+    for (const offset of [1, 2]) replica.apply(structuredClone(source.batch(offset)));
     expectFrozen(...replica.store.now().notes.scan());
-    expect(Object.isFrozen(source.now().notes.get(1))).toBe(false);
   });
 
   it('the checkpoints and encoded batches of the past', async () => {
@@ -193,22 +189,10 @@ describe('a command', () => {
     expectFrozen(fsm.store.now().notes.get(1));
   });
 
-  it('stores frozen rows on each node that has the option', async () => {
+  it('stores frozen rows on a node', async () => {
     const cluster = localCluster();
     await using node = await openNode({ ...options, commands, consensus: cluster.member('n1') });
     await node.run('put', note(1));
     expectFrozen(node.store.now().notes.get(1));
-  });
-});
-
-describe('the option is refused', () => {
-  it('if it is not a boolean', () => {
-    const error = errorOf(() => createStore({ ...unfrozen, freezeRows: 'yes' as never }));
-    expect(error).toMatchObject({ code: 'DefinitionInvalid', path: 'freezeRows' });
-  });
-
-  it('for a fork that shares the unfrozen rows of its parent', async () => {
-    const fork = createStore(unfrozen).fork({ freezeRows: true } as object);
-    await expect(fork).rejects.toMatchObject({ code: 'DefinitionInvalid', path: 'freezeRows' });
   });
 });

@@ -58,8 +58,8 @@ describe('readLog', () => {
   });
 
   it('begins with the oldest batch that is left if the writer removes older ones meanwhile', async () => {
-    const log = new SimulatedHost().plan(new SimulatedDisk(), { keep: { batches: 2 } });
-    const store = await openStore({ tables, log });
+    const log = new SimulatedHost().plan(new SimulatedDisk());
+    const store = await openStore({ tables, log, retain: { batches: 2 } });
     const write = async () => {
       for (let i = 0; i < 10; i++) await insert(store, `${store.head}`);
       await store.saveSnapshot();

@@ -24,15 +24,15 @@ describe('processes with different versions of a program', () => {
   it('keep the tables of each other, also in snapshots', async () => {
     const medium = new BlockMedium();
     const log = logIn(medium, { takeoverMs: 300 });
-    const open = async () => closing(await openStore({ tables: { accounts, notes }, log }));
-    const older = closing(await openStore({ tables: { accounts }, log }));
+    const open = async () => closing(await openStore({ tables: { accounts, notes }, retain: 'all', log }));
+    const older = closing(await openStore({ tables: { accounts }, retain: 'all', log }));
     await older.transact((tx) => tx.accounts.insert({ id: 'a', balance: 1 }));
     const newer = await open();
     await older.close();
     await expect.poll(() => newer.role).toBe('writer');
     await newer.transact((tx) => tx.notes.insert({ no: 1, text: 'of the newer version' }));
 
-    const again = closing(await openStore({ tables: { accounts }, log }));
+    const again = closing(await openStore({ tables: { accounts }, retain: 'all', log }));
     await newer.close();
     await expect.poll(() => again.role).toBe('writer');
     await again.transact((tx) => tx.accounts.update('a', { balance: 2 }));
@@ -62,10 +62,15 @@ describe('processes with different versions of a program', () => {
       },
     });
     const many = { writers: 'many' } as const;
-    const plain = closing(await openStore({ tables: { accounts }, log: logIn(medium, many) }));
+    const plain = closing(await openStore({ tables: { accounts }, retain: 'all', log: logIn(medium, many) }));
     await plain.transact((tx) => tx.accounts.insert({ id: 'a', balance: 5 }));
     await plain.close();
-    const summing = await openStore({ tables: { accounts }, projections: [total], log: logIn(medium, many) });
+    const summing = await openStore({
+      tables: { accounts },
+      retain: 'all',
+      projections: [total],
+      log: logIn(medium, many),
+    });
     closing(summing);
     await summing.transact((tx) => tx.accounts.insert({ id: 'b', balance: 7 }));
     expect(summing.now().totals.get('all')?.sum).toBe(12);
@@ -76,7 +81,8 @@ describe('processes with different versions of a program', () => {
 describe('a store on a shared log', () => {
   it('has the old batches of other processes, and encodes none of them again', async () => {
     const medium = new BlockMedium();
-    const open = async () => closing(await openStore({ tables: { notes }, log: logIn(medium, { writers: 'many' }) }));
+    const open = async () =>
+      closing(await openStore({ tables: { notes }, retain: 'all', log: logIn(medium, { writers: 'many' }) }));
     const [writing, following] = [await open(), await open()];
     const encode = vi.spyOn(BatchEncoder.prototype, 'write');
     onTestFinished(() => encode.mockRestore());
@@ -94,9 +100,9 @@ describe('a store on a shared log', () => {
     const before = createStore({ tables: { accounts } });
     before.transact((tx) => tx.accounts.insert({ id: 'a', balance: 3 }));
     const snapshot = await readSnapshot(await before.snapshot().toBytes());
-    const store = closing(await openStore({ tables: { accounts }, log: logIn(medium), snapshot }));
+    const store = closing(await openStore({ tables: { accounts }, retain: 'all', log: logIn(medium), snapshot }));
     await store.transact((tx) => tx.accounts.insert({ id: 'b', balance: 4 }));
-    const other = closing(await openStore({ tables: { accounts }, log: logIn(medium) }));
+    const other = closing(await openStore({ tables: { accounts }, retain: 'all', log: logIn(medium) }));
     expect([...other.now().accounts.scan()].map(({ balance }) => balance)).toEqual([3, 4]);
     expect(other.lineage).toBe(store.lineage);
   });
@@ -104,7 +110,14 @@ describe('a store on a shared log', () => {
   it('has the restored state in every process', async () => {
     const medium = new BlockMedium();
     const open = async () =>
-      closing(await openStore({ tables: { accounts }, log: logIn(medium, { writers: 'many' }), stateHash: true }));
+      closing(
+        await openStore({
+          tables: { accounts },
+          retain: 'all',
+          log: logIn(medium, { writers: 'many' }),
+          stateHash: true,
+        }),
+      );
     const [one, two] = [await open(), await open()];
     await one.transact((tx) => tx.accounts.insert({ id: 'a', balance: 1 }));
     const snapshot = await one.snapshot().toBytes();
@@ -121,7 +134,7 @@ describe('a store on a shared log', () => {
 
   it('refuses a batch that does not fit into a block, and continues', async () => {
     const medium = new BlockMedium();
-    const store = closing(await openStore({ tables: { notes }, log: logIn(medium, {}, 10_000) }));
+    const store = closing(await openStore({ tables: { notes }, retain: 'all', log: logIn(medium, {}, 10_000) }));
     const write = (no: number, length: number) =>
       store.transact((tx) => tx.notes.insert({ no, text: 'x'.repeat(length) }));
     await expect(write(1, 20_000)).rejects.toMatchObject({ code: 'BatchTooLarge' });
@@ -131,7 +144,9 @@ describe('a store on a shared log', () => {
 
   it('rejects transactions while the database is full, and continues when it has space', async () => {
     const medium = new BlockMedium();
-    const store = closing(await openStore({ tables: { accounts }, log: logIn(medium), onError: () => undefined }));
+    const store = closing(
+      await openStore({ tables: { accounts }, retain: 'all', log: logIn(medium), onError: () => undefined }),
+    );
     await store.transact((tx) => tx.accounts.insert({ id: 'a', balance: 1 }));
     medium.isFull = true;
     const refused = store.transact((tx) => tx.accounts.update('a', { balance: 2 }));
@@ -146,7 +161,7 @@ describe('a store on a shared log', () => {
   it('reads a restored log again until it succeeds, and commits nothing before', async () => {
     const medium = new BlockMedium();
     const many = { name: 'test', writers: 'many' } as const;
-    const one = closing(await openStore({ tables: { accounts }, log: logIn(medium, many) }));
+    const one = closing(await openStore({ tables: { accounts }, retain: 'all', log: logIn(medium, many) }));
     const blocks = medium.open();
     let failures = 0;
     const unreliable = new Proxy(blocks, {
@@ -161,7 +176,7 @@ describe('a store on a shared log', () => {
     });
     const log = sharedLog(() => Promise.resolve(unreliable), many);
     const onError = vi.fn();
-    const two = closing(await openStore({ tables: { accounts }, log, stateHash: true, onError }));
+    const two = closing(await openStore({ tables: { accounts }, retain: 'all', log, stateHash: true, onError }));
     await one.transact((tx) => tx.accounts.insert({ id: 'a', balance: 1 }));
     const snapshot = await one.snapshot().toBytes();
     await one.transact((tx) => tx.accounts.insert({ id: 'b', balance: 2 }));
@@ -183,7 +198,7 @@ describe('a store on a shared log', () => {
     const medium = new BlockMedium();
     const faults = { random: () => 1, staleRanges: 0.5 };
     const log = sharedLog(() => Promise.resolve(medium.open(faults)), { name: 'test', writers: 'many' });
-    const open = async () => closing(await openStore({ tables: { accounts }, log }));
+    const open = async () => closing(await openStore({ tables: { accounts }, retain: 'all', log }));
     const [store, other] = [await open(), await open()];
     const before = medium.last;
     const first = Array.from({ length: 20 }, () => store.sync());
@@ -198,7 +213,7 @@ describe('a store on a shared log', () => {
   it('rejects sync with StoreClosed if it closes before the database has answered', async () => {
     const blocks = new BlockMedium().open({ random: () => 1, staleRanges: 0.5 });
     const log = sharedLog(() => Promise.resolve(blocks), { name: 'test' });
-    const store = await openStore({ tables: { accounts }, log });
+    const store = await openStore({ tables: { accounts }, retain: 'all', log });
     blocks.append = () => Promise.reject(new MemoirError('OutcomeUnknown', 'no answer'));
     const syncing = expect(store.sync()).rejects.toMatchObject({ code: 'StoreClosed' });
     await idle();
@@ -215,8 +230,12 @@ describe('a store on a shared log', () => {
       yield* [];
     };
     const many = { name: 'test', writers: 'many' } as const;
-    const store = await openStore({ tables: { accounts }, log: sharedLog(() => Promise.resolve(blocks), many) });
-    const other = closing(await openStore({ tables: { accounts }, log: logIn(medium, many) }));
+    const store = await openStore({
+      tables: { accounts },
+      retain: 'all',
+      log: sharedLog(() => Promise.resolve(blocks), many),
+    });
+    const other = closing(await openStore({ tables: { accounts }, retain: 'all', log: logIn(medium, many) }));
     await other.transact((tx) => tx.accounts.insert({ id: 'a', balance: 1 }));
     const syncing = expect(store.sync()).rejects.toMatchObject({ code: 'StoreClosed' });
     await idle();

@@ -43,6 +43,7 @@ async function start(medium: BlockMedium, writers: 'one' | 'many', faults: Block
     stateHash: true,
     idWindow: 10_000,
     keep: { batches: 50 },
+    retain: { batches: 50 },
     onError: () => undefined,
   });
   return { store, kill: () => void (isDead = true) };

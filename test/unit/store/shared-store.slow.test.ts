@@ -16,7 +16,7 @@ const tables = {
 
 const open = async (medium: BlockMedium, options: Partial<SharedLogOptions> = {}, more = {}, delayMs = 0) => {
   const log = sharedLog(() => Promise.resolve(medium.open({ random: () => 1, delayMs })), { name: 'test', ...options });
-  const store = await openStore({ tables, log, stateHash: true, ...more });
+  const store = await openStore({ tables, log, retain: 'all', stateHash: true, ...more });
   onTestFinished(() => store.close());
   return store;
 };
@@ -103,10 +103,12 @@ describe('a store whose writer fails', () => {
       },
     });
     const options = { name: 'test', takeoverMs: 100 };
-    const first = await openStore({ tables, log: sharedLog(() => Promise.resolve(mortal), options) });
+    const first = await openStore({ tables, retain: 'all', log: sharedLog(() => Promise.resolve(mortal), options) });
     await first.transact((tx) => tx.accounts.put({ id: 'a', balance: 1 }));
     const others = await Promise.all(
-      [1, 2].map(() => openStore({ tables, log: sharedLog(() => Promise.resolve(medium.open(faults)), options) })),
+      [1, 2].map(() =>
+        openStore({ tables, retain: 'all', log: sharedLog(() => Promise.resolve(medium.open(faults)), options) }),
+      ),
     );
     isDead = true;
     const reading = setInterval(() => others.forEach((store) => void store.sync().catch(() => undefined)), 10);
@@ -140,7 +142,12 @@ describe('a store whose writer fails', () => {
     const options = { name: 'test', takeoverMs: 100 };
     const errors: unknown[] = [];
     const onError = (error: unknown) => void errors.push(error);
-    const first = await openStore({ tables, log: sharedLog(() => Promise.resolve(damaged), options), onError });
+    const first = await openStore({
+      tables,
+      retain: 'all',
+      log: sharedLog(() => Promise.resolve(damaged), options),
+      onError,
+    });
     const second = await open(medium);
     isDamaged = true;
     await first.transact((tx) => tx.accounts.put({ id: 'a', balance: 1 }));
@@ -231,7 +238,7 @@ describe('a store with many writers', () => {
       return append(...block);
     };
     const log = sharedLog(() => Promise.resolve(blocks), { name: 'test', ...many });
-    const one = await openStore({ tables, log });
+    const one = await openStore({ tables, log, retain: 'all' });
     onTestFinished(() => one.close());
     const two = await open(medium, many);
     let release = () => {};

@@ -6,10 +6,11 @@ import { count, groupBy, sum } from '../../../src/entries/folds.js';
 import { bytes, createStore, date, effects, event, openReplica, openStore, table } from '../../../src/entries/index.js';
 import { readSnapshot, valueProjection, type MemoirError } from '../../../src/entries/index.js';
 import { sharedLog } from '../../../src/entries/log-shared.js';
+import { isReadOnly } from '../../../src/codecs/values/read-only-dates.js';
 import { BlockMedium } from '../../support/logs/memory-block-store.js';
 import { errorOf } from '../../support/assertions/thrown-errors.js';
 
-/** These tests modify Dates and bytes on purpose, which development mode warns of. */
+/** These tests modify bytes on purpose, which development mode warns of. */
 const onError = (): void => {};
 
 const Loan = t.strict({ shelf: t.string, no: t.number, due: date, scan: bytes, tags: t.array(t.string) });
@@ -25,7 +26,7 @@ type Mode = 'development' | 'production';
 /** Changes all that can be changed in a value. */
 function scribble(value: unknown, isSpared: (value: object) => boolean = () => false): void {
   if (typeof value !== 'object' || value === null || isSpared(value)) return;
-  if (value instanceof Date) return void value.setTime(666);
+  if (value instanceof Date) return isReadOnly(value) ? undefined : void value.setTime(666);
   if (value instanceof Uint8Array) return void value.fill(66);
   for (const [name, item] of Object.entries(value)) {
     scribble(item, isSpared);
@@ -223,8 +224,8 @@ describe('options that are changed after the call', () => {
   it('do not change a transaction that runs again on a shared log', async () => {
     const medium = new BlockMedium();
     const log = sharedLog(() => Promise.resolve(medium.open()), { name: 'test', writers: 'many' });
-    await using one = await openStore({ tables: { notes }, log });
-    await using other = await openStore({ tables: { notes }, log });
+    await using one = await openStore({ tables: { notes }, retain: 'all', log });
+    await using other = await openStore({ tables: { notes }, retain: 'all', log });
     const given = meta();
     const all = [one, other].map((store, n) => store.transact((tx) => tx.notes.put({ id: 'a', n }), { meta: given }));
     scribble(given);

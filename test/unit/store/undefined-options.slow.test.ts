@@ -85,12 +85,3 @@ it('`after: undefined` still makes a subscription, and `name: undefined` is stil
   expect(await firstValueFrom(store.changes({ after: undefined, from: 1 }))).toHaveProperty('ack');
   await expect(async () => firstValueFrom(store.changes({ name: undefined as never }))).rejects.toThrow('name');
 });
-
-it('a fork with tables can freeze its rows, although its parent does not', async () => {
-  using parent = createStore({ tables, mode: 'production' });
-  parent.transact((tx) => tx.notes.insert({ id: 'a' }));
-  using fork = await parent.fork({ tables, edition: 2027, freezeRows: true });
-  expect(Object.isFrozen(fork.now().notes.get('a'))).toBe(true);
-  expect(Object.isFrozen(parent.now().notes.get('a'))).toBe(false);
-  await expect(parent.fork({ freezeRows: true } as object)).rejects.toThrow('must be set on the parent too');
-});

@@ -19,7 +19,12 @@ const NAMED = { ...COPY, name: 'copy' };
 async function filled() {
   let skippedMs = 0;
   const elapsed = vi.spyOn(platform, 'elapsed').mockImplementation(() => performance.now() + skippedMs);
-  const store = await openStore({ tables, log: fileLog({ dir: testFolder(), fsync: 'never' }), onError: () => {} });
+  const store = await openStore({
+    tables,
+    log: fileLog({ dir: testFolder(), fsync: 'never' }),
+    environment: 'test',
+    onError: () => {},
+  });
   onTestFinished(() => store.close().finally(() => elapsed.mockRestore()));
   await store.transact((tx) => Array.from({ length: 1200 }, (_, id) => tx.cells.put({ id })));
   const isHealthy = healthChecks({ store } as never, undefined).get('/health/subscriptions')!;

@@ -72,10 +72,10 @@ describe('a snapshot', () => {
 
 describe('a generated id', () => {
   it.each(['all', { batches: 0 }, { bytes: 0 }] as const)('is found after reopening with keep %j', async (keep) => {
-    const store = await open({ keep });
+    const store = await open({ keep, retain: keep });
     const batches = [await put(store, 'a', 'one'), await put(store, 'a', 'two')];
     await store.close();
-    await using again = await open({ keep });
+    await using again = await open({ keep, retain: keep });
     for (const { id, offset } of batches) expect(await repeat(again, id!)).toMatchObject({ offset, repeated: true });
     expect(again.head).toBe(2);
   });
@@ -92,11 +92,12 @@ describe('a generated id', () => {
   });
 
   it('counts as explicit if the caller passes it, so it deduplicates retries after its batch is dropped', async () => {
-    await using store = await open({ keep: { batches: 1 } });
+    await using store = await open({ retain: { batches: 1 } });
     const id = '0'.repeat(31) + '2';
     expect(await put(store, 'a', 'one', id)).toMatchObject({ offset: 1, id });
     expect(store.batch(1).hasGeneratedId).toBeUndefined();
     await put(store, 'b', 'two');
+    store.compact(2);
     expect(await repeat(store, id)).toMatchObject({ offset: 1, changes: [] });
   });
 
@@ -119,7 +120,7 @@ describe('a generated id', () => {
 
 describe('an id set by the caller', () => {
   it('returns its batch, without the changes once the log has dropped it', async () => {
-    const options = { keep: { batches: 2 } };
+    const options = { retain: { batches: 2 } };
     const store = await open(options, { segmentBytes: 1 });
     const { at, changes } = await put(store, 'a', 'one', 'mine');
     expect(await repeat(store, 'mine')).toMatchObject({ offset: 1, at, changes });
@@ -128,6 +129,7 @@ describe('an id set by the caller', () => {
       await store.saveSnapshot();
     }
     await store.close();
+    await fileLog({ dir }).compact({ keep: 2 });
     await using again = await open(options);
     const withoutChanges = { offset: 1, at, id: 'mine', meta: {}, changes: [], events: [], repeated: true };
     expect(await repeat(again, 'mine')).toEqual(withoutChanges);

@@ -9,6 +9,7 @@ import { queryOn } from '../../../src/entries/query.js';
 import { serve, sessionTables } from '../../../src/entries/server.js';
 import { localCluster } from '../../../src/entries/testing.js';
 import { watch } from '../../support/servers/synced-desk.js';
+import { olderRules } from '../../support/stores/older-rules.js';
 
 const items = table(z.object({ id: z.int(), price: z.number().overwrite((euros) => euros * 100) }), {
   primaryKey: 'id',
@@ -31,7 +32,7 @@ const commands = {
   count: command(z.int(), (tx, id) => [tx.notes.insert(note(id)).id, tx.copies.size], open),
   countStale: command(z.int(), (tx, id) => [tx.notes.insert(note(id)).id, readStale(tx, () => tx.copies.size)], open),
 };
-const rules = { edition: 2027.1, mode: 'production', onError() {} } as const;
+const rules = { mode: 'production', onError() {} } as const;
 const definitions = { ...rules, tables: { items, notes, ...sessionTables() }, projections: [copied] };
 const user = { id: 'ada' };
 
@@ -77,7 +78,7 @@ describe.each([
 });
 
 it('takes the rows of the server as they are', async () => {
-  const { client, seen } = clientOf(createStore({ ...definitions, requireStableRows: false }));
+  const { client, seen } = clientOf(createStore({ ...definitions, ...olderRules({ requireStableRows: false }) }));
   await client.run('price', 12.5);
   expect(seen.last().value).toEqual([{ id: 1, price: 1250 }]);
 });

@@ -46,11 +46,11 @@ export function program({ commandOn, projection, table } = { ...commands, ...ind
     undefinedInPatch: command(z.null(), (tx) => void tx.jobs.update('a', { note: undefined })),
     freezeRows: command(z.null(), (tx) => {
       const job = tx.jobs.getOrThrow('a');
-      tx.jobs.put({ ...job, tags: (job.tags as string[]).sort(), runs: job.runs + 1 });
+      tx.jobs.put({ ...job, tags: job.tags.sort(), runs: job.runs + 1 });
     }),
     readOnlyDates: command(z.null(), (tx) => {
       const meeting = tx.meetings.getOrThrow('a');
-      (meeting.at as Date).setUTCDate(2);
+      meeting.at.setUTCDate(2);
       tx.meetings.put({ ...meeting, moves: meeting.moves + 1 });
     }),
     updateCopy: command(z.null(), (tx) => {

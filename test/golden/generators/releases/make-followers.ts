@@ -59,5 +59,5 @@ if (process.argv[1] === import.meta.filename) {
     sharedLog(() => Promise.resolve(medium.open()), { name: 'shop', writers: 'many' }),
   );
   const saved: SavedMedium = { blocks: inBase64(medium.blocks), values: inBase64(medium.values) };
-  writeFileSync(join(folder, 'shared.json'), `${JSON.stringify(saved, undefined, 2)}\n`);
+  writeFileSync(join(folder, 'shared-log.json'), `${JSON.stringify(saved, undefined, 2)}\n`);
 }

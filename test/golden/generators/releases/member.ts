@@ -29,9 +29,9 @@ export const firstRelease = {
       tx.emit('Added', { id });
       return tx.jobs.insert({ id, number: tx.nextId('jobs'), at: tx.at, owner: 'ada' }).number;
     }),
-    remind: command(t.string, (tx, id) => void schedule(tx, 'Due', { id }, { at: tx.at })),
+    remind: command(t.string, (tx, id) => schedule(tx, 'Due', { id }, { at: tx.at })),
     // Only the rules of these entries let `undefined` in a patch clear a field.
-    disown: command(t.string, (tx, id) => void tx.jobs.update(id, { owner: undefined } as object)),
+    disown: command(t.string, (tx, id) => void tx.jobs.update(id, { owner: undefined })),
   },
 } as const;
 

@@ -21,7 +21,7 @@ const logs: Record<string, () => LogPlan> = {
     return fileLog({ dir, isCopy: false });
   },
   'a shared log'() {
-    const { blocks, values } = JSON.parse(readFileSync(join(golden, 'shared.json'), 'utf8')) as SavedMedium;
+    const { blocks, values } = JSON.parse(readFileSync(join(golden, 'shared-log.json'), 'utf8')) as SavedMedium;
     const bytesOf = (text: string) => Uint8Array.from(Buffer.from(text, 'base64'));
     const medium = new BlockMedium();
     for (const [index, text] of blocks) medium.append(index, bytesOf(text));

@@ -31,7 +31,14 @@ async function restart(name: string) {
       },
     },
   });
-  await using store = await openStore({ tables: {}, events, effects: [mails], log, onError: decided.open });
+  await using store = await openStore({
+    tables: {},
+    events,
+    effects: [mails],
+    log,
+    onError: decided.open,
+    environment: 'test',
+  });
   const { metadata } = (store as unknown as { [STORE_PARTS](): WritableStoreParts })[STORE_PARTS]().parts;
   const found = attemptMarks(metadata.sequences, 'mails')[0];
   await decided.passed;

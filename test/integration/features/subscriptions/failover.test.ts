@@ -31,7 +31,7 @@ async function open(database: string, logOptions: object = {}, options: object =
   const connectionString = new URL(database, server.url).href;
   const log = postgresLog({ connectionString, name: 'log', writers: 'many', takeoverMs: 120_000, ...logOptions });
   const onError = (error: unknown) => void errors.push(error as MemoirError);
-  const store = await openStore({ tables, events, log, onError, ...options });
+  const store = await openStore({ tables, events, log, onError, environment: 'test', ...options });
   onTestFinished(() => store.close());
   const pay = async (...ids: string[]) => {
     for (const id of ids) await store.transact((tx) => void [tx.orders.put({ id }), tx.emit('Paid', {})]);
@@ -125,23 +125,20 @@ it("skips no batch if a failover loses the subscription's record, unless it was 
   await broker.gets('5: Paid');
 });
 
-it('a subscription survives two database moves with one warning, but a named follow() fails', async () => {
+it('a subscription survives two database moves with one warning', async () => {
   const { database, position } = await copied();
   const between = await open(database, MOVED);
   await between.pay('c');
-  const follow = { name: 'follower', hold: true, from: 3 } as const;
-  await between.store.follow(follow).next();
   await between.store.close();
   const last = await createDatabase(database);
   const { store, pay, warnings } = await open(last, MOVED);
   await pay('d');
-  expect(store.consumers()).toMatchObject([{ offset: 1, status: 'held' }, { status: 'invalid' }]);
+  expect(store.consumers()).toMatchObject([{ offset: 1, status: 'held' }]);
   const listed = await memoir('consumers', new URL(last, server.url).href, '--log', 'log', '--json');
-  expect(valuesIn(listed)).toMatchObject([{ status: 'held' }, { status: 'invalid' }]);
+  expect(valuesIn(listed)).toMatchObject([{ status: 'held' }]);
   await subscribe(store, BROKER).gets('2: Paid', '3: Paid', '4: Paid');
   expect(warnings()).toMatchObject([{ reason: 'SubscriptionContinued', holder: 'broker', offset: 1 }]);
   await subscribe(store, { ...PAID, after: position }).gets('progress 1', '2: Paid', '3: Paid', '4: Paid');
-  await expect(store.follow(follow).next()).rejects.toMatchObject({ code: 'LineageChanged' });
   await store.close();
 
   const again = await open(last);

@@ -3,7 +3,7 @@ import { readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 
 import * as t from 'io-ts';
-import { openStore, table, valueProjection } from 'memoir';
+import { event, openStore, table, valueProjection } from 'memoir';
 import { count, groupBy } from 'memoir/folds';
 import { fileLog, type RestoreBackupOptions } from 'memoir/log/file';
 import { beforeEach, expect, it } from 'vitest';
@@ -26,7 +26,12 @@ async function shorten(): Promise<void> {
 
 const orders = table(t.strict({ id: t.number, customer: t.string }), { primaryKey: 'id' });
 const totals = groupBy({ name: 'totals', of: { orders }, by: 'customer', measures: { n: count() } });
-const shop = { tables: { orders }, events: { Ordered: t.strict({}) }, projections: [totals], stateHash: true };
+const shop = {
+  tables: { orders },
+  events: { Ordered: event(t.strict({}), { personal: [] }) },
+  projections: [totals],
+  stateHash: true,
+};
 
 async function fillShop(): Promise<readonly string[]> {
   let time = 0;

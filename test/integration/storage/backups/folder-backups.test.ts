@@ -9,6 +9,7 @@ import { beforeEach, describe, expect, it } from 'vitest';
 import { golden, memoir, memoirIn } from '../../../../cli/test/support/memoir.js';
 import { testFolder } from '../../../support/folders/temporary-folders.js';
 import { idsIn, openPeople, people, textIn } from '../../../support/logs/backups.js';
+import { readNamedUpTo } from '../../../support/stores/named-reader.js';
 
 let data: string;
 let backup: string;
@@ -250,10 +251,17 @@ describe('a restore', () => {
     const events = { Joined: t.strict({}) };
     const mails = effects({ name: 'mails', events, on: { Joined: () => Promise.resolve() } });
     const open = (dir: string) =>
-      openStore({ tables: { people }, events, effects: [mails], log: logIn(dir), onError: () => undefined });
+      openStore({
+        tables: { people },
+        events,
+        effects: [mails],
+        environment: 'test',
+        log: logIn(dir),
+        onError: () => undefined,
+      });
     const original = await open(data);
     for (let i = 0; i < 3; i++) await original.transact((tx) => tx.emit('Joined', {}));
-    for await (const { offset } of original.follow({ name: 'search', hold: true, from: 1 })) if (offset === 2) break;
+    await readNamedUpTo(original, { name: 'search', from: 1 }, 2);
     const position = { lineage: original.lineage, offset: 1 };
     await original.close();
     await logIn(data).backup(backup);
@@ -261,7 +269,7 @@ describe('a restore', () => {
     await using store = await open(restored);
     const changed = { code: 'LineageChanged' };
     expect(() => store.asOf(position)).toThrow(expect.objectContaining(changed));
-    expect(() => store.follow({ name: 'search', hold: true, from: 1 })).toThrow(expect.objectContaining(changed));
+    await expect(readNamedUpTo(store, { name: 'search', from: 1 })).rejects.toMatchObject(changed);
     await store.transact((tx) => tx.emit('Joined', {}));
     await expect(store.effects.idle()).rejects.toMatchObject(changed);
   });

@@ -152,7 +152,7 @@ describe('a user with the permissions that the docs name', () => {
   it('is told that its password has changed, and goes on when that is undone', async () => {
     const errors: unknown[] = [];
     const log = etcdLog({ name: 'log', endpoints: cluster.urls, revisionsKeptMs: Infinity, ...app });
-    const store = await openStore({ tables, log, onError: (error) => void errors.push(error) });
+    const store = await openStore({ tables, log, retain: 'all', onError: (error) => void errors.push(error) });
     onTestFinished(() => store.close());
     const put = (value: number) => store.transact((tx) => void tx.counters.put({ name: 'a', value }));
     await put(1);

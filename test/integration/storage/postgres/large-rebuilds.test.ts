@@ -35,6 +35,7 @@ it('a rebuild above the limit of transactions reaches every reader and copy, and
     projections,
     onError: (error: unknown) => errors.push(error),
     mode: 'production',
+    environment: 'test',
   } as const;
   const logOf = (name: string, more = {}) => postgresLog({ connectionString: url, name, ...more });
   const pool = new pg.Pool({ connectionString: url });

@@ -20,7 +20,7 @@ beforeAll(async () => {
   server = await PostgresServer.start();
   await sql(server.url, 'create database live');
   const down = mailsTo(() => Promise.reject(new Error('down')), { retry: { firstMs: 60_000 } });
-  const store = await openStore({ tables, events, effects: [down], log: logIn(urlOf('live')) });
+  const store = await openStore({ tables, events, effects: [down], environment: 'test', log: logIn(urlOf('live')) });
   await store.transact((tx) => tx.emit('Opened', { id: 'due' }));
   await store.close();
 });
@@ -31,7 +31,7 @@ async function open(url: string, options: Partial<PostgresLogOptions> = {}) {
   const errors: string[] = [];
   const effects = [mailsTo((id) => void sent.push(id))];
   const onError = (error: unknown) => void errors.push(String(error));
-  const store = await openStore({ tables, events, effects, onError, log: logIn(url, options) });
+  const store = await openStore({ tables, events, effects, environment: 'test', onError, log: logIn(url, options) });
   onTestFinished(() => store.close());
   const delivered = () => store.effects.idle().then(() => sent);
   return { store, errors, sent, delivered, isWaiting: store.stats().effects[0]!.state === 'waiting' };

@@ -44,7 +44,14 @@ function many<A>(prefix: string, count: number, create: (name: string) => Promis
 async function open(pool: pg.Pool, name: string) {
   const errors: unknown[] = [];
   const log = postgresLog({ pool, name });
-  const store = await openStore({ tables, events, effects: [reminders], log, onError: (error) => errors.push(error) });
+  const store = await openStore({
+    tables,
+    events,
+    effects: [reminders],
+    environment: 'test',
+    log,
+    onError: (error) => errors.push(error),
+  });
   onTestFinished(() => store.close());
   const add = (id: string) =>
     store.transact((tx) => {

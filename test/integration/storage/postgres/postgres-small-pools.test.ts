@@ -16,13 +16,14 @@ import { PostgresServer, sql } from '../../../support/databases/postgres-server.
 import { testFolder } from '../../../support/folders/temporary-folders.js';
 import { pay } from '../../../support/mirror/bank-stores.js';
 import { ALL, bank } from '../../../support/mirror/bank.js';
+import { readNamedUpTo } from '../../../support/stores/named-reader.js';
 
 let server: PostgresServer;
 beforeAll(async () => void (server = await PostgresServer.start()), 120_000);
 afterAll(() => server.stop());
 
 /** Most batches are only in PostgreSQL once the store is opened again. */
-const SHORT_WINDOW = { ...bank, keep: { batches: 2 }, retain: 'all' } as const;
+const SHORT_WINDOW = { ...bank, keep: { batches: 2 }, retain: 'all', environment: 'test' } as const;
 const PAYMENTS = 8;
 
 function closing<A extends { close(): Promise<void> }>(resource: A): A {
@@ -86,8 +87,7 @@ describe.each([
       await using store = await openStore({ ...options, log: postgresLog({ pool, name, writers: 'many' }) });
       await store.transact(pay('ada'));
       await expect.poll(() => delivered).toBe(1);
-      for await (const { offset } of store.follow({ name: 'audit', hold: true, from: 1 }))
-        if (offset === PAYMENTS) break;
+      await readNamedUpTo(store, { name: 'audit', from: 1 }, PAYMENTS);
       await store.removeConsumer('audit');
       await Promise.all([
         store.erase({ table: 'users', key: 'user-0' }, { allowIncomplete: true }),
@@ -156,7 +156,11 @@ describe('mirrors on the pool of a log', () => {
     const real = createPool(1);
     const get = (_: object, key: keyof pg.Pool) => (typeof real[key] === 'function' ? real[key].bind(real) : real[key]);
     const postgres = new Proxy({}, { get }) as pg.Pool;
-    await using store = await openStore({ ...bank, log: postgresLog({ pool: postgres, name: randomUUID() }) });
+    await using store = await openStore({
+      ...bank,
+      environment: 'test',
+      log: postgresLog({ pool: postgres, name: randomUUID() }),
+    });
     await expect(
       closing(mirror(store, { tables: ['users'], postgres, schema: randomUUID() })).sync(),
     ).resolves.not.toThrow();

@@ -24,7 +24,7 @@ it('a named subscriber that catches up leaves the event type of a newer release 
   const { onError, warnings } = collectWarnings();
   const open = (events: object) =>
     openRelease(
-      { events, onError, keep: { batches: 2 }, retain: 'all' },
+      { events, onError, environment: 'test', keep: { batches: 2 }, retain: 'all' },
       postgresLog({ connectionString, name: 'log', writers: 'many' }),
     );
   const Data = z.object({});

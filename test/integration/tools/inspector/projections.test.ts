@@ -18,7 +18,14 @@ async function serveReleases() {
   let id = 0;
   const open = (hasTotals: boolean) => {
     const log = sharedLog(() => Promise.resolve(medium.openErasable()), { name: 'test', writers: 'many' });
-    return openStore({ tables, projections: hasTotals ? [totals] : [], log, clock: () => id * DAY });
+    return openStore({
+      tables,
+      projections: hasTotals ? [totals] : [],
+      log,
+      retain: 'all',
+      projectionPast: 'recorded',
+      clock: () => id * DAY,
+    });
   };
   for (const hasTotals of [false, true, false, true]) {
     await using writer = await open(hasTotals);

@@ -290,7 +290,7 @@ describe.each(['PostgreSQL', 'SQLite'])('a mirror in %s', (kind) => {
     const open = () =>
       openStore({
         ...bank,
-
+        environment: 'test',
         log: postgresLog({ connectionString: server.url, name: kind.toLowerCase(), writers: 'many' }),
       });
     await using one = await open();
@@ -315,7 +315,8 @@ describe.each(['PostgreSQL', 'SQLite'])('a mirror in %s', (kind) => {
       await sleep(random.below(150));
       await child.kill();
       if (isPostgres) await server.until("not exists (select from pg_locks where locktype = 'advisory')");
-      await using store = await openStore({ ...bank, log: fileLog({ dir: join(processes.dir, kind) }) });
+      const log = fileLog({ dir: join(processes.dir, kind) });
+      await using store = await openStore({ ...bank, environment: 'test', log });
       const position = Number(await site.sql('select position from memoir_mirrors'));
       expect(position).toBeGreaterThanOrEqual(child.have);
       // A later erasure has changed the past of the store.

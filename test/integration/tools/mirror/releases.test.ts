@@ -31,6 +31,7 @@ describe.each(['PostgreSQL', 'SQLite'])('a mirror in %s, across releases', (kind
     const site = newSite();
     const name = `log${crypto.randomUUID().slice(0, 8)}`;
     const options = () => ({
+      environment: 'test',
       log: isShared ? postgresLog({ connectionString: databaseUrl, name }) : fileLog({ dir: join(dir, name) }),
     });
     await using store = await openStore({ ...first, ...options() });
@@ -105,7 +106,7 @@ describe.each(['PostgreSQL', 'SQLite'])('a mirror in %s, across releases', (kind
       const site = newSite();
       const path = join(dir, crypto.randomUUID());
       const open = <E extends EventSchemas>(events: E, drop: string[] = []) =>
-        openStore({ tables: { users }, events, drop, log: fileLog({ dir: path }) });
+        openStore({ tables: { users }, events, drop, environment: 'test', log: fileLog({ dir: path }) });
       async function deploy(events: EventSchemas, drop: string[] = []): Promise<void> {
         await using next = await open(events, drop);
         await site.once(next, { events: Object.keys(events) });
@@ -138,11 +139,13 @@ describe.each(['PostgreSQL', 'SQLite'])('a mirror in %s, across releases', (kind
       await using old = await openStore({
         tables: { users },
         events: { ...older, C: z.object({ c: older.A }) },
+        environment: 'test',
         log: log(),
       });
       await using next = await openStore({
         tables: { users },
         events: { ...newer, C: z.object({ c: newer.A }) },
+        environment: 'test',
         log: log(),
       });
       for (const b of ['1', '2']) {

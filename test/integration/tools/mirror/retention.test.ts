@@ -30,7 +30,7 @@ describe.each(['PostgreSQL', 'SQLite'])('a mirror in %s, as the log drops batche
 
   it('copies events again that the log has again after it reopens', async () => {
     const site = newSite();
-    const open = () => openStore({ ...bank, log: fileLog({ dir: join(dir, `again-${kind}`) }) });
+    const open = () => openStore({ ...bank, environment: 'test', log: fileLog({ dir: join(dir, `again-${kind}`) }) });
     const before = await open();
     for (const id of ['ada', 'bob']) await before.transact(pay(id));
     before.compact(2);
@@ -60,6 +60,7 @@ describe.each(['PostgreSQL', 'SQLite'])('a mirror in %s, as the log drops batche
     const open = () =>
       openStore({
         ...bank,
+        environment: 'test',
         retain: { batches: 2 },
         log: postgresLog({ connectionString: databaseUrl, name, writers: 'many' }),
       });
@@ -88,13 +89,13 @@ describe('a mirror', () => {
   it.each([
     [{}, false],
     [{ keep: { batches: 5 }, retain: 'all' }, false],
-    [{ keep: { batches: 5 } }, true],
+    [{ keep: { batches: 5 }, retain: { batches: 5 } }, true],
     [{ retain: { ageMs: 5 } }, true],
   ] as const)('of a log with %o needs `expireEvents`: %s', async (limits, isNeeded) => {
     const site = mirrorSite({ dir });
     const name = `limit${crypto.randomUUID().slice(0, 8)}`;
     for (const log of [fileLog({ dir: join(dir, name) }), postgresLog({ connectionString: databaseUrl, name })]) {
-      await using store = await openStore({ ...bank, ...limits, log });
+      await using store = await openStore({ ...bank, environment: 'test', ...limits, log });
       await site.once(store, { tables: ['users'], expireEvents: false });
       const outcome = await site.once(store, { ...ALL, expireEvents: false }).then(() => 'synced', String);
       expect(outcome).toMatch(isNeeded ? /limits its history/ : /^synced$/);

@@ -14,7 +14,9 @@ const account = decider({
   evolve: (sum: number, { data }: FactOf<typeof events>) => sum + data.cents,
   decide: (cents: number): FactOf<typeof events> => ({ type: 'Paid', data: { cents } }),
 });
-const pay = commandOn(tables, events).forUser()(t.string, (tx, stream) => decideOn(tx, stream, account, 1).state);
+const pay = commandOn(tables, events).forUser()(t.string, (tx, stream) => decideOn(tx, stream, account, 1).state, {
+  allow: true,
+});
 
 const databaseUrl = await createDatabase();
 

@@ -18,7 +18,12 @@ import { finishDeliveries, programOptions, type Archiving, type Program } from '
 export const logOptions = ({ usesJson }: Setup) => ({ fsync: 'never', codec: usesJson ? json : avro }) as const;
 
 export function storeOptions({ keepsLittle }: Setup) {
-  return { ...(keepsLittle && { keep: { batches: 3 } }), retain: 'all', clock: () => 1_000_000 };
+  return {
+    ...(keepsLittle && { keep: { batches: 3 } }),
+    retain: 'all',
+    environment: 'production',
+    clock: () => 1_000_000,
+  };
 }
 
 export const isLock = (path: string) => basename(path).startsWith('lock');

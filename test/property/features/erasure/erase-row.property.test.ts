@@ -10,7 +10,7 @@ import * as t from 'io-ts';
 import { expect, it } from 'vitest';
 
 import { avro } from '../../../../src/entries/avro.js';
-import { json, openReplica, openStore, projection, table } from '../../../../src/entries/index.js';
+import { event, json, openReplica, openStore, projection, table } from '../../../../src/entries/index.js';
 import { fileLog } from '../../../../src/entries/log-file.js';
 import type { AnyBatch } from '../../../../src/log/batch.js';
 import { OwnedFolder } from '../../../support/folders/temporary-folders.js';
@@ -18,7 +18,11 @@ import { runs } from '../../../support/setup/runs.js';
 
 const Person = t.strict({ id: t.string, email: t.string, age: t.Int });
 const people = table(Person, { primaryKey: 'id', indexes: { byEmail: ['email'] } });
-const events = { Greeted: t.strict({ to: t.string, words: t.array(t.string) }) };
+const NOBODY = { to: 'nobody', words: [] };
+const Greeted = event(t.strict({ person: t.string, to: t.string, words: t.array(t.string) }), {
+  personal: { table: 'people', key: 'person', fields: NOBODY, from: { to: 'email', words: 'email' } },
+});
+const events = { Greeted };
 const contacts = table(t.strict({ id: t.string, lines: t.array(t.string) }), { primaryKey: 'id' });
 const copies = projection({
   name: 'copies',
@@ -89,7 +93,10 @@ class Model {
       // Metadata of earlier erasures name the row.
       const { key, ...erases } = (batch.meta['erases'] ?? {}) as { readonly key?: unknown };
       const meta = isWhole && key === id ? { ...batch.meta, erases } : batch.meta;
-      this.batches[i] = replaced({ ...batch, id: isNamed ? undefined : batch.id, meta, changes: kept }) as AnyBatch;
+      const data = { ...NOBODY, person: isWhole ? 'erased' : id };
+      const greetings = batch.events.map((one) => (one.data['person'] === id ? { ...one, data } : one));
+      const parts = { id: isNamed ? undefined : batch.id, meta, changes: kept, events: greetings };
+      this.batches[i] = replaced({ ...batch, ...parts }) as AnyBatch;
     }
   }
 
@@ -143,7 +150,8 @@ it('the history after erasures is that of a naive model, and no file has an eras
             const write = (tx: Parameters<Parameters<Store['transact']>[0]>[0]): void => {
               tx.people.put({ id, email, age: i });
               const known = model.addressesOf(id).at(-1) ?? email;
-              if ('greets' in more && more.greets) tx.emit('Greeted', { to: email, words: [known, `<${known}>`] });
+              if ('greets' in more && more.greets)
+                tx.emit('Greeted', { person: id, to: email, words: [known, `<${known}>`] });
             };
             await store.transact(write, { id: `put ${email}`, meta: { by: email } });
             record();

@@ -10,7 +10,7 @@ import * as t from 'io-ts';
 import { expect, it } from 'vitest';
 
 import { count, groupBy, topN } from '../../../../src/entries/folds.js';
-import { createStore, MemoirError, openStore, projection, table } from '../../../../src/entries/index.js';
+import { createStore, event, MemoirError, openStore, projection, table } from '../../../../src/entries/index.js';
 import { fileLog } from '../../../../src/entries/log-file.js';
 import { OwnedFolder } from '../../../support/folders/temporary-folders.js';
 import { fastDisk } from '../../../support/logs/fast-disk.js';
@@ -25,7 +25,7 @@ const orders = table(t.strict({ id: t.string, person: t.string }), {
   primaryKey: 'id',
   references: { person: { fields: ['person'], to: () => people, onDelete: 'cascade' } },
 });
-const events = { Seen: t.strict({ person: t.string, secret: t.string }) };
+const events = { Seen: event(t.strict({ person: t.string, secret: t.string }), { personal: [] }) };
 const cities = groupBy({ name: 'cities', of: { people }, by: 'city', measures: { n: count() } });
 const sizes = groupBy({ name: 'sizes', of: { cities: cities.tables.cities }, by: 'n', measures: { m: count() } });
 const best = topN({ name: 'best', of: { people }, index: 'byScore', n: 2 });
@@ -186,7 +186,10 @@ const KINDS = {
     hasWholeLog: true,
     open: (dir: string) => inFiles(dir, 2000, { retain: 'all', keep: { batches: 1 } }),
   },
-  'files that are compacted': { hasWholeLog: false, open: (dir: string) => inFiles(dir, 1, { keep: { batches: 4 } }) },
+  'files that are compacted': {
+    hasWholeLog: false,
+    open: (dir: string) => inFiles(dir, 1, { retain: { batches: 4 }, keep: { batches: 4 } }),
+  },
 };
 
 const inFiles = (dir: string, segmentBytes: number, retention: object) =>

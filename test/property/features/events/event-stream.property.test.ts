@@ -73,7 +73,7 @@ class Model {
 
   async open(): Promise<void> {
     const keep = { batches: this.#keep };
-    this.#store = await openStore({ tables, events, log: this.#medium.plan(), keep });
+    this.#store = await openStore({ tables, events, log: this.#medium.plan(), keep, retain: keep });
   }
 
   async run(next: object): Promise<void> {

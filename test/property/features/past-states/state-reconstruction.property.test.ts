@@ -174,7 +174,8 @@ it('asOf returns every retained state of a store that is reopened on its log', a
     const medium = new MemoryMedium();
     const model = new Model(stride);
     let options = firstOptions;
-    const open = () => openStore({ tables, log: medium.plan(), history: options.history, keep: options.keep });
+    const open = () =>
+      openStore({ tables, log: medium.plan(), history: options.history, keep: options.keep, retain: options.keep });
     let store = await open();
     for (const step of all) {
       if ('history' in step) {

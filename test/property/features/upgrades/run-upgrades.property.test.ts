@@ -71,7 +71,7 @@ it('an upgrade has the same result whenever it is interrupted', async () => {
             medium.fault = next as 'refused';
           },
         });
-        const options = { tables, upgrades: [move], drop: 'all', stateHash: true } as const;
+        const options = { tables, upgrades: [move], drop: ['people.tags'], stateHash: true } as const;
         for (;;) {
           calls = 0;
           const store = await openStore({ ...options, log: medium.plan() }).catch(() => undefined);

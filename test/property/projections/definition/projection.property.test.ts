@@ -53,6 +53,7 @@ async function openOn(medium: MemoryMedium, versions: Versions) {
     events,
     projections: projections(versions),
     log: medium.plan({ keep: 'all' }),
+    projectionPast: 'recorded',
     stateHash: true,
   });
 }

@@ -23,17 +23,21 @@ type Statement = typeof statement extends fc.Arbitrary<infer A> ? A : never;
 
 /** Small values, so that runs often agree, and fields return to old values. */
 const handlerOf = (statements: readonly Statement[]) =>
-  command(t.array(t.string), (tx, keys, { newId }) => {
-    for (const { action: kind, from, to, n } of statements) {
-      const read = tx[from.table].get(keys[from.key]!)?.[from.field] ?? 0;
-      const [target, id] = [tx[to.table], keys[to.key]!];
-      const value = kind === 'set' ? n : (read + n) % 4;
-      if (kind === 'write' || kind === 'set') target.put({ id, x: 0, y: 0, ...target.get(id), [to.field]: value });
-      else if (kind === 'create') target.insert({ id: newId(), x: read, y: 0 });
-      else if (read === n && kind === 'delete') target.delete(id);
-      else if (read === n) throw kind === 'reject' ? new Rejection('No', 'no') : new Error('a bug');
-    }
-  });
+  command(
+    t.array(t.string),
+    (tx, keys, { newId }) => {
+      for (const { action: kind, from, to, n } of statements) {
+        const read = tx[from.table].get(keys[from.key]!)?.[from.field] ?? 0;
+        const [target, id] = [tx[to.table], keys[to.key]!];
+        const value = kind === 'set' ? n : (read + n) % 4;
+        if (kind === 'write' || kind === 'set') target.put({ id, x: 0, y: 0, ...target.get(id), [to.field]: value });
+        else if (kind === 'create') target.insert({ id: newId(), x: read, y: 0 });
+        else if (read === n && kind === 'delete') target.delete(id);
+        else if (read === n) throw kind === 'reject' ? new Rejection('No', 'no') : new Error('a bug');
+      }
+    },
+    { allow: true },
+  );
 
 const releaseOf = (handlers: readonly (readonly Statement[])[]) =>
   Object.fromEntries(handlers.map((one, i) => [`c${i}`, handlerOf(one)]));
@@ -62,7 +66,10 @@ async function processes(isShared: boolean) {
   const medium = new BlockMedium();
   const open = () => Promise.resolve(medium.open({ delayMs: 1, random: () => 0.5 }));
   const log = () => sharedLog(open, { name: 'test', writers: 'many' });
-  return [await openStore({ tables, log: log() }), await openStore({ tables, log: log() })];
+  return [
+    await openStore({ tables, log: log(), retain: 'all' }),
+    await openStore({ tables, log: log(), retain: 'all' }),
+  ];
 }
 
 it('a replay lists the fields where a command that was originally a no-op overwrites a correction', async () => {

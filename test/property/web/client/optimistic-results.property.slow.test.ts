@@ -28,22 +28,34 @@ const query = queryOn(tables);
 const command = commandOn(tables).forUser();
 
 const commands = {
-  rankList: command(List, (tx, { id, rank }) => void tx.lists.update(id, { rank })),
-  addList: command(List, (tx, { id, rank }) => void tx.lists.insert({ id: id + 100, rank })),
-  putList: command(List, (tx, list) => void tx.lists.put(list)),
-  removeList: command(List, (tx, { id }) => void tx.lists.delete(id)),
-  rankItem: command(Item, (tx, { id, rank }) => void tx.items.update(id, { rank })),
-  moveItem: command(Item, (tx, { id, list }) => void tx.items.update(id, { list })),
-  removeItem: command(Item, (tx, { id }) => void tx.items.delete(id)),
-  addOnTop: command(Item, (tx, { id, list }) => {
-    tx.items.insert({ id: id + 100, list, rank: (tx.items.first('byList', { prefix: [list] })?.rank ?? 0) - 1 });
-  }),
-  addAtEnd: command(Item, (tx, { id, list }) => {
-    tx.items.insert({ id: id + 200, list, rank: (tx.items.last('byList', { prefix: [list] })?.rank ?? 0) + 1 });
-  }),
-  count: command(Item, (tx, { id, list }) => {
-    tx.items.update(id, { rank: query('items', { where: { list } })(tx).length });
-  }),
+  rankList: command(List, (tx, { id, rank }) => void tx.lists.update(id, { rank }), { allow: true }),
+  addList: command(List, (tx, { id, rank }) => void tx.lists.insert({ id: id + 100, rank }), { allow: true }),
+  putList: command(List, (tx, list) => void tx.lists.put(list), { allow: true }),
+  removeList: command(List, (tx, { id }) => void tx.lists.delete(id), { allow: true }),
+  rankItem: command(Item, (tx, { id, rank }) => void tx.items.update(id, { rank }), { allow: true }),
+  moveItem: command(Item, (tx, { id, list }) => void tx.items.update(id, { list }), { allow: true }),
+  removeItem: command(Item, (tx, { id }) => void tx.items.delete(id), { allow: true }),
+  addOnTop: command(
+    Item,
+    (tx, { id, list }) => {
+      tx.items.insert({ id: id + 100, list, rank: (tx.items.first('byList', { prefix: [list] })?.rank ?? 0) - 1 });
+    },
+    { allow: true },
+  ),
+  addAtEnd: command(
+    Item,
+    (tx, { id, list }) => {
+      tx.items.insert({ id: id + 200, list, rank: (tx.items.last('byList', { prefix: [list] })?.rank ?? 0) + 1 });
+    },
+    { allow: true },
+  ),
+  count: command(
+    Item,
+    (tx, { id, list }) => {
+      tx.items.update(id, { rank: query('items', { where: { list } })(tx).length });
+    },
+    { allow: true },
+  ),
 };
 
 const low = { rank: { lt: 2 } } as const;

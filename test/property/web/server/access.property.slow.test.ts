@@ -65,7 +65,11 @@ describe('access rules', () => {
       const { random, schema, keyOf, storeWith, served, drawQueries, perTable } = scene(seed);
       const hidden = perTable(() => pick(random, ['x', 'x', 'n', 'p']));
       const fieldOf = (name: string) => schema[name]!.fields.find((field) => field.name === hidden[name]);
-      const access = perTable((name) => ({ read: { id: { lt: 8 } }, hide: fieldOf(name) ? [hidden[name]] : [] }));
+      const access = perTable((name) => ({
+        read: { id: { lt: 8 } },
+        hide: fieldOf(name) ? [hidden[name]] : [],
+        past: true,
+      }));
       /** Passes on the writes to visible or to hidden rows, each with a new value of the hidden field. */
       const only = (isVisible: boolean, tx: Writers) =>
         perTable((name) => ({
@@ -164,9 +168,9 @@ describe('access to the past', () => {
     // The speed of the clock decides where work pauses, and whether rules read histories or scan batches.
     let stepMs = 0;
     useSteppingClock(() => stepMs);
-    const property = fc.asyncProperty(seeds, fc.boolean(), async (seed, statesPast) => {
+    const property = fc.asyncProperty(seeds, async (seed) => {
       stepMs = [0, 0.002, 0.1, 0.9][seed % 4]!;
-      using past = new PastScene(seed, statesPast);
+      using past = new PastScene(seed);
       for (let round = 0; round < 2; round++) {
         for (let i = 0; i < 20; i++) past.write();
         if (seed % 3 === 0) await past.erase();
@@ -177,8 +181,8 @@ describe('access to the past', () => {
   });
 
   it('reveals no hidden past rows when rows are deleted, or when their keys are reused', async () => {
-    const property = fc.asyncProperty(seeds, fc.boolean(), async (seed, statesPast) => {
-      using past = new PastScene(seed, statesPast);
+    const property = fc.asyncProperty(seeds, async (seed) => {
+      using past = new PastScene(seed);
       for (let i = 0; i < 20; i++) past.write();
       const { head } = past.store;
       const visibleNow = async () => new Set((await past.versions(past.store.head)).values());

@@ -11,7 +11,6 @@ import { WebLocks } from '../../../support/tabs/browser/web-locks.js';
 import { EventLoop } from '../../../support/tabs/event-loop.js';
 import { loadClient, loadServer, type Definitions } from '../../../support/tabs/libraries.js';
 import { Realm } from '../../../support/tabs/realm.js';
-import type { Release } from '../../../support/tabs/tab.js';
 
 const SEEDS = Number(process.env['MEMOIR_SEEDS'] ?? 8);
 const user = { id: 'ada' };
@@ -24,7 +23,7 @@ function define({ table, commandOn }: Definitions, cardFields: t.Props = {}) {
     references: { list: { fields: ['listId'], to: () => lists } },
   });
   const tables = { lists, cards };
-  const add = commandOn(tables).forUser()(t.string, (tx, id) => void tx.lists.insert({ id }));
+  const add = commandOn(tables).forUser()(t.string, (tx, id) => void tx.lists.insert({ id }), { allow: true });
   return { tables, commands: { add } };
 }
 
@@ -59,9 +58,9 @@ function setUp(seed = 1) {
   const browser = { ...shared, loop, network, clock: { offset: 0 }, suspendsInTransactions: false };
   const errors: unknown[] = [];
 
-  async function open(cardFields: t.Props = {}, release: Release = 'present') {
+  async function open(cardFields: t.Props = {}) {
     const page = new Page(browser);
-    const library = loadClient[release](page.globals());
+    const library = loadClient(page.globals());
     const own = define(library, cardFields);
     const client = library.connect({ ...own, url: '/', user, storage: 'board', onError: (one) => errors.push(one) });
     const query = library.queryOn(own.tables);
@@ -69,7 +68,7 @@ function setUp(seed = 1) {
       lists: query('lists'),
       cards: query('cards'),
       count: query('lists', { measures: { count: 'count' } }),
-      ...(release === 'present' && { byCards: query('lists', { orderBy: { 'cards.$count': 'desc' } }) }),
+      byCards: query('lists', { orderBy: { 'cards.$count': 'desc' } }),
     };
     const shown: Record<string, unknown> = {};
     for (const [name, one] of Object.entries(queries))
@@ -104,13 +103,6 @@ describe('a release that changes one table', () => {
     network.isOnline = false;
     const { shown } = await open(optional);
     expect([shown, errors]).toMatchObject([{ lists: LISTS, cards: { value: [{ id: 'card' }], isLoading: false } }, []]);
-  });
-
-  it('keeps the tables whose rows fit, if an earlier version of memoir has stored them', async () => {
-    const { network, open } = setUp();
-    await (await open({}, 'previous')).page.close();
-    network.isOnline = false;
-    expect((await open({ note: t.string })).shown).toMatchObject({ lists: LISTS, cards: LOADING });
   });
 });
 

@@ -1,18 +1,19 @@
 import { describe, expect, it } from 'vitest';
 
 import { randomSeed } from '../../../support/random/random-seed.js';
+import { orderFaults } from '../../../support/tabs/checks.js';
 import { simulateTabs } from '../../../support/tabs/simulate-tabs.js';
-import type { Release } from '../../../support/tabs/tab.js';
-import type { Mode } from '../../../support/tabs/world.js';
+import { VIEWS } from '../../../support/tabs/views.js';
+import { World, type Mode } from '../../../support/tabs/world.js';
 
 /** The number of seeds in each mode. */
 const SEEDS = Number(process.env['MEMOIR_SEEDS'] ?? 2);
 
 /** Returns the number of commands that the user has made in a run, on average. */
-async function simulateSeeds(mode: Mode, releases?: readonly Release[]): Promise<number> {
+async function simulateSeeds(mode: Mode): Promise<number> {
   let commands = 0;
   for (let seed = randomSeed; seed < randomSeed + SEEDS; seed++)
-    commands += (await simulateTabs(mode, seed, releases)).commands.length;
+    commands += (await simulateTabs(mode, seed)).commands.length;
   return commands / SEEDS;
 }
 
@@ -24,29 +25,39 @@ describe('several tabs on one storage', { timeout: 240_000 + SEEDS * 5000 }, () 
   it('go online and send their own commands once while the storage does not answer', async () => {
     expect(await simulateSeeds('stalling')).toBeGreaterThan(5);
   });
-
-  it('keep all guarantees beside tabs of release 0.4', async () => {
-    expect(await simulateSeeds('sound', ['present', 'previous'])).toBeGreaterThan(5);
-  });
-
-  it('lose and repeat no command beside tabs of release 0.3, or after a rollback to it', async () => {
-    expect(await simulateSeeds('mixed')).toBeGreaterThan(5);
-  });
 });
 
+/** An offline browser whose one tab has stored the commands `first` and `second`, and has closed. */
+async function withStoredCommands() {
+  const world = new World('sound', 1);
+  const tab = await world.open(VIEWS);
+  await world.loop.advance(1000);
+  world.setOnline(false);
+  for (const [rank, label] of ['first', 'second'].entries())
+    await world.run(tab, { name: 'add', input: { label, id: label, listId: 'todo', rank } });
+  await world.loop.advance(1000);
+  await tab.page.close();
+  const { stores } = world.browser.database;
+  return { world, stores };
+}
+
 describe('the simulation of tabs', () => {
-  it.each([
-    ['commands out of order', 'sound', /has run before/],
-    ['a result that is not true', 'sound', /which nothing explains/],
-    ['a tab that waits for its storage', 'stalling', /has not told onError/],
-  ] as const)('finds %s in the client of release 0.3', async (_, mode, fault) => {
-    const runSeeds = async (): Promise<void> => {
-      for (let seed = 1; seed <= 200; seed++)
-        await simulateTabs(mode, seed, ['released']).catch((error: Error) => {
-          if (fault.test(error.message)) throw error;
-        });
-    };
-    await expect(runSeeds()).rejects.toThrow(fault);
+  it('finds commands out of order', async () => {
+    const { world, stores } = await withStoredCommands();
+    const [first, second] = [...stores.get('commands')!.values()] as [{ input: unknown }, { input: unknown }];
+    [first.input, second.input] = [second.input, first.input];
+    world.setOnline(true);
+    await world.open([]);
+    await world.loop.advance(5000);
+    expect(orderFaults(world)).toEqual(['second has run before first']);
+  });
+
+  it('finds a result that is not true', async () => {
+    const { world, stores } = await withStoredCommands();
+    const row = { id: 'ghost', listId: 'todo', rank: 5, trail: [] };
+    stores.get('rows')!.set('ghost', { table: 'cards', key: [row.id], row });
+    await world.open(VIEWS);
+    await expect(world.loop.advance(5000)).rejects.toThrow(/"ghost".*which nothing explains/);
   });
 
   it('repeats a seed exactly', async () => {

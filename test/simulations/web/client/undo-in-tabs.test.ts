@@ -10,7 +10,6 @@ import { WebLocks } from '../../../support/tabs/browser/web-locks.js';
 import { EventLoop } from '../../../support/tabs/event-loop.js';
 import { loadClient, loadServer, type Definitions } from '../../../support/tabs/libraries.js';
 import { Realm } from '../../../support/tabs/realm.js';
-import type { Release } from '../../../support/tabs/tab.js';
 
 const user = { id: 'ada' };
 
@@ -22,7 +21,7 @@ function define({ table, commandOn, Rejection }: Definitions) {
       if (id === 'rejected') throw new Rejection('Refused', 'as planned');
       tx.cards.insert({ id });
     },
-    { canUndo: () => true },
+    { allow: true, canUndo: () => true },
   );
   return { tables, commands: { add } };
 }
@@ -37,9 +36,9 @@ async function offlineAfter(card: string) {
   const storage = { database: new Database(loop), locks: new WebLocks(), channels: new BroadcastChannels() };
   const browser = { ...storage, loop, network, clock: { offset: 0 }, suspendsInTransactions: false };
 
-  function open(release: Release = 'present') {
+  function open() {
     const page = new Page(browser);
-    const memoir = loadClient[release](page.globals());
+    const memoir = loadClient(page.globals());
     return { page, client: memoir.connect({ ...define(memoir), url: '/', user, storage: 'cards', onError() {} }) };
   }
   const act = async (action: () => Promise<unknown>): Promise<void> => {
@@ -78,19 +77,4 @@ it.each(CARDS)('an undo right after a reload takes back only the stored %s comma
   await act(() => second.client.undo());
   await second.page.close();
   expect(await finish(open())).toEqual([['earlier'], 0]);
-});
-
-it.each(CARDS)('a tab of release 0.4 sends a stored undo with its %s target', async (card) => {
-  const { first, open, act, finish } = await offlineAfter(card);
-  await act(() => first.client.undo());
-  await first.page.close();
-  expect(await finish(open('previous'))).toEqual([['earlier'], 0]);
-});
-
-it.each(CARDS)('an undo names the %s command of a tab of release 0.4', async (card) => {
-  const { first, open, act, finish } = await offlineAfter('kept');
-  const old = open('previous');
-  await act(() => old.client.run('add', card));
-  await act(() => first.client.undo());
-  expect(await finish(old)).toEqual([['earlier', 'kept'], 0]);
 });

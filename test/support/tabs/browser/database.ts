@@ -12,6 +12,13 @@ interface Connection {
   readonly target: EventTarget;
 }
 
+/** A database as plain data: each object store has its keys with their values. */
+export interface SavedDatabase {
+  readonly name: string;
+  readonly version: number;
+  readonly stores: Readonly<Record<string, Readonly<Record<string, unknown>>>>;
+}
+
 export class Database {
   readonly stores = new Map<string, Records>();
   /** Called after each transaction. */
@@ -22,15 +29,23 @@ export class Database {
   readonly #transactions = new Map<Transaction, Connection>();
   /** Defined while the database does not answer. */
   #stalledWork: (() => void)[] | undefined;
-  #name: string | undefined;
+  #id: Pick<SavedDatabase, 'name' | 'version'> | undefined;
 
-  constructor(loop: EventLoop) {
+  constructor(loop: EventLoop, saved?: SavedDatabase) {
     this.#loop = loop;
+    this.#id = saved && { name: saved.name, version: saved.version };
+    for (const [name, records] of Object.entries(saved?.stores ?? {}))
+      this.stores.set(name, new Map(Object.entries(structuredClone(records))));
+  }
+
+  save(): SavedDatabase {
+    const stores = Array.from(this.stores, ([name, records]) => [name, Object.fromEntries(records)] as const);
+    return structuredClone({ ...this.#id!, stores: Object.fromEntries(stores) });
   }
 
   /** `indexedDB` of a page. */
-  factoryFor(realm: Realm): object {
-    return { open: (name: string, version: number) => this.#open(realm, `${name}, version ${version}`) };
+  factoryFor(realm: Realm) {
+    return { open: (name: string, version: number) => this.#open(realm, name, version) };
   }
 
   /** Answers nothing for a time, or until `recover` is called. */
@@ -66,7 +81,7 @@ export class Database {
     }
   }
 
-  #open(realm: Realm, name: string): Request {
+  #open(realm: Realm, name: string, version: number): Request {
     const request = new Request();
     const connection = { realm, target: new EventTarget() };
     const answer = (): void => {
@@ -76,9 +91,10 @@ export class Database {
         transaction: (names: readonly string[], mode: Transaction['mode']) => this.#begin(connection, names, mode),
         close: () => this.#connections.delete(connection),
       });
-      if (this.#name === undefined) request.dispatchEvent(new Event('upgradeneeded'));
-      this.#name ??= name;
-      if (name !== this.#name) throw new Error(`one page opens the database ${this.#name}, and another ${name}`);
+      if (this.#id === undefined) request.dispatchEvent(new Event('upgradeneeded'));
+      const id = (this.#id ??= { name, version });
+      if (name !== id.name || version !== id.version)
+        throw new Error(`a page opens version ${version} of ${name}, but there is version ${id.version} of ${id.name}`);
       request.dispatchEvent(new Event('success'));
     };
     this.#loop.post(this.#loop.random.below(30), () => this.#onDisk(() => realm.post(answer)));

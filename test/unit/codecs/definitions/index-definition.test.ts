@@ -39,7 +39,7 @@ describe('a missing value', () => {
     ]).toEqual(['null', 'empty a', 'empty a', 'null']);
     expect(Object.keys(db.optional.getOrThrow('undefined'))).toEqual(['id']);
     store.transact((tx) => [
-      tx.optional.update('a', { x: undefined }),
+      tx.optional.update('a', (row) => ({ ...row, x: undefined as never })),
       tx.optional.update('absent', { x: 'z' }),
       tx.optional.update('null', { x: '' }),
     ]);

@@ -17,9 +17,6 @@ import {
   type Release,
 } from '../../../support/stores/releases.js';
 import type { Store } from '../../../model/harness/store-types.js';
-import { allowWarnings } from '../../../support/assertions/warnings.js';
-
-allowWarnings('StreamsNotRetained');
 
 const users = (fields: z.ZodRawShape, options?: object) => ({ tables: { users: rowsWith(fields, options) } });
 const Sum = z.object({ n: z.int() });

@@ -222,9 +222,9 @@ describe.each([
 
     it('of the first release does not remove fields that a later release adds', async () => {
       const { run } = releaseFolder(snapshots);
-      await run({ ...users({}), drop: 'all' }, put('users', { id: 'a' }));
+      await run({ ...users({}), drop: ['users.tel'] }, put('users', { id: 'a' }));
       await run(users({ tel: text }), put('users', { id: 'a', tel: '1' }));
-      await run({ ...users({}), drop: 'all' });
+      await run({ ...users({}), drop: ['users.tel'] });
       expect(await run(users({ tel: text }), rowsOf('users'))).toEqual([{ id: 'a', tel: '1' }]);
     });
 

@@ -11,7 +11,8 @@ import { allowWarnings } from '../../../support/assertions/warnings.js';
 
 allowWarnings('ErasureIncomplete');
 
-const events = { Sent: t.strict({ to: t.string }) };
+const Mail = t.strict({ to: t.string });
+const events = { Sent: event(Mail, { personal: [] }) };
 
 it('declares the primary key that each system table really has', () => {
   const mail = effects({ name: 'mail', events, on: { Sent: () => {} } });
@@ -82,7 +83,7 @@ describe.each(['mine', 'memoir.mine', ...SYSTEM_TABLES.map(({ name }) => name)])
     it('keeps its rows when events are migrated', async () => {
       using store = filled();
       const snapshot = await readSnapshot(await store.snapshot().toBytes());
-      const Sent = event(events.Sent, { migrate: { 2: (old) => old } });
+      const Sent = event(Mail, { migrate: { 2: (old) => old } });
       using later = createStore({ tables, events: { Sent }, snapshot });
       expect(later.now()[name].get('a')).toEqual(row);
     });

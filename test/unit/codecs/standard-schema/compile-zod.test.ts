@@ -22,7 +22,7 @@ function storeOf(schema: z.core.$ZodType, mode: 'development' | 'production' = '
   const validate = vi.spyOn(schema['~standard'], 'validate');
   return {
     put: (row: Row) => store.transact((tx) => tx.rows.put(row)).result,
-    update: (patch: Partial<Row>) => store.transact((tx) => tx.rows.update(1, patch)).result,
+    update: (change: Partial<Row> | ((row: Row) => Row)) => store.transact((tx) => tx.rows.update(1, change)).result,
     ranZod: () => validate.mock.calls.length > 0,
   };
 }
@@ -56,7 +56,8 @@ describe.each(['development', 'production'] as const)('a compiled Zod schema in 
   ])('writes and updates %s without running Zod', (_, field, value) => {
     const { put, update, ranZod } = storeOf(withField(field), mode);
     expect(put({ id: 1, field: value })).toEqual({ id: 1, field: value });
-    expect(update({ field: value })).toEqual({ id: 1, field: value });
+    const change = value === undefined ? (row: Row) => ({ ...row, field: value }) : { field: value };
+    expect(update(change)).toEqual({ id: 1, field: value });
     expect(ranZod()).toBe(!canGenerate);
   });
 
@@ -107,11 +108,11 @@ describe('a compiled Zod schema', () => {
     expect(put(row)).toEqual({ id: 1, field: 'a' });
   });
 
-  it('refuses a default that the schema refuses, in development', () => {
-    const { put, update } = storeOf(withField(z.string().min(1).default('')), 'development');
+  it('refuses a default that the schema refuses', () => {
+    const { put, update } = storeOf(withField(z.string().min(1).default('')));
     expect(errorOf(() => put({ id: 1 })).message).toContain('must accept its own output');
     put({ id: 1, field: 'a' });
-    expect(errorOf(() => update({ field: undefined })).message).toContain('must accept its own output');
+    expect(errorOf(() => update(({ id }) => ({ id }))).message).toContain('must accept its own output');
   });
 
   it('refuses an update of a row whose nested value is older than the schema', async () => {
@@ -166,12 +167,13 @@ describe('Zod runs for every write', () => {
     expect(ranZod()).toBe(true);
   });
 
-  it('of a schema with a refinement, which runs once and gets a copy of the stored value', () => {
+  it('of a schema with a refinement, which runs once for a refused update and gets a copy of the stored value', () => {
     const check = vi.fn<(date: Date) => boolean>(() => true);
     const { put, update } = storeOf(z.object({ id: z.int(), field: z.date().refine(check), n: z.int() }));
     const stored = put({ id: 1, field: new Date(5), n: 0 });
+    check.mockClear();
     expect(errorOf(() => update({ n: 0.5 }))).toMatchObject({ code: 'RowInvalid', path: 'n' });
-    expect(check).toHaveBeenCalledTimes(2);
+    expect(check).toHaveBeenCalledTimes(1);
     expect(check.mock.lastCall![0]).not.toBe(stored.field);
   });
 });

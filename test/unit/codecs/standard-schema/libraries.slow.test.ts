@@ -58,7 +58,8 @@ describe.each(LIBRARIES)('a table of %s', (library) => {
 
   it('updates with a patch or a function, and removes an optional field', () => {
     const store = filled(library);
-    store.transact((tx) => tx.items.update('item 0', { note: undefined, owner: 'bo' }));
+    store.transact((tx) => tx.items.update('item 0', { owner: 'bo' }));
+    store.transact((tx) => tx.items.update('item 0', ({ note: _note, ...others }) => others));
     store.transact((tx) => tx.items.update('item 0', (row) => ({ ...row, count: row.count + 10 })));
     const { note: _, ...rest } = itemOf(0);
     expect(store.now().items.get('item 0')).toStrictEqual({ ...rest, owner: 'bo', count: 9 });

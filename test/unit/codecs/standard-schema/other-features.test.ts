@@ -42,7 +42,8 @@ it('runs a schema for each write, and never in replay, restore or on a replica',
   const writer = await openStore({ ...options, log: medium.plan(), mode: 'production' });
   await writer.transact((tx) => [tx.items.put({ id: 'a' }), tx.emit('Counted', { id: 'a' }, { stream: 's' })]);
   await writer.transact((tx) => [tx.items.put({ id: 'b' }), tx.emit('Counted', { id: 'b' })]);
-  expect(runs).toBe(4);
+  // Each row is validated twice, and each event once.
+  expect(runs).toBe(6);
   await writer.close();
 
   await using store = await openStore({ ...options, log: medium.plan() });
@@ -53,7 +54,7 @@ it('runs a schema for each write, and never in replay, restore or on a replica',
     expect([one.now().items.size, [...one.stream('s').read()].length]).toEqual([2, 1]);
     one.check();
   }
-  expect(runs).toBe(4);
+  expect(runs).toBe(6);
 });
 
 describe('an event', () => {
@@ -64,7 +65,14 @@ describe('an event', () => {
     const send = effects({ name: 'send', events, on: { Paid: ({ data }) => void sent.push(data) } });
     const medium = new MemoryMedium();
     const open = () =>
-      openStore({ tables: { users }, events, effects: [send], streamsAsState: true, log: medium.plan() });
+      openStore({
+        tables: { users },
+        events,
+        effects: [send],
+        environment: 'test',
+        streamsAsState: true,
+        log: medium.plan(),
+      });
     const first = await open();
     await first.transact((tx) => tx.emit('Refunded', { euros: '2.5' }, { stream: 's' }));
     await first.transactAsync(async (tx) => tx.emit('Paid', { euros: await Promise.resolve('2.5') }, { stream: 's' }));
@@ -171,14 +179,16 @@ describe('transactAsync', () => {
 
 describe('an erasure', () => {
   const personal = { table: 'users', key: 'user', fields: { euros: 0 } } as const;
-  const events = {
-    Mailed: z.object({ to: z.email() }),
+  const eventsWith = (to: string) => ({
+    Mailed: event(z.object({ user: z.string(), to: z.email() }), {
+      personal: { table: 'users', key: 'user', fields: { to }, from: { to: 'email' } },
+    }),
     Paid: event(Paid.extend({ user: z.string() }), { personal }),
-  };
+  });
 
-  function filled() {
-    const store = createStore({ tables: { users }, events });
-    store.transact((tx) => [tx.users.insert(ada), tx.emit('Mailed', { to: ada.email })]);
+  function filled(to = 'erased@example.org') {
+    const store = createStore({ tables: { users }, events: eventsWith(to) });
+    store.transact((tx) => [tx.users.insert(ada), tx.emit('Mailed', { user: 'u1', to: ada.email })]);
     store.transact((tx) => [tx.users.update('u1', { age: 37 }), tx.emit('Paid', { user: 'u1', euros: '2.5' })]);
     return store;
   }
@@ -188,14 +198,14 @@ describe('an erasure', () => {
     await store.erase({ table: 'users', key: 'u1' }, { fields: { name: ' nobody ', email: 'erased@example.org' } });
     for (const offset of [1, 2, 3])
       expect(store.asOf(offset).users.get('u1')).toMatchObject({ name: 'nobody', email: 'erased@example.org' });
-    expect(store.batch(1).events[0]?.data).toEqual({ to: 'erased@example.org' });
+    expect(store.batch(1).events[0]?.data).toEqual({ user: 'u1', to: 'erased@example.org' });
   });
 
   it('is refused if a schema does not accept a replacement, and replaces declared fields', async () => {
     const store = filled();
     const row = { table: 'users', key: 'u1' } as const;
     expect(await rejectionOf(store.erase(row, { fields: { email: 'erased' } }))).toMatchObject({ code: 'RowInvalid' });
-    expect(await rejectionOf(store.erase(row))).toMatchObject({ code: 'EventInvalid', event: 'Mailed' });
+    await expect(async () => filled('erased').erase(row)).rejects.toThrow(/Mailed.*to/);
     await store.erase(row, { fields: { email: 'erased@example.org' } });
     await store.erase(row, { texts: [] });
     expect(store.batch(2).events[0]?.data).toEqual({ user: 'erased', euros: 0, currency: 'EUR' });

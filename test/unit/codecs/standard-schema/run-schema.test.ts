@@ -6,6 +6,7 @@ import { createStore, table, type StandardSchema } from '../../../../src/entries
 import { userSchemas } from '../../../support/codecs/schema-libraries.js';
 import { errorOf } from '../../../support/assertions/thrown-errors.js';
 import { allowWarnings } from '../../../support/assertions/warnings.js';
+import { olderRules } from '../../../support/stores/older-rules.js';
 
 allowWarnings('DefaultRestored');
 
@@ -14,14 +15,17 @@ interface Row {
   readonly a?: unknown;
 }
 
-function storeOf(schema: StandardSchema, mode: 'development' | 'production' = 'development') {
-  const store = createStore({ tables: { users: table(schema as StandardSchema<Row>, { primaryKey: 'id' }) }, mode });
+function storeOf(schema: StandardSchema, mode: 'development' | 'production' = 'development', options = {}) {
+  const users = table(schema as StandardSchema<Row>, { primaryKey: 'id' });
+  const store = createStore({ tables: { users }, mode, ...options });
   const put = (row: object) => store.transact((tx) => tx.users.put(row as Row)).result;
   const update = (patch: object) => store.transact((tx) => tx.users.update('u1', patch as Row)).result;
   return { store, put, update };
 }
 
-const withField = (a: z.ZodType, mode?: 'production') => storeOf(z.object({ id: z.string(), a }), mode);
+const withField = (a: z.ZodType, mode?: 'production', options = {}) =>
+  storeOf(z.object({ id: z.string(), a }), mode, options);
+const UNCHECKED = olderRules({ requireStableRows: false });
 
 describe.each(Object.entries(userSchemas))('a schema of %s', (_, schema: StandardSchema) => {
   const ada = { id: 'u1', name: ' Ada ', email: 'ada@example.org', age: 36 };
@@ -32,7 +36,7 @@ describe.each(Object.entries(userSchemas))('a schema of %s', (_, schema: Standar
     expect(put(given)).toStrictEqual({ ...ada, name: 'Ada', role: 'user' });
     expect(given).toEqual(ada);
     expect(update({ name: ' Bo ', role: 'admin' })).toMatchObject({ name: 'Bo', role: 'admin' });
-    expect(update({ role: undefined })).toMatchObject({ name: 'Bo', role: 'user' });
+    expect(update((row: object) => ({ ...row, role: undefined }))).toMatchObject({ name: 'Bo', role: 'user' });
   });
 
   it('refuses a misspelt field that has a default', () => {
@@ -57,13 +61,19 @@ describe('a schema that is not idempotent', () => {
   it.each([
     ['changes it', z.string().transform((text) => `${text}!`)],
     ['refuses it', z.string().transform((text) => text.length)],
-  ])('is refused in development if it %s', (_, a) => {
-    const error = errorOf(() => withField(a).put({ id: 'u1', a: 'x' }));
-    expect(error).toMatchObject({ code: 'RowInvalid', path: 'a', message: expect.stringContaining('its own output') });
-    expect(withField(a, 'production').put({ id: 'u1', a: 'x' }).a).toBe(a.parse('x'));
+  ])('is refused if it %s, but in an entry without that rule only in development', (_, a) => {
+    for (const { put } of [withField(a), withField(a, 'production'), withField(a, undefined, UNCHECKED)]) {
+      const error = errorOf(() => put({ id: 'u1', a: 'x' }));
+      expect(error).toMatchObject({
+        code: 'RowInvalid',
+        path: 'a',
+        message: expect.stringContaining('its own output'),
+      });
+    }
+    expect(withField(a, 'production', UNCHECKED).put({ id: 'u1', a: 'x' }).a).toBe(a.parse('x'));
   });
 
-  it('is refused in development if it changes its input in place', () => {
+  it('is refused if it changes its input in place', () => {
     const a = z.custom<number[]>().transform((list) => (list.push(0), list));
     expect(errorOf(() => withField(a).put({ id: 'u1', a: [] }))).toMatchObject({ code: 'RowInvalid', path: 'a' });
   });
@@ -75,7 +85,7 @@ describe('a schema that is not idempotent', () => {
 
   it('cannot modify the stored row in an update', () => {
     const a = z.custom<number[]>().transform((list) => (list.push(0), list));
-    const { store, put, update } = withField(a, 'production');
+    const { store, put, update } = withField(a, 'production', UNCHECKED);
     put({ id: 'u1', a: [] });
     update({});
     expect([1, 2].map((offset) => store.asOf(offset).users.get('u1')?.a)).toEqual([[0], [0, 0]]);

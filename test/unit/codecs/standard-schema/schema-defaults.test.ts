@@ -5,6 +5,7 @@ import * as z from 'zod';
 import { checkCompatibility, createStore, readSnapshot, table } from '../../../../src/entries/index.js';
 import { messageWithoutHints } from '../../../../src/platform/hints.js';
 import { errorOf } from '../../../support/assertions/thrown-errors.js';
+import { olderRules } from '../../../support/stores/older-rules.js';
 
 const Id = z.object({ id: z.string() });
 const tablesOf = (schema: unknown, options = {}) => ({
@@ -78,15 +79,15 @@ describe('a schema that refuses its own default', () => {
     ['default of Valibot', v.object({ id: v.string(), n: v.optional(v.pipe(v.number(), v.minValue(1)), 0) })],
     ['default of an object', Id.extend({ n: z.object({ m: z.int().min(1) }).default({ m: 0 }) })],
   ])('names the %s, in a hint that is not stored', (_, schema) => {
-    for (const requireStableRows of [false, true]) {
-      const error = refusalOf(schema, { requireStableRows });
+    for (const options of [{}, olderRules({ requireStableRows: false })]) {
+      const error = refusalOf(schema, options);
       expect(error).toMatchObject({ code: 'RowInvalid', table: 'items' });
       expect(error.message).toBe(messageWithoutHints(error) + hint('n'));
     }
   });
 
   it('keeps the fields of the error', () => {
-    const error = refusalOf(Item, { requireStableRows: true });
+    const error = refusalOf(Item);
     expect(error).toMatchObject({ reason: 'SchemaUnstable', path: 'n', cause: expect.any(Error) as unknown });
   });
 

@@ -1,28 +1,35 @@
-import { deepStrictEqual } from 'node:assert';
-
 import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
 import { bytes, createStore, date, projection, readSnapshot, table, upgrade } from '../../../../src/entries/index.js';
 import { queryOn } from '../../../../src/entries/query.js';
 import { collectWarnings } from '../../../support/assertions/warnings.js';
+import { olderRules } from '../../../support/stores/older-rules.js';
 
 const File = t.strict({ id: t.number, at: date, parts: t.array(bytes) });
 const tables = { files: table(File, { primaryKey: 'id' }) };
-const events = { Seen: t.strict({ at: date }) };
+const events = { Seen: t.strict({ at: date, parts: t.array(bytes) }) };
 const file = (id = 1) => ({ id, at: new Date(5), parts: [Uint8Array.of(1)] });
-const modify = (row: { readonly at: Date } | undefined): number => row!.at.setTime(0);
+const seenFile = () => ({ at: new Date(5), parts: [Uint8Array.of(1)] });
+type Value = Omit<t.TypeOf<typeof File>, 'id'>;
 const AT = { reason: 'StoredValueModified', table: 'files', path: 'at' };
+const PARTS = { ...AT, path: 'parts' };
+const MUTABLE_DATES = olderRules({ readOnlyDates: false });
 
-function files(options: object = {}) {
+function filesWith(options: object = {}) {
   const { onError, warnings } = collectWarnings();
   const store = createStore({ tables, events, onError, ...options });
   store.transact((tx) => tx.files.put(file()));
   return { store, warnings };
 }
-type Store = ReturnType<typeof files>['store'];
+type Store = ReturnType<typeof filesWith>['store'];
 
-describe('a modified Date in development', () => {
+describe.each([
+  ['modified byte', {}, (row: Value | undefined): number => (row!.parts[0]![0] = 0), PARTS],
+  ['Date that an entry of 0.12 modifies', MUTABLE_DATES, (row: Value | undefined): number => row!.at.setTime(0), AT],
+])('a %s in development', (_name, rules, modify, warning) => {
+  const files = (options: object = {}) => filesWith({ ...rules, ...options });
+
   it.each<[string, (store: Store) => unknown]>([
     ['get', (store) => modify(store.now().files.get(1))],
     ['a scan', (store) => [...store.now().files.scan()].map(modify)],
@@ -38,32 +45,8 @@ describe('a modified Date in development', () => {
     const { store, warnings } = files();
     expect(await warnings()).toEqual([]);
     await act(store);
-    expect(await warnings()).toMatchObject([AT]);
+    expect(await warnings()).toMatchObject([warning]);
     expect(store.now().files.get(1)).toEqual(file());
-  });
-
-  it('is reported at the next read if it was modified later, and so are nested bytes', async () => {
-    const { store, warnings } = files();
-    const row = store.now().files.get(1)!;
-    await warnings();
-    modify(row);
-    row.parts[0]!.fill(0);
-    store.now().files.get(1);
-    expect(await warnings()).toMatchObject([AT, { ...AT, path: 'parts' }]);
-  });
-
-  it.each<[string, (store: Store) => { readonly at: Date } | undefined]>([
-    ['get', (store) => store.now().files.get(1)],
-    ['a batch', (store) => store.batch(1).changes[0]!.after],
-  ])('is reported without another read if it is from %s and modified after a wait', async (_, read) => {
-    const { store, warnings } = files();
-    await warnings();
-    const row = read(store);
-    await warnings();
-    for (const same of [row, structuredClone(row)]) deepStrictEqual(same, file());
-    expect(row).toStrictEqual(file());
-    expect(row!.at.setUTCSeconds(1, 2)).toBe(1002);
-    expect(await warnings()).toMatchObject([AT]);
   });
 
   it('is reported if it is from the result of transact, whose rows are those that reads return', async () => {
@@ -73,14 +56,15 @@ describe('a modified Date in development', () => {
     expect(changes[0]!.after).toBe(store.now().files.get(2));
     expect(await warnings()).toEqual([]);
     modify(changes[0]!.after);
-    expect(await warnings()).toMatchObject([AT]);
+    store.now().files.get(2);
+    expect(await warnings()).toMatchObject([warning]);
   });
 
   it('is reported if the callback of an index has modified it', async () => {
     const { warnings } = files({
       tables: { files: table(File, { primaryKey: 'id', indexes: { day: { by: (row) => [modify(row)] } } }) },
     });
-    expect(await warnings()).toMatchObject([AT]);
+    expect(await warnings()).toMatchObject([warning]);
   });
 
   it('is reported if a fold has modified an event', async () => {
@@ -92,14 +76,8 @@ describe('a modified Date in development', () => {
       on: { Seen: (tx, { data }) => void tx.days.put({ id: modify(data) }) },
     });
     const { store, warnings } = files({ projections: [seen] });
-    store.transact((tx) => tx.emit('Seen', { at: new Date(5) }));
+    store.transact((tx) => tx.emit('Seen', seenFile()));
     expect(await warnings()).toMatchObject([{ reason: 'StoredValueModified', projection: 'seen', path: 'data' }]);
-  });
-
-  it('is reported if an upgrade has modified an old row', async () => {
-    const snapshot = await readSnapshot(await files().store.snapshot().toBytes());
-    const upgrades = [upgrade({ name: 'days', from: tables, to: tables, run: (old) => void modify(old.files.get(1)) })];
-    expect(await files({ snapshot, upgrades }).warnings()).toMatchObject([AT]);
   });
 
   it('is not reported if it is a copy in production, too', async () => {
@@ -107,13 +85,31 @@ describe('a modified Date in development', () => {
     const batch = store.transact(
       (tx) => {
         tx.files.update(1, (row) => ({ ...row, at: new Date(modify(row)) }));
-        tx.emit('Seen', { at: new Date(5) });
+        tx.emit('Seen', seenFile());
       },
-      { meta: { at: new Date(5) } },
+      { meta: seenFile() },
     );
     modify(batch.events[0]!.data);
-    modify(store.batch(2).meta as { at: Date });
+    modify(store.batch(2).meta as Value);
     store.batch(2);
     expect(await warnings()).toEqual([]);
   });
+});
+
+it('reports at the next read the Dates and nested bytes that were modified later', async () => {
+  const { store, warnings } = filesWith(MUTABLE_DATES);
+  const row = store.now().files.get(1)!;
+  await warnings();
+  row.at.setTime(0);
+  row.parts[0]!.fill(0);
+  store.now().files.get(1);
+  expect(await warnings()).toMatchObject([AT, PARTS]);
+});
+
+it('reports the bytes of an old row that an upgrade has modified', async () => {
+  const snapshot = await readSnapshot(await filesWith().store.snapshot().toBytes());
+  const upgrades = [
+    upgrade({ name: 'days', from: tables, to: tables, run: (old) => void old.files.get(1)!.parts[0]!.fill(0) }),
+  ];
+  expect(await filesWith({ snapshot, upgrades }).warnings()).toMatchObject([PARTS]);
 });

@@ -6,6 +6,7 @@ import {
   decideOn,
   decider,
   projection,
+  readStale,
   table,
   type FactOf,
   type StoreOptions,
@@ -271,7 +272,8 @@ describe('the body of transactAsync', () => {
       const before = derived.get('all')?.n;
       tx.users.insert(user('a'));
       await Promise.resolve();
-      return [before, derived.get('all')?.n];
+      expect(() => derived.get('all')).toThrow('Folds run after the body');
+      return [before, readStale(tx, () => derived.get('all')?.n)];
     });
     expect(result).toEqual([undefined, undefined]);
     expect(changes.map(({ table: name }) => name)).toEqual(['users', 'counts']);

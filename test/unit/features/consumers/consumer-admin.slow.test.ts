@@ -13,7 +13,7 @@ import { lagOf } from '../../../../src/features/consumers/consumer-lag.js';
 import { testFolder } from '../../../support/folders/temporary-folders.js';
 import { BlockMedium } from '../../../support/logs/memory-block-store.js';
 import { tables } from '../../../support/sharing/counters.js';
-import { MAILER, offsetsOf, processesOn } from '../../../support/sharing/leased-consumers.js';
+import { processesOn } from '../../../support/sharing/leased-consumers.js';
 import { messagesOf, subscribe, TestSubscriber } from '../../../support/stores/subscribers.js';
 
 const name = 'broker';
@@ -24,7 +24,7 @@ const LOAD = ['reset counters', 'rows x,y,z', 'loaded counters'];
 const QUIET = { onError: () => undefined };
 
 async function onFolder(options: object = {}, log: LogPlan = fileLog({ dir: testFolder() })) {
-  const store = await openStore({ tables, log, ...options });
+  const store = await openStore({ tables, log, environment: 'test', ...options });
   onTestFinished(() => store.close());
   return store;
 }
@@ -143,16 +143,6 @@ describe.each<[string, (options?: object) => Promise<Store>]>([
   });
 });
 
-it('refuses to seek the consumer of a running follow() loop on a folder, and allows it afterwards', async () => {
-  const store = await onFolder();
-  await put(store);
-  const loop = store.follow({ ...MAILER, name });
-  await expect(seek(store, 2, true)).rejects.toThrow('is following');
-  await loop.return!();
-  await seek(store, 2);
-  expect(await offsetsOf(store.follow({ ...MAILER, name }), 1)).toEqual([3]);
-});
-
 it('lets no other process take over a consumer until its owner has noticed the seek', async () => {
   const open = processes();
   const [a, b] = [await open(), await open()];
@@ -183,7 +173,7 @@ it('removes a name that another process owns', async () => {
 });
 
 it('sums the lag of many stores', async () => {
-  const stores = await openStores({ tables, logs: fileLogs({ dir: testFolder() }) });
+  const stores = await openStores({ tables, logs: fileLogs({ dir: testFolder() }), environment: 'test' });
   onTestFinished(() => stores.close());
   for (const tenant of ['a', 'b'])
     await stores.use(
@@ -219,7 +209,7 @@ describe('a new named consumer is stored before the next batch', () => {
 
   it('in a synchronous store', async () => {
     const [dir, killed] = [testFolder(), testFolder()];
-    const store = await openStore({ tables, log: fileLog({ dir }), sync: true });
+    const store = await openStore({ tables, log: fileLog({ dir }), sync: true, environment: 'test' });
     subscribe(store, { name });
     store.transact((tx) => tx.counters.put({ name: 'x', value: 1 }));
     cpSync(join(dir, 'consumers'), join(killed, 'consumers'));

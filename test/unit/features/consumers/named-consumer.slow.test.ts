@@ -3,30 +3,24 @@
 import type { MemoirError } from 'memoir';
 import { describe, expect, it } from 'vitest';
 
-import {
-  compactFiles,
-  insert,
-  offsets,
-  take,
-  taskFolder,
-  type TaskStore,
-} from '../../../support/stores/task-folder.js';
+import { compactFiles, insert, offsets, taskFolder, type TaskStore } from '../../../support/stores/task-folder.js';
+import { readNamed, type NamedReader } from '../../../support/stores/named-reader.js';
 import { allowWarnings } from '../../../support/assertions/warnings.js';
 
 allowWarnings('ErasureMissed');
 
 const { open } = taskFolder();
 
-type Items = AsyncIterableIterator<{ readonly offset: number }, undefined>;
-
 /** A store with 40 batches, of which 5 are in memory, and what its consumer has done. */
 class Scene {
-  items: Items | undefined;
+  items: NamedReader | undefined;
   /** The call of `next` that waits. */
-  waiting: Promise<IteratorResult<{ readonly offset: number }, undefined>> | undefined;
+  waiting: ReturnType<NamedReader['next']> | undefined;
   /** The last batch that the consumer has finished, and the last one that it has got. */
   finished = 0;
   got = 0;
+  /** The batches without changes, which a subscription skips. */
+  readonly empty = new Set<number>();
 
   constructor(
     public store: TaskStore,
@@ -43,24 +37,25 @@ class Scene {
   }
 
   follow(from = 1) {
-    return this.store.follow({ hold: true, name: 'mailer', from, holdLimit: { bytes: 5000 } }) as Items;
+    return readNamed(this.store, { name: 'mailer', from, holdLimit: { bytes: 5000 } });
   }
 
   async start(from: number, count: number) {
     this.items = this.follow(from);
-    await take(this.items, count);
+    await this.items.take(count);
     this.got = from + count - 1;
     this.finished = Math.max(from, this.got) - 1;
   }
 
   async stop() {
-    expect(await this.items?.return!()).toEqual(this.items && { done: true, value: undefined });
+    this.items?.stop();
     await this.expectEnded();
   }
 
   async expectEnded() {
-    if (this.waiting !== undefined) expect(await this.waiting).toMatchObject({ done: true });
-    if (this.items !== undefined) expect(await this.items.next()).toMatchObject({ done: true });
+    // Closing the store fails a subscription whose message is not acknowledged.
+    const ended = (this.waiting ?? this.items?.next())?.catch(({ code }: MemoirError) => code);
+    expect([undefined, 'StoreClosed', 'LineageChanged']).toContain(await ended);
     this.items = this.waiting = undefined;
   }
 
@@ -68,15 +63,20 @@ class Scene {
     await insert(this.store, this.store.head + 1, this.store.head + count);
   }
 
-  /** Reads up to a new batch, with the open iterator or a new one. */
+  async compact() {
+    await compactFiles(this.store);
+    this.empty.add(this.store.head);
+  }
+
+  /** Reads up to a new batch, with the running subscription or a new one. */
   async readOn() {
     await this.write(1);
     const first = (this.items === undefined ? this.finished : this.got) + 1;
-    const read = this.waiting === undefined ? [] : [(await this.waiting).value!.offset];
+    const read = this.waiting === undefined ? [] : [(await this.waiting)!.offset];
     const items = this.items ?? this.follow();
-    while (read.at(-1) !== this.store.head) read.push(...(await take(items, 1)));
-    expect(read).toEqual(offsets(first, this.store.head));
-    await items.return!();
+    while (read.at(-1) !== this.store.head) read.push(...(await items.take(1)));
+    expect(read).toEqual(offsets(first, this.store.head).filter((offset) => !this.empty.has(offset)));
+    items.finish();
   }
 }
 
@@ -87,7 +87,7 @@ const stopped = async (scene: Scene) => {
 const passLimit = (scene: Scene) => scene.write(100);
 const overtake = async (scene: Scene) => {
   await passLimit(scene);
-  await compactFiles(scene.store);
+  await scene.compact();
 };
 const restore = (scene: Scene) => scene.store.restore(scene.early);
 const inTurn =
@@ -125,15 +125,18 @@ const reopen = async (scene: Scene) => {
 
 const events = {
   'nothing happens': async () => {},
-  'its iteration is ended': (scene: Scene) => scene.stop(),
+  'its subscriber unsubscribes': (scene: Scene) => scene.stop(),
   'the store is closed and opened': reopen,
   'the files are compacted': inTurn(
     (scene) => scene.write(10),
-    (scene) => compactFiles(scene.store),
+    (scene) => scene.compact(),
   ),
   'a limit is passed': passLimit,
   'it is overtaken': overtake,
-  'a row is erased': (scene: Scene) => scene.store.erase({ table: 'tasks', key: 3 }),
+  'a row is erased': async (scene: Scene) => {
+    await scene.store.erase({ table: 'tasks', key: 3 });
+    scene.empty.add(3);
+  },
   'the store is restored': restore,
   'the store is restored, closed and opened': inTurn(restore, (scene) => ((scene.waiting = undefined), reopen(scene))),
   'the store goes back in the same lineage, and grows again': async (scene: Scene) => {
@@ -143,9 +146,9 @@ const events = {
   },
   'the store is restored to its present state': async ({ store }: Scene) =>
     store.restore(await store.snapshot().toBytes()),
-  async 'a second iteration or a removal is tried'({ store, items }: Scene) {
+  async 'a second subscription or a removal is tried'({ store, items }: Scene) {
     if (items === undefined) return;
-    expect(() => store.follow({ hold: true, name: 'mailer' })).toThrow(/is following already/);
+    await expect(readNamed(store, { name: 'mailer' }).next()).rejects.toThrow(/is following already/);
     await expect(store.removeConsumer('mailer')).rejects.toThrow(/is following already/);
   },
 };
@@ -165,9 +168,10 @@ async function expectRemoval({ store }: Scene) {
   await store.removeConsumer('mailer');
   expect([store.consumers(), store.holders()]).toEqual([[], []]);
   const { next } = store.snapshotThenFollow(() => undefined);
-  const items = store.follow({ hold: true, name: 'mailer', from: next });
+  const items = readNamed(store, { name: 'mailer', from: next });
   await insert(store, 1000, 1000);
-  expect(await take(items, 1)).toEqual([next.offset]);
+  expect(await items.take(1)).toEqual([next.offset]);
+  items.finish();
 }
 
 describe.each(Object.keys(states) as State[])('a named consumer in the state %s', (state) => {

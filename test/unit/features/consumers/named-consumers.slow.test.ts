@@ -1,27 +1,32 @@
 import { cpSync } from 'node:fs';
 
-import { createStore, openStore } from 'memoir';
+import { createStore, openReplica, openStore, type Change } from 'memoir';
+import { createStore as createCoreStore } from 'memoir/core';
 import { fileLog } from 'memoir/log/file';
+import { sharedLog } from 'memoir/log/shared';
 import { expect, it } from 'vitest';
 
 import { eventually } from '../../../support/async/eventually.js';
+import { BlockMedium } from '../../../support/logs/memory-block-store.js';
+import { readNamed } from '../../../support/stores/named-reader.js';
+import { subscribe } from '../../../support/stores/subscribers.js';
 import {
   compactFiles,
   insert,
   offsets,
   tables,
-  take,
   taskFolder,
   type TaskStore,
 } from '../../../support/stores/task-folder.js';
 
 const { open, folder, closeLater } = taskFolder();
+const oldestInMemory = (store: TaskStore) => store.head + 1 - store.stats().log.batches;
 const read = async (store: TaskStore, count: number, options = {}) => {
-  const items = store.follow({ hold: true, name: 'export', ...options });
+  const items = readNamed(store, { name: 'export', ...options });
   try {
-    return await take(items, count);
+    return await items.take(count);
   } finally {
-    await items.return!();
+    items.stop();
   }
 };
 
@@ -38,23 +43,27 @@ it('a named consumer continues after a restart where it stopped, even if retenti
   await store.close();
 
   store = await open();
-  expect(store.floor).toBeLessThanOrEqual(10);
+  expect(oldestInMemory(store)).toBeLessThanOrEqual(10);
   expect(await read(store, 51, { from: 1 })).toEqual(Array.from({ length: 51 }, (_, i) => i + 10));
   await store.removeConsumer('export');
   expect(store.consumers()).toEqual([]);
   await insert(store, 61, 62);
-  expect(store.floor).toBe(58);
+  expect(oldestInMemory(store)).toBe(58);
   await store.close();
 });
 
 it('a named consumer advances past batches that its filter skips', async () => {
   const store = await open();
-  const items = store.follow({ hold: true, name: 'export', from: 1, where: ({ after }) => after?.id === 1500 });
+  const items = readNamed(store, {
+    name: 'export',
+    from: 1,
+    where: ({ after }: Change<typeof tables>) => after?.id === 1500,
+  });
   const first = items.next();
   await insert(store, 1, 1500);
-  expect((await first).value!.offset).toBe(1500);
+  expect((await first)!.offset).toBe(1500);
   expect(store.consumers()[0]!.offset).toBeGreaterThanOrEqual(1000);
-  await items.return!();
+  items.stop();
   await store.close();
 });
 
@@ -64,7 +73,7 @@ it('a named consumer that exceeds its limit of bytes is released, and writes con
   await read(store, 1, { from: 6 });
   await insert(store, 11, 200);
   await insert(store, 201, 201);
-  expect(store.floor).toBe(197);
+  expect(oldestInMemory(store)).toBe(197);
   await compactFiles(store);
   await expect(read(store, 1)).rejects.toMatchObject({ code: 'OffsetCompacted' });
   await store.close();
@@ -77,46 +86,62 @@ it('a named consumer that exceeds its age limit is released, and writes continue
   await read(store, 1, { from: 6, holdLimit: { ageMs: 1000 } });
   now = 900;
   await insert(store, 11, 20);
-  expect(store.floor).toBe(6);
+  expect(oldestInMemory(store)).toBe(6);
   now = 1100;
   await insert(store, 21, 21);
   await insert(store, 22, 22);
-  expect(store.floor).toBe(18);
+  expect(oldestInMemory(store)).toBe(18);
   await insert(store, 23, 100);
   await compactFiles(store);
   await expect(read(store, 1)).rejects.toMatchObject({ code: 'OffsetCompacted' });
   await store.close();
 });
 
-it('a consumer name must be unused, and needs hold and a durable store', async () => {
+it('a consumer name must be unused, and needs a durable store', async () => {
   const store = await open();
-  const items = store.follow({ hold: true, name: 'export', from: 1 });
+  readNamed(store, { name: 'export', from: 1 });
   const invalid = expect.objectContaining({ code: 'OptionInvalid' }) as Error;
-  expect(() => store.follow({ hold: true, name: 'export' })).toThrow(invalid);
-  expect(() => store.follow({ name: 'other' })).toThrow(invalid);
+  await expect(readNamed(store, { name: 'export' }).next()).rejects.toThrow(invalid);
   await expect(store.removeConsumer('unknown')).rejects.toThrow(invalid);
-  expect(() => createStore({ tables }).follow({ hold: true, name: 'export' })).toThrow(invalid);
-  await items.return!();
-  await store.close();
+  expect(() => readNamed(createStore({ tables }), { name: 'export' })).toThrow(invalid);
 });
 
-it('a named consumer repeats no finished batch after the store was closed during its loop', async () => {
+it.each(['name', 'holdLimit'])('`follow` has no option %s, on any kind of store', async (option) => {
+  const shared = sharedLog(() => Promise.resolve(new BlockMedium().open()), { name: 'tasks', writers: 'many' });
+  const memory = createStore({ tables });
+  const stores = [
+    memory,
+    createCoreStore({ tables }),
+    await open(),
+    closeLater(await openStore({ tables, log: fileLog({ dir: folder() }), readOnly: true })),
+    closeLater(await openStore({ tables, log: shared, retain: 'all' })),
+    closeLater(openReplica({ tables })).store,
+    closeLater(await memory.fork()),
+  ];
+  for (const store of stores)
+    expect(() => store.follow({ hold: true, [option]: 'export' })).toThrow(
+      expect.objectContaining({ code: 'OptionInvalid', message: expect.stringContaining(`has no option "${option}"`) }),
+    );
+});
+
+it('a named consumer repeats no finished batch after the store was closed during its work', async () => {
   let store = await open();
   await insert(store, 1, 50);
-  const mailed: number[] = [];
-  for await (const { offset } of store.follow({ hold: true, name: 'export', from: 1 })) {
-    if (offset === 48) await store.close();
-    mailed.push(offset);
-  }
-  expect(mailed).toEqual(offsets(1, 48));
+  const items = readNamed(store, { name: 'export', from: 1 });
+  expect(await items.take(48)).toEqual(offsets(1, 48));
+  await store.close();
+  await expect(items.next()).rejects.toMatchObject({ code: 'StoreClosed' });
   store = await open();
   expect(await read(store, 3)).toEqual([48, 49, 50]);
 });
 
 it('a named consumer never makes writes fail, even on a `sync` store and with a higher limit', async () => {
   const log = fileLog({ dir: folder(), fsync: 'never' });
-  const store = closeLater(await openStore({ tables, log, sync: true, keep: { batches: 5 }, pinnedBytesMax: 2000 }));
-  await store.follow({ hold: true, name: 'export', holdLimit: { bytes: 1e9 } }).return!();
+  const keep = { batches: 5 };
+  const store = closeLater(
+    await openStore({ tables, log, sync: true, keep, retain: keep, environment: 'test', pinnedBytesMax: 2000 }),
+  );
+  readNamed(store, { name: 'export', holdLimit: { bytes: 1e9 } }).stop();
   for (const id of offsets(1, 100)) store.transact((tx) => tx.tasks.insert({ id, text: 'x'.repeat(100) }));
   expect(store.consumers()).toMatchObject([{ offset: 0, status: 'released' }]);
 });
@@ -127,38 +152,37 @@ it('a released consumer holds history again once it catches up; opening does not
   await insert(store, 1, 100);
   await store.close();
   store = await open({ pinnedBytesMax: 1e9 });
-  expect([store.floor, store.holders()]).toEqual([96, []]);
+  expect([oldestInMemory(store), store.holders()]).toEqual([96, []]);
 
-  const items = store.follow({ hold: true, name: 'export', holdLimit: { bytes: 2500 } });
+  const items = readNamed(store, { name: 'export', holdLimit: { bytes: 2500 } });
   await insert(store, 101, 200);
   expect(store.consumers()).toMatchObject([{ offset: 0, status: 'released' }]);
-  expect(await take(items, 200)).toEqual(offsets(1, 200));
+  expect(await items.take(200)).toEqual(offsets(1, 200));
   expect(store.consumers()).toMatchObject([{ offset: 199, status: 'held' }]);
 });
 
 it('a waiting consumer whose filter skips every batch stays at the head', async () => {
   const store = await open();
-  const items = store.follow({ hold: true, name: 'export', kinds: ['delete'] });
+  const items = readNamed(store, { name: 'export', kinds: ['delete'] });
   void items.next();
   await insert(store, 1, 20);
   await eventually(() => expect(store.consumers()).toMatchObject([{ offset: 20, status: 'held' }]));
 });
 
-it('a named consumer with markers continues after a restore, and holds the new history', async () => {
+it('a named copy continues after a restore, and holds the new history', async () => {
   const store = await open();
   await insert(store, 1, 3);
   const snapshot = await store.snapshot().toBytes();
   await insert(store, 4, 5);
-  const items = store.follow({ hold: true, name: 'export', from: 5, markers: true });
-  await items.next();
+  const copy = subscribe(store, { name: 'export', initial: true, tables: ['tasks'] });
+  await copy.gets('reset tasks', 'rows 1,2,3,4,5', 'loaded tasks');
   await store.restore(snapshot);
-  expect((await items.next()).value).toMatchObject({ marker: 'reset', offset: 3 });
-  expect(store.consumers()).toMatchObject([{ offset: 4, status: 'invalid' }]);
-  const next = items.next();
+  await copy.gets('reset tasks', 'rows 1,2,3', 'loaded tasks');
+  copy.isHolding = true;
   await insert(store, 4, 30);
-  expect((await next).value).toMatchObject({ offset: 4 });
   expect(store.consumers()).toMatchObject([{ lineage: store.lineage, offset: 3, status: 'held' }]);
-  expect(store.floor).toBe(4);
+  expect(oldestInMemory(store)).toBe(4);
+  copy.resume();
 });
 
 it('a new name and later progress are saved while the store stays open', async () => {
@@ -170,10 +194,10 @@ it('a new name and later progress are saved while the store stays open', async (
     cpSync(`${folder()}/consumers`, `${dir}/consumers`);
     return (await open({}, { dir })).consumers();
   };
-  const items = store.follow({ hold: true, name: 'export' });
+  const items = readNamed(store, { name: 'export' });
   await expect.poll(positionsAfterCrash).toMatchObject([{ name: 'export', offset: 0 }]);
   await insert(store, 1, 3);
-  await take(items, 3);
+  await items.take(3);
   await expect.poll(positionsAfterCrash, { interval: 300 }).toMatchObject([{ offset: 2 }]);
 });
 
@@ -191,7 +215,7 @@ it('a closed store does not overwrite the consumer positions of the store opened
 
 it('options that are refused leave no consumer behind', async () => {
   const store = await open();
-  expect(() => store.follow({ hold: true, name: 'export', from: 7 })).toThrow(/does not exist yet/);
-  expect(() => store.follow({ hold: true, name: 'export', holdLimit: { bytes: -1 } })).toThrow(/holdLimit/);
+  await expect(readNamed(store, { name: 'export', from: 7 }).next()).rejects.toThrow(/does not exist yet/);
+  expect(() => readNamed(store, { name: 'export', holdLimit: { bytes: -1 } })).toThrow(/holdLimit/);
   expect([store.consumers(), store.holders()]).toEqual([[], []]);
 });

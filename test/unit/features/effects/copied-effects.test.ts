@@ -16,7 +16,7 @@ function withEffects(names: readonly string[]) {
 
 async function open(dir: string, ...names: readonly string[]) {
   const { sent, options } = withEffects(names);
-  const store = await openStore({ ...options, log: fileLog({ dir, fsync: 'never' }) });
+  const store = await openStore({ ...options, log: fileLog({ dir, fsync: 'never' }), environment: 'test' });
   onTestFinished(() => store.close());
   return { store, sent, states: () => store.stats().effects.map(({ state }) => state) };
 }

@@ -17,6 +17,7 @@ const openIn = (dir: string, handler: Handler) =>
     log: fileLog({ dir }),
     onError: (error: unknown) => void errors.push(error),
     effects: [mailsTo(handler, { retry: { firstMs: 1e6, maxMs: 1e6 } })],
+    environment: 'test',
   });
 
 it('an effect is paused in a copy of the folder, and keeps running in the original', async () => {

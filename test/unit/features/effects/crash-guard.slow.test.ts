@@ -56,7 +56,7 @@ class Scenario {
           if (String(error).includes('has parked')) this.errors.push(String(error));
           else onError(error);
         };
-        return openNode({ tables, events, commands, effects, ...options, onError: report });
+        return openNode({ tables, events, commands, effects, environment: 'test', ...options, onError: report });
       },
     });
     onTestFinished(() => this.cluster.close());

@@ -13,7 +13,7 @@ const retry = { firstMs: 600_000 };
 /** Opens a store whose receiver is down, and leaves deliveries due in it. */
 async function leaveDue(log: LogPlan, ids = IDS) {
   const effects = [mailsTo(() => Promise.reject(new Error('down')), { retry })];
-  const store = await openStore({ tables, events, effects, log, retain: 'all' });
+  const store = await openStore({ tables, events, effects, log, retain: 'all', environment: 'test' });
   await store.transact((tx) => ids.forEach((id) => tx.emit('Opened', { id }, { stream: id[0]! })));
   await settle();
   return store;
@@ -30,7 +30,9 @@ async function deliver(log: LogPlan, opened = <A>(opening: Promise<A>) => openin
     await settle();
     handlers.running--;
   });
-  await using store = await opened(openStore({ tables, events, effects: [mails], log, retain: 'all' }));
+  await using store = await opened(
+    openStore({ tables, events, effects: [mails], log, retain: 'all', environment: 'test' }),
+  );
   let marks = 0;
   store.changes().subscribe(({ changes }) => (marks += changes.length === 0 ? 1 : 0));
   ready.open();
@@ -53,7 +55,9 @@ it('keeps the marks of only ten suspects that wait for their retry', async () =>
   await before.close().catch(() => undefined);
   const ready = gate();
   const effects = [mailsTo(() => ready.passed.then(() => Promise.reject(new Error('down'))), { retry })];
-  await using store = await host.fireTimersUntil(openStore({ tables, events, effects, log, retain: 'all' }));
+  await using store = await host.fireTimersUntil(
+    openStore({ tables, events, effects, log, retain: 'all', environment: 'test' }),
+  );
   let writes = 0;
   store.changes().subscribe(() => writes++);
   ready.open();
@@ -82,7 +86,7 @@ describe('the attempt that raises a count to three', () => {
     const running = new Map<string, () => void>();
     const handler: Handler = (id) => new Promise<void>((resolve) => void running.set(id, resolve));
     const options = { tables, events, effects: [mailsTo(handler, { concurrency })], log: folder.log, onError() {} };
-    const store = await folder.host.fireTimersUntil(openStore(options));
+    const store = await folder.host.fireTimersUntil(openStore({ ...options, environment: 'test' }));
     const emit = (id: string) => store.transact((tx) => tx.emit('Opened', { id }, { stream: id[0]! }));
     const closing = () => {
       const closed = store.close().catch(() => undefined);

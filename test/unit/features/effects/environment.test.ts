@@ -1,38 +1,41 @@
 import { expect, it, onTestFinished } from 'vitest';
 
 import { createStore, openStore, readSnapshot, type MemoirError } from '../../../../src/entries/index.js';
+import { FOR_TOOL } from '../../../../src/entries/internal.js';
 import { sharedLog, type Writers } from '../../../../src/storage/blocks/shared-log.js';
 import { events, mailsTo, settle, tables } from '../../../support/effects/mail-effects.js';
 import { BlockMedium } from '../../../support/logs/memory-block-store.js';
 
 const logOn = (medium: BlockMedium, writers: Writers = 'many') =>
   sharedLog(() => Promise.resolve(medium.open()), { name: 'test', takeoverMs: 120, writers });
+const retain = 'all';
 
 /** A copy that cannot be detected is the same log to memoir, so these tests open one log under several names. */
-async function open(medium: BlockMedium, environment: string | undefined, writers?: Writers) {
+async function open(medium: BlockMedium, environment: string, writers?: Writers) {
   const sent: string[] = [];
   const errors: MemoirError[] = [];
   const onError = (error: unknown) => void errors.push(error as MemoirError);
   const effects = [mailsTo((id) => void sent.push(id))];
-  const store = await openStore({ tables, events, effects, environment, onError, log: logOn(medium, writers) });
+  const store = await openStore({ tables, events, effects, environment, onError, log: logOn(medium, writers), retain });
   onTestFinished(() => store.close());
   const emit = (id: string) => store.transact((tx) => tx.emit('Opened', { id }));
   return { store, errors, sent, emit, delivered: () => store.effects.idle().then(() => sent) };
 }
 
-/** A log with a mail that is due. */
+/** A log with a mail that is due. Without an environment, it is written as by 0.12, which did not require one. */
 async function logOf(environment: string | undefined, writers?: Writers): Promise<BlockMedium> {
   const medium = new BlockMedium();
   const effects = [mailsTo(() => Promise.reject(new Error('down')), { retry: { firstMs: 1e6, maxMs: 1e6 } })];
   const log = logOn(medium, writers);
-  await using store = await openStore({ tables, events, effects, environment, log, onError: () => undefined });
+  const options = { tables, events, effects, environment, log, retain, onError: () => undefined } as const;
+  await using store = await openStore({ ...options, [FOR_TOOL]: environment === undefined } as typeof options);
   await store.transact((tx) => tx.emit('Opened', { id: 'due' }));
   return medium;
 }
 
-it.each(['staging', undefined])('runs no effects of a production log if opened as %s', async (name) => {
+it('runs no effects of a production log if opened as staging', async () => {
   const medium = await logOf('production');
-  const other = await open(medium, name);
+  const other = await open(medium, 'staging');
   await other.emit('later');
   await expect(other.delivered()).rejects.toThrow('the log belongs to the environment "production"');
   await expect(other.store.effects.resume('mails', { from: 'latest' })).rejects.toThrow('confirmEnvironment');
@@ -47,7 +50,9 @@ it.each(['staging', undefined])('runs no effects of a production log if opened a
 it.each(['one', 'many'] as const)('records the environment in an existing log with %s writers', async (writers) => {
   const medium = await logOf(undefined, writers);
   const withoutEffects = { tables, events, onError: () => undefined };
-  await (await openStore({ ...withoutEffects, environment: 'production', log: logOn(medium, writers) })).close();
+  await (
+    await openStore({ ...withoutEffects, environment: 'production', log: logOn(medium, writers), retain })
+  ).close();
   const staging = await open(medium, 'staging', writers);
   await expect(staging.delivered()).rejects.toMatchObject({ code: 'LineageChanged' });
   await staging.store.close();
@@ -55,23 +60,16 @@ it.each(['one', 'many'] as const)('records the environment in an existing log wi
   expect([await own.delivered(), own.errors]).toEqual([['due'], []]);
 });
 
-it('moves effects from a running process without an `environment` to the first process with one', async () => {
-  const medium = await logOf(undefined);
-  const old = await open(medium, undefined);
-  await old.delivered();
-  const named = await open(medium, 'production');
-  await named.emit('later');
-  expect([await named.delivered(), old.sent]).toEqual([['later'], ['due']]);
-  expect(old.errors).toMatchObject([{ reason: 'EnvironmentDiffers' }]);
+it('refuses effects without an `environment`', async () => {
+  await expect(open(await logOf('production'), undefined as never)).rejects.toThrow('is required for effects');
 });
 
 it.each([
   { name: 'staging', from: 'latest', wanted: ['new'] },
   { name: 'renamed', from: 'earliest', wanted: ['due', 'new'] },
-  { name: undefined, from: 'earliest', wanted: ['due', 'new'] },
 ] as const)('pauses effects as in a copy once the environment $name is confirmed', async ({ name, from, wanted }) => {
   const medium = await logOf('production');
-  await using script = await openStore({ tables, events, environment: name, log: logOn(medium) });
+  await using script = await openStore({ tables, events, environment: name, log: logOn(medium), retain });
   await script.confirmEnvironment();
   const first = await open(medium, name);
   await expect(first.delivered()).rejects.toThrow('store.effects.resume');

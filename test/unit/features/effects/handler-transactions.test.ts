@@ -19,7 +19,14 @@ describe.each(['transact', 'transactAsync'] as const)('a handler that calls %s',
       if (awaits) await written;
     };
     const log = new MemoryMedium().plan();
-    await using store = await openStore({ tables, events, effects: [mailsTo(handler)], log, onError });
+    await using store = await openStore({
+      tables,
+      events,
+      effects: [mailsTo(handler)],
+      log,
+      onError,
+      environment: 'test',
+    });
     await store.transact((tx) => tx.emit('Opened', { id: 't1' }));
     await store.effects.idle();
     expect(await warnings()).toMatchObject(expected);

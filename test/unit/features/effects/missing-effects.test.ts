@@ -9,7 +9,7 @@ import { BlockMedium } from '../../../support/logs/memory-block-store.js';
 import { MemoryMedium } from '../../../support/logs/memory-byte-log.js';
 
 const failing = mailsTo(() => Promise.reject(new Error('down')), { retry: { firstMs: 1e7, maxMs: 1e7 } });
-const old = { tables, events, effects: [failing], retain: 'all', onError() {} } as const;
+const old = { tables, events, effects: [failing], retain: 'all', environment: 'test', onError() {} } as const;
 const missing = { reason: 'EffectMissing', effect: 'mails' };
 
 function shared(writers: 'one' | 'many') {

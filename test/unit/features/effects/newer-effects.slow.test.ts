@@ -45,7 +45,13 @@ function newSharedLog(writers: 'one' | 'many') {
 }
 
 async function open(log: object, options: Release, further = {}) {
-  const store = await openStore({ ...options, log: log as SharedLogPlan, retain: 'all', ...further });
+  const store = await openStore({
+    ...options,
+    log: log as SharedLogPlan,
+    retain: 'all',
+    environment: 'test',
+    ...further,
+  });
   onTestFinished(() => store.close());
   return store;
 }

@@ -30,6 +30,7 @@ const openWith = (
     onError,
     effects: [mailsTo(handler, { retry: { firstMs: 1e6, maxMs: 1e6 } })],
     log: medium.plan(),
+    environment: 'test',
     ...options,
   });
 type Store = Awaited<ReturnType<typeof openWith>>;

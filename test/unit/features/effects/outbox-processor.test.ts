@@ -26,7 +26,14 @@ describe('an effect', () => {
   it('starts no attempt after the log has failed, and continues when the store is reopened', async () => {
     const medium = new MemoryMedium();
     const open = (handler: Handler) =>
-      openStore({ tables, events, log: medium.plan(), onError() {}, effects: [mailsTo(handler, { concurrency: 1 })] });
+      openStore({
+        tables,
+        events,
+        log: medium.plan(),
+        onError() {},
+        effects: [mailsTo(handler, { concurrency: 1 })],
+        environment: 'test',
+      });
     const sent: string[] = [];
     const store = await open(async (id): Promise<void> => {
       sent.push(id);

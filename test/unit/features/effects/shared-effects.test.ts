@@ -12,7 +12,15 @@ afterEach(() => expect(errors.splice(0)).toEqual([]));
 
 const openOn = async (blocks: BlockStore, handler: Handler, options: Partial<SharedLogOptions> = {}) => {
   const log = sharedLog(() => Promise.resolve(blocks), { name: 'test', takeoverMs: 120, ...options });
-  const store = await openStore({ tables, events, effects: [mailsTo(handler)], log, retain: 'all', onError });
+  const store = await openStore({
+    tables,
+    events,
+    effects: [mailsTo(handler)],
+    log,
+    retain: 'all',
+    onError,
+    environment: 'test',
+  });
   onTestFinished(() => store.close());
   return store;
 };
@@ -35,7 +43,15 @@ const openMortal = async (blocks: BlockStore, handler: Handler, options: Partial
     },
   });
   const log = sharedLog(() => Promise.resolve(connection), { name: 'test', ...options });
-  const store = await openStore({ tables, events, effects: [mailsTo(handler)], log, onError: () => undefined });
+  const store = await openStore({
+    tables,
+    events,
+    effects: [mailsTo(handler)],
+    log,
+    onError: () => undefined,
+    environment: 'test',
+    retain: 'all',
+  });
   onTestFinished(async () => {
     ended.open();
     await store.close();

@@ -12,7 +12,7 @@ let dir: string;
 beforeEach(() => void (dir = testFolder()));
 
 const openNewer = (options: Partial<FileLogOptions> = {}) =>
-  openStore({ tables, events, log: fileLog({ dir, ...options }) });
+  openStore({ tables, events, log: fileLog({ dir, ...options }), retain: options.keep ?? 'all' });
 
 describe('an event that the program does not define', () => {
   it.each([
@@ -24,7 +24,7 @@ describe('an event that the program does not define', () => {
     await newer.transact((tx) => tx.emit('Done', { by: 'bob' }, { stream: 'a' }));
     await newer.close();
 
-    const older = await openStore({ tables, log: fileLog({ dir, ...options }) });
+    const older = await openStore({ tables, log: fileLog({ dir, ...options }), retain: options.keep ?? 'all' });
     await older.transact((tx) => tx.tasks.insert({ id: '1' }));
     await older.saveSnapshot();
     await older.transact((tx) => tx.tasks.insert({ id: '2' }));

@@ -15,7 +15,7 @@ const newer = { tasks: table(Newer, { primaryKey: 'id' }) };
 let dir: string;
 beforeEach(() => void (dir = testFolder()));
 
-const options = () => ({ log: fileLog({ dir, keep: { batches: 2 } }), stateHash: true });
+const options = () => ({ log: fileLog({ dir, keep: { batches: 2 } }), retain: { batches: 2 }, stateHash: true });
 const openOlder = (more = {}) => openStore({ tables: older, ...options(), ...more });
 const openNewer = () => openStore({ tables: newer, ...options() });
 const full = (id: string) => ({ id, was: 'low' as const, level: 'high' as const, tags: [{ name: `tag of ${id}` }] });

@@ -12,10 +12,10 @@ const notes = table(t.strict({ task: t.string, at: t.Int, text: t.string }), { p
 let dir: string;
 beforeEach(() => void (dir = testFolder()));
 
-const log = (keep = 1) => fileLog({ dir, keep: { batches: keep } });
+const stored = (batches = 1) => ({ log: fileLog({ dir, keep: { batches } }), retain: { batches } });
 /** A program that knows both tables, and one that knows only `tasks`. */
-const openNewer = (more = {}) => openStore({ tables: { tasks, notes }, log: log(), stateHash: true, ...more });
-const openOlder = (more = {}) => openStore({ tables: { tasks }, log: log(), stateHash: true, ...more });
+const openNewer = (more = {}) => openStore({ tables: { tasks, notes }, ...stored(), stateHash: true, ...more });
+const openOlder = (more = {}) => openStore({ tables: { tasks }, ...stored(), stateHash: true, ...more });
 const readAvro = (bytes: Uint8Array) => readSnapshot(bytes, { codec: avro });
 const note = (at: number, text = `note ${at}`) => ({ task: 't1', at, text });
 
@@ -63,7 +63,7 @@ describe('a table that the program does not define', () => {
 
   it('is invisible to the program', async () => {
     await writeNotes();
-    const store = await openOlder({ log: log(100) });
+    const store = await openOlder({ ...stored(100) });
     expect(Object.keys(store.stats().tables)).toEqual(['tasks']);
     expect('notes' in store.now()).toBe(false);
     const seen: unknown[] = [];
@@ -136,7 +136,7 @@ describe('a table that the program does not define', () => {
       t.partial({ text: t.string }),
     ]);
     const wider = table(Note, { primaryKey: ['task', 'at'], fields: { level: { default: 0 } } });
-    const openNewest = () => openStore({ tables: { tasks, notes: wider }, log: log() });
+    const openNewest = () => openStore({ tables: { tasks, notes: wider }, ...stored() });
     const newest = await openNewest();
     await newest.transact((tx) => tx.notes.insert({ task: 't1', at: 7, level: 5 }));
     await newest.close();

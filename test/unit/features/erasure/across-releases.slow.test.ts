@@ -1,3 +1,4 @@
+import avsc from 'avsc';
 import { describe, expect, it } from 'vitest';
 import * as z from 'zod';
 
@@ -6,10 +7,12 @@ import { dataIn, emit, put, releaseFolder, rowsOf, rowsWith, text } from '../../
 import type { Row, Store } from '../../../model/harness/store-types.js';
 import { allowWarnings } from '../../../support/assertions/warnings.js';
 
-allowWarnings('ErasureIncomplete');
+// A stored field that is added again, to declare it as personal, causes `NameSuspicious`.
+allowWarnings('ErasureIncomplete', 'NameSuspicious');
 
 const users = (fields: z.ZodRawShape, options?: object) => ({ tables: { users: rowsWith(fields, options) } });
 const erase = (options?: object) => (store: Store) => store.erase({ table: 'users', key: 'u1' }, options);
+const impersonal = { personal: [] };
 const save = (store: Store) => store.saveSnapshot();
 
 describe.each([
@@ -78,18 +81,12 @@ describe.each([
     ['migrated away', { migrate: { users: { 2: ({ id }: Row) => ({ id }) } } }],
   ])('of a row searches for the texts of a field that was %s, unless another row shares them', async (_how, more) => {
     const { run } = releaseFolder(snapshots);
-    const events = { Shipped: z.object({ note: z.string() }) };
     const rows = put('users', { id: 'u1', street: 'Mill Lane 4', city: 'York' }, { id: 'u2', city: 'York' });
-    await run(
-      { ...users({ street: text, city: text }), events },
-      rows,
-      emit('Shipped', { note: 'Mill Lane 4' }),
-      emit('Shipped', { note: 'York' }),
-    );
-    expect(await run({ ...users({}), events, ...more }, erase(), dataIn('s'))).toEqual([
-      { note: 'erased' },
-      { note: 'York' },
-    ]);
+    const note = (value: string) => (store: Store) =>
+      store.transact(() => undefined, { evenEmpty: true, meta: { note: value } });
+    await run(users({ street: text, city: text }), rows, note('Mill Lane 4'), note('York'));
+    const notes = (store: Store) => [2, 3].map((offset) => store.batch(offset).meta['note']);
+    expect(await run({ ...users({}), ...more }, erase(), notes)).toEqual(['erased', 'York']);
   });
 
   it('is refused unless a field and the copy that an alias makes of it get the same replacement', async () => {
@@ -134,7 +131,11 @@ describe.each([
 
   it('erases unknown fields of events that are stored with streamsAsState', async () => {
     const { run, bytes } = releaseFolder(snapshots);
-    const withType = (Sent: z.ZodType) => ({ ...users({ name: text }), streamsAsState: true, events: { Sent } });
+    const withType = (data: z.ZodObject) => ({
+      ...users({ name: text }),
+      streamsAsState: true,
+      events: { Sent: event(data, impersonal) },
+    });
     await run(
       withType(z.object({ to: text })),
       put('users', { id: 'u1', name: 'SECRET' }),
@@ -149,7 +150,7 @@ describe.each([
     const withTypes = (events: object) => ({
       ...users({ name: text }),
       streamsAsState,
-      events: { Other: z.object({}), ...events },
+      events: { Other: event(z.object({}), impersonal), ...events },
     });
 
     it('is refused if a migration step would fail on the replacement, or the release lacks the step', async () => {
@@ -162,8 +163,11 @@ describe.each([
       );
       const Linked = event(z.object({ host: z.string() }), {
         migrate: { 2: (data: { url: string }) => ({ host: new URL(data.url).host }) },
+        ...impersonal,
       });
-      await expect(run(withTypes({ Linked }), erase())).rejects.toThrow(/a migration step fails.*Nothing was erased/);
+      await expect(run(withTypes({ Linked }), erase({ texts: [url] }))).rejects.toThrow(
+        /a migration step fails.*Nothing was erased/,
+      );
       await expect(run(withTypes({}), erase())).rejects.toMatchObject({ reason: 'ReleaseTooOld', event: 'Linked' });
       expect(bytes()).not.toContain('"erased"');
       expect(await run(withTypes({ Linked }), dataIn('s'))).toEqual([{ host: 'example.org' }]);
@@ -179,10 +183,93 @@ describe.each([
       );
       const Greeted = event(z.object({ name: text }), {
         migrate: { 2: ({ first, last }: Record<string, string>) => ({ name: `${first} ${last}` }) },
+        ...impersonal,
       });
-      await expect(run(withTypes({ Greeted }), erase())).rejects.toThrow('composes an erased text');
+      await expect(run(withTypes({ Greeted }), erase({ texts: ['Ada Lovelace'] }))).rejects.toThrow(
+        'composes an erased text',
+      );
       await run(withTypes({ Greeted }), erase({ texts: ['Ada', 'Lovelace'] }));
       expect(await run(withTypes({ Greeted }), dataIn('s'))).toEqual([{ name: 'erased erased' }]);
+    });
+
+    describe('of a personal field that a migration step computes', () => {
+      const REFUSAL = /computes a personal field. Nothing was erased. Declare the stored fields that the step reads/;
+      const who = z.string();
+      const joined = (shape: z.ZodRawShape, step: (data: never) => Row, fields: Row, from?: Row) => {
+        const personal = { table: 'users', key: 'who', fields, from };
+        return withTypes({ Joined: event(z.object({ who, ...shape }), { migrate: { 2: step }, personal } as never) });
+      };
+      /** No row has the values of the events, so a search for texts cannot find them. */
+      async function folderWith(shape: z.ZodRawShape, own: Row, others: Row) {
+        const folder = releaseFolder(snapshots);
+        const older = withTypes({ Joined: z.object({ who, ...shape }) });
+        const events = [emit('Joined', { who: 'u1', ...own }), emit('Joined', { who: 'u2', ...others })];
+        await folder.run(older, put('users', { id: 'u1', name: 'nickname' }), ...events);
+        return folder;
+      }
+
+      it.each([
+        ['the row', {}, 'erased'],
+        ['a field', { fields: { name: 'none' } }, 'u1'],
+      ])('is refused for %s until all fields that the step reads are declared', async (_what, options, key) => {
+        const parts = { first: text, last: text };
+        const own = { first: 'SECRET-1', last: 'SECRET-2' };
+        const { run, bytes } = await folderWith(parts, own, { first: 'Bob', last: 'Kahn' });
+        const step = (data: Record<string, string>) => ({ ...data, name: `${data['first']} ${data['last']}` });
+        const name = { name: 'a b' };
+        const computing = (data: Record<string, string>) => ({ who: data['who'], name: step(data).name });
+        await expect(run(joined({ name: text }, computing, name), erase(options))).rejects.toThrow(REFUSAL);
+        const shape = { name: text, ...parts };
+        const half = joined(shape, step, { ...name, first: 'a' }, { first: 'name' });
+        await expect(run(half, erase(options))).rejects.toThrow(REFUSAL);
+        expect(bytes()).toContain('SECRET-1');
+
+        const whole = joined(shape, step, { ...name, first: 'a', last: 'b' }, { first: 'name', last: 'name' });
+        expect(await run(whole, erase(options))).toMatchObject({ isComplete: true });
+        expect(bytes()).not.toContain('SECRET');
+        expect(await run(whole, dataIn('s'))).toMatchObject([{ who: key, name: 'a b' }, { name: 'Bob Kahn' }]);
+      });
+
+      it('is refused if the step fails on a replacement', async () => {
+        const { run, bytes } = await folderWith({ url: text }, { url: 'https://SECRET.org' }, { url: 'https://b.org' });
+        const step = (data: Row) => ({ who: data['who'], host: new URL(data['url'] as string).host });
+        const declaring = (url: string) => joined({ host: text, url: text }, step, { host: 'none', url });
+        await expect(run(declaring('none'), erase())).rejects.toThrow(REFUSAL);
+        await run(declaring('https://none'), erase());
+        expect(bytes()).not.toContain('SECRET');
+      });
+
+      it('erases a number that the step does not pass on', async () => {
+        const { run, bytes } = await folderWith({ grams: z.int() }, { grams: 71_234_000 }, { grams: 80_000 });
+        const step = (data: { who: string; grams: number }) => ({ who: data.who, kg: data.grams / 1000 });
+        await expect(run(joined({ kg: z.int() }, step, { kg: 0 }), erase())).rejects.toThrow(REFUSAL);
+        const stored = streamsAsState
+          ? '71234000'
+          : avsc.Type.forSchema('long').toBuffer(71_234_000).toString('latin1');
+        expect(bytes()).toContain(stored);
+        const declared = joined({ kg: z.int(), grams: z.int().optional() }, step, { kg: 0, grams: 0 });
+        expect(await run(declared, erase(), dataIn('s'))).toMatchObject([{ kg: 0 }, { kg: 80 }]);
+        expect(bytes()).not.toContain(stored);
+      });
+
+      it('erases a field that was required only with a replacement other than `undefined`', async () => {
+        const { run, bytes } = await folderWith({ first: z.string() }, { first: 'SECRET' }, { first: 'Bob' });
+        const step = (data: Row) => ({ who: data['who'], name: data['first'] });
+        const declaring = (by?: string) => joined({ name: text, first: text }, step, { name: by, first: by });
+        await expect(run(declaring(undefined), erase())).rejects.toThrow('does not allow one of the new values');
+        expect(await run(declaring(''), erase(), dataIn('s'))).toMatchObject([{ name: '' }, { name: 'Bob' }]);
+        expect(bytes()).not.toContain('SECRET');
+      });
+
+      it('erases a field whose type the step changes, with a replacement of the stored type', async () => {
+        const { run, bytes } = await folderWith({ home: text }, { home: 'SECRET' }, { home: 'Rome' });
+        const step = (data: Row) => (data['home'] === '' ? data : { ...data, home: { city: data['home'] } });
+        const home = z.object({ city: text });
+        await expect(run(joined({ home }, step, { home: {} }), erase())).rejects.toThrow(REFUSAL);
+        const declared = joined({ home: z.union([home, z.string()]) }, step, { home: '' });
+        expect(await run(declared, erase(), dataIn('s'))).toMatchObject([{ home: '' }, { home: { city: 'Rome' } }]);
+        expect(bytes()).not.toContain('SECRET');
+      });
     });
   });
 });

@@ -23,11 +23,14 @@ const balances = (version: number) =>
     },
   });
 
+/** An erasure removes versions only from the recorded past. */
+const projectionPast = 'recorded';
+
 /** Sam posts the amounts from batch 3 on. Then the fold is corrected, and he posts 7. */
 async function ledger(amounts: readonly number[]) {
   const warnings: unknown[] = [];
   const onError = (error: unknown): void => void warnings.push((error as MemoirError).path);
-  const store = createStore({ tables, events, projections: [balances(1)], onError });
+  const store = createStore({ tables, events, projections: [balances(1)], projectionPast, onError });
   const post = (by: string, cents: number) =>
     store.transact((tx) => tx.emit('Posted', { by, name: `${by} Example`, cents }));
   store.transact((tx) => tx.people.insert({ id: 'pat', name: 'pat Example' }));
@@ -102,7 +105,7 @@ describe('an erasure after a fold has changed', () => {
     await erase();
     const handler = serve(store, {
       authenticate: () => ({ user: { id: 'auditor' } }),
-      access: { balances: { read: () => true } },
+      access: { balances: { read: () => true, past: true } },
     });
     onTestFinished(() => handler.close());
     const response = await handler(new Request('http://localhost/tables/balances/history?key=sam'));
@@ -111,7 +114,7 @@ describe('an erasure after a fold has changed', () => {
 
   it('leaves a replica and a background projection with the same versions', async () => {
     const { store, erase } = await ledger([1, -2]);
-    using replica = openReplica({ tables, events, projections: [balances(2)], onError() {} });
+    using replica = openReplica({ tables, events, projections: [balances(2)], projectionPast, onError() {} });
     using follower = await store.project(balances(2));
     void replica.follow(store);
     await replica.store.waitFor(store.head);

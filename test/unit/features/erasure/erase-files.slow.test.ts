@@ -21,7 +21,11 @@ import { allowWarnings } from '../../../support/assertions/warnings.js';
 allowWarnings('ErasureIncomplete', 'CheckSkipped');
 
 const people = table(t.strict({ id: t.string, email: t.string, age: t.Int }), { primaryKey: 'id' });
-const events = { Greeted: t.strict({ email: t.string }) };
+const ownerOf = ({ email }: { email: string }) => (email.includes('@') ? `p${email.split('@')[0]!.at(-1)}` : undefined);
+const Greeted = event(t.strict({ email: t.string }), {
+  personal: { table: 'people', key: ownerOf, fields: { email: 'erased' } },
+});
+const events = { Greeted };
 const greetings = projection({
   name: 'greetings',
   version: 1,
@@ -39,7 +43,8 @@ beforeEach(() => {
 
 const logOf = (options: Partial<FileLogOptions> = {}) =>
   fileLog({ dir, segmentBytes: 8000, host: { disk: fastDisk }, ...options });
-const open = (options: Partial<FileLogOptions> = {}) => openStore({ ...definitions, log: logOf(options) });
+const open = (options: Partial<FileLogOptions> = {}) =>
+  openStore({ ...definitions, log: logOf(options), retain: options.keep ?? 'all' });
 type People = Awaited<ReturnType<typeof open>>;
 
 /** Ten people with addresses, each changed and greeted, with snapshots in between. */
@@ -126,7 +131,7 @@ describe('a store that opens its log without the whole history in memory', () =>
     await fill(first);
     await first.close();
     await using store = await open(options);
-    expect(store.floor).toBeGreaterThan(30);
+    expect(store.stats().log.batches).toBeLessThan(10);
     const erasing = store.erase({ table: 'people', key: 'p1' }, { fields: { email: 'nobody@example.org' } });
     // More than `keep` retains, one of which gives the row yet another address.
     for (let i = 0; i < 20; i++)
@@ -259,7 +264,7 @@ describe('a log that several processes share', () => {
   it('is not rewritten, but can be replaced by its own state', async () => {
     const medium = new BlockMedium();
     const log = sharedLog(() => Promise.resolve(medium.open()), { name: 'test' });
-    await using store = await openStore({ tables: { people }, log });
+    await using store = await openStore({ tables: { people }, log, retain: 'all' });
     const target = { table: 'people', key: 'p1' } as const;
     await expect(store.erase(target)).rejects.toMatchObject({
       code: 'OptionInvalid',
@@ -279,7 +284,14 @@ describe('a log that several processes share', () => {
 
 describe('a log of which little is in memory', () => {
   it('refolds projections from the files, and refuses their incomplete past states after a restart', async () => {
-    const openShort = () => openStore({ ...definitions, keep: { batches: 3 }, log: logOf({ segmentBytes: 2 ** 20 }) });
+    const openShort = () =>
+      openStore({
+        ...definitions,
+        projectionPast: 'recorded',
+        keep: { batches: 3 },
+        retain: 'all',
+        log: logOf({ segmentBytes: 2 ** 20 }),
+      });
     const store = await openShort();
     await fill(store);
     const target = { table: 'people', key: 'p3' } as const;
@@ -298,7 +310,8 @@ describe('a log of which little is in memory', () => {
   });
 
   it('is erased while others write and a projection follows far behind', async () => {
-    await using store = await openStore({ ...definitions, retain: 'all', keep: { batches: 1 }, log: logOf() });
+    const options = { projectionPast: 'recorded', retain: 'all', keep: { batches: 1 } } as const;
+    await using store = await openStore({ ...definitions, ...options, log: logOf() });
     await fill(store);
     using follower = await store.project(greetings, { batches: 1 });
     const erasing = store.erase({ table: 'people', key: 'p3' });

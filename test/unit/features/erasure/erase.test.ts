@@ -1,76 +1,23 @@
 import * as t from 'io-ts';
-import { createStore, effects, openReplica, projection, table } from 'memoir';
+import { createStore, effects, event, openReplica, table } from 'memoir';
 import { describe, expect, it } from 'vitest';
 import { allowWarnings, collectWarnings } from '../../../support/assertions/warnings.js';
+import {
+  ada,
+  contentOf,
+  copies,
+  createShop,
+  customers,
+  events,
+  old,
+  tables,
+} from '../../../support/stores/mailing-shop.js';
 
 allowWarnings('ErasureIncomplete');
-
-const Customer = t.intersection([
-  t.strict({ id: t.string, name: t.string, email: t.string, status: t.keyof({ active: null, gone: null }) }),
-  t.partial({ phone: t.string }),
-]);
-const customers = table(Customer, { primaryKey: 'id', indexes: { byEmail: { on: ['email'], unique: true } } });
-const tickets = table(t.strict({ id: t.string, customer: t.string, text: t.string }), {
-  primaryKey: 'id',
-  references: { customer: { fields: ['customer'], to: () => customers, onDelete: 'cascade' } },
-});
-const tables = { customers, tickets };
-const events = { MailSent: t.strict({ to: t.string, text: t.string }), Counted: t.strict({ status: t.string }) };
-const contacts = table(t.strict({ id: t.string, address: t.string, writes: t.Int }), { primaryKey: 'id' });
-const mails = table(t.strict({ to: t.string, last: t.string }), { primaryKey: 'to' });
-const copies = projection({
-  name: 'copies',
-  version: 1,
-  sources: { customers },
-  events,
-  tables: { contacts, mails },
-  on: {
-    changes: {
-      customers: (tx, { key, after }) => {
-        if (after === undefined) tx.contacts.delete(key);
-        else {
-          const writes = (tx.contacts.get(key)?.writes ?? 0) + 1;
-          tx.contacts.put({ id: key, address: `<${after.email}>`, writes });
-        }
-      },
-    },
-    MailSent: (tx, { data }) => void tx.mails.put({ to: data.to, last: data.text }),
-  },
-});
 
 interface Address {
   readonly Address: unique symbol;
 }
-
-const ada = 'ada@example.org';
-const old = 'ada@old.example';
-
-function createShop() {
-  const store = createStore({ tables, events, projections: [copies], stateHash: true });
-  store.transact(
-    (tx) => {
-      tx.customers.insert({ id: 'c1', name: 'Ada', email: old, status: 'active', phone: '555-0100' });
-      tx.customers.insert({ id: 'c2', name: 'Ada', email: 'other@example.org', status: 'active' });
-    },
-    { id: `signup ${old}`, meta: { actor: old } },
-  );
-  store.transact((tx) => tx.customers.update('c1', { email: ada }));
-  store.transact((tx) => {
-    tx.tickets.insert({ id: 't1', customer: 'c1', text: `call ${ada}` });
-    tx.emit('MailSent', { to: ada, text: `Dear Ada, <${ada}> is confirmed` }, { stream: `mails ${ada}` });
-    tx.emit('MailSent', { to: `x${ada}`, text: 'for somebody else' }, { stream: 'mails' });
-    tx.emit('Counted', { status: 'active' });
-  });
-  return store;
-}
-
-/** All that a store in memory can return, as text. */
-const contentOf = (store: ReturnType<typeof createShop>): string =>
-  JSON.stringify([
-    [...store.now().customers.scan(), ...store.now().contacts.scan(), ...store.now().mails.scan()],
-    Array.from({ length: store.head }, (_, i) => [store.batch(i + 1), [...store.asOf(i + 1).customers.scan()]]),
-    store.history('customers', 'c1'),
-  ]);
 
 describe('erasing fields of a row', () => {
   it('replaces all of their values in the present state and in the history', async () => {
@@ -98,7 +45,7 @@ describe('erasing fields of a row', () => {
     store.check();
   });
 
-  it('replaces old texts in events, metadata, ids, streams and projections, but not parts of other words', async () => {
+  it('replaces the values in events, metadata, ids, streams and projections, but no parts of words', async () => {
     const store = createShop();
     const { batches, remaining } = await store.erase(
       { table: 'customers', key: 'c1' },
@@ -106,10 +53,11 @@ describe('erasing fields of a row', () => {
     );
     expect(batches).toEqual([1, 2, 3]);
     expect(store.batch(1)).toMatchObject({ id: undefined, meta: { actor: 'gone@example.org' } });
+    expect(store.batch(3).meta).toEqual({ note: `<gone@example.org>, not x${ada}` });
     const [mail, other, counted] = store.batch(3).events;
     expect(mail).toEqual({
       type: 'MailSent',
-      data: { to: 'gone@example.org', text: 'Dear Ada, <gone@example.org> is confirmed' },
+      data: { to: 'gone@example.org', text: '' },
       stream: undefined,
       position: undefined,
     });
@@ -118,7 +66,7 @@ describe('erasing fields of a row', () => {
     expect([...store.stream(`mails ${ada}`).read()]).toEqual([]);
     expect(store.now().contacts.get('c1')).toEqual({ id: 'c1', address: '<gone@example.org>', writes: 3 });
     expect([...store.now().mails.scan()]).toEqual([
-      { to: 'gone@example.org', last: 'Dear Ada, <gone@example.org> is confirmed' },
+      { to: 'gone@example.org', last: '' },
       { to: `x${ada}`, last: 'for somebody else' },
     ]);
     expect(() => store.asOf(2).contacts).toThrow('incomplete at offset 2');
@@ -127,7 +75,8 @@ describe('erasing fields of a row', () => {
     expect(store.lastBatch()).toMatchObject({
       meta: { actor: 'admin', erases: { table: 'customers', key: 'c1', fields: ['email'] } },
     });
-    expect(store.transact(() => undefined, { id: `signup ${old}` })).toMatchObject({ appended: false });
+    const again = store.transact(() => undefined, { id: `signup ${old}`, evenEmpty: false });
+    expect(again).toMatchObject({ appended: false });
     store.check();
   });
 
@@ -346,15 +295,19 @@ describe('a store from which values are erased', () => {
   it('refuses a replacement that does not fit an event, and changes nothing', async () => {
     const isAddress = (value: string): value is t.Branded<string, Address> => value.includes('@');
     const Address = t.brand(t.string, isAddress, 'Address');
-    const store = createStore({ tables: { customers }, events: { MailSent: t.strict({ to: Address }) } });
+    const MailSent = event(t.strict({ to: Address }), { personal: [] });
+    const store = createStore({ tables: { customers }, events: { MailSent } });
     store.transact((tx) => {
       tx.customers.insert({ id: 'c1', name: 'Ada', email: ada, status: 'active' });
       tx.emit('MailSent', { to: ada as t.Branded<string, Address> });
     });
     const target = { table: 'customers', key: 'c1' } as const;
-    await expect(store.erase(target)).rejects.toMatchObject({ code: 'EventInvalid', event: 'MailSent' });
+    await expect(store.erase(target, { texts: [ada] })).rejects.toMatchObject({
+      code: 'EventInvalid',
+      event: 'MailSent',
+    });
     expect([store.head, store.batch(1).events[0]?.data.to]).toEqual([1, ada]);
-    await store.erase(target, { fields: { email: 'nobody@example.org' } });
+    await store.erase(target, { fields: { email: 'nobody@example.org' }, texts: [ada] });
     await store.erase(target, { texts: [] });
     expect(store.batch(1).events[0]?.data.to).toBe('nobody@example.org');
     store.check();

@@ -1,7 +1,7 @@
 import * as t from 'io-ts';
 import { describe, expect, it, onTestFinished } from 'vitest';
 
-import { createStore, table } from '../../../../src/entries/index.js';
+import { createStore, event, table } from '../../../../src/entries/index.js';
 import { allowWarnings } from '../../../support/assertions/warnings.js';
 
 allowWarnings('ErasureMissed');
@@ -10,7 +10,10 @@ const row = table(t.strict({ id: t.string }), { primaryKey: 'id' });
 const ADA = { table: 'users', key: 'ada' } as const;
 
 function open() {
-  const store = createStore({ tables: { users: row, notes: row }, events: { Seen: t.strict({}) } });
+  const store = createStore({
+    tables: { users: row, notes: row },
+    events: { Seen: event(t.strict({}), { personal: [] }) },
+  });
   onTestFinished(() => store.close());
   store.transact((tx) => tx.users.insert({ id: 'ada' }));
   return store;

@@ -1,5 +1,6 @@
 import * as t from 'io-ts';
 import { describe, expect, it, onTestFinished } from 'vitest';
+import * as z from 'zod';
 
 import { commandOn } from '../../../../src/entries/commands.js';
 import {
@@ -12,6 +13,8 @@ import {
   type PersonalFields,
 } from '../../../../src/entries/index.js';
 import { serve, sessionTables } from '../../../../src/entries/server.js';
+import type { Store } from '../../../model/harness/store-types.js';
+import { dataIn, emit, put, releaseFolder, rowsWith, text } from '../../../support/stores/releases.js';
 
 const customers = table(t.strict({ id: t.number, name: t.string, born: t.number }), { primaryKey: 'id' });
 const orders = table(t.strict({ id: t.string, customer: t.number, street: t.string, product: t.string }), {
@@ -29,14 +32,14 @@ const Shipment = t.strict({ customer: t.number, order: t.string, street: t.strin
 const events = {
   Shipped: event(Shipment, { personal: { table: 'customers', key: 'customer', fields: { street: '' } } }),
   Returned: event(Shipment, { personal: [] }),
-  Noted: t.strict({ text: t.string }),
-  Registered: t.strict({ customer: t.number, born: t.number }),
-  Called: t.strict({ customer: t.number, name: t.string, by: t.keyof({ phone: null }), isUrgent: t.boolean }),
+  Noted: event(t.strict({ text: t.string }), { personal: [] }),
 };
 
 const ADA = { table: 'customers', key: 701 } as const;
 const STREET = '4 Sample Lane';
 const SHIPMENT = { customer: 701, order: 'order-1', street: STREET, product: 'Blue Lamp' };
+/** Has the key of the row and a number, and `personalMeta` does not declare it. */
+const REGISTERED = { evenEmpty: true, meta: { customer: 701, born: 1815 } };
 const CHECKED = { allowIncomplete: true };
 
 /** Has Ada with an order of a product that nobody else has bought, in two batches. */
@@ -56,8 +59,8 @@ describe('the receipt of an erasure', () => {
   it('is complete if the personal fields are declared, whatever else the data have', async () => {
     const { store, warnings } = open();
     store.transact((tx) => tx.emit('Shipped', SHIPMENT, { stream: 'order-1' }), { meta: { actor: 'clerk' } });
-    store.transact((tx) => tx.emit('Registered', { customer: 702, born: 1906 }));
-    store.transact((tx) => tx.emit('Called', { customer: 701, name: 'Ada Example', by: 'phone', isUrgent: true }));
+    store.transact(() => undefined, { ...REGISTERED, meta: { customer: 702, born: 1906 } });
+    store.transact(() => undefined, { ...REGISTERED, meta: { customer: 701, name: 'Ada Example', isUrgent: true } });
     expect(await store.erase(ADA)).toMatchObject({ isComplete: true, unsure: [], undeclared: [], historyFrom: 1 });
     expect(store.batch(3).events[0]!.data).toEqual({ ...SHIPMENT, street: '' });
     expect(warnings).toEqual([]);
@@ -65,7 +68,7 @@ describe('the receipt of an erasure', () => {
 
   it('lists where the texts of cascaded rows stay, and replaces none', async () => {
     const { store } = open();
-    store.transact((tx) => tx.emit('Noted', { text: 'Go to 4 SAMPLE LANE' }));
+    store.transact((tx) => tx.emit('Noted', { text: 'Go to 4 SAMPLE LANE' }, { stream: 'at 4 SAMPLE LANE' }));
     store.transact((tx) => tx.emit('Returned', SHIPMENT));
     store.transact((tx) => tx.notes.insert({ id: 'invoice', text: `To ${STREET}` }), { meta: { to: STREET } });
     const doubt = { reason: 'undeclared', isReplaced: false, table: 'orders' };
@@ -73,7 +76,7 @@ describe('the receipt of an erasure', () => {
       isComplete: false,
       remaining: [{ table: 'notes', key: 'invoice' }],
       unsure: [
-        { ...doubt, offset: 3, place: 'event', event: 'Noted' },
+        { ...doubt, offset: 3, place: 'stream', event: 'Noted' },
         { ...doubt, offset: 5, place: 'meta' },
       ],
     });
@@ -84,7 +87,7 @@ describe('the receipt of an erasure', () => {
 
   it('knows the former texts of a cascaded row that was deleted earlier', async () => {
     const { store } = open();
-    store.transact((tx) => tx.emit('Noted', { text: STREET }));
+    store.transact(() => undefined, { evenEmpty: true, meta: { to: STREET } });
     store.transact((tx) => tx.orders.update('order-1', { street: '9 Other Road' }));
     store.transact((tx) => tx.orders.delete('order-1'));
     expect((await store.erase(ADA, CHECKED)).unsure).toMatchObject([{ offset: 3, table: 'orders' }]);
@@ -100,13 +103,11 @@ describe('the receipt of an erasure', () => {
     expect((await store.erase(ADA)).isComplete).toBe(true);
   });
 
-  it('is incomplete if a text that the row shares with another remains in an event, but not in `meta`', async () => {
+  it('is complete if a text that the row shares with another remains in `meta`', async () => {
     const { store } = open();
     const namesake = { id: 702, name: 'Ada Example', born: 1906 };
     store.transact((tx) => tx.customers.insert(namesake), { meta: { actor: namesake.name } });
     expect(await store.erase(ADA, { dryRun: true })).toMatchObject({ isComplete: true, unsure: [{ place: 'meta' }] });
-    store.transact((tx) => tx.emit('Noted', { text: namesake.name }));
-    expect((await store.erase(ADA, CHECKED)).isComplete).toBe(false);
   });
 
   it('covers rows older than the oldest retained batch, and gives that batch as historyFrom', async () => {
@@ -119,10 +120,10 @@ describe('the receipt of an erasure', () => {
     expect([remaining, historyFrom]).toEqual([[{ table: 'notes', key: 'invoice' }], 5]);
   });
 
-  it("lists an undeclared event that has the row's key and a number, unless only texts are erased", async () => {
+  it("lists undeclared `meta` that has the row's key and a number, unless only texts are erased", async () => {
     const { store } = open();
-    store.transact((tx) => tx.emit('Registered', { customer: 701, born: 1815 }));
-    const listed = { isComplete: false, undeclared: [{ kind: 'event', name: 'Registered', offset: 3 }] };
+    store.transact(() => undefined, REGISTERED);
+    const listed = { isComplete: false, undeclared: [{ kind: 'meta', name: 'born', offset: 3 }] };
     expect(await store.erase(ADA, { fields: { name: 'nobody' } })).toMatchObject({ isComplete: true });
     expect(await store.erase(ADA, { fields: { born: 0 }, dryRun: true })).toMatchObject(listed);
     expect(await store.erase(ADA, CHECKED)).toMatchObject(listed);
@@ -184,10 +185,10 @@ describe('the receipt of an erasure', () => {
     expect((await store.erase(ADA, { texts: [STREET] })).isComplete).toBe(true);
   });
 
-  it('lists an undeclared event that a timer has yet to emit', async () => {
+  it('lists undeclared `meta` that a timer has yet to emit', async () => {
     const { store } = open();
-    store.transact((tx) => schedule(tx, 'Registered', { customer: 701, born: 1815 }, { key: 'a', at: tx.at + 1e9 }));
-    expect((await store.erase(ADA, CHECKED)).undeclared).toMatchObject([{ name: 'Registered' }]);
+    store.transact((tx) => schedule(tx, 'Noted', { text: '' }, { key: 'a', at: tx.at + 1e9, meta: REGISTERED.meta }));
+    expect((await store.erase(ADA, CHECKED)).undeclared).toMatchObject([{ name: 'born' }]);
   });
 
   it.each([
@@ -195,7 +196,10 @@ describe('the receipt of an erasure', () => {
     [{ personal: { table: 'customers', key: 'id', fields: { kg: 0 } } }, []],
   ] as const)('lists a recorded command with the options %o as %o', async (options, expected) => {
     const { store } = open();
-    const weigh = commandOn(tables)(t.strict({ id: t.number, kg: t.number }), () => undefined, options);
+    const weigh = commandOn(tables)(t.strict({ id: t.number, kg: t.number }), () => undefined, {
+      allow: true,
+      ...options,
+    });
     const handler = serve(store, { commands: { weigh }, authenticate: () => ({ user: { id: 'u' } }), record: true });
     const body = JSON.stringify({ id: 'first', name: 'weigh', input: { id: 701, kg: 71 } });
     const headers = { 'content-type': 'application/json' };
@@ -210,11 +214,34 @@ describe('the receipt of an erasure', () => {
     [{ dryRun: true }, 0],
   ])('that is incomplete is reported, with the options %o, %i times', async (options, count) => {
     const { store, warnings } = open();
-    store.transact((tx) => tx.emit('Registered', { customer: 701, born: 1815 }));
+    store.transact(() => undefined, REGISTERED);
     await store.erase(ADA, options);
-    const message = expect.stringContaining('`undeclared` (Registered)');
+    const message = expect.stringContaining('`undeclared` (born)');
     const warning = { reason: 'ErasureIncomplete', table: 'customers', message };
     expect(warnings).toMatchObject(Array.from({ length: count }, () => warning));
+  });
+});
+
+describe('an event whose type the release does not define', () => {
+  const older = {
+    tables: { people: rowsWith({ name: text }) },
+    events: { Noted: z.object({ who: text }) },
+  };
+  const people = put('people', { id: 'ada', name: 'Ada Example' }, { id: 'bob', name: 'Ada Example' });
+  const erase = (store: Store) => store.erase({ table: 'people', key: 'ada' }, CHECKED);
+
+  it('makes an erasure incomplete if it keeps a text that the row shares with another', async () => {
+    const { run } = releaseFolder();
+    await run(older, people, emit('Noted', { who: 'Ada Example' }));
+    const unsure = ['shared', 'spared'].map((reason) => ({ place: 'event', reason, isReplaced: false }));
+    expect(await run({ ...older, events: {} }, erase)).toMatchObject({ isComplete: false, unsure });
+  });
+
+  it('is searched for the erased strings', async () => {
+    const { run } = releaseFolder();
+    await run(older, people, emit('Noted', { who: 'Ada Example (ada)' }));
+    await run({ ...older, events: {} }, erase);
+    expect(await run(older, dataIn('s'))).toEqual([{ who: 'erased (erased)' }]);
   });
 });
 

@@ -19,7 +19,7 @@ const leaves = table(t.strict({ id: t.number, person: t.string }), {
 const slips = table(t.strict({ id: t.string, pay: t.record(t.string, t.number) }), { primaryKey: 'id' });
 const tables = { lookups, people, leaves, slips, ...sessionTables() };
 const events = {
-  Ordered: t.strict({ count: t.number, price: t.number }),
+  Ordered: event(t.strict({ count: t.number, price: t.number }), { personal: [] }),
   Raised: event(t.strict({ person: t.string, by: t.string, pay: t.number }), {
     personal: [
       { table: 'people', key: 'person', fields: { pay: 0 } },
@@ -48,7 +48,9 @@ describe("an erasure among other people's data", () => {
   ])('finds the key %d of a cascaded row in unrelated data, and has isComplete: %s', async (id, isComplete) => {
     const store = open();
     store.transact((tx) => tx.leaves.insert({ id, person: 'ada' }));
-    store.transact((tx) => tx.emit('Ordered', { count: id, price: 12 }), { meta: { actor: `emp-${id}` } });
+    store.transact((tx) => tx.emit('Ordered', { count: id, price: 12 }), {
+      meta: { actor: `emp-${id}`, count: id, price: 12 },
+    });
     expect((await store.erase(ADA, { dryRun: true })).isComplete).toBe(isComplete);
   });
 
@@ -83,7 +85,7 @@ describe("an erasure among other people's data", () => {
 
   it('lists as unsure a command outcome that it erases for a text that another row also has', async () => {
     const store = open();
-    const commands = { locate: commandOn(tables)(t.strict({}), (tx) => tx.people.get('bob')?.city) };
+    const commands = { locate: commandOn(tables)(t.strict({}), (tx) => tx.people.get('bob')?.city, { allow: true }) };
     const post = poster(serve(store, { commands, authenticate: () => ({ user: { id: 'bob' } }) }));
     await post({ id: 'i1', name: 'locate', input: {} });
     const { unsure } = await store.erase(ADA, { fields: { city: '' } });

@@ -1,5 +1,5 @@
 import * as t from 'io-ts';
-import { createStore, MemoirError, openReplica, projection, readSnapshot, table, valueProjection } from 'memoir';
+import { createStore, event, MemoirError, openReplica, projection, readSnapshot, table, valueProjection } from 'memoir';
 import { count, groupBy } from 'memoir/folds';
 import { filter, firstValueFrom } from 'rxjs';
 import { describe, expect, it } from 'vitest';
@@ -10,7 +10,11 @@ allowWarnings('ErasureIncomplete');
 const people = table(t.strict({ id: t.string, city: t.string }), { primaryKey: 'id' });
 const items = table(t.strict({ id: t.string, kind: t.string }), { primaryKey: 'id' });
 const tables = { people, items };
-const events = { Visited: t.strict({ city: t.string }) };
+const visitorOf = ({ city }: { city: string }) => (['York', 'Leeds'].includes(city) ? 'p1' : undefined);
+const Visited = event(t.strict({ city: t.string }), {
+  personal: { table: 'people', key: visitorOf, fields: { city: 'erased' } },
+});
+const events = { Visited };
 const cities = groupBy({ name: 'cities', of: { people }, by: 'city', measures: { n: count() } });
 const kinds = groupBy({ name: 'kinds', of: { items }, by: 'kind', measures: { n: count() } });
 const visits = projection({
@@ -23,7 +27,8 @@ const definitions = { tables, events, projections: [cities, kinds, visits] } as 
 const p1 = { table: 'people', key: 'p1' } as const;
 const stale = expect.objectContaining({ code: 'ProjectionStale', projection: 'cities' }) as Error;
 
-const create = (batches = 100) => createStore({ ...definitions, keep: { batches }, stateHash: true });
+const projectionPast = 'recorded';
+const create = (batches = 100) => createStore({ ...definitions, keep: { batches }, projectionPast, stateHash: true });
 
 /** The person in York comes in batch 3. */
 function fill(store: ReturnType<typeof create>): typeof store {
@@ -135,7 +140,7 @@ describe('the projections of a store', () => {
 
   it('are the same in a replica, whose past is incomplete, too', async () => {
     const store = fill(create());
-    using replica = openReplica({ ...definitions, stateHash: true });
+    using replica = openReplica({ ...definitions, projectionPast, stateHash: true });
     void replica.follow(store);
     await replica.store.waitFor(store.head);
     await store.erase(p1, { fields: { city: 'nowhere' } });

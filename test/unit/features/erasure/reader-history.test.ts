@@ -8,8 +8,8 @@ import { tables } from '../../../support/sharing/counters.js';
 it('readers have the same history of a row as the process that has erased a field', async () => {
   const medium = new BlockMedium();
   const options = { tables, log: sharedLog(() => Promise.resolve(medium.openErasable()), { name: 'log' }) };
-  const writer = await openStore(options);
-  const readers = [await openStore(options), await openStore({ ...options, readOnly: true })];
+  const writer = await openStore({ ...options, retain: 'all' });
+  const readers = [await openStore({ ...options, retain: 'all' }), await openStore({ ...options, readOnly: true })];
   for (const counter of ['ada lovelace', 'ada byron'])
     await writer.transact((tx) => tx.additions.put({ id: 'a', counter, value: 1 }));
   await writer.erase({ table: 'additions', key: 'a' }, { fields: { counter: 'gone' } });

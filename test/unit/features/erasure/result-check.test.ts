@@ -26,6 +26,7 @@ const events = {
 };
 const commands = {
   report: commandOn(tables).forUser<{ id: string }>()(t.strict({ illness: t.string }), () => BORN, {
+    allow: true,
     personal: { table: 'people', key: (_input, user) => user.id, fields: { illness: '' } },
   }),
 };

@@ -1,5 +1,5 @@
 import * as t from 'io-ts';
-import { createStore, effects, projection, table, undoStacks } from 'memoir';
+import { createStore, effects, event, projection, table, undoStacks } from 'memoir';
 import { describe, expect, it } from 'vitest';
 
 const users = table(t.strict({ id: t.string, email: t.string }), { primaryKey: 'id', indexes: { byEmail: ['email'] } });
@@ -8,7 +8,10 @@ const orders = table(t.strict({ id: t.string, user: t.string }), {
   references: { user: { fields: ['user'], to: () => users, onDelete: 'cascade' } },
 });
 const notes = table(t.strict({ id: t.string, text: t.string }), { primaryKey: 'id' });
-const definitions = { tables: { users, orders, notes }, events: { Mailed: t.strict({ to: t.string }) } };
+const Mailed = event(t.strict({ to: t.string }), {
+  personal: { table: 'users', key: () => 'u1', fields: { to: 'erased' }, from: { to: 'email' } },
+});
+const definitions = { tables: { users, orders, notes }, events: { Mailed } };
 const email = 'zed@example.org';
 const zed = { table: 'users', key: 'u1' } as const;
 
@@ -135,7 +138,7 @@ describe('work that is under way during an erasure', () => {
       seen.push([name, data, signal.aborted]);
       if (type === 'Pinged' || signal.aborted) throw new Error(`no way to ${email}`);
     };
-    const events = { ...definitions.events, Pinged: t.strict({}) };
+    const events = { ...definitions.events, Pinged: event(t.strict({}), { personal: [] }) };
     const work = effects({
       name: 'work',
       events,

@@ -73,7 +73,7 @@ describe('a transaction', () => {
   it('that changes nothing appends no batch', () => {
     const { store, clock } = open();
     clock.now = 10;
-    const { appended, result } = store.transact((tx) => tx.locks.size, { id: 'x' });
+    const { appended, result } = store.transact((tx) => tx.locks.size, { id: 'x', evenEmpty: false });
     expect([appended, result, store.head, store.batchOf('x')]).toEqual([false, 1, 1, undefined]);
     expect(store.transact(() => undefined, { evenEmpty: true }).changes).toHaveLength(1);
   });

@@ -68,7 +68,7 @@ describe('a store with a log', () => {
 describe('a shared log', () => {
   const open = async (medium: BlockMedium, writers: 'one' | 'many') => {
     const log = sharedLog(() => Promise.resolve(medium.open()), { name: 'test', writers });
-    const store = await openStore({ tables, log });
+    const store = await openStore({ tables, log, retain: 'all' });
     onTestFinished(() => store.close());
     return store;
   };

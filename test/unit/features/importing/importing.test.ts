@@ -55,8 +55,8 @@ describe('the option at', () => {
 
   it('is compared with the batch that another process appends first', async () => {
     const medium = new BlockMedium();
-    await using a = await openStore({ tables, log: logOn(medium) });
-    await using b = await openStore({ tables, log: logOn(medium) });
+    await using a = await openStore({ tables, log: logOn(medium), retain: 'all' });
+    await using b = await openStore({ tables, log: logOn(medium), retain: 'all' });
     const later = a.transact((tx) => tx.rows.insert({ id: 'a' }), { at: day(5) });
     const body = vi.fn();
     const earlier = b.transact(body, { at: day(4), evenEmpty: true });

@@ -61,7 +61,7 @@ it('a commit waits for a snapshot that pins too much history, but only while the
 
 it('a subscription gets fewer unacknowledged messages while the heap is nearly full', async () => {
   const heap = useSmallHeap();
-  const store = await openDocs(join(folder, 'subscription'));
+  const store = await openDocs(join(folder, 'subscription'), { environment: 'test' });
   await save(store, 80);
   heap.fill();
   const unacked: { ack(): void }[] = [];
@@ -82,7 +82,11 @@ it('a served history needs memory only for the versions that it returns', async 
   for (let i = 1; i <= 40; i++) await store.transact((tx) => tx.docs.put({ id: 1, body: `${i}`.padEnd(500_000) }));
   await store.transact((tx) => tx.docs.delete(1));
   const authenticate = () => ({ user: { id: 'ada' } });
-  const handler = serve(store, { authenticate, access: { docs: { read: true } }, limits: { memoryPerUser: 25e6 } });
+  const handler = serve(store, {
+    authenticate,
+    access: { docs: { read: true, past: true } },
+    limits: { memoryPerUser: 25e6 },
+  });
   const body = JSON.stringify({ table: 'docs', key: [1], limit: 7 });
   const headers = { 'content-type': 'application/json' };
   const response = await handler(new Request('http://127.0.0.1/history', { method: 'POST', headers, body }));

@@ -116,7 +116,10 @@ it('keeps each version once, and serves a page of a history that does not fit', 
   expect(second!.before).toBe(first!.after);
   heap.exhaust();
   expect(() => store.history('docs', 0)).toThrow('does not fit');
-  const handler = serve(store, { authenticate: () => ({ user: { id: 'ada' } }), access: { docs: { read: true } } });
+  const handler = serve(store, {
+    authenticate: () => ({ user: { id: 'ada' } }),
+    access: { docs: { read: true, past: true } },
+  });
   const body = JSON.stringify({ table: 'docs', key: [0], limit: 1 });
   const headers = { 'content-type': 'application/json' };
   const response = await handler(new Request('http://127.0.0.1/history', { method: 'POST', headers, body }));

@@ -108,7 +108,7 @@ describe('other windows', () => {
     useSmallHeap().fill();
     const medium = new BlockMedium();
     const log = sharedLog(() => Promise.resolve(medium.open()), { name: 'docs', snapshotEvery: { batches: 5 } });
-    await using store = await openStore({ tables, log, onError() {} });
+    await using store = await openStore({ tables, log, onError() {}, retain: { batches: 100_000 } });
     await save(store, 1);
     const { id } = store.batch(1);
     await save(store, 40);

@@ -60,7 +60,11 @@ it.each([
 
 describe('a dry run fails where the merge would', () => {
   const open = (medium: BlockMedium, options: object = {}) =>
-    openStore({ tables, log: sharedLog(() => Promise.resolve(medium.open()), { name: 'test', ...options }) });
+    openStore({
+      tables,
+      log: sharedLog(() => Promise.resolve(medium.open()), { name: 'test', ...options }),
+      retain: 'all',
+    });
 
   it('for the size of its batch', async () => {
     await using store = await open(new BlockMedium());

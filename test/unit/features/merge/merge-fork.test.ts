@@ -13,7 +13,8 @@ const posts = table(z.object({ user: z.string(), at: z.date() }), {
 });
 const locks = table(z.object({ id: z.string(), until: z.number() }), { primaryKey: 'id', expires: 'until' });
 const tables = { users, posts, locks };
-const events = { Mailed: z.object({ to: z.string() }) };
+const Mail = z.object({ to: z.string() });
+const events = { Mailed: event(Mail, { personal: [] }) };
 const perUser = groupBy({ name: 'perUser', of: { posts }, by: 'user', measures: { posts: count() } });
 
 async function forked() {
@@ -215,8 +216,8 @@ describe('merge refuses', () => {
   });
 
   it.each([
-    ['other fields', events.Mailed.extend({ cc: z.string().optional() })],
-    ['another migration', event(events.Mailed, { migrate: { 2: (data: { to: string }) => data } })],
+    ['other fields', Mail.extend({ cc: z.string().optional() })],
+    ['another migration', event(Mail, { migrate: { 2: (data: { to: string }) => data } })],
   ])('events with %s, unless they are left out', async (_, Mailed) => {
     const store = createStore({ tables, events });
     const fork = await store.fork({ tables, events: { Mailed: Mailed as typeof events.Mailed } });

@@ -14,8 +14,8 @@ it('a dry run and the undo of a range see what another process has just committe
       name: 'test',
       writers: 'many',
     });
-  await using a = await openStore({ tables, log: log() });
-  await using b = await openStore({ tables, log: log(20) });
+  await using a = await openStore({ tables, log: log(), retain: 'all' });
+  await using b = await openStore({ tables, log: log(20), retain: 'all' });
   const insert = (id: number) => a.transact((tx) => tx.items.insert({ id }), { meta: { actor: 'ada' } });
   using fork = await b.fork();
   fork.transact((tx) => tx.items.insert({ id: 1 }));

@@ -92,7 +92,7 @@ describe.each(LOGS)('the past before a new primary key, in %s', (_, newLog, opti
   });
 });
 
-describe.each(LOGS)('the past of a projection, in %s', (_, newLog, options) => {
+describe.each(LOGS)('the recorded past of a projection, in %s', (_, newLog, options) => {
   const counted = groupBy({ name: 'totals', of: tables, by: 'email', measures: { users: count() } });
   const summed = groupBy({ name: 'totals', of: tables, by: 'email', measures: { users: count(), n: sum('n') } });
 
@@ -103,7 +103,8 @@ describe.each(LOGS)('the past of a projection, in %s', (_, newLog, options) => {
     const old = await openStore({ tables, projections, log, ...options });
     for (const id of [1, 2, 3]) await old.transact((tx) => tx.users.put({ id, email: 'a', n: 1 }));
     await old.close();
-    const open = () => openStore({ tables, projections: [summed], log, ...options, onError: (e) => warnings.push(e) });
+    const release = { tables, projections: [summed], projectionPast: 'recorded' as const, log, ...options };
+    const open = () => openStore({ ...release, onError: (e) => warnings.push(e) });
     const next = await open();
     await next.waitFor(4);
     for (const email of ['a', 'b']) await next.transact((tx) => tx.users.put({ id: next.head, email, n: 1 }));

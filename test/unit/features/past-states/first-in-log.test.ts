@@ -6,10 +6,18 @@ import { MemoryMedium } from '../../../support/logs/memory-byte-log.js';
 
 const tables = { items: table(t.strict({ id: t.string, n: t.number }), { primaryKey: 'id' }) };
 
+const WINDOW = { keep: { batches: 3 }, retain: 'all' } as const;
+
 /** A store that keeps 3 of 20 batches in memory, and all of them in its log. */
-async function open() {
+async function open(more = {}) {
   const medium = new MemoryMedium();
-  const store = await openStore({ tables, log: medium.plan(), keep: { batches: 3 }, onError: () => undefined });
+  const store = await openStore({
+    tables,
+    log: medium.plan(),
+    ...WINDOW,
+    ...more,
+    onError: () => undefined,
+  });
   for (let n = 1; n <= 20; n++) await store.transact((tx) => tx.items.put({ id: `i${n % 2}`, n }));
   return { medium, store };
 }
@@ -30,20 +38,20 @@ describe("firstWhere with from: 'log'", () => {
   });
 
   it('searches what is left where the log has removed its first batches', async () => {
-    const { medium, store } = await open();
+    const { medium, store } = await open({ retain: WINDOW.keep });
     await store.saveSnapshot();
     await store.transact((tx) => tx.items.put({ id: 'i1', n: 21 }));
     await store.saveSnapshot();
     expect(medium.floor).toBeGreaterThan(1);
-    expect(await store.firstWhere((db) => db.items.size === 2, { from: 'log' })).toEqual({ offset: store.floor - 1 });
+    expect(await store.firstWhere((db) => db.items.size === 2, { from: 'log' })).toEqual({ offset: medium.floor - 1 });
     await store.close();
   });
 
-  it('misses no batch that is written during the search', async () => {
+  it('finds a batch that leaves the memory during the search', async () => {
     const { store } = await open();
-    const search = store.firstWhere((db) => db.items.get('i1')?.n === 25, { from: 'log' });
+    const search = store.firstWhere((db) => db.items.get('i1')?.n === 19, { from: 'log' });
     for (let n = 21; n <= 30; n++) await store.transact((tx) => tx.items.put({ id: `i${n % 2}`, n }));
-    expect(await search).toMatchObject({ offset: 25 });
+    expect(await search).toMatchObject({ offset: 19 });
     await store.close();
   });
 
@@ -62,7 +70,11 @@ describe("firstWhere with from: 'log'", () => {
         },
       });
     };
-    const store = await openStore({ tables, log: { ...plan, open: openGated }, keep: { batches: 3 } });
+    const store = await openStore({
+      tables,
+      log: { ...plan, open: openGated },
+      ...WINDOW,
+    });
     for (let n = 1; n <= 9; n++) await store.transact((tx) => tx.items.put({ id: 'i1', n }));
     let openGate = () => {};
     gate = new Promise((resolve) => (openGate = resolve));

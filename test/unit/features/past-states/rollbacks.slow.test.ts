@@ -157,30 +157,36 @@ describe.each([
   });
 });
 
+const projectionPast = 'recorded';
+
 it('still refuses a projection before its build after another process has erased a row', async () => {
   const log = inFolder();
   await using writer = (await deploy(log, ['noProjection'], new TestRandom(1), () => 0)).store;
   await writer.transact((tx) => tx.items.put({ id: 9, n: 9 }));
-  await using reader = await openStore({ tables: { items }, projections: RELEASES.first, log, readOnly: true });
+  await using reader = await openStore({
+    tables: { items },
+    projections: RELEASES.first,
+    projectionPast,
+    log,
+    readOnly: true,
+  });
   await reader.waitFor((await writer.erase({ table: 'items', key: 9 })).offset);
   expect(await readAt(reader, 3, copyIn)).toBe(REFUSED);
 });
 
-it.each<[Release[], number]>([
-  [['first'], 0],
-  [['noProjection'], 1],
-  [['first', 'noProjection'], 1],
-])('after %j, a search of the log beyond `keep` warns of %i times without rows', async (releases, count) => {
+it.each<[Release[], string | undefined]>([
+  [['first'], undefined],
+  [['noProjection'], 'ProjectionStale'],
+  [['first', 'noProjection'], 'ProjectionStale'],
+])('after %j, a search of the log beyond `keep` ends with %s', async (releases, code) => {
   const log = inFolder();
-  const warnings: unknown[] = [];
-  const onError = (error: unknown) => warnings.push((error as MemoirError).path);
-  const options = { tables: { items }, log, keep: { batches: 2 }, onError };
+  const options = { tables: { items }, log, projectionPast, keep: { batches: 2 }, retain: 'all' } as const;
   for (const release of [...releases, 'first'] as const) {
     await using writer = await openStore({ ...options, projections: RELEASES[release] });
     for (const id of IDS) await writer.transact((tx) => tx.items.put({ id, n: writer.head }));
     if (writer.head > releases.length * IDS.length) await writer.saveSnapshot();
   }
   await using store = await openStore({ ...options, projections: RELEASES.first });
-  expect(await store.firstWhere((db) => db.copy.has(9), { from: 'log' })).toBeUndefined();
-  expect(warnings.filter((path) => path === 'firstWhere')).toHaveLength(count);
+  const search = store.firstWhere((db) => db.copy.has(9), { from: 'log' });
+  expect(await search.catch((error: MemoirError) => error.code)).toBe(code);
 });

@@ -154,7 +154,7 @@ describe('timeline', () => {
     const medium = new BlockMedium();
     const open = (projections: (typeof totals)[]) => {
       const log = kind === 'folder' ? folder.plan() : sharedLog(() => Promise.resolve(medium.open()), { name: 'shop' });
-      return openStore({ tables, projections, log, keep: { batches: 1 }, retain: 'all' });
+      return openStore({ tables, projections, projectionPast: 'recorded', log, keep: { batches: 1 }, retain: 'all' });
     };
     for (const projections of [[totals], [], [totals]]) {
       await using release = await open(projections);

@@ -27,6 +27,7 @@ function open(rows = 100) {
   });
   return { store, put };
 }
+const withoutOwner = ({ owner: _owner, ...rest }: t.TypeOf<typeof Task>) => rest;
 const ids = (rows: Iterable<{ readonly id: number }>) => Array.from(rows, ({ id }) => id);
 
 afterEach(() => {
@@ -166,14 +167,14 @@ describe('addIndex', () => {
       await runNextSlices();
       put(0, 'o1');
       put(0, 'o0');
-      store.transact((tx) => tx.tasks.update(1, { owner: undefined }));
+      store.transact((tx) => tx.tasks.update(1, withoutOwner));
       put(1, 'o1');
       store.with((tx) => tx.tasks.update(2, { owner: 'o3' }));
       store.with((tx) => tx.tasks.delete(3) && tx.tasks.insert({ id: 3, queue: 'q', tags: [], owner: 'o4' }));
       store.with((tx) => tx.tasks.delete(4) && tx.tasks.put({ id: 5, queue: 'q', tags: [], owner: 'o6' }));
       put(7, 'o8');
       store.transact((tx) => tx.tasks.delete(7));
-      store.with((tx) => tx.tasks.update(2, { owner: undefined }));
+      store.with((tx) => tx.tasks.update(2, withoutOwner));
       store.check();
     }
     const wider = await runToEnd(building);
@@ -189,7 +190,7 @@ describe('addIndex', () => {
     const { store } = open(100);
     const building = rejectionOf(store.addIndex('tasks', 'byOwner', ['owner'], SHORT_SLICES));
     await runNextSlices();
-    store.transact((tx) => tx.tasks.update(id, { owner: undefined }));
+    store.transact((tx) => tx.tasks.update(id, withoutOwner));
     expect(store.now().tasks.get(id)?.owner).toBeUndefined();
     expect(await runToEnd(building)).toMatchObject({ code: 'MissingValue', table: 'tasks', index: 'byOwner' });
     store.check();

@@ -13,7 +13,6 @@ import {
   releaseFolder,
   rowsOf,
   rowsWith,
-  text,
   type Release,
   type Work,
 } from '../../../support/stores/releases.js';
@@ -33,7 +32,6 @@ const CHANGES: [string, Release, Release, Row][] = [
   ['another type', first, withTools({ size: z.number() }), { id: 'saw', size: 1 }],
   ['another primary key', first, withTools({ size: z.string() }, { primaryKey: ['size', 'id'] }), saw],
   ['fewer steps', stepped, first, saw],
-  ["a rename with drop: 'all'", first, { ...withTools({ width: text }), drop: 'all' }, { id: 'saw', width: 'L' }],
 ];
 
 describe.each([false, true])('a table in a folder (snapshots: %s)', (savesSnapshots) => {

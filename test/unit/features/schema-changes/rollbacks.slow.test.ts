@@ -3,7 +3,6 @@ import * as z from 'zod';
 
 import { planRelease, type LogPlan } from '../../../../src/entries/index.js';
 import { sharedLog } from '../../../../src/entries/log-shared.js';
-import { allowWarnings } from '../../../support/assertions/warnings.js';
 import { BlockMedium } from '../../../support/logs/memory-block-store.js';
 import {
   openRelease,
@@ -15,8 +14,6 @@ import {
   type Release,
   type Work,
 } from '../../../support/stores/releases.js';
-
-allowWarnings('RetentionUnstated');
 
 const release = (fields: z.ZodRawShape = {}) => ({
   tables: { rooms: rowsWith({ status: z.enum(['open']), ...fields }) },
@@ -92,11 +89,10 @@ describe.each([
   );
 });
 
-it('asks for `retain` if skipping a corrected row would shorten what the log retains', async () => {
+it('skips a corrected row among the batches that `keep` loads', async () => {
   const { run } = releaseFolder();
   const keep = { batches: 100 };
   await run({ ...older, keep }, correct);
   await run({ ...newer, keep }, spoil, correct, writeMore, save);
-  await expect(run({ ...older, keep })).rejects.toThrow('also set `retain`');
   expect(await run({ ...older, keep, retain: keep }, rowsOf('rooms'))).toEqual([attic]);
 });

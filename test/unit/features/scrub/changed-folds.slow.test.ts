@@ -54,9 +54,9 @@ describe('a fold that was changed without its version', () => {
   it('is reported on a shared log', async () => {
     const medium = new BlockMedium();
     const log = () => sharedLog(() => Promise.resolve(medium.open()), { name: 'shop' });
-    await run(revenue(), insert(3), { log: log() });
-    expect(await run(revenue(), undefined, { log: log() })).toEqual([]);
-    expect(await run(revenue(gross), undefined, { log: log() })).toMatchObject(CHANGED);
+    await run(revenue(), insert(3), { log: log(), retain: 'all' });
+    expect(await run(revenue(), undefined, { log: log(), retain: 'all' })).toEqual([]);
+    expect(await run(revenue(gross), undefined, { log: log(), retain: 'all' })).toMatchObject(CHANGED);
   });
 
   it('is detected even if many unrelated batches follow its last input', async () => {
@@ -138,10 +138,12 @@ describe('a fold that was changed without its version', () => {
       state = structuredClone(stateOf(store));
     });
     const modifying = (order: Order): number => (order.id === 2 ? ++order.net : order.net);
-    const errors = await run(revenue(modifying), (store) => expect(stateOf(store)).toEqual(state), {
-      mode: 'production',
-    });
-    expect(errors).toMatchObject(CHANGED);
+    const check = (store: Store) => {
+      expect(stateOf(store)).toEqual(state);
+      // The row is frozen, so the fold throws.
+      expect(store.stats().scrub).toMatchObject([{ reason: 'FoldFailed' }]);
+    };
+    expect(await run(revenue(modifying), check, { mode: 'production' })).toEqual([]);
   });
 });
 

@@ -40,7 +40,7 @@ const releaseOf = (one = revenue()) =>
   ({ tables: { orders }, events, projections: [one], mode: 'production', onError }) as const;
 
 async function open(one = revenue(), options: object = {}) {
-  const store = await openStore({ ...releaseOf(one), log: folder(), ...options });
+  const store = await openStore({ ...releaseOf(one), log: folder(), retain: 'all', ...options });
   onTestFinished(() => store.close());
   return store;
 }

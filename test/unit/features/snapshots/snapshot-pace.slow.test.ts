@@ -75,7 +75,7 @@ describe('under a load that leaves no turn idle', () => {
     const put = blocks.put.bind(blocks);
     blocks.put = (name, bytes) => takeTurns().then(() => put(name, bytes));
     const log: LogPlan = sharedLog(() => Promise.resolve(blocks), { name: 'notes', snapshotEvery: { batches: 1e6 } });
-    await using store = await openStore({ tables, mode: 'production', log });
+    await using store = await openStore({ tables, mode: 'production', log, retain: 'all' });
     const updates = await updatesDuring(
       async (n) => store.transact((tx) => tx.notes.put(noteOf(n))),
       () => store.saveSnapshot(),

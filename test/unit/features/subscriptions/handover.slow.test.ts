@@ -44,7 +44,14 @@ function nodeWith(subscriptions: string[]) {
   const cluster = localCluster();
   const log = fileLog({ dir: testFolder(), fsync: 'never' });
   return async (): Promise<Process> => {
-    const node = await openNode({ tables, commands, subscriptions, consensus: cluster.member('a'), log });
+    const node = await openNode({
+      tables,
+      commands,
+      subscriptions,
+      consensus: cluster.member('a'),
+      log,
+      environment: 'test',
+    });
     return { store: node.store, put: (value) => node.run('put', value), close: (options) => node.close(options) };
   };
 }
@@ -53,17 +60,22 @@ function nodeWith(subscriptions: string[]) {
 const DEPLOYMENTS = {
   'a folder'() {
     const log = fileLog({ dir: testFolder(), fsync: 'never' });
-    return async () => processOf(await openStore({ tables, log }));
+    return async () => processOf(await openStore({ tables, log, environment: 'test', retain: 'all' }));
   },
   'a shared log'() {
     const medium = new BlockMedium();
     const log = sharedLog(() => Promise.resolve(medium.open()), { name: 'test', takeoverMs: 600_000 });
-    return async () => processOf(await openStore({ tables, log }));
+    return async () => processOf(await openStore({ tables, log, environment: 'test', retain: 'all' }));
   },
   'many stores'() {
     const dir = testFolder();
     return async (): Promise<Process> => {
-      const stores = await openStores({ tables, logs: fileLogs({ dir, fsync: 'never' }) });
+      const stores = await openStores({
+        tables,
+        logs: fileLogs({ dir, fsync: 'never' }),
+        environment: 'test',
+        retain: 'all',
+      });
       const tenant = await stores.use('acme', processOf, { create: true });
       return { ...tenant, close: (options) => stores.close(options) };
     };

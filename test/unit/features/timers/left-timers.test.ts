@@ -62,8 +62,8 @@ describe('a timer that a release has parked for lack of its event type', () => {
   it('is fired by a process of the newer release that runs beside it', async () => {
     const medium = new BlockMedium();
     const log = sharedLog(() => Promise.resolve(medium.openErasable()), { name: 'timers', writers: 'many' });
-    await using old = await openStore({ ...older, ...manual, log });
-    await using next = await openStore({ ...newer, ...manual, log });
+    await using old = await openStore({ ...older, ...manual, log, retain: 'all' });
+    await using next = await openStore({ ...newer, ...manual, log, retain: 'all' });
     await next.transact((tx) => schedule(tx, 'Due', {}, { at: 1 }));
     await old.sync();
     expect(await old.fireTimers()).toEqual({ fired: 0, parked: 1 });

@@ -31,14 +31,14 @@ describe('stored timers', () => {
     expect(await traces()).toEqual([true, true, true]);
   });
 
-  it('are in snapshots and replicas, and survive `drop`', async () => {
+  it('are in snapshots and replicas', async () => {
     const { manual, definitions } = reminders();
     const store = createStore({ ...manual, stateHash: true });
     store.transact((tx) => schedule(tx, 'Reminded', { text: 'a' }, { at: 1 }));
     const replica = openReplica({ ...definitions, stateHash: true });
     replica.apply(store.batch(1));
     const snapshot = await readSnapshot(await replica.store.snapshot().toBytes());
-    const copy = createStore({ ...manual, stateHash: true, snapshot, drop: 'all' });
+    const copy = createStore({ ...manual, stateHash: true, snapshot });
     expect(copy.stateHash()).toBe(store.stateHash());
     await copy.fireTimers();
     expect(textsOf(copy)).toEqual(['a']);
@@ -72,7 +72,7 @@ describe('stored timers', () => {
 
   it('lose erased values in all their fields, and still fire', async () => {
     const { manual, clock, refused } = reminders();
-    const store = createStore(manual);
+    const store = createStore({ ...manual, events: { Reminded: event(events.Reminded, { personal: [] }) } });
     const email = 'ada@example.org';
     refused.add(`1 ${email}`);
     store.transact((tx) => tx.people.insert({ id: 'p', email }));
@@ -81,7 +81,7 @@ describe('stored timers', () => {
       store.transact((tx) => schedule(tx, 'Reminded', { text }, { at, key: text, stream: email, meta: { email } }));
     }
     await store.fireTimers();
-    await store.erase({ table: 'people', key: 'p' }, { fields: { email: 'gone' } });
+    await store.erase({ table: 'people', key: 'p' }, { fields: { email: 'gone' }, texts: [email] });
     expect(listTimers(store.now()).map(({ key }) => key)).toEqual(['1 gone', '5000 gone']);
     clock.now = 5000;
     await store.fireTimers();

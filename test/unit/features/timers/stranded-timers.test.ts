@@ -10,9 +10,9 @@ describe('a release without events', () => {
     const medium = new BlockMedium();
     const log = sharedLog(() => Promise.resolve(medium.open()), { name: 'test', writers: 'many' });
     const errors: unknown[] = [];
-    const release = { tables, log, onError: (error: unknown) => void errors.push(error) };
+    const release = { tables, log, retain: 'all' as const, onError: (error: unknown) => void errors.push(error) };
     await using running = await openStore(release);
-    await using full = await openStore({ tables, events, log, timers: 'manual', onError() {} });
+    await using full = await openStore({ tables, events, log, timers: 'manual', onError() {}, retain: 'all' });
     await full.transact((tx) => schedule(tx, 'Reminded', { text: 'a' }, { at: 1, key: 'a' }));
     await full.transact((tx) => schedule(tx, 'Reminded', { text: 'b' }, { at: 1, repeat: 'unknown' }));
     expect(await planRelease(release)).toMatchObject({

@@ -181,8 +181,8 @@ describe('timers in a log', () => {
   it('fire once and in order when many writers try at the same time', async () => {
     const { manual, errors } = reminders();
     const medium = new BlockMedium();
-    await using a = await openStore({ ...manual, log: logOn(medium, 'many') });
-    await using b = await openStore({ ...manual, log: logOn(medium, 'many') });
+    await using a = await openStore({ ...manual, log: logOn(medium, 'many'), retain: 'all' });
+    await using b = await openStore({ ...manual, log: logOn(medium, 'many'), retain: 'all' });
     const texts = Array.from({ length: 150 }, (_, i) => `${i}`);
     await a.transact((tx) => ['bad', ...texts].map((text, at) => schedule(tx, 'Reminded', { text }, { at })));
     await b.sync();
@@ -194,8 +194,8 @@ describe('timers in a log', () => {
   it('fire by `fireTimers` right after another process has set them', async () => {
     const { manual } = reminders();
     const medium = new BlockMedium();
-    await using a = await openStore({ ...manual, log: logOn(medium, 'many') });
-    await using b = await openStore({ ...manual, log: logOn(medium, 'many') });
+    await using a = await openStore({ ...manual, log: logOn(medium, 'many'), retain: 'all' });
+    await using b = await openStore({ ...manual, log: logOn(medium, 'many'), retain: 'all' });
     await a.transact((tx) => schedule(tx, 'Reminded', { text: 'a' }, { at: 1 }));
     expect(b.head).toBe(0);
     expect(await b.fireTimers()).toEqual({ fired: 1, parked: 0 });
@@ -205,8 +205,8 @@ describe('timers in a log', () => {
     useFakeTimers();
     const { definitions } = reminders();
     const medium = new BlockMedium();
-    const writer = await openStore({ ...definitions, log: logOn(medium, 'one') });
-    await using standby = await openStore({ ...definitions, log: logOn(medium, 'one') });
+    const writer = await openStore({ ...definitions, log: logOn(medium, 'one'), retain: 'all' });
+    await using standby = await openStore({ ...definitions, log: logOn(medium, 'one'), retain: 'all' });
     await writer.transact((tx) => schedule(tx, 'Reminded', { text: 'a' }, { at: tx.at + 3000 }));
     await writer.close();
     await vi.advanceTimersByTimeAsync(2900);

@@ -54,7 +54,7 @@ describe('store.undo', () => {
     const store = open();
     const { offset } = store.transact((tx) => tx.users.insert({ id: 'a', email: 'a' }));
     store.transact((tx) => tx.users.update('a', { note: 'x' }));
-    store.transact((tx) => tx.users.update('a', { note: undefined }));
+    store.transact((tx) => tx.users.update('a', ({ note: _note, ...rest }) => rest));
     store.undo(offset);
     expect(rowsOf(store)).toEqual([]);
   });

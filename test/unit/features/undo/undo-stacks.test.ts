@@ -152,7 +152,11 @@ describe('undoStacks with transactions that wait for the log', () => {
   it('undoes the right batch when another process takes its offset', async () => {
     const medium = new BlockMedium();
     const join = () =>
-      openStore({ tables, log: sharedLog(() => Promise.resolve(medium.open()), { name: 'notes', writers: 'many' }) });
+      openStore({
+        tables,
+        log: sharedLog(() => Promise.resolve(medium.open()), { name: 'notes', writers: 'many' }),
+        retain: 'all',
+      });
     await using one = await join();
     await using other = await join();
     const work = async (store: typeof one, actor: string) => {

@@ -48,7 +48,7 @@ it('calls canUndo and compensate without the rows of timers, in the context of t
       tx.seats.put({ id });
       schedule(tx, 'Due', {}, { at: tx.at });
     },
-    { canUndo: see, compensate: see },
+    { allow: true, canUndo: see, compensate: see },
   );
   const [store, commands, user] = [newStore(), { hold }, { id: 'ann' }];
   const handler = serve(store, { commands, authenticate: () => ({ user }) });

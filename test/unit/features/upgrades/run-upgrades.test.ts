@@ -58,9 +58,8 @@ const open = async (medium: MemoryMedium, upgrades: readonly Upgrade[], more = {
 
 async function reopen<S extends Tables>(medium: MemoryMedium, options: Omit<OpenOptions<S>, 'log'>) {
   const store = await openStore({ ...options, log: medium.plan() });
-  const { head } = store;
   await store.close();
-  return head;
+  return store.head;
 }
 
 describe('an upgrade of a log', () => {
@@ -128,7 +127,8 @@ describe('an upgrade of a log', () => {
 
   it('reads tables and fields that the store drops', async () => {
     const medium = await oldLog();
-    const more = { drop: 'all', log: medium.plan({ snapshotEvery: { batches: 1 }, keep: { batches: 1 } }) };
+    const log = medium.plan({ snapshotEvery: { batches: 1 }, keep: { batches: 1 } });
+    const more = { drop: ['notes', 'customers.street'], retain: { batches: 1 }, log };
     const { one } = split({ of: 'customers', rows: 2 });
     const again = upgrade({
       name: 'again',
@@ -371,7 +371,7 @@ describe('an upgrade of a snapshot', () => {
 
   it('runs when a store in memory starts from it', async () => {
     const { one, calls } = split({ of: 'customers', rows: 2 });
-    const store = createStore({ tables, upgrades: [one], snapshot: await snapshot(), drop: 'all' });
+    const store = createStore({ tables, upgrades: [one], snapshot: await snapshot(), drop: ['customers.street'] });
     expect([...store.now().customers.scan()]).toEqual(expected);
     const again = await readSnapshot(await store.snapshot().toBytes());
     expect(createStore({ tables, upgrades: [one], snapshot: again }).head).toBe(8);

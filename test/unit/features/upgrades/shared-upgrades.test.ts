@@ -35,7 +35,7 @@ async function open<const S extends Tables>(
   writers: 'one' | 'many' = 'one',
 ) {
   const log = sharedLog(() => Promise.resolve(medium.open()), { name: 'test', takeoverMs: 100, writers });
-  const store = await openStore({ tables, log, upgrades });
+  const store = await openStore({ tables, log, upgrades, retain: 'all' });
   onTestFinished(() => store.close());
   return store;
 }
@@ -91,7 +91,13 @@ describe('an upgrade of a shared log', () => {
     });
     const errors: unknown[] = [];
     const log = sharedLog(() => Promise.resolve(medium.open()), { name: 'test', takeoverMs: 100 });
-    const second = openStore({ tables: newer, log, upgrades: [failing], onError: (error) => errors.push(error) });
+    const second = openStore({
+      tables: newer,
+      log,
+      upgrades: [failing],
+      onError: (error) => errors.push(error),
+      retain: 'all',
+    });
     await expect(second).rejects.toThrow('no such street');
     await expect.poll(() => first.role).toBe('writer');
     await first.transact((tx) => tx.customers.insert({ id: 'd', street: 's' }));

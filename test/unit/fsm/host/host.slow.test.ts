@@ -134,7 +134,7 @@ describe.each([
     const commands = { ring: commandOn(v1.tables, events)(z.null(), (tx) => void tx.emit('Rang', {})) };
     const handler = vi.fn<typeof refuse>(refuse);
     const bell = effects({ name: 'bell', events, on: { Rang: handler } });
-    const node = await open('n1', { ...v1, events, commands, effects: [bell] });
+    const node = await open('n1', { ...v1, environment: 'test', events, commands, effects: [bell] });
     await node.run('ring', null);
     await expect.poll(() => handler).toHaveBeenCalled();
     await node.close();
@@ -145,7 +145,7 @@ describe.each([
 describe('a closed node leaves nothing running', () => {
   it('with subscribers of the cluster and of the node', async () => {
     const { openThree, leftovers } = setUp(true);
-    const nodes = await openThree({ ...v1, subscriptions: ['shared'] });
+    const nodes = await openThree({ ...v1, environment: 'test', subscriptions: ['shared'] });
     await add(nodes[0], 'a');
     const received = new Set<string>();
     const subscribe = ({ store }: TestNode, name: string) =>

@@ -1,10 +1,14 @@
 import * as t from 'io-ts';
 import { describe, expect, it, onTestFinished } from 'vitest';
 
-import { createStore, openReplica, table, type MemoirError } from '../../../../src/entries/index.js';
+import { createStore, event, openReplica, table, type MemoirError } from '../../../../src/entries/index.js';
 
 const row = table(t.strict({ id: t.string, mail: t.string }), { primaryKey: 'id' });
-const definitions = { tables: { users: row, notes: row }, events: { Seen: t.strict({}) }, lineage: 'shop' };
+const definitions = {
+  tables: { users: row, notes: row },
+  events: { Seen: event(t.strict({}), { personal: [] }) },
+  lineage: 'shop',
+};
 const ADA = { table: 'users', key: 'ada' } as const;
 
 function open() {
@@ -17,30 +21,30 @@ function open() {
 }
 
 describe('the erased values', () => {
-  it.each([{ kinds: ['delete'] }, { erasures: 'handled' }] as const)('are not in a stream with %o', async (options) => {
-    const { store, warnings } = open();
-    const sent: unknown[] = [];
-    store.changes(options).subscribe(({ meta }) => sent.push(meta));
-    await store.erase(ADA);
-    expect([sent, warnings]).toEqual([[{ erases: { table: 'users', rows: 0 } }], []]);
-  });
+  it.each([{}, { tables: ['users'] }, { kinds: ['delete'] }, { erasures: 'handled' }] as const)(
+    'are not in a stream with %o',
+    async (options) => {
+      const { store, warnings } = open();
+      const sent: unknown[] = [];
+      store.changes(options).subscribe(({ meta }) => sent.push(meta));
+      await store.erase(ADA);
+      expect([sent, warnings]).toEqual([[{ erases: { table: 'users', rows: 0 } }], []]);
+    },
+  );
 
-  it.each([
-    [{}, ['ErasedValuesCopied']],
-    [{ tables: ['users'] }, ['ErasedValuesCopied']],
-    [{ erasures: 'replicate' }, []],
-  ] as const)('reach a replica through JSON with the options %o, which reports %o', async (options, reasons) => {
+  it("reach a replica through JSON with `erasures: 'replicate'`", async () => {
     const { store, warnings } = open();
     using replica = openReplica(definitions);
-    store.changes({ from: 1, ...options }).subscribe((batch) => replica.apply(JSON.parse(JSON.stringify(batch))));
+    store
+      .changes({ from: 1, erasures: 'replicate' })
+      .subscribe((batch) => replica.apply(JSON.parse(JSON.stringify(batch))));
     await store.erase(ADA);
-    expect([replica.store.head, replica.store.batch(1).changes, warnings]).toEqual([3, [], reasons]);
+    expect([replica.store.head, replica.store.batch(1).changes, warnings]).toEqual([3, [], []]);
   });
 
-  it('cause no warning if a subscriber never reads them, or if a replica gets them through follow()', async () => {
+  it('reach a replica through follow()', async () => {
     const { store, warnings } = open();
     using replica = openReplica(definitions);
-    store.changes().subscribe(({ meta }) => meta.actor);
     void replica.follow(store);
     await replica.store.waitFor(2);
     await store.erase(ADA);

@@ -13,7 +13,7 @@ async function opened(closesOnError = false) {
   const medium = new BlockMedium();
   const log = sharedLog(() => Promise.resolve(medium.open()), { name: 'log', writers: 'many', takeoverMs: 60_000 });
   const onError = (): void => void (closesOnError && store.close());
-  const store = await openStore({ tables, log, onError });
+  const store = await openStore({ tables, log, onError, retain: 'all', environment: 'test' });
   onTestFinished(() => store.close());
   await store.transact((tx) => tx.counters.put({ name: 'x', value: 1 }));
   return { store, log, damage: () => medium.append(medium.last + 1, new Uint8Array(20)) };
@@ -38,7 +38,7 @@ it.each([{}, { initial: false }, { name: 'broker' }, { after: null }])(
 
 it('fails both the owner of a named subscription with unacknowledged messages, and its standby', async () => {
   const { store, log, damage } = await opened();
-  const other = await openStore({ tables, log, onError() {} });
+  const other = await openStore({ tables, log, onError() {}, retain: 'all', environment: 'test' });
   onTestFinished(() => other.close());
   const owner = subscribe(store, { name: 'broker', from: 1 }, { isHolding: true });
   await owner.gets('1: insert x');
@@ -48,9 +48,9 @@ it('fails both the owner of a named subscription with unacknowledged messages, a
   owner.resume();
 });
 
-it.each([{}, { name: 'mailer', hold: true }])('fails a follower with %j once', async (options) => {
+it('fails a follower once', async () => {
   const { store, damage } = await opened();
-  const items = store.follow({ from: 1, ...(options as object) });
+  const items = store.follow({ from: 1 });
   await items.next();
   damage();
   await expect(items.next()).rejects.toMatchObject(FAILED);

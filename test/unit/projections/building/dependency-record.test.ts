@@ -25,7 +25,13 @@ const ordersBy = (field: 'price' | 'tax') =>
 const orders = ordersBy('price');
 const shops = table(t.strict({ id: t.string }), { primaryKey: 'id' });
 const Paid = t.strict({ price: t.number });
-const base = { tables: { orders, shops }, events: { Paid }, clock: () => 150, stateHash: true };
+const base = {
+  tables: { orders, shops },
+  events: { Paid },
+  clock: () => 150,
+  stateHash: true,
+  projectionPast: 'recorded' as const,
+};
 const toCents = (row: { price: number }) => ({ ...row, price: 100 * row.price });
 const migrate = { orders: { 2: toCents } };
 
@@ -88,7 +94,7 @@ function newLog(options = {}) {
 
 async function writtenLog(options: Program) {
   const log = newLog();
-  await using store = await openStore({ ...options, log });
+  await using store = await openStore({ ...options, retain: 'all', log });
   await store.transact(write as never);
   return log;
 }
@@ -149,7 +155,7 @@ describe('a projection whose dependencies have changed', () => {
   it.each([...fromRows, ...fromLog])('is rebuilt once when its log is opened: %s', async (_, before, after, rows) => {
     const log = await writtenLog(before);
     for (let n = 0; n < 2; n++) {
-      await using store = await openStore({ ...after, log });
+      await using store = await openStore({ ...after, retain: 'all', log });
       expect([store.head, rowsOf(store)]).toMatchObject([2, rows]);
       expect(errorOf(() => store.asOf(1).result).code).toBe('ProjectionStale');
       store.check();
@@ -161,8 +167,8 @@ describe('a projection whose dependencies have changed', () => {
     const snapshot = await imageOf(filled(before));
     const restored = createStore(after);
     await restored.restore(snapshot);
-    await using started = await openStore({ ...after, snapshot, log: newLog() });
-    await using durable = await openStore({ ...after, log: newLog() });
+    await using started = await openStore({ ...after, retain: 'all', snapshot, log: newLog() });
+    await using durable = await openStore({ ...after, retain: 'all', log: newLog() });
     await durable.restore(snapshot);
     for (const store of [createStore({ ...after, snapshot }), restored, started, durable]) {
       expect(rowsOf(store)).toMatchObject(rows);
@@ -172,14 +178,14 @@ describe('a projection whose dependencies have changed', () => {
 
   it('keeps its past if a changed callback gives the same rows', async () => {
     const log = await writtenLog(program(totals()));
-    await using store = await openStore({ ...program(totals({ where: () => true })), log });
+    await using store = await openStore({ retain: 'all', ...program(totals({ where: () => true })), log });
     expect([store.head, store.asOf(1).result.get('x')?.n]).toEqual([2, 5]);
   });
 
   it("folds old rows with a field's original default, even if a later release changes it", async () => {
     const log = await writtenLog({ ...base, projections: [] });
     for (const fee of [1, 3]) {
-      await using store = await openStore({ ...withDefault(fee), log });
+      await using store = await openStore({ ...withDefault(fee), retain: 'all', log });
       expect(rowsOf(store)).toMatchObject([{ n: 2 }]);
     }
   });
@@ -192,14 +198,14 @@ describe('a projection whose dependencies have changed', () => {
       return { ...program(result), projections: [first, result] } as unknown as Program;
     };
     const [before, after] = [chain({ n: count() }), chain({ n: count(), tax: sum('tax') })];
-    await using store = await openStore({ ...after, log: await writtenLog(before) });
+    await using store = await openStore({ ...after, retain: 'all', log: await writtenLog(before) });
     for (const one of [store, createStore({ ...after, snapshot: await imageOf(filled(before)) })])
       expect(rowsOf(one)).toEqual([{ shop: 'x', n: 1 }]);
   });
 
   it('cannot be read at offsets before a migration', async () => {
     const log = await writtenLog(program(totals()));
-    const options = { ...program(totals(), { migrate }), log };
+    const options = { ...program(totals(), { migrate }), log, retain: 'all' as const };
     const stale = { code: 'ProjectionStale', projection: 'result', offset: 1 };
     await using reader = await openStore({ ...options, readOnly: true });
     expect(errorOf(() => reader.now().result)).toMatchObject(stale);
@@ -215,8 +221,8 @@ describe('a projection whose dependencies have changed', () => {
 
   it('is rebuilt after processes with different options have written in turn', async () => {
     const log = newLog({ writers: 'many' });
-    const ofTax = { ...program(totals({ measures: { n: sum('tax') } })), log };
-    const older = await openStore({ ...program(totals()), log });
+    const ofTax = { ...program(totals({ measures: { n: sum('tax') } })), log, retain: 'all' as const };
+    const older = await openStore({ ...program(totals()), retain: 'all', log });
     onTestFinished(() => older.close());
     await older.transact(write as never);
     await using newer = await openStore(ofTax);
@@ -294,7 +300,7 @@ describe('the record of dependencies', () => {
     });
     const more = { tables: { orders: wider, shops }, migrate: { shops: { 2: (row: object) => row } } };
     const log = await writtenLog(program(totals()));
-    await using store = await openStore({ ...program(totals({ of: { orders: wider } }), more), log });
+    await using store = await openStore({ retain: 'all', ...program(totals({ of: { orders: wider } }), more), log });
     expect(store.head).toBe(1);
   });
 

@@ -27,8 +27,11 @@ const put = (store: Made, n: number) =>
 const turn = () => new Promise((resolve) => setImmediate(resolve));
 
 describe('rebuild', () => {
-  it('replaces a projection during writes, and reports the changed rows', async () => {
-    const store = make();
+  it.each([
+    ['recomputed', 2],
+    ['recorded', 1],
+  ])('replaces a projection during writes, and reports the changed rows (%s past)', async (projectionPast, factor) => {
+    const store = make({ projectionPast });
     for (let n = 0; n < 2000; n++) put(store, n);
     const rebuilding = store.rebuild(paid(2), { sliceMs: 1 });
     let n = 2000;
@@ -45,7 +48,8 @@ describe('rebuild', () => {
     expect(store.batch(report.offset).changes).toEqual(report.changes);
     // Version 2 counts every payment twice, before and after the replacement.
     expect(store.read(paid().read).cents).toBe(2 * n);
-    expect(store.asOf(report.offset - 1).paid.get('value')?.value.cents).toBe(report.offset - 1);
+    // A recomputed past has the figures of version 2, too.
+    expect(store.asOf(report.offset - 1).paid.get('value')?.value.cents).toBe(factor * (report.offset - 1));
     store.check({ report: true });
     // The old version can be restored.
     expect(await store.rebuild(paid(1))).toMatchObject({ from: 2, to: 1 });
@@ -151,7 +155,7 @@ describe('rebuild', () => {
       });
     const log = medium.plan({ keep: { batches: 3 } });
     // The scrub would fold too, in longer slices of its own.
-    const store = await openStore({ ...options, log, projections: [counting(1)], scrub: false });
+    const store = await openStore({ ...options, log, retain: 'all', projections: [counting(1)], scrub: false });
     const pays = Array.from({ length: 2000 }, () =>
       store.transact((tx) => tx.emit('Paid', { customer: 'ada', cents: 1 })),
     );
@@ -176,13 +180,14 @@ describe('rebuild', () => {
       openStore({
         ...options,
         log: medium.plan({ keep: { batches: 3 } }),
+        retain: 'all',
         projections: [totals(), debts(), paid(version)],
       });
     const store = await open(1);
     const pay = () => store.transact((tx) => tx.emit('Paid', { customer: 'ada', cents: 1 }));
     for (let n = 0; n < 100; n++) await pay();
     // The first batches are only in the log.
-    expect(store.floor).toBeGreaterThan(1);
+    expect(store.stats().log.batches).toBeLessThan(100);
     const [, , report] = await Promise.all([pay(), pay(), store.rebuild(paid(2)), pay(), pay()]);
     expect(report).toMatchObject({ from: 1, to: 2 });
     expect(store.read(paid().read).cents).toBe(208);

@@ -5,6 +5,7 @@ import {
   createStore,
   openStore,
   projection,
+  readStale,
   readSnapshot,
   table,
   valueProjection,
@@ -93,10 +94,9 @@ describe('projections of a store', () => {
   it('are updated in the batch of the transaction, whatever the order of their definitions', () => {
     const store = make();
     const batch = store.transact((tx) => {
-      const before = tx.totals;
       tx.orders.insert(order('o1', 'ada', 30));
       tx.emit('Paid', { customer: 'ada', cents: 10 });
-      return before.size;
+      return readStale(tx, () => tx.totals.size);
     });
     // The body sees projections as they were before the transaction.
     expect(batch.result).toBe(0);
@@ -195,9 +195,13 @@ describe('projections of a store', () => {
 
 describe('projections of a store on a log', () => {
   const openWith = async <const P extends readonly unknown[]>(medium: MemoryMedium, list: P) =>
-    openStore({ tables: base, events, log: medium.plan(), projections: list as never }) as unknown as ReturnType<
-      typeof openAll
-    >;
+    openStore({
+      tables: base,
+      events,
+      log: medium.plan(),
+      projections: list as never,
+      projectionPast: 'recorded',
+    }) as unknown as ReturnType<typeof openAll>;
   const openAll = async (medium: MemoryMedium) => openStore({ tables: base, events, log: medium.plan(), projections });
 
   it('are built from the log when they are added, and rebuilt when their version changes', async () => {

@@ -1,5 +1,5 @@
 import * as t from 'io-ts';
-import { createStore, projection, readSnapshot, table } from 'memoir';
+import { createStore, event, projection, readSnapshot, table } from 'memoir';
 import { ofType, pipeline, put, remove, scanBy } from 'memoir/folds';
 import { queryOn } from 'memoir/query';
 import {
@@ -25,6 +25,7 @@ import {
   counted,
   events,
   keyed,
+  Payment,
   payments,
   paymentStore,
   seeded,
@@ -207,11 +208,14 @@ describe('a pipeline subscribes again', () => {
       mergeMap((names) => [...names].map((user) => put(input.saved.totals, { user, sum: 0 }))),
     );
 
+  const personal = { table: 'users', key: () => 'u1', fields: { user: 'erased' } } as const;
+  const personalEvents = { ...events, Paid: event(Payment, { personal }) };
+
   it.each([
     ['folds it again', 1000],
     ['can only search it', 2],
   ])('after an erasure that %s', async (_, batches) => {
-    const { store, pay } = paymentStore({ keep: { batches } });
+    const { store, pay } = paymentStore({ keep: { batches }, events: personalEvents });
     const { definition, subscriptions } = counted(remembering);
     const totals = await store.project(definition);
     store.transact((tx) => tx.users.put({ id: 'u1', city: 'Lovelace' }));

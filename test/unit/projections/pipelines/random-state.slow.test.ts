@@ -20,8 +20,8 @@ const Sale = t.strict({ k: t.number, v: t.number, who: t.string, name: t.string 
 const users = table(t.strict({ id: t.string, name: t.string }), { primaryKey: 'id' });
 const events = {
   Sold: event(Sale, { personal: { table: 'users', key: 'who', fields: { name: 'erased' } } }),
-  Priced: Item,
-  Refused: t.strict({}),
+  Priced: event(Item, { personal: [] }),
+  Refused: event(t.strict({}), { personal: [] }),
 };
 const items = table(Item, { primaryKey: 'k' });
 const tables = { digests: items, sums: items };

@@ -8,6 +8,7 @@ import { expectNoErrors, resultsOf, valuesOf } from '../../../support/assertions
 import { board, query, tables, teams, tracker } from '../../../support/queries/live-tracker.js';
 import { TestRandom } from '../../../support/random/test-random.js';
 import { allowWarnings } from '../../../support/assertions/warnings.js';
+import { expectReadOnlyDates } from '../../../support/assertions/read-only-dates.js';
 
 allowWarnings('StoredValueModified');
 
@@ -112,8 +113,7 @@ describe('a live query that is data', () => {
     const days = queryOn(calendar)('days', { orderBy: { at: 'asc' }, select: ['id', 'at'] });
     const [first, second] = [valuesOf(store.live(days)), valuesOf(store.live(days))];
     expect(Object.isFrozen(first[0]![0])).toBe(true);
-    (first[0] as { id: number; at: Date }[]).pop()!.at.setTime(0);
-    store.now().days.get(3)!.at.setTime(0);
+    expectReadOnlyDates((first[0] as { id: number; at: Date }[]).pop(), store.now().days.get(3));
     put(2);
     expect(second.map((rows) => rows.map(({ id }) => id))).toEqual([
       [1, 3],

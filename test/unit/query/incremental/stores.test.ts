@@ -137,7 +137,7 @@ describe('a live query that is data', () => {
 
   it('is read again if an erasure makes the past of a projection unreadable', async () => {
     const sizes = groupBy({ name: 'sizes', of: { users: tables.users }, by: 'team', measures: { users: count() } });
-    const store = createStore({ tables, projections: [sizes], onError });
+    const store = createStore({ tables, projections: [sizes], projectionPast: 'recorded', onError });
     store.transact((tx) => fill(tx, 30));
     const relations = { users: { size: { table: 'sizes', on: { team: 'team' }, one: true } } } as const;
     const perSize = queryOn({ ...tables, ...sizes.tables }, { relations })('users', { groupBy: { n: 'size.users' } });
@@ -148,7 +148,13 @@ describe('a live query that is data', () => {
   });
 
   it('emits each batch of a group that a durable store commits at once, and no pending one', async () => {
-    const store = await openStore({ tables, log: new MemoryMedium().plan(), keep: { batches: 1 }, onError });
+    const store = await openStore({
+      tables,
+      log: new MemoryMedium().plan(),
+      keep: { batches: 1 },
+      retain: 'all',
+      onError,
+    });
     await store.transact((tx) => fill(tx, 10));
     const pending = [0, 1, 2].map((id) => store.transact((tx) => tx.issues.delete(id)));
     const results = resultsOf(store.live(query('issues', { measures: { n: 'count' } })));

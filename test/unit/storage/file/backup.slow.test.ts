@@ -34,6 +34,7 @@ const open = async (name: string, options: Partial<FileLogOptions> = {}, onError
   openStore({
     tables,
     log: fileLog({ dir: join(root, name), fsync: 'never', ...options }),
+    ...(options.keep && { retain: options.keep }),
     ...(onError && { onError }),
   });
 type Store = Awaited<ReturnType<typeof open>>;

@@ -34,7 +34,7 @@ it('keeps the newest batches, and those that snapshots and consumers need', asyn
   await log.close();
   expect(await compactWhenFull(folder)).toEqual({ floor: 2, head: 8, heldBy: ['mail'] });
   expect(await compactWhenFull(folder, 0, true)).toEqual({ floor: 5, head: 8 });
-  await using program = await folder.open();
+  await using program = await folder.open({ environment: 'test' });
   expect(program.store.now().people.size).toBe(8);
   const next = async () => firstValueFrom(program.store.changes({ name: 'mail' }));
   await expect(next()).rejects.toMatchObject({ code: 'OffsetCompacted' });

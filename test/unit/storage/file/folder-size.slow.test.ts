@@ -33,7 +33,7 @@ describe('a new folder', () => {
       const keep = { batches: 100 };
       const kept = keep.batches * (2 * width + 100);
       for (let life = 0; life < lives; life++) {
-        await using store = await openStore({ tables, keep, log: log() });
+        await using store = await openStore({ tables, keep, retain: keep, log: log() });
         for (let round = 0; round < writes / lives / 100; round++) {
           const put = (n: number) =>
             store.transact((tx) => tx.items.put({ id: `${n % rows}`, text: `${life} ${round} ${n}`.padEnd(width) }));
@@ -42,12 +42,11 @@ describe('a new folder', () => {
           expect(sum(sizes(''))).toBeLessThan(6 * (2 * snapshot + kept) + 20 * 2 ** 20);
         }
       }
-      await using reopened = await openStore({ tables, keep, log: log() });
-      expect([reopened.head, reopened.floor, reopened.now().items.size]).toEqual([
-        writes,
-        writes - keep.batches + 1,
-        rows,
-      ]);
+      await using reopened = await openStore({ tables, keep, retain: keep, log: log() });
+      expect([reopened.head, reopened.now().items.size]).toEqual([writes, rows]);
+      // Only whole files are deleted.
+      expect(reopened.floor).toBeGreaterThan(writes / 2);
+      expect(reopened.floor).toBeLessThanOrEqual(writes - keep.batches + 1);
     },
   );
 });

@@ -20,7 +20,7 @@ describe('a full disk', () => {
       const host = new SimulatedHost();
       const errors: unknown[] = [];
       const log = host.plan(disk, { snapshotEvery: { batches: 5 }, keep: { batches: 1 } });
-      const store = await openStore({ tables, log, onError: (error) => errors.push(error) });
+      const store = await openStore({ tables, log, retain: { batches: 1 }, onError: (error) => errors.push(error) });
       disk.faults = (_, name, path) => (name === call && path.includes('snapshot-') ? 'ENOSPC' : undefined);
       const put = (n: number) => store.transact((tx) => tx.notes.put({ id: `${n % 7}`, text: `${n} `.repeat(200) }));
       for (let n = 1; n <= 20; n++) await put(n);

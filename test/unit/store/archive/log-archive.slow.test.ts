@@ -133,7 +133,7 @@ describe('reads in time slices', () => {
 describe('an event stream that is being read', () => {
   it.each([
     ['in files', SMALL],
-    ['in memory', { keep: { batches: 1000 } }],
+    ['in memory', { keep: { batches: 1000 }, retain: 'all' }],
   ])('goes on without the values that an erasure removes from a batch %s', async (_, options) => {
     const store = await new LedgerFolder().open(options);
     await store.transact(
@@ -183,7 +183,8 @@ describe('a projection', () => {
   it('is built from the files, and its tables are stale before that, also after reopening', async () => {
     const folder = await new LedgerFolder().write(200);
     await folder.write(400, { projections: [total] });
-    const store = await folder.open<typeof tables & typeof total.tables>({ projections: [total], ...SMALL });
+    const options = { projections: [total], projectionPast: 'recorded', ...SMALL };
+    const store = await folder.open<typeof tables & typeof total.tables>(options);
     expect(store.asOf(201).totals.get(0)?.cents).toBe(sumUpTo(200));
     expect(() => store.asOf(200).totals).toThrow('read it at offset 201 or later');
     expect(store.asOf(200).accounts.size).toBe(10);
@@ -198,9 +199,10 @@ describe('a projection', () => {
 });
 
 describe('a log that processes share', () => {
-  const open = async (options: object, errors: unknown[] = [], medium = new BlockMedium()): Promise<Ledger> => {
+  const open = async (options: object): Promise<Ledger> => {
+    const medium = new BlockMedium();
     const log = sharedLog(() => Promise.resolve(medium.open()), { name: 'test', snapshotEvery: { batches: 30 } });
-    const store = await openStore({ tables, events, log, onError: (error) => errors.push(error), ...options });
+    const store = await openStore({ tables, events, log, ...options });
     onTestFinished(() => store.close());
     return store;
   };
@@ -240,15 +242,6 @@ describe('a log that processes share', () => {
     expect((await store.transactAsync(decide)).result).toBe(32);
     await store.undo(offset);
     expect(store.now().accounts.has(77)).toBe(false);
-  });
-
-  it('warns once that default retention will truncate event streams, unless `retain` is set', async () => {
-    const errors: unknown[] = [];
-    await fill(await open({}, errors), 5, false);
-    await fill(await open({ retain: { batches: 100 } }, errors), 5);
-    expect(errors).toEqual([]);
-    await fill(await open({}, errors), 5);
-    expect(errors).toMatchObject([{ reason: 'StreamsNotRetained', message: expect.stringContaining('last 100000') }]);
   });
 
   it('cannot be limited by bytes', async () => {

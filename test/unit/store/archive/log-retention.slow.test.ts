@@ -3,6 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { createStore } from '../../../../src/entries/index.js';
 import { idle } from '../../../support/async/background-work.js';
 import { fill, LedgerFolder, tables } from '../../../support/stores/ledger.js';
+import { readNamed } from '../../../support/stores/named-reader.js';
 
 const isMarked = (folder: LedgerFolder, path: string) =>
   new TextDecoder().decode(folder.disk.bytesOf(path)).includes('memoir.keep');
@@ -30,15 +31,6 @@ describe('a new folder', () => {
     const id = store.batch(7).id!;
     expect(store.batchOf(id)?.offset).toBe(7);
     expect(await store.transact(() => {}, { id })).toMatchObject({ offset: 7, repeated: true });
-  });
-
-  it('is limited by `keep` alone, in memory and on disk', async () => {
-    const folder = await new LedgerFolder().write(400, { keep: { batches: 10 } });
-    const store = await folder.open({ keep: { batches: 10 } });
-    expect([store.floor, store.retainedFrom]).toEqual([391, 391]);
-    expect(() => store.asOf(389)).toThrow('has been removed');
-    expect(folder.files('index')).toEqual([]);
-    expect(offsetsOf(folder.files('log'))[0]).toBeGreaterThan(200);
   });
 
   it.each([{ batches: 200 }, { ageMs: 199_000 }, { bytes: 23_000 }])('is limited by retain: %j', async (retain) => {
@@ -94,12 +86,17 @@ describe('a new folder', () => {
   });
 
   it('keeps no batches in memory for a holding follower', async () => {
-    const store = await new LedgerFolder().open({ keep: { batches: 10 }, retain: 'all', pinnedBytesMax: 3000 });
-    const follower = store.follow({ from: 1, hold: true, name: 'slow' });
+    const store = await new LedgerFolder().open({
+      keep: { batches: 10 },
+      retain: 'all',
+      pinnedBytesMax: 3000,
+      environment: 'test',
+    });
+    const follower = readNamed(store, { from: 1, name: 'slow' });
     await fill(store, 300);
     expect(store.stats().log.batches).toBe(10);
     expect(store.consumers()).toMatchObject([{ status: 'held' }]);
-    expect((await follower.next()).value?.offset).toBe(1);
+    expect((await follower.next())?.offset).toBe(1);
   });
 
   it('refuses an invalid `retain`, which a store in memory does not have', async () => {

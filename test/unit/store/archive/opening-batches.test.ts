@@ -11,7 +11,7 @@ it.each([
 ])('a reader of a shared log refuses projections that are not built yet, starting from %s', async (_, isLater) => {
   const medium = new BlockMedium();
   const log = sharedLog(() => Promise.resolve(medium.open()), { name: 'auctions' });
-  const first = { tables, events, log, keep: { batches: 2 }, retain: 'all' } as const;
+  const first = { tables, events, log, keep: { batches: 2 }, retain: 'all', projectionPast: 'recorded' } as const;
   const old = await openStore(first);
   await old.transact((tx) => {
     tx.people.put({ id: 'ada', n: 1 });

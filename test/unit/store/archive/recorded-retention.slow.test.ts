@@ -1,42 +1,40 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
 
-import { createStore, openStore, type LogPlan, type MemoirError } from '../../../../src/entries/index.js';
+import { createStore, openStore, type LogPlan } from '../../../../src/entries/index.js';
+import { RetentionRecord, type RetentionRecorder } from '../../../../src/log/retention/retention-record.js';
 import { sharedLog } from '../../../../src/storage/blocks/shared-log.js';
-import { SETUP, type ReaderInternals } from '../../../../src/store/internals.js';
+import { recordsLimit } from '../../../../src/store/archive/recorded-retention.js';
+import { FOR_TOOL } from '../../../../src/store/full-settings.js';
+import { internalsOf, SETUP } from '../../../../src/store/internals.js';
 import { BlockMedium } from '../../../support/logs/memory-block-store.js';
 import { MemoryMedium } from '../../../support/logs/memory-byte-log.js';
 import { fill, LedgerFolder, tables, type Ledger } from '../../../support/stores/ledger.js';
 
 const KEEP = { keep: { batches: 5 } };
-const UNSTATED = ['RetentionUnstated'];
+/** What the command line gives a store, and its log. */
+const TOOL = { [FOR_TOOL]: true };
+const UNRECORDED = { recordsRetention: false };
 
 /** Opens stores on one log. */
 function programOn(plan: () => LogPlan) {
-  const warnings: MemoirError[] = [];
-  const onError = (error: unknown) => void warnings.push(error as MemoirError);
   const open = async (options: object = {}, ofPlan: object = {}): Promise<Ledger> => {
-    const store = await openStore({ tables, log: { ...plan(), ...ofPlan }, onError, ...options });
+    const store = await openStore({ tables, log: { ...plan(), ...ofPlan }, ...options });
     onTestFinished(() => store.close());
     return store as unknown as Ledger;
   };
   return {
     open,
-    warnings,
-    /** Runs a process. Returns the oldest batch that it leaves in the log, and its warnings. */
+    /** Runs a process. Returns the oldest batch that it leaves in the log, and the log's record. */
     async run(options: object = {}, ofPlan: object = {}) {
       const store = await open(options, ofPlan);
       await work(store);
       await store.close();
-      return { floor: await this.floor(), reasons: warnings.splice(0).map(({ reason }) => reason) };
+      return this.inspect();
     },
-    /** The same for a version that records nothing. */
-    runOlder(options: object = {}) {
-      return this.run(options, { recordsRetention: false });
-    },
-    async floor(): Promise<number> {
+    async inspect() {
       const log = await plan().follow!();
       await log.close();
-      return log.floor;
+      return { floor: log.floor, record: (log as RetentionRecorder).retention?.text };
     },
   };
 }
@@ -66,47 +64,34 @@ describe.each([
 ])('%s', (_, create) => {
   it.each([{}, { retain: 'all' }, { keep: 'all' }])('that began with %j is not shortened by `keep`', async (first) => {
     const program = create();
-    expect(await program.run(first)).toEqual({ floor: 1, reasons: [] });
-    expect(await program.run(KEEP)).toEqual({ floor: 1, reasons: UNSTATED });
-    expect(await program.run({}, KEEP)).toEqual({ floor: 1, reasons: UNSTATED });
-    expect(await program.run({ ...KEEP, retain: 'all' })).toEqual({ floor: 1, reasons: [] });
+    expect(await program.run(first)).toEqual({ floor: 1, record: 'all' });
+    expect(await program.run({ ...KEEP, retain: 'all' })).toEqual({ floor: 1, record: 'all' });
   });
 
-  it('applies a later `keep` only to memory, and reads older batches from the log', async () => {
+  it('applies `keep` only to memory, and reads older batches from the log', async () => {
     const program = create();
     await program.run();
-    const store = await program.open(KEEP);
+    const store = await program.open({ ...KEEP, retain: 'all' });
     await work(store);
     expect(store.stats().log.batches).toBe(5);
     expect((await store.asOfAsync(3)).accounts.size).toBe(3);
-    expect(program.warnings[0]!.message).toMatch(/`retain: 'all'` .* `retain: {"batches":5}`/);
   });
 
-  it('is shortened by `retain`, and then not further by `keep`', async () => {
+  it('is shortened by `retain`, but not by its record', async () => {
     const program = create();
     await program.run();
-    expect(await program.run({ retain: { batches: 50, ageMs: Infinity } })).toEqual({ floor: 11, reasons: [] });
-    expect(await program.run(KEEP)).toEqual({ floor: 11, reasons: UNSTATED });
-    expect(await program.run({ keep: { batches: 50 } })).toEqual({ floor: 71, reasons: [] });
+    const shortened = { floor: 11, record: '{"batches":50}' };
+    expect(await program.run({ retain: { batches: 50, ageMs: Infinity } })).toEqual(shortened);
+    expect(await program.run()).toEqual(shortened);
+    expect(await program.run({ retain: 'all' })).toEqual({ floor: 11, record: 'all' });
   });
 
-  it('still deletes batches if created with `keep`, even after a run without `keep` or `retain`', async () => {
+  it('is not shortened by a tool, which leaves the record as it is', async () => {
     const program = create();
-    expect(await program.run({ keep: { batches: 40 } })).toEqual({ floor: 1, reasons: [] });
-    expect(await program.run()).toEqual({ floor: 1, reasons: [] });
-    expect(await program.run(KEEP)).toEqual({ floor: above(60), reasons: [] });
-  });
-
-  it('keeps its first batch despite `keep` if no retention policy is recorded', async () => {
-    const program = create();
-    await program.runOlder({ keep: { batches: 40 } });
-    expect(await program.run(KEEP)).toEqual({ floor: 1, reasons: UNSTATED });
-  });
-
-  it('still deletes batches if no retention policy is recorded, but batches were deleted before', async () => {
-    const program = create();
-    await program.runOlder(KEEP);
-    expect(await program.run(KEEP)).toEqual({ floor: above(30), reasons: [] });
+    await program.run({ retain: { batches: 50 } });
+    const unchanged = { floor: 1, record: '{"batches":50}' };
+    expect(await program.run({ ...TOOL, ...KEEP }, UNRECORDED)).toEqual(unchanged);
+    expect(await program.run(TOOL, { ...UNRECORDED, ...KEEP })).toEqual(unchanged);
   });
 
   it.each<[string, (store: Ledger) => unknown]>([
@@ -127,43 +112,30 @@ describe.each([
     await change(store);
     await work(store);
     await store.close();
-    const floor = await program.floor();
-    expect(floor).toBeGreaterThan(1);
-    expect(await program.run(KEEP)).toEqual({ floor, reasons: UNSTATED });
+    const { floor, record } = await program.inspect();
+    expect([floor, record]).toEqual([above(1), 'all']);
+    expect(await program.run()).toEqual({ floor, record });
   });
 
-  it('does not warn a read-only store, which deletes nothing', async () => {
+  it('is read with `keep` alone by a read-only store, which deletes nothing', async () => {
     const program = create();
     await program.run();
-    await program.open({ ...KEEP, readOnly: true });
-    expect(program.warnings).toEqual([]);
+    const reader = await program.open({ ...KEEP, readOnly: true });
+    expect((await reader.asOfAsync(3)).accounts.size).toBe(3);
   });
 });
 
-describe('processes on a shared log', () => {
-  it('stop deleting batches beyond `keep` when another process sets `retain`', async () => {
-    const program = inDatabase();
-    const worker = await program.open(KEEP);
-    expect(await program.run({ retain: 'all' })).toEqual({ floor: 1, reasons: [] });
-    await worker.transact((tx) => tx.accounts.put({ id: 0, cents: 0 }));
-    expect(worker.head).toBe(31);
-    await work(worker);
-    expect(await program.floor()).toBe(1);
-    expect(program.warnings.map(({ reason }) => reason)).toEqual(UNSTATED);
-  });
-
-  it('prefer the recorded retention policy to the default limit for the database', async () => {
+describe('a shared log', () => {
+  it('that requires `retain` is not shortened by a tool', async () => {
     const program = inDatabase(new BlockMedium(), {});
-    await program.run({ retain: 'all' });
-    const withNeither = (await program.open()) as unknown as ReaderInternals;
-    expect(withNeither[SETUP]().retainsAll).toBe(true);
-    expect(await program.run(KEEP)).toEqual({ floor: 1, reasons: UNSTATED });
+    await program.run({ retain: { batches: 50 } });
+    expect(await program.run({ ...TOOL, ...KEEP }, UNRECORDED)).toMatchObject({ floor: 1 });
   });
 
-  it('append no block just to record the retention policy', async () => {
+  it('gets no block just to record the retention policy', async () => {
     const medium = new BlockMedium();
     const program = inDatabase(medium);
-    await program.runOlder();
+    await program.run({}, UNRECORDED);
     const { last } = medium;
     await program.open({ retain: { batches: 100 } });
     expect(medium.last).toBe(last);
@@ -175,17 +147,19 @@ it('retains the whole history of a saved fork that begins after the first batch'
   for (let id = 1; id <= 10; id++) parent.transact((tx) => tx.accounts.put({ id, cents: 0 }));
   const folder = new LedgerFolder();
   using fork = await parent.fork({ keep: 'all' });
-  await fork.save(folder.plan());
-  expect(await inFolder(folder).run(KEEP)).toEqual({ floor: 6, reasons: UNSTATED });
+  await fork.save(folder.plan(KEEP));
+  expect(await inFolder(folder).inspect()).toEqual({ floor: 6, record: 'all' });
 });
 
-it('does not warn on a log that cannot record its retention', async () => {
-  const medium = new MemoryMedium();
-  const program = programOn(() => medium.plan());
-  for (let run = 0; run < 2; run++) {
-    const store = await program.open(KEEP);
-    await fill(store, store.head + 2, false);
-    await store.close();
-  }
-  expect(program.warnings).toEqual([]);
+it('retains everything in a custom log, which has no record', async () => {
+  const log = new MemoryMedium().plan({ snapshotEvery: { batches: 10 } });
+  await using store = await openStore({ tables, log });
+  expect(internalsOf(store)[SETUP]!().retainsAll).toBe(true);
+});
+
+it('tells a reader that the writer deletes batches if 0.12 has recorded the window in memory', () => {
+  const limits = ['window', '{"batches":5}', 'all', undefined].map((text) =>
+    recordsLimit({ retention: new RetentionRecord(() => text) }),
+  );
+  expect(limits).toEqual([true, true, false, false]);
 });

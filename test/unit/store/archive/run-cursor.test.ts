@@ -5,7 +5,7 @@ import { expect, it, vi } from 'vitest';
 import * as z from 'zod';
 
 import { isImmutable } from '../../../../src/codecs/values/plain-data.js';
-import { planRelease, projection, readAt } from '../../../../src/entries/index.js';
+import { event as defineEvent, planRelease, projection, readAt } from '../../../../src/entries/index.js';
 import type { AnyBatch, AnyEvent } from '../../../../src/log/batch.js';
 import { LogArchive } from '../../../../src/store/archive/log-archive.js';
 import type { Store } from '../../../model/harness/store-types.js';
@@ -17,15 +17,14 @@ import { readStream } from '../../../support/stores/selective-reads.js';
 const BATCHES = 300;
 
 const selected = {
-  Flat: z.object({ text: z.string(), n: z.number().optional() }),
-  Deep: z.object({ at: z.date(), items: z.array(z.object({ text: z.string() })) }),
+  Flat: defineEvent(z.object({ text: z.string(), n: z.number().optional() }), { personal: [] }),
+  Deep: defineEvent(z.object({ at: z.date(), items: z.array(z.object({ text: z.string() })) }), { personal: [] }),
 };
 const release = {
   tables: { a: rowsWith({ text }) },
-  events: { ...selected, Other: z.object({ text: z.string() }) },
+  events: { ...selected, Other: defineEvent(z.object({ text: z.string() }), { personal: [] }) },
   keep: { batches: 1 },
   retain: 'all',
-  readOnlyDates: true,
 };
 const TYPES = Object.keys(selected);
 

@@ -1,14 +1,18 @@
 import { expect, it, vi } from 'vitest';
 import * as z from 'zod';
 
-import { createStore } from '../../../../src/entries/index.js';
+import { createStore, event } from '../../../../src/entries/index.js';
 import { BatchDecoder } from '../../../../src/log/format/batch-coder.js';
 import type { Store } from '../../../model/harness/store-types.js';
 import { emit, openRelease, put, releaseFolder, rowsWith, text } from '../../../support/stores/releases.js';
 import { readStream } from '../../../support/stores/selective-reads.js';
 import { subscribe } from '../../../support/stores/subscribers.js';
 
-const release = { tables: { a: rowsWith({ text }) }, events: { Paid: z.object({}) } };
+const release = {
+  tables: { a: rowsWith({ text }) },
+  events: { Paid: event(z.object({}), { personal: [] }) },
+  environment: 'test',
+};
 const fill = (count: number) => (store: Store) =>
   Promise.all(Array.from({ length: count }, async (_, i) => put('a', { id: `row ${i}`, text: `secret ${i}.` })(store)));
 
@@ -16,7 +20,9 @@ const WINDOWS = [{}, { keep: { batches: 2 }, retain: 'all' }];
 
 it.each(WINDOWS)('streams of events do not migrate the rows of a folder, with %j', async (options) => {
   const folder = releaseFolder(true);
-  await folder.run(release, fill(20), emit('Paid', {}));
+  // The first batch records the environment, and so is always decoded whole.
+  const begin = (store: Store) => store.transact(() => undefined, { evenEmpty: true });
+  await folder.run(release, begin, fill(19), emit('Paid', {}));
   const step = vi.fn((row: object) => row);
   await using store = await openRelease({ ...release, ...options, migrate: { a: { 2: step } } }, folder.log);
   step.mockImplementation(() => {
@@ -25,7 +31,7 @@ it.each(WINDOWS)('streams of events do not migrate the rows of a folder, with %j
   expect(await readStream(store, { events: ['Paid'] })).toMatchObject({ batches: [{ offset: 21 }] });
   await subscribe(store, { name: 'broker', from: 1, events: ['Paid'] }).gets('21: Paid');
   for (const needsRows of [{ tables: ['a'] }, { events: ['Paid'], erasures: 'replicate' }])
-    expect(await readStream(store, needsRows)).toEqual({ batches: [], code: 'SchemaIncompatible' });
+    expect(await readStream(store, { ...needsRows, from: 2 })).toEqual({ batches: [], code: 'SchemaIncompatible' });
 });
 
 it.each(WINDOWS)('a filtered stream returns no erased value that it has read ahead, with %j', async (options) => {

@@ -9,7 +9,7 @@ const { open } = taskFolder();
 const filled = async (...options: Parameters<typeof open>) => {
   const store = await open(...options);
   await insert(store, 1, 60);
-  expect(store.floor).toBe(56);
+  expect(store.stats().log.batches).toBe(5);
   return store;
 };
 

@@ -76,7 +76,13 @@ it('rehearses a release with a migration, an upgrade and a new projection', asyn
   const release = { ...bank, tables, migrate, upgrades: [moveOwners] };
   const warnings: unknown[] = [];
   const onError = (warning: unknown) => warnings.push(warning);
-  const fork = await threePayments().fork({ at: 2, ...release, projections: [turnover], onError });
+  const fork = await threePayments().fork({
+    at: 2,
+    ...release,
+    projections: [turnover],
+    projectionPast: 'recorded',
+    onError,
+  });
   expect(fork.history('accounts', 'ada').map(({ after }) => after?.mills)).toEqual([10, 30]);
   expect([fork.now().owners.size, fork.now().sums.get('all')?.cents]).toEqual([1, 3]);
   expect(() => fork.asOf(1).sums.size).toThrow('not up to date');

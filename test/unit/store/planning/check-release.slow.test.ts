@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import * as z from 'zod';
 
-import { createStore, planRelease, readSnapshot, upgrade, type MemoirError } from '../../../../src/entries/index.js';
+import { createStore, readSnapshot, upgrade, type MemoirError } from '../../../../src/entries/index.js';
 import { sharedLog } from '../../../../src/entries/log-shared.js';
 import type { Row } from '../../../model/harness/store-types.js';
 import { BlockMedium } from '../../../support/logs/memory-block-store.js';
@@ -41,7 +41,6 @@ const copying = (readsTel: boolean) => {
   return { tables: to, upgrades: [readsTel ? whole : idsOnly] };
 };
 const moving = withStep(({ id, tel }) => ({ id, phone: tel }));
-const dropAll = (release: Release): Release => ({ ...release, drop: 'all' });
 
 /** Opens a new folder with each release in turn, and returns what the last one reports. */
 async function warningsOf(...releases: Release[]) {
@@ -118,16 +117,12 @@ it.each<[string, Release[]]>([
   ['a field of another type', [first, users({ age: z.int().optional() })]],
   ['a table with other fields', [withTable('notes', { text }), withTable('memos', { title: text })]],
   ['a field that is dropped by name', [first, { ...forgetful, drop: ['users.tel'] }]],
-  ['a field that an upgrade reads', [first, { ...forgetful, drop: 'all', upgrades: [reading('u')] }]],
-  ['a field that a step reads', [first, dropAll(moving)]],
-  ['a field that an upgrade copies with its row', [first, dropAll(copying(true))]],
+  ['a field that an upgrade reads', [first, { ...forgetful, upgrades: [reading('u')] }]],
+  ['a field that a step reads', [first, moving]],
+  ['a field that an upgrade copies with its row', [first, copying(true)]],
   ['a field that allows less', [users({ tel: text.nullable() }), forgetful]],
   ['a table that needs more', [withTable('notes', {}), withTable('memos', { title: z.string() })]],
-  ['a later drop of what a step has read', [first, moving, dropAll(moving)]],
-  ['a later drop of what an upgrade has read', [first, copying(true), dropAll(copying(true))]],
-  ['the same without that upgrade', [first, copying(true), dropAll({ tables: copying(true).tables })]],
-  ['a removal and an addition in two releases', [first, users({}), forgetful, dropAll(forgetful)]],
-  ['a rename that was dropped by name', [first, { ...forgetful, drop: ['users.tel'] }, dropAll(forgetful)]],
+  ['a removal and an addition in two releases', [first, users({}), forgetful]],
   [
     'a dropped name that is used again',
     [first, { ...users({}), drop: ['users.tel'] }, users({ tel: text, age: text })],
@@ -137,62 +132,23 @@ it.each<[string, Release[]]>([
   expect(await warningsOf(...releases)).toEqual([]);
 });
 
-it("refuses drop: 'all' for a likely rename, and changes nothing", async () => {
-  const { run, log, bytes } = releaseFolder();
-  await run(first, put('users', { id: 'ada', tel: '1' }));
-  const before = bytes();
-  const release = { ...forgetful, drop: 'all' } as const;
-  await expect(run(release)).rejects.toMatchObject({ code: 'SchemaIncompatible', reason: 'LikelyRename', path: 'tel' });
-  expect(bytes()).toBe(before);
-  expect(await planRelease({ ...release, log })).toMatchObject({
-    problems: [expect.stringContaining('names users.tel')],
-    warnings: [],
-  });
-  expect(await run({ ...renamed, drop: 'all' }, rowsOf('users'))).toEqual([{ id: 'ada', phone: '1' }]);
-});
-
-it("refuses drop: 'all' for a likely rename of an earlier release", async () => {
-  const { run, log } = releaseFolder();
-  const onError = () => {};
-  await run(first, put('users', { id: 'ada', tel: '1' }));
-  await run({ ...forgetful, onError }, put('users', { id: 'bob' }));
-  const later = users({ phone: text, age: z.int().optional() });
-  await run(later);
-  await expect(run(dropAll(later))).rejects.toMatchObject({ reason: 'LikelyRename', path: 'tel' });
-  const { problems } = await planRelease({ ...later, drop: 'all', log });
-  expect(problems).toEqual([expect.stringContaining('an earlier release removes the field users.tel')]);
-  expect(await run(dropAll(renamed), rowsOf('users'))).toEqual([{ id: 'ada', phone: '1' }, { id: 'bob' }]);
-});
-
-it("plans with a warning if drop: 'all' destroys a field beside a new one of another type", async () => {
-  const { run, log } = releaseFolder();
-  await run(first, ada);
-  const { warnings } = await planRelease({ ...users({ phone: z.int().optional() }), drop: 'all', log });
-  expect(warnings).toEqual([expect.stringContaining('would destroy its data')]);
-});
-
 it('checks a release on a shared log', async () => {
   const medium = new BlockMedium();
   const log = sharedLog(() => Promise.resolve(medium.open()), { name: 'n' });
   await using older = await openRelease(first, log);
   await ada(older);
-  const { last } = medium;
-  await expect(openRelease({ ...forgetful, drop: 'all' }, log)).rejects.toMatchObject({ reason: 'LikelyRename' });
-  expect(medium.last).toBe(last);
   const errors: unknown[] = [];
   await using _ = await openRelease({ ...forgetful, onError: (error: unknown) => errors.push(error) }, log);
   expect(errors).toMatchObject([{ reason: 'LikelyRename', isWarning: true }]);
-  await expect(openRelease(dropAll(forgetful), log)).rejects.toMatchObject({ reason: 'LikelyRename' });
 });
 
 it('checks a release that starts from a snapshot', async () => {
   const older = createStore(first);
   older.transact((tx) => tx.users.insert({ id: 'ada' }));
-  const release = {
-    ...forgetful,
-    drop: 'all',
-    snapshot: await readSnapshot(await older.snapshot().toBytes()),
-  } as const;
-  expect(() => createStore(release)).toThrow('names users.tel');
-  await expect(releaseFolder().run(release)).rejects.toMatchObject({ reason: 'LikelyRename' });
+  const errors: unknown[] = [];
+  const onError = (error: unknown) => errors.push(error);
+  const release = { ...forgetful, onError, snapshot: await readSnapshot(await older.snapshot().toBytes()) };
+  createStore(release);
+  await releaseFolder().run(release);
+  expect(errors).toMatchObject([{ reason: 'LikelyRename' }, { reason: 'LikelyRename' }]);
 });

@@ -11,6 +11,7 @@ it('finds a timer that would be parked behind many that would fire', async () =>
     tables: { jobs: table(t.strict({ id: t.string }), { primaryKey: 'id' }) },
     events: { Due: t.strict({}) },
     log: sharedLog(() => Promise.resolve(medium.open()), { name: 'test' }),
+    retain: 'all' as const,
   };
   await using store = await openStore({ ...options, timers: 'manual' });
   await store.transact((tx) => {

@@ -18,7 +18,7 @@ import {
 } from '../../../support/stores/releases.js';
 import { allowWarnings } from '../../../support/assertions/warnings.js';
 
-allowWarnings('EffectMissing', 'StreamsNotRetained');
+allowWarnings('EffectMissing');
 
 const Paid = z.object({ sum: z.int() });
 const fields = { tel: text, name: z.string(), state: z.enum(['a', 'b']), home: z.object({ zip: text }) };
@@ -79,7 +79,7 @@ it.each<[string, string, Release]>([
   ],
   ['adds the event type Refunded', 'limited', { events: { Paid, Refunded: Paid } }],
   ['drops the field users.tel', 'unsafe', { ...withUsers(withoutTel), drop: ['users.tel'] }],
-  ['drops the table notes', 'unsafe', { tables: { users: first.tables.users }, drop: 'all' }],
+  ['drops the table notes', 'unsafe', { tables: { users: first.tables.users }, drop: ['notes'] }],
   [
     'merges notes and users into the table users',
     'unsafe',
@@ -173,7 +173,11 @@ it.each<[string[], Release]>([
 
 it('names an effect that a release lacks, even after a rollback', async () => {
   const { run, log } = releaseFolder();
-  const second = { ...first, effects: [effects({ name: 'books', events: first.events, on: { Paid() {} } })] };
+  const second = {
+    ...first,
+    environment: 'test',
+    effects: [effects({ name: 'books', events: first.events, on: { Paid() {} } })],
+  };
   const changesOf = async (release: Release) => (await planRelease({ ...first, ...release, log })).changes;
   const lacks = (goingBack: string) => ({ description: 'lacks the effect books', goingBack });
   const patch = withUsers({ ...fields, team: text });
@@ -236,7 +240,14 @@ it('reads a shared log while its program runs, and neither appends nor runs effe
   await using store = await openRelease({ ...first, effects: mails(() => Promise.reject(new Error('down'))) }, log);
   await emit('Paid', { sum: 1 })(store);
   const [handler, last] = [vi.fn(), medium.last];
-  const plan = await planRelease({ ...first, ...withUsers(withoutTel), effects: mails(handler), log });
+  const plan = await planRelease({
+    ...first,
+    ...withUsers(withoutTel),
+    effects: mails(handler),
+    log,
+    environment: 'test',
+    retain: 'all',
+  });
   expect([plan.changes.length, plan.problems, medium.last, handler.mock.calls]).toEqual([1, [], last, []]);
 });
 

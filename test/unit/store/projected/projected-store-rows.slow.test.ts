@@ -236,7 +236,8 @@ describe('a projection built from rows', () => {
 
   it('parks batches of a durable log that it cannot fold', async () => {
     const options = { tables: base, events, onError: (error: unknown) => void errors.push(error as MemoirError) };
-    const store = await openStore({ ...options, log: new MemoryMedium().plan(), keep: { batches: 1 } });
+    const keep = { batches: 1 };
+    const store = await openStore({ ...options, log: new MemoryMedium().plan(), keep, retain: keep });
     for (let n = 1; n <= 5; n++)
       await store.transact((tx) => void tx.orders.put({ id: `o${n}`, customer: 'ada', cents: n }));
     expect(store.floor).toBeGreaterThan(1);

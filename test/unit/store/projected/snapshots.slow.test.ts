@@ -123,7 +123,7 @@ describe.each([
 });
 
 it.each([
-  [{ keep: { batches: 10 } }, true],
+  [{ keep: { batches: 10 }, retain: { batches: 10 } }, true],
   [{ retain: { batches: 10 } }, true],
   [{ retain: { batches: Infinity } }, false],
   [{ keep: { batches: 10 }, retain: 'all' }, false],

@@ -22,7 +22,12 @@ import { centsIn, holdBuild, orders, spent } from '../../../support/stores/onlin
 const STALE = 'ProjectionStale';
 
 const errors: unknown[] = [];
-const base = { tables: { orders }, mode: 'production', onError: (error: unknown) => void errors.push(error) } as const;
+const base = {
+  tables: { orders },
+  mode: 'production',
+  projectionPast: 'recorded',
+  onError: (error: unknown) => void errors.push(error),
+} as const;
 afterEach(() => expect(errors.splice(0)).toEqual([]));
 
 const folder = (dir = testFolder()): LogPlan =>
@@ -248,7 +253,7 @@ describe('an online rebuild', () => {
   });
 
   it('lets a subscription wait for the swap without a warning', async () => {
-    const { store, release } = await building(await filled(folder()));
+    const { store, release } = await building(await filled(folder()), { environment: 'test' });
     const markers: unknown[] = [];
     store.changes({ name: 'copy', initial: true }).subscribe((message) => {
       markers.push(message.marker);

@@ -40,6 +40,7 @@ const byShop = (where: Where, name = 'total') =>
 
 const errors: unknown[] = [];
 const onError = (error: unknown) => void errors.push(error);
+const base = { tables, projectionPast: 'recorded', onError } as const;
 afterEach(() => expect(errors.splice(0)).toEqual([]));
 
 function newLog(options: Partial<SharedLogOptions> = {}) {
@@ -49,13 +50,13 @@ function newLog(options: Partial<SharedLogOptions> = {}) {
 }
 
 async function open(log: ReturnType<typeof newLog>, projections: readonly Projection[], options = {}) {
-  const store = await openStore({ tables, projections: projections as [], log, retain: 'all', onError, ...options });
+  const store = await openStore({ ...base, projections: projections as [], log, retain: 'all', ...options });
   onTestFinished(() => store.close());
   return store;
 }
 
 async function follow(log: ReturnType<typeof newLog>, projections: readonly Projection[]) {
-  const store = await openStore({ tables, projections: projections as [], log, readOnly: true, onError });
+  const store = await openStore({ ...base, projections: projections as [], log, readOnly: true });
   onTestFinished(() => store.close());
   return store;
 }

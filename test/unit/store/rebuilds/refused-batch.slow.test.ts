@@ -6,7 +6,7 @@ import { balances, events, newLogs } from '../../../support/projections/balances
 it.each(Object.entries(newLogs))(
   'names ways to open after an online build has admitted a batch (%s)',
   async (_, newLog) => {
-    const options = { events, log: newLog(), onError: () => undefined };
+    const options = { events, log: newLog(), retain: 'all' as const, onError: () => undefined };
     const open = (version: number, rebuild: 'online' | 'blocking') =>
       openStore({ ...options, projections: [balances(version)], rebuild });
     const old = await open(1, 'blocking');

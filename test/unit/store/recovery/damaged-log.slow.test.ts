@@ -20,7 +20,7 @@ async function writeLog(isClosed: boolean): Promise<WrittenLog> {
   const disk = new SimulatedDisk();
   const host = new SimulatedHost();
   const log = host.plan(disk, { segmentBytes: 2000, keep: { batches: 1 } });
-  const store = await openStore({ tables, log });
+  const store = await openStore({ tables, log, retain: { batches: 1 } });
   const states = ['[]'];
   for (let n = 1; n <= 24; n++) {
     await store.transact((tx) => {

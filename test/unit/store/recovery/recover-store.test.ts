@@ -165,6 +165,7 @@ it('openStore rejects duplicate keys of an index that has become unique', async 
       tables: { rows: table(Row, { primaryKey: 'id', indexes: { byN: { on: ['n'], unique } } }) },
       log: medium.plan(),
       keep: { batches: 1 },
+      retain: 'all',
     });
   for (let first = 0; first < 64; first++) {
     const medium = new MemoryMedium();

@@ -29,7 +29,8 @@ afterEach(() => {
 });
 
 const planOf = (options: Partial<FileLogOptions> = {}) => fileLog({ dir, ...options });
-const write = (options: Partial<FileLogOptions> = {}) => openStore({ tables, log: planOf(options) });
+const write = (options: Partial<FileLogOptions> = {}) =>
+  openStore({ tables, log: planOf(options), retain: options.keep ?? 'all' });
 const read = (): Promise<Reader> =>
   openStore({ tables, log: planOf(), readOnly: true, onError: (error) => errors.push(error) });
 type Writer = Awaited<ReturnType<typeof write>>;

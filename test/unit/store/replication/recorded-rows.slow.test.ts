@@ -40,7 +40,13 @@ it('a reader with a recorded past refuses a topN if it can read neither its rows
       projection({ name: 'items', version, events, tables, on: { Added } } as never),
       topN({ name: 'top', of: tables, index: 'byId', n: 2 }),
     ];
-    return (await openStore({ events, projections, log, readOnly } as never)) as unknown as Store;
+    return (await openStore({
+      events,
+      projections,
+      log,
+      readOnly,
+      projectionPast: 'recorded',
+    } as never)) as unknown as Store;
   };
   await using first = await openVersion(1);
   await first.transact((tx) => tx.emit('Added', { id: 2 }, {}));

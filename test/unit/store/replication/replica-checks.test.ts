@@ -2,12 +2,12 @@ import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
 import { count, groupBy, pipeline, scanBy } from '../../../../src/entries/folds.js';
-import { createStore, openReplica, readSnapshot, table } from '../../../../src/entries/index.js';
+import { createStore, event, openReplica, readSnapshot, table } from '../../../../src/entries/index.js';
 import { collectWarnings } from '../../../support/assertions/warnings.js';
 
 const Paid = t.type({ user: t.string, sum: t.number });
 const tables = { orders: table(t.type({ id: t.number, user: t.string }), { primaryKey: 'id' }) };
-const events = { Paid };
+const events = { Paid: event(Paid, { personal: { table: 'orders', key: () => 1, fields: { user: 'erased' } } }) };
 const counts = groupBy({ name: 'counts', of: tables, by: 'user', measures: { orders: count() } });
 const totalsOf = (version: number) =>
   pipeline({

@@ -23,12 +23,16 @@ async function lagging(readOnly: boolean) {
     return Promise.resolve(Object.assign(blocks, { range: () => network.request().then(range) }));
   };
   const options = { name: 'test', writers: 'many' } as const;
-  const writer = await openStore({ tables, log: sharedLog(() => Promise.resolve(medium.open()), options) });
+  const writer = await openStore({
+    tables,
+    retain: 'all',
+    log: sharedLog(() => Promise.resolve(medium.open()), options),
+  });
   const put = (cents: number) => writer.transact((tx) => tx.accounts.put({ id: 'a', cents }), { at: 1000 * cents });
   await put(1);
   await put(2);
   const log = sharedLog(connect, options);
-  const store = await (readOnly ? openStore({ tables, log, readOnly }) : openStore({ tables, log }));
+  const store = await (readOnly ? openStore({ tables, log, readOnly }) : openStore({ tables, retain: 'all', log }));
   await expect.poll(() => medium.waiting.size).toBe(2);
   const asleep = [...medium.waiting].at(-1)!;
   medium.waiting.delete(asleep);

@@ -21,7 +21,8 @@ const planOf = (medium: BlockMedium, options = {}, members = {}) =>
 
 async function open(medium: BlockMedium, options = {}, members = {}) {
   const errors: unknown[] = [];
-  const store = await openStore({ tables, log: planOf(medium, options, members), onError: (e) => errors.push(e) });
+  const log = planOf(medium, options, members);
+  const store = await openStore({ tables, log, retain: 'all', onError: (e) => errors.push(e) });
   onTestFinished(() => store.close());
   const add = (id: string) => store.transact((tx) => tx.notes.insert({ id }));
   return { store, errors, add, ids: () => idsOf(store) };

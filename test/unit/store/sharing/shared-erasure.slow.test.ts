@@ -1,7 +1,7 @@
 import * as t from 'io-ts';
 import { expect, it } from 'vitest';
 
-import { MemoirError, openStore, table, type ReadableStore } from '../../../../src/entries/index.js';
+import { event, MemoirError, openStore, table, type ReadableStore } from '../../../../src/entries/index.js';
 import type { BlockStore } from '../../../../src/storage/blocks/block-store.js';
 import { sharedLog } from '../../../../src/storage/blocks/shared-log.js';
 import { platform } from '../../../../src/platform/platform.js';
@@ -33,7 +33,7 @@ async function open(commit: (run: () => Promise<unknown>) => Promise<unknown>, t
     return isStaged ? commit(() => transaction!(work)) : transaction!(work);
   }) as Required<BlockStore>['transaction'];
   const log = sharedLog(() => Promise.resolve(blocks), { name: 'test', timeoutMs });
-  const store = await openStore({ tables, log });
+  const store = await openStore({ tables, log, retain: 'all' });
   await store.transact((tx) => tx.people.insert({ id: 'ada-id', email: 'ada@example.org' }));
   return { medium, store };
 }
@@ -112,7 +112,7 @@ it('goes on in a process whose memory drops batches while it reads the erased lo
 
 it('erases a row whose old texts together are larger than a block', async () => {
   const medium = new BlockMedium();
-  await using store = await openStore({ tables, log: erasableLog(medium) });
+  await using store = await openStore({ tables, log: erasableLog(medium), retain: 'all' });
   for (let version = 0; version < 6; version++)
     await store.transact((tx) => tx.people.put({ id: 'ada-id', email: `ada@example${version} `.repeat(5000) }));
   expect((await store.erase(ROW)).offset).toBe(7);
@@ -121,11 +121,18 @@ it('erases a row whose old texts together are larger than a block', async () => 
 
 it('says what to do if an erasure changes more than fits into a block', async () => {
   const medium = new BlockMedium();
-  const events = { Wrote: t.strict({ text: t.string }) };
-  await using store = await openStore({ tables, events, streamsAsState: true, log: erasableLog(medium) });
+  const personal = { table: 'people', key: () => 'ada-id', fields: { to: 'erased' } } as const;
+  const events = { Wrote: event(t.strict({ to: t.string, text: t.string }), { personal }) };
+  await using store = await openStore({
+    tables,
+    events,
+    streamsAsState: true,
+    log: erasableLog(medium),
+    retain: 'all',
+  });
   await store.transact((tx) => tx.people.insert({ id: 'ada-id', email: 'ada@example.org' }));
-  const text = `ada@example.org ${'.'.repeat(200_000)}`;
-  for (let i = 0; i < 3; i++) await store.transact((tx) => tx.emit('Wrote', { text }, { stream: 'mail' }));
+  const mail = { to: 'ada@example.org', text: '.'.repeat(200_000) };
+  for (let i = 0; i < 3; i++) await store.transact((tx) => tx.emit('Wrote', mail, { stream: 'mail' }));
   const message = expect.stringContaining('truncate the streams');
   await expect(store.erase(ROW)).rejects.toMatchObject({ code: 'BatchTooLarge', message });
   await store.transact((tx) => tx.stream('mail').truncate(3));

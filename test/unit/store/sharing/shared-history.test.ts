@@ -2,14 +2,16 @@
 import * as t from 'io-ts';
 import { describe, expect, it, onTestFinished } from 'vitest';
 
-import { createStore, openStore, projection, table } from '../../../../src/entries/index.js';
+import { createStore, event, openStore, projection, table } from '../../../../src/entries/index.js';
 import type { BlockStore } from '../../../../src/storage/blocks/block-store.js';
 import { sharedLog } from '../../../../src/storage/blocks/shared-log.js';
 import { platform } from '../../../../src/platform/platform.js';
 import { BlockMedium } from '../../../support/logs/memory-block-store.js';
 
 const tables = { people: table(t.strict({ id: t.string, email: t.string, n: t.number }), { primaryKey: 'id' }) };
-const events = { Sent: t.strict({ to: t.string }) };
+const Mail = t.strict({ to: t.string });
+const personal = { table: 'people', key: () => 'ada-id', fields: { to: 'gone' }, from: { to: 'email' } } as const;
+const events = { Sent: event(Mail, { personal }) };
 const ADA = { table: 'people', key: 'ada-id' } as const;
 const EMAIL = { fields: { email: 'gone' } };
 
@@ -86,7 +88,7 @@ describe('after an erasure that a process has yet to learn of', () => {
         version: 1,
         from: 'log',
         events,
-        tables: { sent: table(events.Sent, { primaryKey: 'to' }) },
+        tables: { sent: table(Mail, { primaryKey: 'to' }) },
         on: { Sent: (tx, { data }) => void tx.sent.put(data) },
       });
       const follower = await readWhileBehind({ readOnly }, (store) => store.project(sent));

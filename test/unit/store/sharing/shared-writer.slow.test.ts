@@ -25,7 +25,8 @@ afterEach(async () => {
 
 function open(blocks: BlockStore, effects: readonly ReturnType<typeof mailsTo>[] = []) {
   const log = sharedLog(() => Promise.resolve(blocks), { name: 'test', writers: 'many', timeoutMs: TIMEOUT_MS });
-  return openStore({ tables, events, effects, log, onError: (error) => void errors.push(error) });
+  const required = { retain: 'all', ...(effects.length > 0 && { environment: 'test' }) } as const;
+  return openStore({ tables, events, effects, log, ...required, onError: (error) => void errors.push(error) });
 }
 
 type Store = Awaited<ReturnType<typeof open>>;

@@ -72,6 +72,7 @@ describe('a standby', () => {
     const delivered: number[] = [];
     const mails = (send: (n: number) => unknown) => ({
       ...release,
+      environment: 'test',
       effects: [effects({ name: 'mails', events, on: { Paid: async ({ data }) => void (await send(data.n)) } })],
     });
     const old = await openTasks({ ...mails(() => undefined), timers: 'manual' }, log);

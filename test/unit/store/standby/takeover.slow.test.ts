@@ -25,6 +25,7 @@ import {
   writeTasks,
   type TaskStore,
 } from '../../../support/stores/standby-tasks.js';
+import { readNamedUpTo } from '../../../support/stores/named-reader.js';
 
 interface Situation {
   readonly old?: object;
@@ -71,7 +72,8 @@ const moveHours = upgrade({
 });
 const erase = (old: TaskStore) => old.erase({ table: 'tasks', key: TASKS - 1 }, { allowIncomplete: true });
 const compacting = { ...release, retain: { batches: 12 }, keep: { batches: 12 } };
-const windowOnly = { ...release, keep: { batches: 25 } };
+const windowed = { ...release, keep: { batches: 25 }, retain: { batches: 25 } };
+const named = { ...release, environment: 'test' };
 const small = { segmentBytes: 8192, host: { disk: fastDisk } };
 
 async function restore(old: TaskStore): Promise<void> {
@@ -91,7 +93,7 @@ function loseTail(dir: string): void {
 const SITUATIONS: Record<string, Situation> = {
   'the same release': { last: (old) => writeTasks(old) },
   'synchronous transactions': { next: { ...release, sync: true } },
-  'a window that must be in memory': { old: windowOnly, next: windowOnly },
+  'a window that must be in memory': { old: windowed, next: windowed },
   'an added field': { next: withTasks({ done: z.boolean() }, { fields: { done: { default: false } } }) },
   'a removed table': {
     next: { ...release, tables: { tasks } },
@@ -122,13 +124,12 @@ const SITUATIONS: Record<string, Situation> = {
     },
   },
   'a named consumer': {
+    old: named,
+    next: named,
     async during(old) {
-      for await (const { offset } of old.follow({ name: 'copy', hold: true, from: 1 })) if (offset === 9) break;
+      await readNamedUpTo(old, { name: 'copy', from: 1 }, 9);
     },
-    async observe(store) {
-      for await (const { offset } of store.follow({ name: 'copy', hold: true })) return offset;
-      return undefined;
-    },
+    observe: (store) => readNamedUpTo(store, { name: 'copy' }),
   },
 };
 

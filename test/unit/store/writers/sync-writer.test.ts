@@ -149,7 +149,7 @@ describe('a store with synchronous transactions', () => {
   it('saves snapshots, removes old batches, and is followed by read-only stores', async () => {
     const machine = new Machine();
     const log = machine.log({ segmentBytes: 300, snapshotEvery: { batches: 10 }, keep: { batches: 5 } });
-    const store = await machine.open({ log });
+    const store = await machine.open({ log, retain: { batches: 5 } });
     await using reader = await openStore({ tables, log, readOnly: true });
     for (let i = 0; i < 100; i++) {
       put(store, `k${i % 3}`, i);
@@ -159,7 +159,7 @@ describe('a store with synchronous transactions', () => {
     await machine.host.fireTimersUntil(reader.waitFor(100));
     expect(reader.now().items.get('k0')?.n).toBe(99);
     await store.close();
-    const again = await machine.open({ log });
+    const again = await machine.open({ log, retain: { batches: 5 } });
     expect([again.head, again.floor > 50, again.now().items.size]).toEqual([100, true, 3]);
     await again.close();
   });
@@ -167,7 +167,7 @@ describe('a store with synchronous transactions', () => {
   it('goes on when a long loop begins while a snapshot is being saved, and saves a later one', async () => {
     const machine = new Machine();
     const log = machine.log({ segmentBytes: 2 ** 20, keep: { batches: 10 }, snapshotEvery: { batches: 100 } });
-    const store = await machine.open({ log, pinnedBytesMax: 2000 });
+    const store = await machine.open({ log, retain: { batches: 10 }, pinnedBytesMax: 2000 });
     // So many rows that the snapshot takes several turns of the event loop.
     for (let i = 0; i < 40_000; i += 400)
       store.transact((tx) => {
@@ -205,6 +205,7 @@ describe('a store with synchronous transactions', () => {
       onError,
       clock: () => now,
       effects: [mailsTo((id) => void calls.push(id))],
+      environment: 'test',
       sync: true,
     });
     store.transact((tx) => tx.sessions.insert({ id: 's', until: 2000 }));

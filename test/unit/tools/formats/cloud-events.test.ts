@@ -4,7 +4,7 @@ import { firstValueFrom } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 
 import { toCloudEvents, type FormatInput } from '../../../../src/entries/formats.js';
-import { createStore, date, table } from '../../../../src/entries/index.js';
+import { createStore, date, event as defineEvent, table } from '../../../../src/entries/index.js';
 
 const lineage = 'log-1';
 const idsOf = (batch: FormatInput) => toCloudEvents(batch, { lineage }).map(({ id }) => id);
@@ -12,7 +12,10 @@ const idsOf = (batch: FormatInput) => toCloudEvents(batch, { lineage }).map(({ i
 function shop() {
   const store = createStore({
     tables: { people: table(t.strict({ id: t.string }), { primaryKey: 'id' }) },
-    events: { Called: t.strict({ who: t.string }), Paid: t.strict({ cents: t.bigint, at: date }) },
+    events: {
+      Called: defineEvent(t.strict({ who: t.string }), { personal: [] }),
+      Paid: defineEvent(t.strict({ cents: t.bigint, at: date }), { personal: [] }),
+    },
     clock: () => 5000,
   });
   store.transact(

@@ -2,12 +2,16 @@ import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
 import { toDebezium, type FormatInput } from '../../../../src/entries/formats.js';
-import { bytes, createStore, date, schedule, table } from '../../../../src/entries/index.js';
+import { bytes, createStore, date, event, schedule, table } from '../../../../src/entries/index.js';
 
 const lineage = 'log-1';
 const people = table(t.strict({ id: t.string, age: t.number }), { primaryKey: 'id' });
 const open = () =>
-  createStore({ tables: { people, staff: people }, events: { Due: t.strict({ n: t.number }) }, clock: () => 5000 });
+  createStore({
+    tables: { people, staff: people },
+    events: { Due: event(t.strict({ n: t.number }), { personal: [] }) },
+    clock: () => 5000,
+  });
 
 const idsOf = (batch: FormatInput) => toDebezium(batch, { lineage }).map(({ id }) => id);
 const insertOf = (key: unknown, name = 'people') =>

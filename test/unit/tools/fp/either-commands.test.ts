@@ -31,14 +31,16 @@ const commands = {
       if (id < 0) return E.left(new Error('internal'));
       return id > 40 ? E.left({ max: 40 }) : E.right(id);
     }),
+    { allow: true },
   ),
   greet: command.forUser<{ id: string }>()(
     z.string(),
     eitherHandler((_tx, word, { user }) => E.right(word.concat(user.id))),
+    { allow: true },
   ),
-  open: command(t.string, (tx, by) => decideOn(tx, 'door', door, by).position),
-  write: command(t.number, (tx, id) => E.left(tx.seats.put({ id }).id)),
-  read: command(t.number, (tx, id) => E.left(tx.seats.has(id))),
+  open: command(t.string, (tx, by) => decideOn(tx, 'door', door, by).position, { allow: true }),
+  write: command(t.number, (tx, id) => E.left(tx.seats.put({ id }).id), { allow: true }),
+  read: command(t.number, (tx, id) => E.left(tx.seats.has(id)), { allow: true }),
 };
 const ada = { user: { id: 'ada' } };
 const TOO_HIGH = { code: 'Left', data: { max: 40 } };

@@ -33,7 +33,7 @@ const shared = () => sharedLog(() => Promise.resolve(new BlockMedium().open()), 
 const kinds = {
   memory: () => createStore({ tables }),
   durable: () => openStore({ tables, log: new MemoryMedium().plan() }),
-  shared: () => openStore({ tables, log: shared() }),
+  shared: () => openStore({ tables, log: shared(), retain: 'all' }),
 };
 const row = { id: 'a', n: 1 };
 
@@ -109,7 +109,7 @@ describe('openStoreTask', () => {
     expectTypeOf(openStoreTask({ tables, log })).toExtend<Opens<DurableStore<typeof tables>>>();
     expectTypeOf(openStoreTask({ tables, log, sync: true })).toExtend<Opens<SyncStore<typeof tables>>>();
     expectTypeOf(openStoreTask({ tables, log, readOnly: true })).toExtend<Opens<FollowingStore<typeof tables>>>();
-    expectTypeOf(openStoreTask({ tables, log: shared() })).toExtend<Opens<SharedStore<typeof tables>>>();
+    expectTypeOf(openStoreTask({ tables, log: shared(), retain: 'all' })).toExtend<Opens<SharedStore<typeof tables>>>();
   });
 });
 

@@ -30,6 +30,7 @@ async function start() {
   const cluster = localCluster();
   const node = await openNode({
     ...release,
+    environment: 'test',
     consensus: cluster.member('a'),
     log: fileLog({ dir }),
     onError: () => undefined,

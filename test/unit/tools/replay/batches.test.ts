@@ -5,6 +5,7 @@ import { createStore, projection, schedule, table, upgrade } from '../../../../s
 import { replay } from '../../../../src/entries/replay.js';
 import { command, commands, events, recordedShop, tables } from '../../../support/servers/recorded-shop.js';
 import { doubling, replayed, withDeposits } from '../../../support/servers/replayed-shop.js';
+import { erasableEvents, erasableShop } from '../../../support/stores/erasable-shop.js';
 import { allowWarnings } from '../../../support/assertions/warnings.js';
 
 allowWarnings('ErasureIncomplete');
@@ -127,7 +128,12 @@ describe('replayed batches that are not commands', () => {
   it.each(['expired', 'live'])('expire no rows if the original batch erased a field of the %s row', async (key) => {
     const fields = t.strict({ id: t.string, owner: t.string, until: t.number });
     const locks = table(fields, { primaryKey: 'id', expires: 'until' });
-    using store = createStore({ tables: { ...tables, locks }, events, expiry: 'transactions', clock: () => 1000 });
+    using store = createStore({
+      tables: { ...tables, locks },
+      events: erasableEvents,
+      expiry: 'transactions',
+      clock: () => 1000,
+    });
     store.transact((tx) => {
       for (const [id, until] of Object.entries({ expired: 1000, other: 1000, live: 2000 }))
         tx.locks.insert({ id, owner: `owner ${id.length}`, until });
@@ -155,7 +161,9 @@ describe('replayed batches that are not commands', () => {
   });
 
   it.each([undefined, { fields: { item: 'erased' } }])('bring back nothing that was erased by %o', async (options) => {
-    const { store, send } = await withDeposits(1);
+    const { store, send } = erasableShop();
+    await send('open', 'a');
+    await send('add', { id: 'a', amount: 1 });
     await send('order', 'Lovelace');
     await send('pay', 1);
     await store.erase({ table: 'orders', key: 1 }, options);

@@ -39,10 +39,14 @@ describe('changed handlers', () => {
     const { store, send } = recordedShop();
     for (const item of ['old', 'banned', 'tea']) await send('order', item);
     await send('pay', 2);
-    const order = command(t.string, (tx, item, info) => {
-      if (item === 'old') throw new Rejection('Gone', 'sold out');
-      return commands.order.handler(tx, item === 'banned' ? 'allowed' : item, info);
-    });
+    const order = command(
+      t.string,
+      (tx, item, info) => {
+        if (item === 'old') throw new Rejection('Gone', 'sold out');
+        return commands.order.handler(tx, item === 'banned' ? 'allowed' : item, info);
+      },
+      { allow: true },
+    );
     const { report, onto } = await replayed(store, { order });
     expect(report.differences.map(({ outcome }) => outcome)).toMatchObject([
       { original: { value: 1 }, replayed: { code: 'Gone', message: 'sold out' } },
@@ -67,7 +71,7 @@ describe('changed handlers', () => {
   });
 
   it('gives a replayed command the same page tokens as the original store', async () => {
-    const page = command(t.null, (tx) => tx.accounts.page({ limit: 1 }));
+    const page = command(t.null, (tx) => tx.accounts.page({ limit: 1 }), { allow: true });
     const { store, send } = recordedShop({}, { commands: { ...commands, page } });
     for (const id of ['a', 'b', 'c']) await send('open', id);
     await send('page');
@@ -82,7 +86,7 @@ describe('changed handlers', () => {
   ])('reports the outcome of %s', async (handler, outcome) => {
     const { store, send } = recordedShop();
     await send('statement', 'a');
-    const { report } = await replayed(store, { statement: command(t.string, handler) });
+    const { report } = await replayed(store, { statement: command(t.string, handler, { allow: true }) });
     expect(report.differences).toMatchObject([{ outcome: { replayed: outcome } }]);
   });
 });
@@ -95,15 +99,15 @@ describe('releases', () => {
         .transform((n) => n * 100)
         .pipe(z.number()),
     });
-    const price = command(cents, (_tx, { n }) => n);
-    const note = command(z.object({}), () => 'none');
+    const price = command(cents, (_tx, { n }) => n, { allow: true });
+    const note = command(z.object({}), () => 'none', { allow: true });
     const { store, send } = recordedShop({}, { commands: { price, note } });
     await send('price', { n: 2 });
     await send('note', {});
     const upcasts = { 1: { codec: cents, to: ({ n }: { n: number }) => n } };
     const newer = {
-      price: command(t.number, (_tx, n) => n, { version: 2, upcasts }),
-      note: command(z.object({ text: z.string().default('none') }), (_tx, { text }) => text),
+      price: command(t.number, (_tx, n) => n, { allow: true, version: 2, upcasts }),
+      note: command(z.object({ text: z.string().default('none') }), (_tx, { text }) => text, { allow: true }),
     };
     for (const release of [{ price, note }, newer])
       expect((await replayed(store, release)).report.verdict).toBe('same');
@@ -115,7 +119,9 @@ describe('releases', () => {
   ])('keeps the changes of a command whose transform would have to run again', async (sent, euros) => {
     const Price = z.object({ euros: sent.transform((n) => 100 * Number(n)).pipe(z.number()) });
     const priced = (schema: typeof Price) => ({
-      price: command(schema, (tx, input) => void tx.accounts.put({ id: 'a', owner: '', balance: input.euros })),
+      price: command(schema, (tx, input) => void tx.accounts.put({ id: 'a', owner: '', balance: input.euros }), {
+        allow: true,
+      }),
     });
     const { store, send } = recordedShop({}, { commands: priced(Price) });
     await send('price', { euros });
@@ -125,7 +131,7 @@ describe('releases', () => {
 
   it('fails for a command or a version that the release lacks, and keeps its changes', async () => {
     const { store } = await withDeposits(10);
-    const open = command(t.null, () => undefined, { version: 2 });
+    const open = command(t.null, () => undefined, { allow: true, version: 2 });
     const { report } = await replayed(store, {}, { commands: { open } });
     expect(report).toMatchObject({ verdict: 'different', merged: [{ reason: 'version' }, { reason: 'removed' }] });
     expect(report.rows).toEqual([]);
@@ -140,8 +146,10 @@ describe('releases', () => {
     });
     const verdictOf = async (since: number, ignore: string[] = []) => {
       using onto = await store.fork({ at: 0, tables: { ...tables, accounts }, events });
-      const open = commandOn({ accounts })(t.string, (tx, id) =>
-        tx.accounts.insert({ id, holder: 'ada', balance: 0, since }),
+      const open = commandOn({ accounts })(
+        t.string,
+        (tx, id) => tx.accounts.insert({ id, holder: 'ada', balance: 0, since }),
+        { allow: true },
       );
       return (await replay(store, { onto, commands: { ...commands, open } as never, ignore })).verdict;
     };
@@ -158,7 +166,9 @@ describe('commands that cannot run again', () => {
     await send('rename', 'a');
     await send('memoir.undo');
     await send('pay', 'no number');
-    const rename = command(t.string, (tx, id, { user }) => void tx.accounts.update(id, { owner: user.team }));
+    const rename = command(t.string, (tx, id, { user }) => void tx.accounts.update(id, { owner: user.team }), {
+      allow: true,
+    });
     const { report } = await replayed(store, { rename });
     expect(report.verdict).toBe('untested');
     expect(report.merged).toEqual([
@@ -175,12 +185,14 @@ describe('commands that cannot run again', () => {
     [(user: object) => Object.hasOwn(user, 'team'), 'team'],
   ])('include one that reads unrecorded fields of the user, as in %s', async (use, field) => {
     const { store } = await withDeposits();
-    const { report } = await replayed(store, { open: command(t.string, (_tx, _id, { user }) => use(user)) });
+    const { report } = await replayed(store, {
+      open: command(t.string, (_tx, _id, { user }) => use(user), { allow: true }),
+    });
     expect(report).toMatchObject({ merged: [{ reason: 'user', field }], rows: [] });
   });
 
   it('runs one that copies a user whose fields are all recorded', async () => {
-    const copy = command(t.null, (_tx, _input, { user }) => ({ ...user }));
+    const copy = command(t.null, (_tx, _input, { user }) => ({ ...user }), { allow: true });
     const { store, send } = recordedShop({}, { commands: { copy }, record: { user: ['role', 'team'] } });
     await send('copy');
     expect((await replayed(store, { copy })).report.verdict).toBe('same');
@@ -203,8 +215,10 @@ describe('commands that cannot run again', () => {
 
 describe('a state machine', () => {
   async function machine() {
-    const roll = commandOn(tables, events)(t.string, (tx, id, { index }) =>
-      tx.accounts.insert({ id, owner: `${index}`, balance: tx.random() }),
+    const roll = commandOn(tables, events)(
+      t.string,
+      (tx, id, { index }) => tx.accounts.insert({ id, owner: `${index}`, balance: tx.random() }),
+      { allow: true },
     );
     const fsm = createFsm({ tables, events, commands: { ...commands, roll }, streamsAsState: ['a'] });
     const entries: { index: number; term: number; data: Uint8Array }[] = [];

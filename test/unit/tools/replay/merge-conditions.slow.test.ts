@@ -32,7 +32,9 @@ describe('a command that failed and now succeeds', () => {
   async function attempts(options: object = {}) {
     const { store, send } = await withDeposits();
     for (const amount of [-1, -2]) await send('add', { id: 'a', amount });
-    const add = command(Amount, (tx, { id, amount }, info) => commands.add.handler(tx, { id, amount: -amount }, info));
+    const add = command(Amount, (tx, { id, amount }, info) => commands.add.handler(tx, { id, amount: -amount }, info), {
+      allow: true,
+    });
     return { store, ...(await replayed(store, { add }, options)) };
   }
 
@@ -56,9 +58,13 @@ describe('a command that failed and now succeeds', () => {
 
 describe('a command that succeeded and now fails', () => {
   const failing = (error: Error) => ({
-    order: command(t.string, () => {
-      throw error;
-    }),
+    order: command(
+      t.string,
+      () => {
+        throw error;
+      },
+      { allow: true },
+    ),
   });
 
   it.each([
@@ -72,9 +78,13 @@ describe('a command that succeeded and now fails', () => {
   });
 
   it('blocks the merge after other corrections, unless it read nothing and is in a replay report', async () => {
-    const order = command(t.string, (tx, item) => {
-      if (item === 'junk' || tx.accounts.getOrThrow('a').balance > 10) throw new Rejection('Refused', 'no');
-    });
+    const order = command(
+      t.string,
+      (tx, item) => {
+        if (item === 'junk' || tx.accounts.getOrThrow('a').balance > 10) throw new Rejection('Refused', 'no');
+      },
+      { allow: true },
+    );
     const { store, send } = await withDeposits(10);
     for (const item of ['junk', 'tea']) await send('order', item);
     const { onto } = await replayed(store, { ...doubling, order });
@@ -83,13 +93,17 @@ describe('a command that succeeded and now fails', () => {
   });
 
   it('is known to have read rows even if it turns every error into a rejection', async () => {
-    const order = command(t.string, (tx) => {
-      try {
-        if (tx.accounts.getOrThrow('a').balance > 10) throw new Error('too rich');
-      } catch {
-        throw new Rejection('Refused', 'no');
-      }
-    });
+    const order = command(
+      t.string,
+      (tx) => {
+        try {
+          if (tx.accounts.getOrThrow('a').balance > 10) throw new Error('too rich');
+        } catch {
+          throw new Rejection('Refused', 'no');
+        }
+      },
+      { allow: true },
+    );
     const { store, send } = await withDeposits(10);
     await send('order', 'tea');
     expect(await refusals(store, (await replayed(store, { ...doubling, order })).onto)).toEqual(['outcome 3 order']);
@@ -98,8 +112,10 @@ describe('a command that succeeded and now fails', () => {
   it('blocks the merge if the replay of an earlier, corrected command has changed the rows that it uses', async () => {
     const { store, send } = await withDeposits(10);
     await send('add', { id: 'a', amount: -8 });
-    const add = command(Amount, (tx, { id, amount }, info) =>
-      commands.add.handler(tx, { id, amount: Math.min(amount, 5) }, info),
+    const add = command(
+      Amount,
+      (tx, { id, amount }, info) => commands.add.handler(tx, { id, amount: Math.min(amount, 5) }, info),
+      { allow: true },
     );
     expect(await refusals(store, (await replayed(store, { add })).onto)).toEqual(['outcome 3 add']);
   });
@@ -111,9 +127,13 @@ it.each([
   [['a:1'], ['a:2', 'a:3'], []],
 ])('a command that emitted %j and now emits %j has events merged into streams %j', async (before, after, expected) => {
   const emitting = (texts: readonly string[]) => ({
-    remind: command(t.null, (tx) => {
-      for (const text of texts) tx.emit('Reminded', { text }, { stream: text[0]! });
-    }),
+    remind: command(
+      t.null,
+      (tx) => {
+        for (const text of texts) tx.emit('Reminded', { text }, { stream: text[0]! });
+      },
+      { allow: true },
+    ),
   });
   const { store, send } = recordedShop({}, { commands: emitting(before) });
   await send('remind');
@@ -124,12 +144,16 @@ it.each([
 
 describe('ids of newId', () => {
   const drawing = (...targets: readonly string[]) => ({
-    open: command(t.string, (tx, _id, { newId }) => {
-      for (const owner of targets) {
-        if (owner === 'hold') tx.holds.insert({ id: newId(), until: 1e9 });
-        else tx.accounts.insert({ id: newId(), owner, balance: 0 });
-      }
-    }),
+    open: command(
+      t.string,
+      (tx, _id, { newId }) => {
+        for (const owner of targets) {
+          if (owner === 'hold') tx.holds.insert({ id: newId(), until: 1e9 });
+          else tx.accounts.insert({ id: newId(), owner, balance: 0 });
+        }
+      },
+      { allow: true },
+    ),
   });
 
   it.each([
@@ -156,7 +180,9 @@ describe('a merge is refused for', () => {
 
   it('a command that reads the clock, even if the value goes into an ignored field', async () => {
     const { store } = await withDeposits();
-    const open = command(t.string, (tx, id) => tx.accounts.insert({ id, owner: 'ada', balance: Date.now() }));
+    const open = command(t.string, (tx, id) => tx.accounts.insert({ id, owner: 'ada', balance: Date.now() }), {
+      allow: true,
+    });
     const { onto } = await replayed(store, { open }, { ignore: ['accounts.balance'] });
     expect(await refusals(store, onto)).toEqual(['nondeterministic 1 open']);
   });
@@ -172,9 +198,13 @@ describe('a merge is refused for', () => {
 
 describe('an unnamed timer that a corrected handler adds', () => {
   const reminding = (from: number) => ({
-    remind: command(t.array(t.string), (tx, texts) => {
-      for (const text of texts.slice(from)) schedule(tx, 'Reminded', { text }, { at: tx.at + 100 });
-    }),
+    remind: command(
+      t.array(t.string),
+      (tx, texts) => {
+        for (const text of texts.slice(from)) schedule(tx, 'Reminded', { text }, { at: tx.at + 100 });
+      },
+      { allow: true },
+    ),
   });
 
   it.each([true, false])('does not collide with the timers of later batches (catchUp: %s)', async (catchUp) => {
@@ -206,7 +236,9 @@ describe('commands after the replay', () => {
   });
 
   it('that would write differently block the merge, unless `catchUp` is set or the warning is ignored', async () => {
-    const copy = command(t.null, (tx) => void tx.accounts.put({ ...tx.accounts.getOrThrow('a'), id: 'copy' }));
+    const copy = command(t.null, (tx) => void tx.accounts.put({ ...tx.accounts.getOrThrow('a'), id: 'copy' }), {
+      allow: true,
+    });
     const results = [];
     for (const options of [{}, { catchUp: true }, { ignoreWarnings: ['later'] }]) {
       const { store } = await withDeposits(10);
@@ -249,9 +281,13 @@ describe('commands after the replay', () => {
   });
 
   it('that would emit a different event block the merge', async () => {
-    const check = command(t.null, (tx) => {
-      if (tx.accounts.getOrThrow('a').balance > 10) tx.emit('Reminded', { text: 'rich' });
-    });
+    const check = command(
+      t.null,
+      (tx) => {
+        if (tx.accounts.getOrThrow('a').balance > 10) tx.emit('Reminded', { text: 'rich' });
+      },
+      { allow: true },
+    );
     const { store } = await withDeposits(10);
     const { onto } = await replayed(store, { ...doubling, check });
     await sender(store, { commands: { check }, authenticate: () => ({ user: { id: 'bob' } }) })('check');

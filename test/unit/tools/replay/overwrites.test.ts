@@ -8,7 +8,7 @@ import * as z from 'zod';
 import { Account, command, commands, recordedShop } from '../../../support/servers/recorded-shop.js';
 import { doubling, replayed } from '../../../support/servers/replayed-shop.js';
 
-const save = command(Account, (tx, form) => void tx.accounts.put(form));
+const save = command(Account, (tx, form) => void tx.accounts.put(form), { allow: true });
 const fixed = { ...doubling, save };
 
 /** The balance is 10, and the fixed handlers make it 20. */
@@ -50,7 +50,9 @@ it('does not report a field that the user has changed', async () => {
 });
 
 it('lists each overwrite once earlier ones are excluded, but no command that reads the corrected row', async () => {
-  const rename = command(Account, (tx, { id, owner }) => void tx.accounts.put({ ...tx.accounts.get(id)!, owner }));
+  const rename = command(Account, (tx, { id, owner }) => void tx.accounts.put({ ...tx.accounts.get(id)!, owner }), {
+    allow: true,
+  });
   const { store, send } = recordedShop({}, { commands: { ...commands, save, rename } });
   const submit = (name: string, owner: string) => send(name, { ...store.now().accounts.get('a'), owner });
   await send('open', 'a');
@@ -76,8 +78,8 @@ it('lists nested fields, whose corrections need `exclude` and `resolve`', async 
   const tables = { orders: table(Order, { primaryKey: 'id' }), ...sessionTables() };
   const order = (fee: number, city: string) => ({ id: 1, parcels: [{ fee, city }] });
   const charging = (fee: number) => ({
-    place: commandOn(tables)(z.string(), (tx, city) => void tx.orders.insert(order(fee, city))),
-    save: commandOn(tables)(Order, (tx, form) => void tx.orders.put(form)),
+    place: commandOn(tables)(z.string(), (tx, city) => void tx.orders.insert(order(fee, city)), { allow: true }),
+    save: commandOn(tables)(Order, (tx, form) => void tx.orders.put(form), { allow: true }),
   });
   using store = createStore({ tables });
   const caller = { user: { id: 'ada' } };

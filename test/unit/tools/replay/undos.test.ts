@@ -4,6 +4,7 @@ import { expect, it } from 'vitest';
 import { replay } from '../../../../src/entries/replay.js';
 import { command, commands, recordedShop } from '../../../support/servers/recorded-shop.js';
 import { doubling, replayed, withDeposits } from '../../../support/servers/replayed-shop.js';
+import { erasableShop } from '../../../support/stores/erasable-shop.js';
 import { allowWarnings } from '../../../support/assertions/warnings.js';
 
 allowWarnings('ErasureIncomplete');
@@ -52,7 +53,8 @@ it('warns of an undo with `compensate` or a range if the replay has changed the 
 });
 
 it('recognizes an undo as a built-in command even after an erasure of its row', async () => {
-  const { store, send } = await withDeposits();
+  const { store, send } = erasableShop();
+  await send('open', 'a');
   await send('rename', 'a');
   await send('memoir.undo');
   await store.erase({ table: 'accounts', key: 'a' });
@@ -60,10 +62,14 @@ it('recognizes an undo as a built-in command even after an erasure of its row', 
 });
 
 async function correctedCommand() {
-  const rename = command(t.string, (tx, id, info) => {
-    commands.rename.handler(tx, id, info);
-    tx.accounts.insert({ id: 'fee', owner: '', balance: 1 });
-  });
+  const rename = command(
+    t.string,
+    (tx, id, info) => {
+      commands.rename.handler(tx, id, info);
+      tx.accounts.insert({ id: 'fee', owner: '', balance: 1 });
+    },
+    { allow: true },
+  );
   const shop = await withDeposits();
   await shop.send('rename', 'a');
   const owners = () => Array.from(shop.store.now().accounts.scan(), ({ id, owner }) => `${id}:${owner}`);

@@ -29,7 +29,9 @@ it('says which handlers have not run, however short the lists are', async () => 
 
 describe('a recorded input', () => {
   async function verdictOf(before: object, after: object, input: object = { code: 'AB1 2CD' }) {
-    const release = (schema: object) => ({ note: command(schema as typeof t.unknown, (_tx, given) => given) });
+    const release = (schema: object) => ({
+      note: command(schema as typeof t.unknown, (_tx, given) => given, { allow: true }),
+    });
     const { store, send } = recordedShop({}, { commands: release(before) });
     await send('note', input);
     const { report } = await replayed(store, {}, { commands: release(after) });

@@ -5,6 +5,7 @@ import { schedule } from '../../../../src/entries/index.js';
 import { replay } from '../../../../src/entries/replay.js';
 import { command, commands, recordedShop } from '../../../support/servers/recorded-shop.js';
 import { doubling, replayed, withDeposits } from '../../../support/servers/replayed-shop.js';
+import { erasableShop } from '../../../support/stores/erasable-shop.js';
 import { allowWarnings } from '../../../support/assertions/warnings.js';
 
 allowWarnings('ErasureIncomplete');
@@ -13,8 +14,10 @@ const REFUSED = { code: 'Conflict', reason: 'ReplayWarning' };
 
 describe('an erasure', () => {
   it('blocks the merge if a command is replayed without the erased row, until it is excluded', async () => {
-    const count = command(t.null, (tx) => void tx.accounts.put({ id: 'n', owner: '', balance: tx.orders.count() }));
-    const { store, send } = recordedShop({}, { commands: { ...commands, count } });
+    const count = command(t.null, (tx) => void tx.accounts.put({ id: 'n', owner: '', balance: tx.orders.count() }), {
+      allow: true,
+    });
+    const { store, send } = erasableShop({ commands: { ...commands, count } });
     await send('order', 'tea');
     await send('count');
     await store.erase({ table: 'orders', key: 1 });
@@ -27,7 +30,8 @@ describe('an erasure', () => {
   });
 
   it('gives no warning for later commands', async () => {
-    const { store, send } = await withDeposits();
+    const { store, send } = erasableShop();
+    await send('open', 'a');
     await send('order', 'tea');
     await store.erase({ table: 'orders', key: 1 });
     await send('add', { id: 'a', amount: 1 });
@@ -65,7 +69,9 @@ describe('an earlier correction', () => {
   });
 
   it('counts if it has only moved a timer', async () => {
-    const remind = command(t.string, (tx, text) => schedule(tx, 'Reminded', { text }, { at: tx.at + 200 }));
+    const remind = command(t.string, (tx, text) => schedule(tx, 'Reminded', { text }, { at: tx.at + 200 }), {
+      allow: true,
+    });
     const { store, send } = recordedShop();
     await send('remind', 'tea');
     await store.merge((await replayed(store, { remind })).onto, { timers: true });
@@ -82,7 +88,7 @@ describe('an earlier correction', () => {
 
 describe('additional ids that a replay allocates', () => {
   async function catchUp(idGap: number) {
-    const order = command(t.string, (tx, _item, info) => commands.order.handler(tx, 'allowed', info));
+    const order = command(t.string, (tx, _item, info) => commands.order.handler(tx, 'allowed', info), { allow: true });
     const { store, send } = recordedShop();
     await send('order', 'banned');
     const { onto } = await replayed(store, { order }, { idGap });
@@ -105,8 +111,10 @@ describe('additional ids that a replay allocates', () => {
   });
 
   it('cause a warning if they may displace an id that was returned to a user', async () => {
-    const order = command(t.string, (tx, item, info) =>
-      ['gift', item].map((one) => commands.order.handler(tx, one, info)),
+    const order = command(
+      t.string,
+      (tx, item, info) => ['gift', item].map((one) => commands.order.handler(tx, one, info)),
+      { allow: true },
     );
     const { store, send } = recordedShop();
     await send('order', 'tea');
@@ -116,10 +124,12 @@ describe('additional ids that a replay allocates', () => {
 
 describe('a fired timer that differs', () => {
   it.each([
-    ['lacks it', command(t.string, () => undefined)],
+    ['lacks it', command(t.string, () => undefined, { allow: true })],
     [
       'has another interval',
-      command(t.string, (tx, text) => schedule(tx, 'Reminded', { text }, { at: tx.at + 50, repeat: 900 })),
+      command(t.string, (tx, text) => schedule(tx, 'Reminded', { text }, { at: tx.at + 50, repeat: 900 }), {
+        allow: true,
+      }),
     ],
   ])('is a warning if the fork %s', async (_, subscribe) => {
     const { store, send, wait } = recordedShop();
@@ -129,7 +139,9 @@ describe('a fired timer that differs', () => {
   });
 
   it('blocks the merge only with `timers: true`', async () => {
-    const remind = command(t.string, (tx, text) => schedule(tx, 'Reminded', { text }, { at: tx.at + 200 }));
+    const remind = command(t.string, (tx, text) => schedule(tx, 'Reminded', { text }, { at: tx.at + 200 }), {
+      allow: true,
+    });
     const { store, send, wait } = recordedShop();
     await send('remind', 'tea');
     await wait(1000);
@@ -148,7 +160,7 @@ describe('a batch that is not a command', () => {
   });
 
   it('blocks the merge if the replay had to skip it', async () => {
-    const order = command(t.string, (tx, _item, info) => commands.order.handler(tx, 'jam', info));
+    const order = command(t.string, (tx, _item, info) => commands.order.handler(tx, 'jam', info), { allow: true });
     const { store, send } = recordedShop();
     await send('order', 'tea');
     store.transact((tx) => tx.orders.insert({ id: 9, item: 'jam', code: '', paid: false }));

@@ -28,7 +28,7 @@ async function startGroup(store: Pick<Store, 'transact'>) {
 
 async function openShared(blocks = new BlockMedium().open()) {
   const log = sharedLog(() => Promise.resolve(blocks), { name: 'test', writers: 'many', timeoutMs: 1000 });
-  const store = await openStore({ tables, log });
+  const store = await openStore({ tables, retain: 'all', log });
   onTestFinished(() => store.close());
   return store;
 }

@@ -11,7 +11,11 @@ const BLOCK_BYTES = 20_000;
 it('acknowledges exactly the stored transactions if a burst needs two blocks, and the second is refused', async () => {
   const medium = new BlockMedium();
   const blocks = medium.open(undefined, BLOCK_BYTES);
-  const store = await openStore({ tables, log: sharedLog(() => Promise.resolve(blocks), { name: 'test' }) });
+  const store = await openStore({
+    tables,
+    retain: 'all',
+    log: sharedLog(() => Promise.resolve(blocks), { name: 'test' }),
+  });
   await store.transact((tx) => tx.notes.insert({ id: 0, text: '' }));
   const refusedIndex = medium.last + 2;
   const append = blocks.append.bind(blocks);
@@ -23,7 +27,11 @@ it('acknowledges exactly the stored transactions if a burst needs two blocks, an
   blocks.append = append;
   await store.close();
 
-  const reopened = await openStore({ tables, log: sharedLog(() => Promise.resolve(medium.open()), { name: 'test' }) });
+  const reopened = await openStore({
+    tables,
+    retain: 'all',
+    log: sharedLog(() => Promise.resolve(medium.open()), { name: 'test' }),
+  });
   const stored = Array.from(reopened.now().notes.scan(), ({ id }) => id);
   await reopened.close();
   expect(outcomes.map(({ status }) => status)).toEqual(['fulfilled', 'fulfilled', 'rejected', 'rejected']);

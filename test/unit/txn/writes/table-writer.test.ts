@@ -4,6 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { bytes, createStore, date, table } from '../../../../src/entries/index.js';
 import { errorOf } from '../../../support/assertions/thrown-errors.js';
 import { allowWarnings } from '../../../support/assertions/warnings.js';
+import { olderRules } from '../../../support/stores/older-rules.js';
 
 allowWarnings('StoredValueModified');
 
@@ -83,8 +84,8 @@ describe('a row returned by the store', () => {
     list: ['p'],
     map: { one: { n: 1 } },
   });
-  const filled = () => {
-    const store = createStore({ tables: { items } });
+  const filled = (options = {}) => {
+    const store = createStore({ tables: { items }, ...options });
     store.transact((tx) => ['a', 'b', 'c', 'd'].map((id, i) => tx.items.insert(make(id, i))));
     return store;
   };
@@ -121,11 +122,11 @@ describe('a row returned by the store', () => {
     expect(store.history('items', ['a', new Date(0)]).every(({ after }) => Object.isFrozen(after))).toBe(true);
   });
 
-  // Object.freeze does not prevent Date.setTime.
+  // Object.freeze does not prevent Date.setTime, and the entries of 0.12 can have mutable Dates.
   it.each([false, true])(
     'corrupts no index if one of its Dates is changed (rows deleted afterwards: %s)',
     (isDeleted) => {
-      const store = filled();
+      const store = filled(olderRules({ readOnlyDates: false }));
       const before = store.now();
       const row = store.now().items.getOrThrow(['b', new Date(1)]);
       row.when.setTime(99);

@@ -4,6 +4,7 @@ import { z } from 'zod';
 
 import { createStore, table } from '../../../../src/entries/index.js';
 import { collectWarnings } from '../../../support/assertions/warnings.js';
+import { olderRules } from '../../../support/stores/older-rules.js';
 
 const SCHEMAS = {
   'io-ts': t.strict({ id: t.string, admins: t.array(t.string), plan: t.strict({ seats: t.array(t.number) }) }),
@@ -53,20 +54,21 @@ describe.each([
 
 describe('undefined in an update', () => {
   const Article = z.object({ id: z.int(), note: z.string().optional(), isPrivate: z.boolean().default(false) });
-  function articles(isPrivate: boolean) {
+  const CLEARS = olderRules({ undefinedInPatch: 'clear' });
+  function articles(isPrivate: boolean, options: object) {
     const { onError, warnings } = collectWarnings();
     const tables = { articles: table(Article, { primaryKey: 'id' }) };
-    const store = createStore({ tables, onError, mode: 'production' });
+    const store = createStore({ tables, onError, mode: 'production', ...options });
     store.transact((tx) => tx.articles.insert({ id: 1, note: 'a', isPrivate }));
     const update = (change: object) => store.transact((tx) => tx.articles.update(1, change)).result;
     return { update, warnings };
   }
 
   it.each([
-    ['a patch', { isPrivate: undefined }],
-    ['the result of a function', (row: object) => ({ ...row, isPrivate: undefined })],
-  ])('restores the default, and warns, in %s', async (_, change) => {
-    const { update, warnings } = articles(true);
+    ['a patch of an entry of 0.12', { isPrivate: undefined }, CLEARS],
+    ['the result of a function', (row: object) => ({ ...row, isPrivate: undefined }), {}],
+  ])('restores the default, and warns, in %s', async (_, change, options) => {
+    const { update, warnings } = articles(true, options);
     expect(update(change).isPrivate).toBe(false);
     expect(await warnings()).toMatchObject([{ reason: 'DefaultRestored', table: 'articles', path: 'isPrivate' }]);
   });
@@ -76,8 +78,8 @@ describe('undefined in an update', () => {
     ['the default is passed', true, { isPrivate: false }],
     ['an optional field is removed', true, { note: undefined }],
   ])('does not warn if %s', async (_, isPrivate, patch) => {
-    const { update, warnings } = articles(isPrivate);
-    update(patch);
+    const { update, warnings } = articles(isPrivate, {});
+    update((row: object) => ({ ...row, ...patch }));
     expect(await warnings()).toEqual([]);
   });
 });

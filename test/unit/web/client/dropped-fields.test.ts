@@ -12,21 +12,30 @@ const Task = z.object({ id: z.int(), owner: z.string().optional() });
 const tables = { tasks: table(Task, { primaryKey: 'id' }), secrets: table(Task, { primaryKey: 'id' }) };
 const command = commandOn(tables);
 const commands = {
-  add: command(Task, (tx, task) => void tx.tasks.insert(task)),
-  create: command(Task.omit({ id: true }), (tx, task) => void tx.tasks.insert({ id: tx.nextId('t') + 1, ...task })),
-  change: command(Task, (tx, task) => void tx.tasks.update(task.id, (row) => ({ ...row, ...task }))),
-  assign: command(Task, (tx, { id, owner }) => void tx.tasks.update(id, { owner })),
-  edit: command(Task, (tx, { id, ...patch }) => void tx.tasks.update(id, patch)),
-  merge: command(Task, (tx, task) => void tx.tasks.put({ ...tx.tasks.get(task.id), ...task })),
-  editAll: command(z.object({ tasks: z.array(Task) }), (tx, { tasks }) => {
-    for (const { id, ...patch } of tasks) tx.tasks.update(id, patch);
+  add: command(Task, (tx, task) => void tx.tasks.insert(task), { allow: true }),
+  create: command(Task.omit({ id: true }), (tx, task) => void tx.tasks.insert({ id: tx.nextId('t') + 1, ...task }), {
+    allow: true,
   }),
+  change: command(Task, (tx, task) => void tx.tasks.update(task.id, (row) => ({ ...row, ...task })), { allow: true }),
+  assign: command(Task, (tx, { id, owner }) => void tx.tasks.update(id, (row) => ({ ...row, owner })), { allow: true }),
+  edit: command(Task, (tx, { id, ...patch }) => void tx.tasks.update(id, patch), { allow: true }),
+  merge: command(Task, (tx, task) => void tx.tasks.put({ ...tx.tasks.get(task.id), ...task }), { allow: true }),
+  editAll: command(
+    z.object({ tasks: z.array(Task) }),
+    (tx, { tasks }) => {
+      for (const { id, ...patch } of tasks) tx.tasks.update(id, patch);
+    },
+    { allow: true },
+  ),
   clear: command(
     Task.extend({ owner: z.null().transform(() => undefined) }),
     (tx, { id, ...patch }) => void tx.tasks.update(id, patch),
+    { allow: true },
   ),
   guarded: command(Task, (tx, task) => void tx.tasks.insert(task), { allow: (tx) => tx.secrets.size === 0 }),
-  reset: command(Task.extend({ owner: z.string().default('nobody') }), (tx, task) => void tx.tasks.put(task)),
+  reset: command(Task.extend({ owner: z.string().default('nobody') }), (tx, task) => void tx.tasks.put(task), {
+    allow: true,
+  }),
 };
 
 async function setUp(isSynced = true, hide: readonly 'owner'[] = []) {

@@ -9,7 +9,9 @@ import { queryOn } from '../../../../src/entries/query.js';
 import { serve, sessionTables } from '../../../../src/entries/server.js';
 
 const tables = { posts: table(t.strict({ id: t.number }), { primaryKey: 'id' }) };
-const commands = { remove: commandOn(tables).forUser()(t.number, (tx, id) => void tx.posts.delete(id)) };
+const commands = {
+  remove: commandOn(tables).forUser()(t.number, (tx, id) => void tx.posts.delete(id), { allow: true }),
+};
 const query = queryOn(tables);
 const inThrees = query('posts', { limit: 3 });
 

@@ -75,7 +75,7 @@ describe('the input of a command', () => {
     ['a default of the whole input', z.object({ id: random }).prefault({}), undefined],
     ['one that is transformed', z.object({ rank: doubled }).prefault({ rank: 4 }), undefined],
   ])('is the same on the server with %s', async (_, schema, input) => {
-    const { client, shown, stored, sync } = await offline({ add: command(schema, insert) });
+    const { client, shown, stored, sync } = await offline({ add: command(schema, insert, { allow: true }) });
     void client.run('add', input as never);
     const local = shown();
     await sync();
@@ -84,7 +84,9 @@ describe('the input of a command', () => {
   });
 
   it('has its defaults within lists', async () => {
-    const add = command(z.array(z.object({ id: random })), (tx, all) => all.forEach((one) => insert(tx, one)));
+    const add = command(z.array(z.object({ id: random })), (tx, all) => all.forEach((one) => insert(tx, one)), {
+      allow: true,
+    });
     const { run, shown, stored, sync } = await offline({ add });
     run('add', [{}, { id: 'given' }]);
     const local = shown();
@@ -98,7 +100,7 @@ describe('the input of a command', () => {
       .transform((text) => `card-${text}`)
       .pipe(z.string())
       .prefault(() => crypto.randomUUID());
-    const { run, stored, sync } = await offline({ add: command(z.object({ id }), insert) });
+    const { run, stored, sync } = await offline({ add: command(z.object({ id }), insert, { allow: true }) });
     expect(run('add', {})).toBe('its schema gives another input each time');
     await sync();
     expect(stored()[4]!.id).toMatch(/^card-[\da-f-]{36}$/);
@@ -109,20 +111,26 @@ describe('a command', () => {
   const onTop = (tx: Tx, board: string) =>
     tx.cards.insert(card('new', (tx.cards.first('byBoard', { prefix: [board] })?.rank ?? 0) - 1, board));
   const commands = {
-    onTop: command(z.string(), onTop),
-    last: command(z.null(), (tx) => tx.cards.last('byBoard', { prefix: ['b'] })),
-    count: command(z.null(), (tx) => query('cards', { where: { board: 'b' } })(tx).length),
-    newBoard: command(z.string(), (tx, id) => [tx.boards.insert({ id }), onTop(tx, id)]),
-    rename: command(z.string(), (tx, title) => tx.cards.update('c0', { title })),
-    name: command(z.string(), (tx, name) => tx.people.update('p', (row) => ({ ...row, name }))),
-    copy: command(z.null(), (tx) => tx.cards.insert({ ...tx.cards.getOrThrow('c0'), id: 'copy' })),
-    cheap: command(z.null(), (tx) => tx.cards.count('byBoard', { prefix: ['b'], filter: ({ cost }) => cost < 2 })),
-    cost: command(z.null(), (tx) => tx.cards.get('c0')!.cost),
-    number: command(z.null(), (tx) => tx.nextId('n')),
-    refuse: command(z.null(), () => {
-      throw new Rejection('No', 'not now', undefined, { userMessage: 'Try later.' });
+    onTop: command(z.string(), onTop, { allow: true }),
+    last: command(z.null(), (tx) => tx.cards.last('byBoard', { prefix: ['b'] }), { allow: true }),
+    count: command(z.null(), (tx) => query('cards', { where: { board: 'b' } })(tx).length, { allow: true }),
+    newBoard: command(z.string(), (tx, id) => [tx.boards.insert({ id }), onTop(tx, id)], { allow: true }),
+    rename: command(z.string(), (tx, title) => tx.cards.update('c0', { title }), { allow: true }),
+    name: command(z.string(), (tx, name) => tx.people.update('p', (row) => ({ ...row, name })), { allow: true }),
+    copy: command(z.null(), (tx) => tx.cards.insert({ ...tx.cards.getOrThrow('c0'), id: 'copy' }), { allow: true }),
+    cheap: command(z.null(), (tx) => tx.cards.count('byBoard', { prefix: ['b'], filter: ({ cost }) => cost < 2 }), {
+      allow: true,
     }),
-    slip: command(z.null(), (tx) => Reflect.get(tx, 'typo').get(1)),
+    cost: command(z.null(), (tx) => tx.cards.get('c0')!.cost, { allow: true }),
+    number: command(z.null(), (tx) => tx.nextId('n'), { allow: true }),
+    refuse: command(
+      z.null(),
+      () => {
+        throw new Rejection('No', 'not now', undefined, { userMessage: 'Try later.' });
+      },
+      { allow: true },
+    ),
+    slip: command(z.null(), (tx) => Reflect.get(tx, 'typo').get(1), { allow: true }),
   };
 
   it('runs optimistically over a synced list that is shorter than its limit, also with a query', async () => {
@@ -165,7 +173,7 @@ describe('a command', () => {
   });
 
   it('is not rejected locally because of the placeholder value of a hidden field', async () => {
-    const spend = command(z.number(), (tx, spent) => tx.jobs.update('j', { spent }));
+    const spend = command(z.number(), (tx, spent) => tx.jobs.update('j', { spent }), { allow: true });
     const { run, shown } = await offline({ spend }, [query('jobs')], { jobs: ['budget'] });
     expect([run('spend', 5), shown()]).toEqual([undefined, [{ id: 'j', spent: 5 }]]);
   });

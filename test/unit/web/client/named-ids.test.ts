@@ -18,13 +18,21 @@ const command = commandOn(tables).forUser();
 /** A program can name the type of this function without `idFor`. */
 const withoutIdFor: DefineCommand<typeof tables, NoEvents, CallInfo> = command;
 const commands = {
-  add: command(t.string, (tx, name, { idFor }) => {
-    const label = tx.labels.get(name) ?? tx.labels.insert({ name, id: idFor('label') });
-    return tx.cards.insert({ id: idFor('card'), label: label.id, text: '' }).id;
+  add: command(
+    t.string,
+    (tx, name, { idFor }) => {
+      const label = tx.labels.get(name) ?? tx.labels.insert({ name, id: idFor('label') });
+      return tx.cards.insert({ id: idFor('card'), label: label.id, text: '' }).id;
+    },
+    { allow: true },
+  ),
+  write: command(t.strict({ id: t.string, text: t.string }), (tx, { id, text }) => void tx.cards.update(id, { text }), {
+    allow: true,
   }),
-  write: command(t.strict({ id: t.string, text: t.string }), (tx, { id, text }) => void tx.cards.update(id, { text })),
-  named: command(t.array(t.unknown), (_tx, names, { idFor, newId }) => [...(names as string[]).map(idFor), newId()]),
-  counted: withoutIdFor(t.null, (_tx, _input, { newId }) => newId()),
+  named: command(t.array(t.unknown), (_tx, names, { idFor, newId }) => [...(names as string[]).map(idFor), newId()], {
+    allow: true,
+  }),
+  counted: withoutIdFor(t.null, (_tx, _input, { newId }) => newId(), { allow: true }),
 };
 const definitions = { tables: { ...tables, ...sessionTables() } };
 const bob = { id: 'bob' };

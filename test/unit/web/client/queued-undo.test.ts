@@ -89,24 +89,6 @@ it.each(['rejected undo redo', 'rejected redo'])('a redo restores no older work 
   expect([await send('redo'), cards()]).toEqual([[PUT], 'earlier']);
 });
 
-/** Gives the server a target that it cannot read. It then answers as memoir 0.8 does to any target. */
-function withoutTargets(handler: Handler): Handler {
-  return async (request) => {
-    const body = (await request.text()).replaceAll(/"input":\{"id":"\w+:\d+"\}/g, '"input":1');
-    return handler(new Request(request.url, { method: 'POST', headers: request.headers, body }));
-  };
-}
-
-it.each([
-  ['rejected undo b', ['NoTitle', 'UndoUnavailable', _], 'b earlier'],
-  ['rejected undo redo undo', ['NoTitle', 'UndoUnavailable', 'UndoUnavailable', 'UndoUnavailable'], 'earlier'],
-  ['a b undo undo redo', [_, _, PUT, PUT, PUT], 'a earlier'],
-  ['redo undo', [null, 'UndoUnavailable'], 'earlier'],
-])('a server that reads no targets keeps older work in "%s"', async (words, results, left) => {
-  const { send, cards, client } = await offlineBoard(withoutTargets);
-  expect([await send(words), cards(), client.status.problem]).toEqual([results, left, undefined]);
-});
-
 it('a caller without a queue names a command by its id, and reaches none of another user', async () => {
   const { post, store } = servedBoard();
   const send = async (user: string, id: string, command: object) =>

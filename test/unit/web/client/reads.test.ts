@@ -29,12 +29,12 @@ it('freezes the results that the server sends', async () => {
   await expect.poll(() => seen.last().value.map(Object.isFrozen)).toEqual([true, true]);
 });
 
-it.each([false, true])('freezes rows and results in production mode only with freezeRows: %s', async (freezeRows) => {
-  const client = servedDesk().clientOf('ada', { mode: 'production', freezeRows });
+it('freezes rows and results in production mode, too', async () => {
+  const client = servedDesk().clientOf('ada', { mode: 'production' });
   const rows = watch(client.live(query('tickets')));
   const groups = watch(client.live(query('tickets', { groupBy: ['team'] })));
   await expect.poll(() => [rows.last().isLoading, groups.last().isLoading]).toEqual([false, false]);
-  expect([rows.last().value[0], groups.last().value[0]].map(Object.isFrozen)).toEqual([freezeRows, freezeRows]);
+  expect([rows.last().value[0], groups.last().value[0]].map(Object.isFrozen)).toEqual([true, true]);
 });
 
 it('reports the errors of subscribers and of headers, and goes on', async () => {
@@ -136,7 +136,9 @@ describe('the history of a row', () => {
   it('follows the rights of a new login', async () => {
     let isGuest = false;
     const authenticate = () => ({ user: { id: 'ada', isGuest }, expires: Date.now() + (isGuest ? 1e6 : 30) });
-    const access = { tickets: { read: true, hide: (user: { isGuest: boolean }) => (user.isGuest ? ['note'] : []) } };
+    const access = {
+      tickets: { read: true, hide: (user: { isGuest: boolean }) => (user.isGuest ? ['note'] : []), past: true },
+    };
     const seen = watch(servedDesk({ authenticate, access }).clientOf().history('tickets', 't1'));
     await expect.poll(() => seen.last().value[0]?.after).toHaveProperty('note');
     isGuest = true;
@@ -158,7 +160,7 @@ describe('the history of a row', () => {
   });
 
   it('fails where the past is denied, while live queries go on', async () => {
-    const client = servedDesk({ defaultPast: false }).clientOf();
+    const client = servedDesk({ access: { tickets: { read: true } } }).clientOf();
     const [seen, live] = [watch(client.history('tickets', 't1')), watch(client.live(query('tickets')))];
     await expect.poll(() => seen.error).toMatchObject({ problem: { status: 403, reason: 'PastDenied' } });
     await client.run('vote', 't1');
@@ -186,7 +188,7 @@ describe('the history of a row', () => {
 
 describe('undo', () => {
   const { codec, handler } = deskCommands.vote;
-  const commands = { vote: commandOn(deskTables).forUser()(codec, handler, { canUndo: () => true }) };
+  const commands = { vote: commandOn(deskTables).forUser()(codec, handler, { allow: true, canUndo: () => true }) };
 
   it('waits in the queue, and so does redo', async () => {
     const client = servedDesk({ commands }).clientOf();
@@ -197,14 +199,5 @@ describe('undo', () => {
     client.reconnect();
     expect([await results, seen.last().value[0]!.votes]).toEqual([[1, { command: 'vote' }, null], 0]);
     expect([await client.redo(), seen.last().value[0]!.votes]).toEqual([{ command: 'vote' }, 1]);
-  });
-
-  it('is given up if the server has no such command, and the queue goes on', async () => {
-    const { handler: served, clientOf } = servedDesk();
-    const fetch = (url: string, init: RequestInit) =>
-      served(new Request(url, { ...init, body: (init.body as string).replaceAll('memoir.undo', 'unknown') }));
-    const client = clientOf('ada', { fetch });
-    const outcomes = await Promise.allSettled([client.run('vote', 't1'), client.undo(), client.run('vote', 't1')]);
-    expect(outcomes).toMatchObject([{ value: 1 }, { reason: { code: 'SchemaIncompatible' } }, { value: 2 }]);
   });
 });

@@ -40,7 +40,7 @@ async function blog(queries: Query<unknown, View<typeof tables>>[], options: obj
     [1, 1, 2].forEach((articleId, id) => tx.comments.insert({ id, articleId }));
   });
   const changes: Change[] = [];
-  const commands = { change: commandOn(tables)(z.int(), (tx, i) => void changes[i]!(tx)) };
+  const commands = { change: commandOn(tables)(z.int(), (tx, i) => void changes[i]!(tx), { allow: true }) };
   const user = { id: 'ada' };
   const access = {
     people: { read: () => ({ id: { ne: 'hidden' } }) },

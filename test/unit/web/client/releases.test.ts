@@ -4,7 +4,7 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { commandOn } from '../../../../src/entries/commands.js';
 import { table, type Tables } from '../../../../src/entries/index.js';
 import { queryOn } from '../../../../src/entries/query.js';
-import { deploy, openTab, withoutDefinitions } from '../../../support/servers/deployments.js';
+import { deploy, openTab } from '../../../support/servers/deployments.js';
 import { watch } from '../../../support/servers/synced-desk.js';
 
 const fields = { id: t.string, title: t.string, state: t.keyof({ open: null, done: null }) };
@@ -63,7 +63,7 @@ describe('an open tab', () => {
   });
 
   it('gets the result of a command while it needs a reload', async () => {
-    const commands = { echo: commandOn(tables).forUser()(t.string, (_, text) => text) };
+    const commands = { echo: commandOn(tables).forUser()(t.string, (_, text) => text, { allow: true }) };
     const { client, moveTo } = openTab(tables, deploy(tables, { cards: [card] }, { commands }).handler, commands);
     const seen = watch(client.live(query('cards')));
     await expect.poll(() => seen.last().isLoading).toBe(false);
@@ -85,8 +85,8 @@ describe('a command whose input has changed without a new version', () => {
 
   it('runs if the server accepts its input, and otherwise blocks the queue until a page reload', async () => {
     const ran: unknown[] = [];
-    const commands = { note: command(t.string, (_, input) => void ran.push(input)) };
-    const own = { note: command(t.union([t.string, t.number]), () => undefined) };
+    const commands = { note: command(t.string, (_, input) => void ran.push(input), { allow: true }) };
+    const own = { note: command(t.union([t.string, t.number]), () => undefined, { allow: true }) };
     const { client } = openTab(tables, deploy(tables, {}, { commands }).handler, own);
     for (const input of ['first', 2, 'third']) client.run('note', input).catch(() => undefined);
     await expect.poll(() => client.status.needs).toBe('reload');
@@ -95,8 +95,8 @@ describe('a command whose input has changed without a new version', () => {
 
   it('is refused with its input if the client has the same fields and types as the server', async () => {
     const Short = t.refinement(t.string, (text) => text.length < 5);
-    const { handler } = deploy(tables, {}, { commands: { note: command(Short, () => 'done') } });
-    const { client } = openTab(tables, handler, { note: command(t.string, () => 'done') });
+    const { handler } = deploy(tables, {}, { commands: { note: command(Short, () => 'done', { allow: true }) } });
+    const { client } = openTab(tables, handler, { note: command(t.string, () => 'done', { allow: true }) });
     expect(await Promise.allSettled([client.run('note', 'too long'), client.run('note', 'ok')])).toMatchObject([
       { reason: { code: 'RowInvalid', data: { name: 'note', input: 'too long' } } },
       { value: 'done' },
@@ -106,8 +106,8 @@ describe('a command whose input has changed without a new version', () => {
 
 describe('a command that is too new for the server', () => {
   const command = commandOn(tables).forUser();
-  const first = { note: command(t.string, () => 'first') };
-  const second = { note: command(t.string, () => 'second', { version: 2 }) };
+  const first = { note: command(t.string, () => 'first', { allow: true }) };
+  const second = { note: command(t.string, () => 'second', { allow: true, version: 2 }) };
 
   it('asks for a reload after ten minutes of refusals, and stays queued for the next deploy', async () => {
     let now = Date.now();
@@ -133,38 +133,5 @@ describe('a command that is too new for the server', () => {
     expect(client.status.waiting).toHaveLength(2);
     moveTo(deploy(tables, {}, { commands: second }).handler);
     expect([await results, client.status.needs]).toEqual([['second', 'second'], undefined]);
-  });
-});
-
-describe('with a server that does not read definitions, a client', () => {
-  it('syncs, queries and runs commands, with hidden fields and with fields that it lacks', async () => {
-    const commands = { echo: commandOn(tables).forUser()(t.string, (_, text) => text) };
-    const access = { cards: { read: true, hide: ['title'] } };
-    const rows = { cards: [{ ...card, level: 1 }] };
-    const { handler } = deploy(cardsOf({ ...fields, level: t.number }), rows, { commands, access });
-    const { client } = openTab(tables, withoutDefinitions(handler), commands);
-    const seen = watch(client.live(query('cards')));
-    expect(await client.run('echo', 'hi')).toBe('hi');
-    await expect.poll(() => seen.last().value).toEqual([{ id: 'c', state: 'open', level: 1 }]);
-    expect(await client.query(query('cards'))).toEqual(seen.last().value);
-  });
-
-  const optional = t.union([t.string, t.undefined]);
-  const renamed = cardsOf({ id: t.string, name: optional }, { fields: { name: { aliases: ['title'] } } });
-
-  it.each([
-    ['a new required field', cardsOf({ ...fields, tags: t.array(t.string) })],
-    ['a renamed optional field', renamed],
-    ['another type', cardsOf({ ...fields, title: t.number })],
-  ])('shows no row if it has %s', async (_, own) => {
-    const { client } = openTab(own, withoutDefinitions(deploy(tables, { cards: [card] }).handler));
-    const seen = watch(client.live(queryOn(own).parse({ from: 'cards' })));
-    await expect.poll(() => client.status.needs).toBe('reload');
-    expect(seen.all).toEqual([{ value: [], isLoading: true }]);
-  });
-
-  it('refuses a result whose rows have former names', async () => {
-    const { client } = openTab(renamed, withoutDefinitions(deploy(tables, { cards: [card] }).handler));
-    await expect(client.query(queryOn(renamed).parse({ from: 'cards' }))).rejects.toThrow('do not fit');
   });
 });

@@ -7,6 +7,7 @@ import { groupBy, sum } from '../../../../src/entries/folds.js';
 import { commandOn } from '../../../../src/entries/commands.js';
 import {
   createStore,
+  event,
   getTimer,
   listTimers,
   schedule,
@@ -40,15 +41,17 @@ async function loaded<S extends Tables, C, A>(client: Client<S, C>, query: Query
 }
 
 const orders = table(t.strict({ id: t.string, customer: t.string, cents: t.number }), { primaryKey: 'id' });
-const add = commandOn({ orders }).forUser()(t.string, (tx, id) => tx.orders.insert({ id, customer: 'c', cents: 1 }));
+const add = commandOn({ orders }).forUser()(t.string, (tx, id) => tx.orders.insert({ id, customer: 'c', cents: 1 }), {
+  allow: true,
+});
 
 it('carries compound keys of Dates and bigints, defaults, and values that JSON lacks', async () => {
   const Row = z.object({ day: z.date(), n: z.bigint(), data: z.unknown(), kind: z.string().default('plain') });
   const tables = { rows: table(Row, { primaryKey: ['day', 'n'] }) };
   const command = commandOn(tables).forUser();
   const client = clientOf(createStore({ tables: { ...tables, ...sessionTables() } }), tables, {
-    put: command(Row, (tx, row) => tx.rows.put(row)),
-    remove: command(Row, (tx, { day, n }) => tx.rows.delete([day, n])),
+    put: command(Row, (tx, row) => tx.rows.put(row), { allow: true }),
+    remove: command(Row, (tx, { day, n }) => tx.rows.delete([day, n]), { allow: true }),
   });
   const seen = await loaded(client, queryOn(tables)('rows'));
   const data = [NaN, -0, new Uint8Array([1, 255]), { $date: 1 }, JSON.parse('{"__proto__":{"a":1}}')];
@@ -60,7 +63,7 @@ it('carries compound keys of Dates and bigints, defaults, and values that JSON l
 });
 
 it('runs a command without an input if its schema has a default', async () => {
-  const echo = commandOn({ orders }).forUser()(z.string().default('none'), (_, text) => text);
+  const echo = commandOn({ orders }).forUser()(z.string().default('none'), (_, text) => text, { allow: true });
   const client = clientOf(createStore({ tables: { orders, ...sessionTables() } }), { orders }, { echo });
   expect(await client.run('echo', undefined)).toBe('none');
 });
@@ -73,12 +76,18 @@ it('leaves the timers of a command to the server', async () => {
     store,
     { orders },
     {
-      place: command(t.string, (tx, id) => {
-        unschedule(tx, 'earlier');
-        schedule(tx, 'Overdue', { id }, { at: tx.at + 60_000, key: id });
-        tx.orders.insert({ id, customer: 'c', cents: 1 });
+      place: command(
+        t.string,
+        (tx, id) => {
+          unschedule(tx, 'earlier');
+          schedule(tx, 'Overdue', { id }, { at: tx.at + 60_000, key: id });
+          tx.orders.insert({ id, customer: 'c', cents: 1 });
+        },
+        { allow: true },
+      ),
+      dropUnlessWaiting: command(t.string, (tx, id) => getTimer(tx, id) === undefined && tx.orders.delete(id), {
+        allow: true,
       }),
-      dropUnlessWaiting: command(t.string, (tx, id) => getTimer(tx, id) === undefined && tx.orders.delete(id)),
     },
   );
   const seen = await loaded(client, queryOn({ orders })('orders'));
@@ -108,17 +117,21 @@ it('follows commands with events, cascades, undo, erasure and expiry', async () 
     primaryKey: 'id',
     references: { cart: { fields: ['id'], to: () => carts, onDelete: 'cascade' } },
   });
-  const [tables, events] = [{ carts, items }, { Opened: t.strict({ id: t.number }) }];
+  const [tables, events] = [{ carts, items }, { Opened: event(t.strict({ id: t.number }), { personal: [] }) }];
   let now = Date.now();
   const store = createStore({ tables: { ...tables, ...sessionTables() }, events, clock: () => now });
   const command = commandOn(tables, events).forUser();
   const client = clientOf(store, tables, {
-    open: command(t.number, (tx, id) => {
-      tx.carts.insert({ id, until: tx.at + 1000, by: 'ada' });
-      tx.items.insert({ id });
-      tx.emit('Opened', { id });
-    }),
-    remove: command(t.number, (tx, id) => tx.carts.delete(id)),
+    open: command(
+      t.number,
+      (tx, id) => {
+        tx.carts.insert({ id, until: tx.at + 1000, by: 'ada' });
+        tx.items.insert({ id });
+        tx.emit('Opened', { id });
+      },
+      { allow: true },
+    ),
+    remove: command(t.number, (tx, id) => tx.carts.delete(id), { allow: true }),
   });
   const seen = await loaded(client, queryOn(tables)('items', { with: { cart: true } }));
   const names = () => seen.last().value.map(({ cart }) => cart.by);

@@ -13,7 +13,9 @@ import { authenticate, bankTables, poster, servedTables } from '../../../support
 import { servedDesk } from '../../../support/servers/served-desk.js';
 import { query, servedDesk as syncedDesk } from '../../../support/servers/synced-desk.js';
 
-const noting = (note: (callback: string) => void) => ({ note: commandOn(bankTables)(t.string, (_, id) => note(id)) });
+const noting = (note: (callback: string) => void) => ({
+  note: commandOn(bankTables)(t.string, (_, id) => note(id), { allow: true }),
+});
 
 describe('the async context', () => {
   it('of a command is that of its request, also when it waits for a turn or shares a sync', async () => {

@@ -63,7 +63,7 @@ it('lets an effect run a command while the store closes', async () => {
     },
   });
   const log = sharedLog(() => Promise.resolve(new BlockMedium().open()), { name: 'test' });
-  const store = await openStore({ tables, events, effects: [charge], log });
+  const store = await openStore({ tables, events, effects: [charge], log, retain: 'all', environment: 'test' });
   const handler = serve(store, { commands, authenticate });
   onTestFinished(() => handler.close());
   await store.transact((tx) => tx.emit('Ordered', {}));

@@ -86,7 +86,7 @@ describe('an open stream', () => {
   /** A stream whose `authenticate` first returns a login, and later does something else. */
   async function opened(first: Login, later: () => unknown, options: object = {}) {
     const authenticate = vi.fn(later).mockReturnValueOnce(first);
-    const served = servedAnswers({ authenticate, ...options });
+    const served = servedAnswers({ authenticate, reconnectMs: Infinity, ...options });
     return { ...served, authenticate, streams: [watch(await served.get('stream/0'))] };
   }
 

@@ -176,7 +176,11 @@ describe('a stream', () => {
   it('ends when its login expires, even while the route waits', async () => {
     vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'Date'] });
     const login = { user: { id: 1 }, expires: Date.now() + 2 ** 32 };
-    const handler = servedStream(waiting, { authenticate: () => login, reauthenticateMs: Infinity });
+    const handler = servedStream(waiting, {
+      authenticate: () => login,
+      reauthenticateMs: Infinity,
+      reconnectMs: Infinity,
+    });
     const reader = (await handler(get())).body!.pipeThrough(new TextDecoderStream()).getReader();
     expect((await reader.read()).value).toBe('a b ');
     const last = reader.read();

@@ -72,8 +72,8 @@ describe('a store in files', () => {
     const limits = { accounts: table(t.strict({ id: t.string }), { primaryKey: 'id', limits: { rows: 1 } }) };
     const command = commandOn(limits);
     const commands = {
-      open: command(t.string, (tx, id) => void tx.accounts.insert({ id })),
-      close: command(t.string, (tx, id) => tx.accounts.delete(id)),
+      open: command(t.string, (tx, id) => void tx.accounts.insert({ id }), { allow: true }),
+      close: command(t.string, (tx, id) => tx.accounts.delete(id), { allow: true }),
     };
     await using store = await openStore({
       tables: { ...limits, ...sessionTables() },
@@ -100,7 +100,11 @@ describe('a store in files', () => {
 describe('a shared store', () => {
   async function openShared(medium: BlockMedium, options = {}) {
     const blocks = () => Promise.resolve(medium.open({ random: () => 1, delayMs: 0 }));
-    const store = await openStore({ tables: servedTables, log: sharedLog(blocks, { name: 'test', ...options }) });
+    const store = await openStore({
+      tables: servedTables,
+      log: sharedLog(blocks, { name: 'test', ...options }),
+      retain: 'all',
+    });
     onTestFinished(() => store.close());
     return store;
   }
@@ -158,7 +162,7 @@ describe('a shared store', () => {
     const first = await openShared(medium, { writers: 'many' });
     const connection = new LaggingConnection(medium.open());
     const log = sharedLog(() => Promise.resolve(connection.blocks), { name: 'test', writers: 'many' });
-    await using late = await openStore({ tables: servedTables, log });
+    await using late = await openStore({ tables: servedTables, log, retain: 'all' });
     await connection.startLagging();
     await postTo(first)(queue(1, [open('a'), add(5)]));
     // Only the confirmation fails, so the append of a rejection would succeed.
@@ -190,11 +194,15 @@ describe('erasure', () => {
   const people = table(Person, { primaryKey: 'id' });
   const command = commandOn({ people });
   const commands = {
-    join: command(Person, (tx, person) => {
-      const first = tx.people.get(person.id);
-      if (first !== undefined) throw new Rejection('Taken', 'the id is taken', first);
-      return tx.people.insert(person);
-    }),
+    join: command(
+      Person,
+      (tx, person) => {
+        const first = tx.people.get(person.id);
+        if (first !== undefined) throw new Rejection('Taken', 'the id is taken', first);
+        return tx.people.insert(person);
+      },
+      { allow: true },
+    ),
   };
   const grace = { name: 'join', input: { id: 'user-grace', email: 'grace@example.org', born: 1906.25 } };
 

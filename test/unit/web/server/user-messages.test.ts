@@ -15,9 +15,13 @@ import {
 
 const command = commandOn(bankTables);
 const refusing = (data: unknown) =>
-  command(t.unknown, (_tx, userMessage) => {
-    throw new Rejection('Full', 'for the operator', data, { userMessage: userMessage as string });
-  });
+  command(
+    t.unknown,
+    (_tx, userMessage) => {
+      throw new Rejection('Full', 'for the operator', data, { userMessage: userMessage as string });
+    },
+    { allow: true },
+  );
 const commands = { refuse: refusing({ max: 3 }), refuseWithFunction: refusing(() => 1) };
 const refuse = (input: unknown, name = 'refuse') => ({ name, input });
 

@@ -8,10 +8,17 @@ import { allowWarnings } from '../../../../support/assertions/warnings.js';
 
 allowWarnings('ErasureIncomplete', 'LikelyRename');
 
-const events = { Noted: z.object({ note: z.string() }) };
+/** Shows that a release without `users` belongs to the same program. */
+const events = { Noted: event(z.object({}), { personal: [] }) };
 const users = (fields: z.ZodRawShape, options?: object) => ({ tables: { users: rowsWith(fields, options) }, events });
 const erase = (options?: object) => (store: Store) => store.erase({ table: 'users', key: 'u1' }, options);
-const note = (said: string) => emit('Noted', { note: said });
+/** Writes a text into `meta`, which an erasure searches. */
+const note = (said: string) => (store: Store) =>
+  store.transact(() => undefined, { evenEmpty: true, meta: { note: said } });
+const notesAt =
+  (...offsets: number[]) =>
+  (store: Store) =>
+    offsets.map((offset) => store.batch(offset).meta['note']);
 const save = (store: Store) => store.saveSnapshot();
 
 describe.each([false, true])('an erasure after a drop, with snapshots: %s', (snapshots) => {
@@ -32,7 +39,7 @@ describe.each([false, true])('an erasure after a drop, with snapshots: %s', (sna
       expect(receipt).toMatchObject({ batches: expect.arrayContaining([1, 2, 4, 5]) as unknown, remaining: [] });
       expect(bytes()).not.toContain('SECRET');
       expect(bytes()).toContain('OTHER');
-      expect(await run(release, dataIn('s'))).toEqual([{ note: by }, { note: by }]);
+      expect(await run(release, notesAt(2, 5))).toEqual([by, by]);
     });
 
     it('erases a dropped field of the same name, even in rows written by a release that lacked it', async () => {
@@ -42,7 +49,7 @@ describe.each([false, true])('an erasure after a drop, with snapshots: %s', (sna
       await run({ ...users({ n: z.int() }), drop: ['users.mail'] });
       await run(release, erase(options));
       expect(bytes()).not.toContain('SECRET');
-      expect(await run(users({ n: z.int() }), dataIn('s'))).toEqual([{ note: `to ${by}` }]);
+      expect(await run(users({ n: z.int() }), notesAt(3))).toEqual([`to ${by}`]);
     });
   });
 

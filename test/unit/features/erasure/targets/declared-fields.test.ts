@@ -133,7 +133,7 @@ describe('a declaration of personal fields', () => {
 });
 
 it('events stored with streamsAsState are erased too, even after their batches have left the log', async () => {
-  const Noted = t.strict({ text: t.string });
+  const Noted = event(t.strict({ text: t.string }), { personal: [] });
   const store = createStore({ tables, events: { Weighed, Noted }, streamsAsState: true, keep: { batches: 1 } });
   store.transact(
     (tx) => [tx.emit('Weighed', weighed(1), { stream: 'ward' }), tx.emit('Noted', { text: '' }, { stream: 'of Rose' })],

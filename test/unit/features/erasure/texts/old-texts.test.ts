@@ -1,5 +1,5 @@
 import * as t from 'io-ts';
-import { createStore, effects, projection, table } from 'memoir';
+import { createStore, effects, event, projection, table } from 'memoir';
 import { describe, expect, it } from 'vitest';
 import { allowWarnings } from '../../../../support/assertions/warnings.js';
 
@@ -8,14 +8,15 @@ allowWarnings('ErasureIncomplete');
 const Person = t.strict({ id: t.string, name: t.string, home: t.strict({ city: t.string }), tags: t.array(t.string) });
 const people = table(Person, { primaryKey: 'id' });
 const orders = table(t.strict({ id: t.string }), { primaryKey: 'id' });
-const Paid = t.strict({ order: t.string, text: t.string });
 const tables = { people, orders };
 
 const ada = { name: 'Ada B. "A." Lovelace', home: { city: 'Berlin' }, tags: ['premium', '2026'] };
 const bob = { name: 'Bob', home: { city: 'Berlin' }, tags: ['new', 'premium'] };
 
+const EMPTY = { evenEmpty: true };
+
 function create(ids: readonly [string, string]) {
-  const store = createStore({ tables, events: { Paid } });
+  const store = createStore({ tables });
   store.transact((tx) => {
     tx.people.insert({ id: ids[0], ...ada });
     tx.people.insert({ id: ids[1], ...bob });
@@ -27,30 +28,30 @@ describe('the texts that an erasure searches for', () => {
   it('exclude short numbers, and values that other rows have anywhere in the same field', async () => {
     const store = create(['p1', 'p2']);
     const data = { order: 'o1', text: 'premium, to Berlin, since 2026' };
-    store.transact((tx) => tx.emit('Paid', data));
+    store.transact(() => undefined, { ...EMPTY, meta: data });
     await store.erase({ table: 'people', key: 'p1' });
-    expect(store.batch(2).events[0]?.data).toEqual(data);
+    expect(store.batch(2).meta).toEqual(data);
   });
 
   it('do not include keys that are numbers: other tables may have the same', async () => {
     const store = create(['1017', '1018']);
     const data = { order: '1017', text: 'Bob has paid 1017 EUR' };
-    store.transact((tx) => [tx.orders.insert({ id: '1017' }), tx.emit('Paid', data)], { meta: { page: '1017' } });
+    store.transact((tx) => tx.orders.insert({ id: '1017' }), { meta: data });
     await store.erase({ table: 'people', key: '1017' });
-    expect(store.batch(2)).toMatchObject({ meta: { page: '1017' }, events: [{ data }] });
+    expect(store.batch(2).meta).toEqual(data);
   });
 
   it('are also found URL-encoded, form-encoded and JSON-escaped', async () => {
     const store = create(['p1', 'p2']);
     const inUrl = encodeURIComponent(ada.name);
     const text = `${inUrl} ${inUrl.replaceAll('%20', '+')} ${JSON.stringify({ name: ada.name })}`;
-    store.transact((tx) => tx.emit('Paid', { order: 'o1', text }));
+    store.transact(() => undefined, { ...EMPTY, meta: { text } });
     await store.erase({ table: 'people', key: 'p1' });
-    expect(store.batch(2).events[0]?.data.text).toBe('erased erased {"name":"erased"}');
+    expect(store.batch(2).meta['text']).toBe('erased erased {"name":"erased"}');
   });
 
   it('are replaced in the keys of a map, but not in field names', async () => {
-    const Voted = t.strict({ votes: t.record(t.string, t.Int), total: t.Int });
+    const Voted = event(t.strict({ votes: t.record(t.string, t.Int), total: t.Int }), { personal: [] });
     const votes = table(t.strict({ id: t.Int, by: t.record(t.string, t.Int) }), { primaryKey: 'id' });
     const counted = projection({
       name: 'counted',
@@ -63,7 +64,7 @@ describe('the texts that an erasure searches for', () => {
     const store = createStore({ tables, events: { Voted }, projections: [counted] });
     store.transact((tx) => tx.people.insert({ id: 'p1', ...ada, name: 'total' }));
     store.transact((tx) => tx.emit('Voted', { votes: { p1: 1, bob: 2 }, total: 3 }));
-    await store.erase({ table: 'people', key: 'p1' });
+    await store.erase({ table: 'people', key: 'p1' }, { texts: ['p1', 'total'] });
     expect(store.batch(2).events[0]?.data).toEqual({ votes: { erased: 1, bob: 2 }, total: 3 });
     expect(store.now().votes.get(2)?.by).toEqual({ erased: 1, bob: 2 });
     store.check();
@@ -71,6 +72,8 @@ describe('the texts that an erasure searches for', () => {
 });
 
 it('a pending delivery is not lost if its key contains an erased text', async () => {
+  const personal = { table: 'people', key: () => 'p1', fields: { text: 'by erased' } };
+  const Paid = event(t.strict({ order: t.string, text: t.string }), { personal });
   const handled: unknown[] = [];
   let isDown = true;
   const provider = effects({
@@ -99,17 +102,16 @@ it('a pending delivery is not lost if its key contains an erased text', async ()
 
 describe('a text that other rows have in common with the erased one', () => {
   const places = table(t.strict({ id: t.string, city: t.string, code: t.string }), { primaryKey: 'id' });
-  const Said = t.strict({ text: t.string, state: t.keyof({ york: null }) });
 
   async function eraseYork(other: string, texts: readonly string[], options = {}) {
-    const store = createStore({ tables: { places }, events: { Said } });
+    const store = createStore({ tables: { places } });
     store.transact((tx) => tx.places.insert({ id: 'p1', city: 'York', code: 'YO' }));
     store.transact((tx) => tx.places.insert({ id: 'p2', city: other, code: '' }));
     store.transact((tx) => tx.places.delete('p2'));
-    for (const text of texts) store.transact((tx) => tx.emit('Said', { text, state: 'york' }));
+    for (const text of texts) store.transact(() => undefined, { ...EMPTY, meta: { text } });
     const { unsure } = await store.erase({ table: 'places', key: 'p1' }, options);
     return {
-      texts: texts.map((_, i) => store.batch(i + 4).events[0]!.data.text),
+      texts: texts.map((_, i) => store.batch(i + 4).meta['text']),
       unsure: unsure.map(({ offset, reason, isReplaced }) => [offset - 4, reason, isReplaced]),
     };
   }
@@ -149,10 +151,10 @@ describe('a text that other rows have in common with the erased one', () => {
 
   it('does not link data to the erased row if the keys of other rows contain it too', async () => {
     const users = table(t.strict({ firm: t.string, no: t.Int, name: t.string }), { primaryKey: ['firm', 'no'] });
-    const store = createStore({ tables: { users }, events: { Said } });
+    const store = createStore({ tables: { users } });
     store.transact((tx) => [1, 2].map((no) => tx.users.insert({ firm: 'acme', no, name: 'Bob' })));
-    store.transact((tx) => tx.emit('Said', { text: 'Bob of acme', state: 'york' }));
+    store.transact(() => undefined, { ...EMPTY, meta: { text: 'Bob of acme' } });
     await store.erase({ table: 'users', key: ['acme', 1] });
-    expect(store.batch(2).events[0]!.data.text).toBe('Bob of acme');
+    expect(store.batch(2).meta['text']).toBe('Bob of acme');
   });
 });

@@ -17,7 +17,9 @@ import { testFolder } from '../../../../support/folders/temporary-folders.js';
 import { fastDisk } from '../../../../support/logs/fast-disk.js';
 
 const tables = { people: table(t.strict({ id: t.string, email: t.string }), { primaryKey: 'id' }) };
-const Mailed = t.strict({ to: t.string });
+const Mailed = event(t.strict({ to: t.string }), {
+  personal: { table: 'people', key: ({ to }) => (to === ADA ? 'person-1' : undefined), fields: { to: 'erased' } },
+});
 const Weighed = t.strict({ person: t.string, kg: t.number });
 const personal = { table: 'people', key: 'person', fields: { kg: 0 } } as const;
 const events = { Mailed, Weighed: event(Weighed, { personal }) };

@@ -243,7 +243,7 @@ describe('with a log', () => {
     const medium = new BlockMedium();
     const open = async (options: typeof base) => {
       const log = sharedLog(() => Promise.resolve(medium.open({ random: () => 1 })), { name: 'test', writers: 'many' });
-      const store = await openStore({ ...options, log, onError: () => {} });
+      const store = await openStore({ ...options, log, onError: () => {}, retain: 'all' });
       onTestFinished(() => store.close());
       return store;
     };
@@ -256,23 +256,19 @@ describe('with a log', () => {
     expect((await rejectionOf(write())).code).toBe('SchemaIncompatible');
   });
 
-  it('causes no warning about the retention of a shared log, unlike other streams', async () => {
-    const errors: unknown[] = [];
-    const log = sharedLog(() => Promise.resolve(new BlockMedium().open()), { name: 'test' });
-    await using store = await openStore({ ...on, streamsAsState: ['a'], log, onError: (error) => errors.push(error) });
-    await pay(store, 'a', 1);
-    expect(errors).toEqual([]);
-    await pay(store, 'b', 1);
-    expect(errors).toMatchObject([{ reason: 'StreamsNotRetained' }]);
-  });
-
-  it('causes no retention warning while a stream is erased with its name', async () => {
+  it('removes a stream that is erased with its name', async () => {
     const errors: unknown[] = [];
     const log = sharedLog(() => Promise.resolve(new BlockMedium().openErasable()), { name: 'test' });
-    await using store = await openStore({ ...on, log, onError: (error) => errors.push(error) });
-    await pay(store, 'ada', 1);
+    await using store = await openStore({
+      ...on,
+      events: { Paid: event(events.Paid, { personal: [] }) },
+      log,
+      onError: (error) => errors.push(error),
+      retain: 'all',
+    });
+    await store.transact((tx) => void tx.emit('Paid', { cents: 1, note: '' }, { stream: 'ada' }));
     await store.erase({ table: 'accounts', key: 'ada' }, { allowIncomplete: true, texts: ['ada'] });
-    await pay(store, 'bob', 1);
+    await store.transact((tx) => void tx.emit('Paid', { cents: 1, note: '' }, { stream: 'bob' }));
     expect([store.stream('ada').head, errors]).toEqual([0, []]);
   });
 

@@ -101,7 +101,7 @@ describe('a recomputed past', () => {
     const open = await written({ projectionPast: 'recorded' });
     const isLoaded = [];
     for (const projectionPast of ['recorded', 'recomputed', 'recorded']) {
-      await using store = await open({ projectionPast });
+      await using store = await open({ projectionPast, environment: 'test' });
       await store.transact((tx) => tx.emit('Sold', saleOf(300)));
       const messages = store.changes({ name: 'copy', initial: true, tables: ['totals'], markers: true }).pipe(
         tap((message) => message.ack()),

@@ -19,7 +19,7 @@ import { hashesOf, testCluster, type TestNode } from '../../../../support/state-
 
 const IDS = ['n1', 'n2', 'n3'];
 const online = (version: number) => ({ projections: salesProjections(version), rebuild: 'online' });
-const boundariesOf = ({ store }: TestNode) => internalsOf(store)[PAST]!().boundaries!();
+const boundariesOf = ({ store }: TestNode) => internalsOf(store)[PAST]!().boundaries();
 
 /** Three nodes with folders, whose first release has sold for 1 and 20 cents. */
 async function clusterWith(first: object) {

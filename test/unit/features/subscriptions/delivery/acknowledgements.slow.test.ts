@@ -18,7 +18,7 @@ async function folderWith(count: number) {
   const { log } = releaseFolder();
   const { onError, warnings } = collectWarnings();
   const open = async () => {
-    const store = await openRelease({ tables, onError }, log);
+    const store = await openRelease({ tables, onError, environment: 'test' }, log);
     onTestFinished(() => store.close());
     return store;
   };
@@ -91,7 +91,6 @@ it('has one subscriber at a time, and warns if `retry` hides that', async () => 
   subscribe(store, BROKER);
   const second = lastValueFrom(messagesOf(store, BROKER).pipe(retry(1)));
   await expect(second).rejects.toThrow('is following already');
-  expect(() => store.follow({ name: 'broker', hold: true })).toThrow('is following already');
   expect(await reasons()).toEqual(['SubscriptionStuck']);
 });
 
@@ -191,13 +190,13 @@ it.each([
   expect(() => messagesOf(createStore({ tables }), options)).toThrow(message);
 });
 
-it('fails a second RxJS subscription to follow(), and warns of the first if the follower is named', async () => {
+it('fails a second RxJS subscription to follow()', async () => {
   const { store, reasons } = await folderWith(2);
-  const follower = store.follow({ name: 'broker', hold: true, from: 1 });
+  const follower = store.follow({ from: 1 });
   const failing = from(follower).pipe(tap(() => expect.fail('the broker is down')));
   await expect(lastValueFrom(failing.pipe(retry(2)))).rejects.toThrow('can be subscribed to once');
   expect(await follower.next()).toEqual({ done: true, value: undefined });
-  expect(await reasons()).toEqual(['AckOnRead', 'SubscriptionStuck']);
+  expect(await reasons()).toEqual(['SubscriptionStuck']);
 });
 
 it('reports an unnamed subscriber that fails at each batch, but not a series that only load the rows', async () => {

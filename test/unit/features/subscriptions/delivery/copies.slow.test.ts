@@ -212,16 +212,17 @@ it('loads a table that is added while a load of the others is due', async () => 
   await store.close();
 });
 
-it('warns of a reset that is ignored, and of an erasure without `initial`', async () => {
+it('warns of a reset that is ignored, and of an earlier erasure without `initial`', async () => {
   const { onError, warnings } = collectWarnings();
   const store = storeWith({ onError });
   const careless = messagesOf(store, { ...COPY, label: 'careless' }).subscribe(({ ack }) => ack());
   const one = subscribe(store, COPY);
-  subscribe(store, { initial: false, label: 'changes' });
-  subscribe(store, { initial: false, erasures: 'handled' });
   await one.gets('reset a,b', 'rows x', 'rows y', 'loaded a,b');
   expect(await warnings()).toEqual([]);
-  await store.erase({ table: 'a', key: 'x' });
+  const { offset } = await store.erase({ table: 'a', key: 'x' });
+  subscribe(store, { initial: false, from: offset, label: 'changes' });
+  subscribe(store, { initial: false, from: offset, erasures: 'handled' });
+  await store.restore(await storeWith().snapshot().toBytes());
   const reported = async () => (await warnings()).map(({ reason, holder }) => `${reason} ${holder}`).sort();
   await expect.poll(reported).toEqual(['ErasureMissed changes', 'ResetIgnored careless']);
   careless.unsubscribe();
@@ -248,7 +249,7 @@ it('sends a start position to a subscriber with `after`, and restarts there unti
   await expect.poll(() => second.messages.map(describeMessage).at(-1)).toBe('progress 4');
 });
 
-it('loads the tables of a projection that follows a store again after an erasure', async () => {
+it('sends an erasure to the copy of a projection that follows a store, and restarts a load', async () => {
   const on = { changes: { a: () => undefined } };
   const store = storeWith();
   const follower = await store.project(
@@ -259,7 +260,7 @@ it('loads the tables of a projection that follows a store again after an erasure
   const loading = subscribe(follower, { initial: true, tables: ['a'] }, { isHolding: true });
   await loading.gets('reset a');
   await store.erase({ table: 'a', key: 'x' });
-  await one.gets('reset a', 'loaded a');
+  await one.gets('3: delete x');
   loading.resume();
   await loading.gets('reset a', 'loaded a');
   follower.close();

@@ -17,7 +17,7 @@ function release(widened?: string) {
     lines: child('lines', 'orders'),
     notes: rowsWith(),
   };
-  return { tables };
+  return { tables, environment: 'test' };
 }
 
 const ALL = ['orders', 'users', 'lines', 'notes'];
@@ -54,13 +54,15 @@ it('loads a parent whose new rows the copy lacks', async () => {
   await (await loadedFolder()).run(release('lines'), ...fill, load);
 });
 
-it('resets the children of a table with an erased row', async () => {
+it('resets the children of a table with a row that was erased while nobody subscribed', async () => {
   const folder = await loadedFolder();
   await folder.run(release(), put('users', { id: 'ada lovelace' }), async (store) => {
     const one = subscribe(store, { name: 'copy', initial: true, tables: ALL });
     await one.gets('3: insert ada lovelace');
+    one.unsubscribe();
     await store.erase({ table: 'users', key: 'ada lovelace' });
-    await one.gets('reset lines,orders,users', 'rows u', 'rows o', 'loaded users,orders,lines', '4: ');
+    const again = subscribe(store, { name: 'copy', initial: true, tables: ALL }, { copy: one.copy });
+    await again.gets('reset lines,orders,users', 'rows u', 'rows o', 'loaded users,orders,lines', '4: ');
     expect([...one.copy.keys()]).toEqual(['users u', 'orders o']);
   });
 });

@@ -20,7 +20,7 @@ import { messagesOf, subscribe } from '../../../../support/stores/subscribers.js
 const User = z.object({ id: z.string(), email: z.string() });
 const tables = { users: table(User, { primaryKey: 'id' }), notes: table(User, { primaryKey: 'id' }) };
 const events = { Joined: event(User, { personal: { table: 'users', key: 'id', fields: { email: 'erased' } } }) };
-const DEFINITIONS = { edition: 2027.1, environment: 'test', tables, events } as const;
+const DEFINITIONS = { environment: 'test', tables, events } as const;
 const ADA = { table: 'users', key: 'ada' } as const;
 const FIELDS = { fields: { email: 'erased' } };
 const BROKER = { name: 'broker', events: ['Joined'], from: 1 };
@@ -263,7 +263,7 @@ it('applies the erasure of a tenant', async () => {
 
 it('applies an erasure in a cluster, on the leader and on a follower', async () => {
   const commands = { join: commandOn(tables, events)(User, (tx, user) => void tx.emit('Joined', tx.users.put(user))) };
-  const release = { tables, events, commands, subscriptions: ['broker'] };
+  const release = { ...DEFINITIONS, commands, subscriptions: ['broker'] };
   const cluster = testCluster({ hasFolders: true });
   const leader = await cluster.open('n1', release);
   const follower = await cluster.open('n2', release);

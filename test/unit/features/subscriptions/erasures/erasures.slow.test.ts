@@ -48,7 +48,6 @@ async function open(log: ReturnType<typeof folder | typeof shared> = folder(), o
   const onError = (error: unknown) =>
     void warnings.push(`${(error as MemoirError).reason} ${(error as MemoirError).path}`);
   const store = await openStore({
-    edition: 2027.1,
     environment: 'test',
     retain: 'all',
     tables,
@@ -68,10 +67,10 @@ async function loaded(store: Parameters<typeof subscribe>[0], options: object = 
   return subscriber;
 }
 
-describe.each(LOGS)('incrementalErasure on %s', (_, createLog) => {
+describe.each(LOGS)('an erasure in a subscription on %s', (_, createLog) => {
   it('sends only the changed rows, and continues after a restart without a load', async () => {
     const log = createLog();
-    const { store } = await open(log, { mode: 'production', hideErased: false });
+    const { store } = await open(log, { mode: 'production' });
     const copy = await loaded(store);
     await copy.gets(`${(await store.erase(ADA, FIELDS)).offset}: update u1`);
     expect(copy.messages.at(-1)!.changes).toEqual([
@@ -96,8 +95,8 @@ describe.each(LOGS)('incrementalErasure on %s', (_, createLog) => {
     await copy.gets(`${(await store.erase(ADA)).offset}: `);
   });
 
-  it.each([true, false])('sends the deletion without `initial`, with hideErased: %s', async (hideErased) => {
-    const { store, put, warnings } = await open(createLog(), { hideErased });
+  it('sends the deletion without `initial`', async () => {
+    const { store, put, warnings } = await open(createLog());
     const where = ({ key, before }: AnyChange) => key === 'u3' || before?.['email'] === EMAIL;
     const from = (await put('u3')).offset;
     const all = subscribe(store, { name: 'all', from });
@@ -194,16 +193,7 @@ it('reloads after the erasure of another process', async () => {
   await copy.gets(...loadOf('u2'));
 });
 
-it('reloads, and shows the old row to a stream, with the edition 2027', async () => {
-  const { store } = await open(folder(), { edition: 2027 });
-  const copy = await loaded(store);
-  const next = store.follow().next();
-  await store.erase(ADA);
-  await copy.gets(...loadOf('u2'));
-  expect(JSON.stringify(await next)).toContain(EMAIL);
-});
-
-it('applies both rules to a background projection', async () => {
+it('hides the old row, and needs no load, in a background projection', async () => {
   const { store, warnings } = await open();
   const contacts = await store.project(
     projection({
@@ -227,7 +217,7 @@ it('applies both rules to a background projection', async () => {
   await expect.poll(() => warnings).toEqual(['ErasureMissed a stream']);
 });
 
-describe.each(LOGS)('hideErased on %s', (_, createLog) => {
+describe.each(LOGS)('an erasure in a stream on %s', (_, createLog) => {
   it.each([
     ['update', FIELDS, 'production'],
     ['delete', {}, 'development'],
@@ -286,14 +276,12 @@ describe.each(LOGS)('hideErased on %s', (_, createLog) => {
 });
 
 it('gives the erased values to a replica of another copy of memoir', async () => {
-  const store = createStore({ tables, hideErased: true });
+  const store = createStore({ tables });
   store.transact((tx) => tx.users.put({ id: 'u1', email: EMAIL }));
-  const replica = openReplica({ tables, hideErased: true });
-  const source = {
-    lineage: store.lineage,
-    follow: store.follow.bind(store),
-    [SETUP]: () => internalsOf(store)[SETUP]!(),
-  };
+  const replica = openReplica({ tables });
+  const source = { lineage: store.lineage, follow: store.follow.bind(store) };
+  // A replica of 0.12 asks for the values only if it finds this.
+  expect(internalsOf(store)[SETUP]!().erasures).toBe('handled');
   const following = replica.follow(source);
   await replica.store.waitFor(1);
   const batches: AnyBatch[] = [];

@@ -36,7 +36,7 @@ async function filled() {
   const { onError, warnings } = collectWarnings();
   const log = fileLog({ dir: testFolder(), fsync: 'never' });
   const open = async () => {
-    const opened = await openStore({ tables, log, onError });
+    const opened = await openStore({ tables, log, onError, environment: 'test' });
     onTestFinished(() => opened.close());
     return opened;
   };

@@ -14,9 +14,10 @@ import { subscribe } from '../../../../support/stores/subscribers.js';
 
 const a = rowsWith({ text });
 const b = rowsWith();
-const v1 = { tables: { a, b } };
+const environment = 'test';
+const v1 = { tables: { a, b }, environment };
 const COPY = { name: 'copy', initial: true };
-const withA = (table: unknown) => ({ tables: { a: table, b } });
+const withA = (table: unknown) => ({ tables: { a: table, b }, environment });
 const migrated = { ...v1, migrate: { a: { 2: (row: object) => ({ ...row, text: 'new' }) } } };
 const defaulted = withA(rowsWith({ text, note: text }, { fields: { text: { default: 'new' } } }));
 const renamed = withA(rowsWith({ title: text }, { fields: { title: { aliases: ['text'] } } }));
@@ -34,9 +35,11 @@ async function loadedFolder(options: object = COPY) {
   return folder;
 }
 
+/** Reads all batches without `initial`. */
 async function follow(store: Store, options: object = {}): Promise<void> {
-  for await (const item of store.follow({ name: 'follower', hold: true, from: 1, markers: true, ...options }))
-    if ('marker' in item) return;
+  const one = subscribe(store, { name: 'follower', from: 1, markers: true, ...options });
+  await expect.poll(() => one.messages.some(({ marker }) => marker === 'caughtUp'), { interval: 1 }).toBe(true);
+  one.unsubscribe();
 }
 
 it.each(Object.entries({ migrated, defaulted, renamed, widened }))('loads a table that is %s', async (_, release) => {
@@ -48,7 +51,11 @@ it.each(Object.entries({ migrated, defaulted, renamed, widened }))('loads a tabl
 
 it('a resumed subscription loads only the rows of an added table, and resets a removed table', async () => {
   const folder = await loadedFolder();
-  await folder.run({ tables: { a, b, c: b } }, put('c', { id: 'z' }), gets(COPY, 'reset c', 'rows z', 'loaded c'));
+  await folder.run(
+    { ...v1, tables: { a, b, c: b } },
+    put('c', { id: 'z' }),
+    gets(COPY, 'reset c', 'rows z', 'loaded c'),
+  );
   await folder.run(v1, gets(COPY, 'reset c', 'loaded c'));
   await folder.run(v1, gets({ ...COPY, tables: ['a'] }));
   await folder.run(v1, gets(COPY, 'reset b', 'rows y', 'loaded b'));
@@ -64,7 +71,7 @@ it('restarts an interrupted load, even if the change that caused it has been rev
   await folder.run(v1, gets(COPY, 'reset a,b', 'rows x', 'rows y', 'loaded a,b'));
 });
 
-it('reloads the rows after a restore while nobody subscribed, and after follow() used the same name', async () => {
+it('reloads after a restore while nobody subscribed, and after its name was used without `initial`', async () => {
   const folder = await loadedFolder();
   const load = gets(COPY, 'reset a,b', 'rows x', 'rows y', 'loaded a,b');
   await folder.run(v1, async (store) => {
@@ -92,7 +99,7 @@ it.each([
   );
 });
 
-it("warns a follower of a projection rebuild only if the rebuild's batch does not delete the old rows", async () => {
+it("warns a subscriber of a projection rebuild only if the rebuild's batch does not delete the old rows", async () => {
   const release = (version: number, fields = {}) => {
     const on = { changes: { a: () => undefined } };
     const tables = { ids: rowsWith(fields) };
@@ -110,7 +117,7 @@ it("warns a follower of a projection rebuild only if the rebuild's batch does no
 const older = { ...v1, events: { Paid: z.object({}) } };
 const newer = { ...v1, events: { ...older.events, Refunded: z.object({}) } };
 
-it('a subscription waits at an event type of a newer release, but follow() skips it with a warning', async () => {
+it('a subscription waits at an event type of a newer release', async () => {
   const folder = releaseFolder();
   const { onError, warnings } = collectWarnings();
   const broker = { name: 'broker', from: 1, events: ['Paid'] };
@@ -122,12 +129,10 @@ it('a subscription waits at an event type of a newer release, but follow() skips
   const wait = async (store: Store) => {
     const one = subscribe(store, broker);
     await one.gets('1: Paid');
-    await follow(store, { events: ['Paid'] });
   };
   await folder.run({ ...older, onError }, fill, idle, wait);
   expect(await warnings()).toMatchObject([
     { reason: 'SubscriptionStuck', holder: 'broker', event: 'Refunded', offset: 2 },
-    { reason: 'EventsSkipped', holder: 'follower', event: 'Refunded', offset: 2 },
   ]);
   await folder.run(newer, gets({ ...broker, events: ['Paid', 'Refunded'] }, '2: Refunded', '3: Paid'));
 });
@@ -196,6 +201,7 @@ it('treats all tables as outdated if the consumer position was copied from anoth
   const load = gets({ ...COPY, tables: ['a', 'b'] }, 'reset a,b', 'rows x', 'rows y', 'loaded a,b');
   await folder.run({ ...older, onError }, load, follow, gets(broker));
   expect(await warnings()).toMatchObject([
+    { reason: 'CopyOutdated', holder: 'follower', offset: 2 },
     ...['a', 'b'].map((table) => ({ reason: 'CopyOutdated', holder: 'follower', table })),
     { reason: 'CopyOutdated', holder: 'broker', offset: 2 },
   ]);

@@ -10,6 +10,7 @@ import { fileLog } from '../../../../../src/storage/file/file-log.js';
 import { localCluster } from '../../../../../src/tools/testing/local-cluster.js';
 import { filesWith } from '../../../../support/folders/folder-contents.js';
 import { hashesOf, idsOf, Job, testCluster, v1, v2 } from '../../../../support/state-machines/nodes.js';
+import { readNamedUpTo } from '../../../../support/stores/named-reader.js';
 
 const job = (id: string) => ({ id, name: `name of ${id}` });
 
@@ -231,19 +232,17 @@ it('warns that it activates the newest release again after the restore of an old
   expect(errors.map(({ message }) => message)).toEqual([expect.stringContaining('activates release 2 again')]);
 });
 
-it('keeps a named follower from the first start on, and removes it after a restore', async () => {
+it('keeps a consumer from the first start on, and removes it after a restore', async () => {
   const { open, cluster } = testCluster({ hasFolders: true });
   cluster.elect(undefined);
-  const node = await open('n1');
-  const follow = () => node.store.follow({ name: 'mailer', hold: true, from: 1, tables: ['jobs'] } as never);
-  const follower = follow();
-  const first = follower.next();
+  const node = await open('n1', { ...v1, environment: 'test' });
+  const read = () => readNamedUpTo(node.store, { name: 'mailer', from: 1, tables: ['jobs'] });
+  const first = read();
   cluster.elect('n1');
   const { offset } = await node.run('add', job('a'));
-  expect((await first).value).toMatchObject({ offset });
-  await follower.return!();
+  expect(await first).toBe(offset);
   await node.restore(await node.store.snapshot().toBytes());
-  expect(follow).toThrow('removeConsumer');
+  await expect(read()).rejects.toThrow('removeConsumer');
   await node.store.removeConsumer('mailer');
   expect(node.store.consumers()).toEqual([]);
 });

@@ -1,8 +1,7 @@
 import { describe, expect, it } from 'vitest';
 
-import type { Consensus, ConsensusPlan } from '../../../../../src/entries/fsm.js';
+import type { Consensus } from '../../../../../src/entries/fsm.js';
 import { effects, schedule } from '../../../../../src/entries/index.js';
-import { fromJson, isJson, toJson } from '../../../../../src/fsm/host/envelope.js';
 import { rejectionOf } from '../../../../support/assertions/thrown-errors.js';
 import { ada, ledger, ledgerCluster, totals } from '../../../../support/state-machines/ledger.js';
 
@@ -40,7 +39,10 @@ describe('undo and merge in a cluster', () => {
       events: ledger.events,
       on: { Paid: ({ data }) => void emailed.push(data.cents) },
     });
-    const { leader, follower, restart, states, errors } = await ledgerCluster({ effects: [email] });
+    const { leader, follower, restart, states, errors } = await ledgerCluster({
+      environment: 'test',
+      effects: [email],
+    });
     const { offset } = await leader().run('pay', ada(100));
     const { result } = await leader().undo(offset, {
       compensate(tx) {
@@ -85,24 +87,6 @@ describe('undo and merge in a cluster', () => {
     const { offset } = await leader().run('set', ada(1));
     await expect(follower().undo(offset)).rejects.toThrow('undo works only on the leader, which is n1');
     expect(await follower().undo(offset, { dryRun: true })).toMatchObject({ changes: [{ kind: 'delete' }] });
-  });
-
-  it('are refused while a member runs version 0.7, or has not reported its version to the leader', async () => {
-    const { cluster, leader, restart, stop } = await ledgerCluster();
-    const { offset } = await leader().run('set', ada(1));
-    const older: ConsensusPlan = {
-      async start(listener) {
-        const consensus = await cluster.member('n3').start(listener);
-        const withoutRules = (bytes: Uint8Array) => toJson({ ...(fromJson(bytes) as object), rules: undefined });
-        intercept(consensus, 'requestLeader', (ask) => (bytes) => ask(isJson(bytes) ? withoutRules(bytes) : bytes));
-        return consensus;
-      },
-    };
-    await (await restart('n3', {}, older)).waitForRelease();
-    await expect(leader().undo(offset)).rejects.toThrow('n3 runs an older version of memoir');
-    await stop('n3');
-    await (await restart('n1')).waitForRelease();
-    await expect(leader().undo(offset)).rejects.toThrow('n3 has not reported');
   });
 
   it('are skipped by all nodes if another batch has come first', async () => {

@@ -6,12 +6,12 @@ import { expect, it, onTestFinished } from 'vitest';
 import { commandOn } from '../../../../../src/entries/commands.js';
 import { toCloudEvents, toDebezium } from '../../../../../src/entries/formats.js';
 import type { ConsensusListener } from '../../../../../src/entries/fsm.js';
-import type { MemoirError } from '../../../../../src/entries/index.js';
+import { event, type MemoirError } from '../../../../../src/entries/index.js';
 import { fileLog } from '../../../../../src/entries/log-file.js';
 import { serve } from '../../../../../src/entries/server.js';
 import type { AnyMessage } from '../../../../../src/features/subscriptions/subscription-types.js';
 import { readUntil } from '../../../../support/servers/served-node.js';
-import { atSwitch, onRequest } from '../../../../support/state-machines/erasing-nodes.js';
+import { atSwitch } from '../../../../support/state-machines/erasing-nodes.js';
 import { idsOf, Job, testCluster, v1, type TestNode } from '../../../../support/state-machines/nodes.js';
 import { whenWritten } from '../../../../support/state-machines/written-folder.js';
 
@@ -19,9 +19,9 @@ const PATIENT = { timeout: 20_000 };
 const EVENTS = { events: ['Added'] };
 const JOBS = { tables: ['jobs'] };
 
-const events = { Added: Job };
+const events = { Added: event(Job, { personal: { table: 'jobs', key: 'id', fields: { name: 'erased' } } }) };
 const add = commandOn(v1.tables, events)(Job, (tx, one) => void tx.emit('Added', tx.jobs.put(one)));
-const release = { ...v1, events, commands: { add }, subscriptions: ['broker'] };
+const release = { ...v1, environment: 'test', events, commands: { add }, subscriptions: ['broker'] };
 
 const addJob = (node: TestNode, id: string) => node.run('add', { id, name: `${id}@example.org` });
 const erase = (node: TestNode, key: string) => node.erase({ table: 'jobs', key }, { allowIncomplete: true });
@@ -84,9 +84,9 @@ async function messageIds(node: TestNode, options: object = { after: undefined }
   reader.stop();
   const added = reader.items.filter((item) => item.events.length > 0);
   return added.map((item) => {
-    const [event] = toCloudEvents(item, { lineage });
+    const [cloud] = toCloudEvents(item, { lineage });
     const [change] = toDebezium(item, { lineage });
-    return [event!.id, event!.lineage, change!.id, change!.source.lineage];
+    return [cloud!.id, cloud!.lineage, change!.id, change!.source.lineage];
   });
 }
 
@@ -214,7 +214,7 @@ it('lets a node that has yet to switch wait for a position from after the erasur
 
 it('resumes the events of a server from a position before the erasure, but not its changes', async () => {
   const { n1 } = await started();
-  const access = { jobs: { read: true } };
+  const access = { jobs: { read: true, past: true } };
   const handler = serve(n1, {
     authenticate: () => ({ user: { id: 'clerk' } }),
     access,
@@ -227,19 +227,4 @@ it('resumes the events of a server from a position before the erasure, but not i
   await addJob(n1, 'bob');
   expect(await readUntil(await get('events'), 'bob@')).toMatch(new RegExp(`${n1.store.lineage}.*bob@`));
   expect((await get('changes')).status).toBe(410);
-});
-
-it('refuses earlier positions and several rows while a member runs 0.8', async () => {
-  const { n1, n2 } = await started();
-  onRequest(n2, (request) => Object.assign(request, { rules: 2, problem: 'old' }));
-  await expect.poll(() => n1.status().members[1]?.problem, PATIENT).toBe('old');
-  await addJob(n1, 'bob');
-  const both = ['ada', 'bob'].map((key) => ({ table: 'jobs', key }) as const);
-  await expect(n1.erase(both)).rejects.toMatchObject({ code: 'LogRefused', reason: 'MemberOutdated' });
-  const open = read(n1, EVENTS);
-  const after = await positionOf(n1, EVENTS);
-  const { offset } = await eraseName(n1, 'ada');
-  await open.fails('LineageChanged');
-  await read(n1, { ...EVENTS, after }).fails('LineageChanged');
-  expect(Object.keys(n1.store.batch(offset + 1).sequences!)).toEqual(['memoir.setting.erased-before']);
 });

@@ -8,7 +8,7 @@ import { z } from 'zod';
 
 import { commandOn } from '../../../../../src/entries/commands.js';
 import { createFsm } from '../../../../../src/entries/fsm.js';
-import { effects, projection, readAt, schedule, table } from '../../../../../src/entries/index.js';
+import { effects, event, projection, readAt, schedule, table } from '../../../../../src/entries/index.js';
 import { fileLog } from '../../../../../src/entries/log-file.js';
 import { replay } from '../../../../../src/entries/replay.js';
 import { sessionTables } from '../../../../../src/entries/server.js';
@@ -25,7 +25,7 @@ const namesAt = (node: TestNode, index: number) =>
   readAt(node.store, node.offsetOf(index), (db) => Array.from(db.jobs.scan(), ({ name }) => name));
 const failure = (code: string, text: string) => ({ code, message: expect.stringContaining(text) });
 
-const events = { Added: Job };
+const events = { Added: event(Job, { personal: { table: 'jobs', key: 'id', fields: { name: 'erased' } } }) };
 const add = commandOn(v1.tables, events)(Job, (tx, one) => void tx.emit('Added', tx.jobs.put(one)));
 const emitting = { ...v1, events, commands: { add } };
 const seen = (version: number, check = (): void => undefined) =>
@@ -116,7 +116,7 @@ it('continues effects, timers and named subscriptions', async () => {
   const email = effects({ name: 'email', events, on: { Added: ({ data }) => void sent.add(data.name) } });
   const remind = commandOn(v1.tables, events)(Job, (tx, one) => schedule(tx, 'Added', one, { at: tx.at + 600_000 }));
   const release = { ...emitting, commands: { add, remind }, effects: [email], subscriptions: ['broker', 'search'] };
-  const { n1, n2, skews, errors } = await started({ ...release, clockSkewMax: 1e9 });
+  const { n1, n2, skews, errors } = await started({ ...release, environment: 'test', clockSkewMax: 1e9 });
   function subscribe(node: TestNode, options: object, onMessage: (text: string) => unknown) {
     const messages = node.store.changes(options as { name: string }).pipe(retry({ delay: 10 }));
     const subscription = messages.subscribe(({ changes, events: all, marker, ack }) => {
@@ -218,7 +218,7 @@ it('does not mistake an index or a term for personal data, and warns of an incom
   expect(errors).toMatchObject([{ reason: 'ErasureIncomplete' }]);
 });
 
-it('changes nothing in a dry run, on a follower, for wrong arguments, or with a member on 0.7', async () => {
+it('changes nothing in a dry run, on a follower, or for wrong arguments', async () => {
   const { n1, n2, index, copies } = await started();
   const { lineage } = n1.store;
   expect((await n1.erase(ADA, { dryRun: true })).preview).toHaveLength(1);
@@ -226,9 +226,6 @@ it('changes nothing in a dry run, on a follower, for wrong arguments, or with a 
   await expect(n1.erase(ADA, { feilds: {} } as never)).rejects.toMatchObject({ code: 'OptionInvalid' });
   await expect(n1.erase({ ...ADA, key: 'nobody' }, NAME)).rejects.toMatchObject({ code: 'RowNotFound' });
   expect(copies()).toEqual([]);
-  onRequest(n2, (request) => Object.assign(request, { rules: undefined, problem: 'old' }));
-  await expect.poll(() => n1.status().members[1]?.problem, PATIENT).toBe('old');
-  await expect(n1.erase(ADA)).rejects.toMatchObject({ reason: 'MemberOutdated' });
   await n2.run('add', job('zoe'));
   expect([n1.store.lineage, (await namesAt(n1, index))[0]]).toEqual([lineage, 'ada@example.org']);
 });

@@ -142,7 +142,7 @@ describe('a watch resolves', () => {
   });
 
   it('after a repair, which gives a node the past of another', async () => {
-    const { nodes } = await divergingCluster(['one', 'two', 'three']);
+    const { nodes } = await divergingCluster(['one', 'two', 'three'], { onDivergence: 'stop' });
     const { index: since } = await nodes[0].run('name', 'b');
     await untilListed(nodes, 'disputed', 'disputed', 'disputed');
     const name = (db: View) => db.jobs.get('b')?.name;

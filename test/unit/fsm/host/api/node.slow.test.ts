@@ -143,7 +143,8 @@ describe('the leader', () => {
     const handled: string[] = [];
     const options = (id: string) => {
       const Overdue = (): Promise<void> | void => (id === 'n1' ? new Promise(() => {}) : void handled.push(id));
-      return { tables, events, commands, effects: [effects({ name: 'timeouts', events, on: { Overdue } })] };
+      const timeouts = effects({ name: 'timeouts', events, on: { Overdue } });
+      return { tables, events, commands, environment: 'test', effects: [timeouts] };
     };
     const n1 = await open('n1', options('n1'));
     await n1.run('start', 'web');

@@ -253,8 +253,6 @@ describe('a repair that fails', () => {
     const { nodes, leadership } = await disputed();
     leadership.isStuck = true;
     await expect(nodes[1].repair({ timeoutMs: 600 })).rejects.toMatchObject(refusal('leader: no successor'));
-    onRequest(nodes[1], (request) => request['kind'] === 'hand-over' && (request['kind'] = 'of a later version'));
-    await expect(nodes[1].repair()).rejects.toMatchObject({ reason: 'MemberOutdated' });
     await expectUnchanged(nodes);
   });
 

@@ -18,13 +18,14 @@ import {
 import { hashesOf, testCluster, v1, type TestNode } from '../../../../support/state-machines/nodes.js';
 
 const STOP = { onDivergence: 'stop' };
+const CONTINUE = { onDivergence: 'continue' };
 const erase = (node: TestNode) => node.erase({ table: 'jobs', key: 'a' });
 const compact = (node: TestNode) => node.consensus.compact(node.appliedIndex);
 const nameAt = (node: TestNode, offset: number) => readAt(node.store, offset, (db) => db.jobs.get('b')?.name);
 
 describe('a follower that differs from the majority', () => {
   it('keeps its verdict for an event through restarts of all nodes, until it is replaced', async () => {
-    const { nodes, start, replace } = await divergingCluster(['right', 'right', 'wrong']);
+    const { nodes, start, replace } = await divergingCluster(['right', 'right', 'wrong'], CONTINUE);
     const { index } = await nodes[0].run('announce', null);
     await untilListed(nodes, 'agrees', 'agrees', 'diverged');
     expect((await hashesOf(...nodes)).size).toBe(1);
@@ -36,12 +37,8 @@ describe('a follower that differs from the majority', () => {
     await untilListed([...healthy, await replace(n3)], 'agrees', 'agrees', 'agrees');
   });
 
-  it('stops answering with the edition, and answers again after an erasure has replaced its state', async () => {
-    const { nodes } = await divergingCluster(['right', 'right', 'wrong'], {
-      edition: 2027.1,
-      environment: 'test',
-      requirePersonal: false,
-    });
+  it('stops answering, and answers again after an erasure has replaced its state', async () => {
+    const { nodes } = await divergingCluster(['right', 'right', 'wrong']);
     const [n1, , n3] = nodes;
     const handler = serve(n3, {
       access: { jobs: { read: true, past: true } },
@@ -151,7 +148,7 @@ describe('a leader that differs from the majority', () => {
     ['name', 'b'],
     ['announce', null],
   ])('erases nothing right after the command %s, before the periodic check', async (name, input) => {
-    const { nodes } = await divergingCluster(['wrong', 'right', 'right']);
+    const { nodes } = await divergingCluster(['wrong', 'right', 'right'], STOP);
     const { lineage } = nodes[1].store;
     await nodes[0].run(name, input);
     await expect(erase(nodes[0])).rejects.toMatchObject({ code: 'LogRefused' });
@@ -159,7 +156,7 @@ describe('a leader that differs from the majority', () => {
   });
 
   it('gives its state neither to a lagging member nor to a new one', async () => {
-    const { nodes, leadership, start } = await divergingCluster(['wrong', 'right', 'right']);
+    const { nodes, leadership, start } = await divergingCluster(['wrong', 'right', 'right'], CONTINUE);
     const [n1, n2] = nodes;
     leadership.isStuck = true;
     const { offset } = await n2.run('name', 'b');
@@ -206,7 +203,7 @@ describe('a cluster without a majority', () => {
   });
 
   it('keeps a disputed state when a snapshot arrives, until a restore', async () => {
-    const { nodes, start, errors } = await divergingCluster(['one', 'two', 'three']);
+    const { nodes, start, errors } = await divergingCluster(['one', 'two', 'three'], CONTINUE);
     await nodes[0].run('name', 'b');
     await untilListed(nodes, 'disputed', 'disputed', 'disputed');
     await nodes[2].close();
@@ -233,7 +230,7 @@ describe('a cluster without a majority', () => {
   });
 
   it('activates a release, but builds none of its projections', async () => {
-    const { nodes, start } = await divergingCluster(['one', 'two']);
+    const { nodes, start } = await divergingCluster(['one', 'two'], STOP);
     await nodes[0].run('announce', null);
     await untilListed(nodes, 'disputed', 'disputed');
     const names = projection({

@@ -53,7 +53,7 @@ it('awaits absent voters only if they could make a majority', () => {
 it('awaits a voter that was copying a history only if it is down', () => {
   const parties = [member('a', 'xp'), member('b', 'xq')];
   const behind = member('c', 'x');
-  const copying = { ...behind, report: { ...behind.report, waitingFor: 'the history' } };
+  const copying = { ...behind, report: { ...behind.report!, waitingFor: 'the history' } };
   expect(judge([...parties, copying])).toEqual(DISPUTE);
   expect(judge([...parties, { ...copying, isReachable: false }]).awaited).toBe('c');
 });
@@ -105,7 +105,7 @@ it('decides a dispute by the rule that has found it, after its parties have lost
     new Comparison('log', [...parties, absent('c')], NO_FINDINGS).judgement.findings;
   const found = findingsOf(member('a', 'x'), member('b', 'y'));
   // As memoir 0.10 has stored it.
-  const whole = { ...found, disputes: found.disputes.map(({ omitsTexts: _, ...rest }) => rest) };
+  const whole = { ...found, disputes: found.disputes.map(({ omitsTexts: _omitsTexts, ...rest }) => rest) };
   const withoutTexts = findingsOf(current('a', 'x', 's'), current('b', 'y', 't'));
   expect(judge([...restarted, current('c', 'x', 't')], whole).diverged).toBe('b');
   expect(judge([...restarted, current('c', 'x', 't')], withoutTexts).diverged).toBe('a');

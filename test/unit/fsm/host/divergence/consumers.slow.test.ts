@@ -29,8 +29,8 @@ describe('a subscription', () => {
   it.each(['before', 'after'])(
     'repeats what a wrong leader has sent, if it is judged %s the handover',
     async (when) => {
-      const subscriptions = ['copy', 'broker'];
-      const { nodes, start, cluster } = await divergingCluster(['wrong', 'right', 'right'], { subscriptions });
+      const options = { subscriptions: ['copy', 'broker'], onDivergence: 'continue' };
+      const { nodes, start, cluster } = await divergingCluster(['wrong', 'right', 'right'], options);
       const [n1, n2, n3] = nodes;
       // Without the third voter, there is no verdict yet.
       await n3.close();

@@ -103,13 +103,9 @@ it('reports a result that differs among differing texts', async () => {
   await until(() => expect(nodes[2].status()).toMatchObject({ agreement: 'agrees', divergedAt: index }));
 });
 
-it('compares the texts again when a member goes back to 0.10, unless a repair has made them equal', async () => {
-  for (const isRepaired of [false, true]) {
-    const { nodes } = await withParkedTimer();
-    const [n1, n2, n3] = nodes;
-    if (isRepaired) await n1.repair();
-    onRequest(n2, ({ evidence }) => Reflect.deleteProperty(evidence ?? {}, 'canOmitTexts'));
-    await untilCompared(n1, n2, n3);
-    await untilListed(nodes, 'agrees', 'agrees', isRepaired ? 'agrees' : 'diverged');
-  }
+it('makes the texts equal in a repair', async () => {
+  const { nodes } = await withParkedTimer();
+  await nodes[0].repair();
+  expect(await errorOn(nodes[2], 'first')).toContain('old words');
+  expect((await hashesOf(...nodes)).size).toBe(1);
 });

@@ -7,7 +7,7 @@ describe('a dispute whose parties restart', () => {
     ['events', 'announce', null],
     ['a row that is overwritten later', 'name', 'a'],
   ])('is decided by the voter that returns, for %s', async (_, command, input) => {
-    const { nodes, start } = await divergingCluster(['wrong', 'right', 'right']);
+    const { nodes, start } = await divergingCluster(['wrong', 'right', 'right'], { onDivergence: 'stop' });
     const [n1] = nodes;
     for (const node of nodes.slice(1)) {
       await node.read(() => undefined);

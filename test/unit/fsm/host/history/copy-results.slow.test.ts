@@ -27,9 +27,9 @@ async function withJobs({ hasOldSnapshot = false, options = {} } = {}) {
 }
 
 /** A member as in another process, whose leader refuses some requests until `lift` is called. */
-function refusing(plan: ConsensusPlan, text: string, message = 'later') {
+function refusing(plan: ConsensusPlan, text: string) {
   let isLifted = false;
-  const refuse = vi.fn(() => Promise.resolve(toJson({ error: { code: 'LogRefused', message } })));
+  const refuse = vi.fn(() => Promise.resolve(toJson({ error: { code: 'LogRefused', message: 'later' } })));
   const start: ConsensusPlan['start'] = async (listener) => {
     const consensus = await plan.start(listener);
     const requestLeader = (request: Uint8Array) =>
@@ -91,10 +91,10 @@ it('applies no old entry to a backup that is restored while it joins', async () 
   expect([await idsOf(node), (await hashesOf(n1, node)).size]).toEqual([['a', 'b'], 1]);
 });
 
-it.each(['has no folder', 'runs 0.6'])('applies the log if the leader %s', async (kind) => {
-  const { open, cluster, errors } = await withJobs({ options: kind === 'runs 0.6' ? v1 : { ...v1, log: undefined } });
-  const plan = refusing(cluster.member('new'), 'find-head', 'the leader needs a newer version of memoir');
-  if (kind !== 'runs 0.6') plan.lift();
+it('applies the log if the leader has no folder', async () => {
+  const { open, cluster, errors } = await withJobs({ options: { ...v1, log: undefined } });
+  const plan = refusing(cluster.member('new'), 'find-head');
+  plan.lift();
   const node = await open('new', v1, plan);
   expect([await namesOf(node), node.store.retainedFrom, errors]).toEqual(['first,second', 1, []]);
 });

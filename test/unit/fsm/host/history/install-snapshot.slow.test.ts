@@ -6,7 +6,7 @@ import { describe, expect, it } from 'vitest';
 import type { ConsensusListener, ConsensusPlan } from '../../../../../src/entries/fsm.js';
 import { readAt } from '../../../../../src/entries/index.js';
 import { fileLog } from '../../../../../src/entries/log-file.js';
-import { fromJson, isJson, toJson } from '../../../../../src/fsm/host/envelope.js';
+import { fromJson, isJson } from '../../../../../src/fsm/host/envelope.js';
 import { recoveryEntry } from '../../../../../src/fsm/host/applying/recovery.js';
 import { hashesOf, idsOf, testCluster, v1, v2, type TestNode } from '../../../../support/state-machines/nodes.js';
 
@@ -204,18 +204,6 @@ describe('a node that gets a snapshot in place of entries', () => {
     await expect(n1.restore(backup)).rejects.toMatchObject({ code: 'OutcomeUnknown' });
     await commit();
     expect([n1.status().waitingFor, await idsOf(n2)]).toEqual([undefined, ['first']]);
-  });
-
-  it('installs only the snapshot under a leader of version 0.5, and says why', async () => {
-    const { open, cluster, errors } = await withMissedEntries();
-    const old = intercepted(cluster.member('n3'), async (kind, ask) => {
-      if (kind.endsWith('history')) return toJson({ error: { code: 'LogRefused', message: 'unknown' } });
-      const response = fromJson(await ask()) as { result?: { servesHistory?: true } };
-      delete response.result?.servesHistory;
-      return toJson(response);
-    });
-    expect(await idsOf(await open('n3', v1, old))).toHaveLength(3);
-    expect(errors).toMatchObject([{ reason: 'HistoryIncomplete', message: expect.stringContaining('memoir 0.5') }]);
   });
 
   it('installs only the snapshot under a leader without a folder', async () => {

@@ -11,7 +11,7 @@ import { hashesOf, idsOf, testCluster, v1, type TestNode } from '../../../../sup
 
 const PATIENT = { timeout: 10_000 };
 const job = (id: string) => ({ id, name: id });
-const withBroker = { ...v1, subscriptions: ['broker'] };
+const withBroker = { ...v1, environment: 'test', subscriptions: ['broker'] };
 const sizeAt = (node: TestNode, offset: number) => readAt(node.store, offset, (db) => db.jobs.size);
 
 /** Collects the keys that the subscription delivers. */
@@ -109,6 +109,7 @@ describe('a single store', () => {
     on: { Due: (tx, { data }) => void tx.seen.put(data) },
   });
   const definitions = (onDue: (id: string) => unknown) => ({
+    environment: 'test',
     tables: v1.tables,
     events,
     idWindow: 100,
@@ -200,11 +201,11 @@ describe('a single store', () => {
   it('is accepted after a migration step removed a field, and a release removed the effects', async () => {
     const { open, root } = testCluster();
     const log = fileLog({ dir: join(root, 'single') });
-    const { effects: emails } = definitions(() => undefined);
-    const store = await openStore({ tables: { ...v1.tables, jobs: wider }, events, effects: emails, log });
+    const { effects: emails, environment } = definitions(() => undefined);
+    const store = await openStore({ tables: { ...v1.tables, jobs: wider }, events, effects: emails, environment, log });
     await store.transact((tx) => tx.jobs.put({ ...job('a'), old: 'x' }));
     await store.close();
-    const later = { events, migrate: { jobs: { 2: ({ id }: { id: string }) => job(id) } } };
+    const later = { environment, events, migrate: { jobs: { 2: ({ id }: { id: string }) => job(id) } } };
     await (await openStore({ tables: v1.tables, ...later, log, onError: () => undefined })).close();
     const node = await open('n1', { ...v1, ...later });
     await node.restore(log);

@@ -175,13 +175,15 @@ describe("a release with rebuild: 'online'", () => {
     expect(error.message).toMatch('peaks has rows that `skipBackfill` or an erasure keeps');
   });
 
-  it('gives forks from before the swap the new fold, and refuses to read the old rows', async () => {
+  it.each(['recorded', 'recomputed'])('gives forks from before the swap the new fold, with a %s past', async (past) => {
     const { deploy, leader, built } = await paidCluster();
     const at = leader().store.head - 1;
-    await deploy({ rebuild, projections: [totals(2)] });
+    await deploy({ rebuild, projections: [totals(2)], projectionPast: past });
     await built('totals');
     using fork = await leader().store.fork({ at });
     expect(fork.now().totals.get('ada')).toEqual(ada(200));
-    expect(() => leader().store.asOf(at).totals.size).toThrow('is not up to date');
+    const read = () => leader().store.asOf(at).totals.get('ada');
+    if (past === 'recorded') expect(read).toThrow('is not up to date');
+    else expect(read()).toEqual(ada(200));
   });
 });

@@ -56,7 +56,8 @@ describe.each([false, true])('a release (folders: %s)', (hasFolders) => {
     const past = () => n1.store.asOf(n1.offsetOf(first.index)).jobs.size;
     if (hasFolders) expect(past()).toBe(1);
     else expect(past).toThrow('compacted');
-    expect(errors).toEqual([]);
+    // The stream has continued over the migration.
+    await expect.poll(() => errors).toMatchObject(hasFolders ? [{ reason: 'CopyOutdated', isWarning: true }] : []);
   });
 
   it('lets a node with only this release start, and join', async () => {
@@ -113,7 +114,8 @@ describe.each([false, true])('a release (folders: %s)', (hasFolders) => {
     const { index: since } = await n3.previous!.run('remove', 'b');
     // An election leaves a gap in the indexes, so a search for `since` would read the batch with the bad row.
     cluster.elect(cluster.leader);
-    const watch = () => n3.watch((db) => db.jobs.get('a')!.urgent, { since, timeoutMs: Infinity });
+    // Only release 2 has `tokens`, and its query cannot read `jobs` earlier.
+    const watch = () => n3.watch((db) => 'tokens' in db && db.jobs.get('a')!.urgent, { since, timeoutMs: Infinity });
     const waiting = watch();
     await n3.activate();
     expect([(await waiting).value, (await watch()).value]).toEqual([true, true]);
@@ -148,7 +150,6 @@ describe('the definitions of the active release', () => {
     ['the command set has changed', { commands: { set: set(['pending', 'running', 'failed']) } }],
     ['the command set is missing', { commands: { other: active.commands.set } }],
     ['the option idWindow has changed', { idWindow: 5 }],
-    ['the option updateCopy is new', { updateCopy: 'shallow' }],
   ])('are checked at the start: %s', async (reason, change) => {
     const { open, root } = testCluster({ hasFolders: true });
     const node = await open('n1', active);
@@ -188,7 +189,7 @@ describe('the definitions of the active release', () => {
       commands: v1.commands,
     });
     const next = { ...release(2, 'remark'), previous: release(1, 'note') };
-    await expect(open('n1', { ...next, drop: 'all' })).rejects.toThrow('data of a.note, b.note, Paid.note on');
+    await expect(open('n1', next)).rejects.toThrow('data of a.note, b.note, Paid.note on');
     await expect(open('n1', { ...next, drop: ['a.note'] })).rejects.toThrow('data of b.note, Paid.note on');
     await (await open('n1', { ...next, drop: ['a.note', 'b.note', 'Paid.note'] })).run('count', null);
   });
@@ -205,6 +206,8 @@ describe('the definitions of the active release', () => {
         "memoir.setting.release.command.grant": 110690139398017,
         "memoir.setting.release.command.remove": 110690139398017,
         "memoir.setting.release.option.idWindow": 277029465413042,
+        "memoir.setting.release.option.projectionPast": 107437251334617,
+        "memoir.setting.release.option.rules": 277029465413042,
         "memoir.setting.release.table.jobs": 254361594836803,
         "memoir.setting.release.table.tokens": 168709754366607,
       }
@@ -279,6 +282,7 @@ it('waits with a release that lacks an effect until its deliveries are made', as
   const sent = new Promise<void>((resolve) => (finish = resolve));
   const previous = {
     ...v1,
+    environment: 'test',
     events,
     commands,
     effects: [effects({ name: 'mails', events, on: { Added: () => sent } })],

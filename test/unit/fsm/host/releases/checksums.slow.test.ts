@@ -33,11 +33,10 @@ it('does not activate a release while members have different checksums for it', 
   await node.waitForRelease();
 });
 
-it('records no checksum while a member runs an older memoir, and ignores that of an earlier release', async () => {
-  const { deploy, older, nodes, open, log } = deployingCluster(['n1', 'n2']);
+it('ignores the checksum of an earlier release if the active one has none', async () => {
+  const { deploy, nodes, open, log } = deployingCluster(['n1', 'n2']);
   await deploy(hotfix);
-  older.add('n1').add('n2');
-  await (await deploy(hotfix)).close();
+  await (await deploy(v1)).close();
   const node = await open('n1', { ...main, release: 2, log });
   expect((await hashesOf(node, nodes[1]!)).size).toBe(1);
 });

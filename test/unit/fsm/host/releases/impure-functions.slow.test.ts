@@ -6,7 +6,7 @@ import { commandOn } from '../../../../../src/entries/commands.js';
 import { createFsm } from '../../../../../src/entries/fsm.js';
 import { event, planRelease, schedule, table, type MemoirError } from '../../../../../src/entries/index.js';
 import { deployingCluster } from '../../../../support/state-machines/deploys.js';
-import { hashesOf, idsOf, Job, testCluster, v1 } from '../../../../support/state-machines/nodes.js';
+import { hashesOf, idsOf, Job, testCluster, v1, type TestNode } from '../../../../support/state-machines/nodes.js';
 
 /** Reads the clock, and returns its argument. */
 const impure = <A>(value: A): A => (Date.now() > 0 ? value : value);
@@ -44,7 +44,7 @@ describe('an impure migration step', () => {
     });
     expect(nodes[0].store.head).toBe(head);
     await nodes[1].previous!.run('add', { id: 'b', name: 'db' });
-    expect(await idsOf(nodes[1])).toEqual(['a', 'b']);
+    expect(await idsOf(nodes[1].previous as TestNode)).toEqual(['a', 'b']);
     expect(nodes[0].status()).toMatchObject({ release: 1, activation: { state: 'failed' } });
   });
 

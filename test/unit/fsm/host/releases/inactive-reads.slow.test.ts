@@ -26,12 +26,12 @@ const jobs = rowsOf('jobs');
 const refusal = { code: 'LogRefused', reason: 'ReleaseInactive', message: expect.stringContaining('node.previous') };
 
 /** A node with one job, whose next release is not active yet. */
-async function beforeActivation(changes: object, previous: object = v1): Promise<TestNode> {
+async function beforeActivation(changes: object): Promise<TestNode> {
   const { open } = testCluster();
-  const old = await open('n1', previous);
+  const old = await open('n1', v1);
   await old.run('add', job);
   await old.close();
-  return open('n1', { ...previous, edition: 2027.1, release: 2, previous, activation: 'manual', ...changes });
+  return open('n1', { ...v1, release: 2, previous: v1, activation: 'manual', ...changes });
 }
 
 it.each([
@@ -86,7 +86,7 @@ it('refuses a projection that will be rebuilt, but not one that keeps its rows',
   const { open } = testCluster({ hasFolders: true });
   await (await open('n1', previous)).run('add', job);
   const next = { ...v1, projections: projections(2), rebuild: 'online', skipBackfill: ['kept'] };
-  const node = await open('n2', { ...next, edition: 2027.1, release: 2, previous });
+  const node = await open('n2', { ...next, release: 2, previous });
   await expect(node.read(rowsOf('built'))).rejects.toMatchObject(refusal);
   for (const name of ['same', 'kept']) expect(await node.read(rowsOf(name))).toEqual([{ id: 1 }]);
 });
@@ -101,15 +101,4 @@ it('gives no new rows to a query of the previous release', async () => {
   await node.activate();
   expect(await watching).toMatchObject(refusal);
   await expect(previous.read(jobs)).rejects.toMatchObject(refusal);
-});
-
-it('follows the option, or else the edition of the newest release', async () => {
-  const read = async (options: object, previous?: object) =>
-    (await beforeActivation({ ...enabled, ...options }, previous)).read(jobs);
-  expect(
-    await read({ edition: 2027, inactiveReads: undefined }, { ...v1, edition: 2027.1, inactiveReads: 'refuse' }),
-  ).toEqual([job]);
-  expect(await read({ inactiveReads: 'allow' })).toEqual([job]);
-  await expect(read({ edition: undefined, inactiveReads: 'refuse' })).rejects.toMatchObject(refusal);
-  await expect(read({ inactiveReads: true })).rejects.toMatchObject({ path: 'inactiveReads' });
 });

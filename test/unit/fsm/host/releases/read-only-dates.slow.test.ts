@@ -3,7 +3,7 @@ import { z } from 'zod';
 
 import { commandOn } from '../../../../../src/entries/commands.js';
 import { readAt, table } from '../../../../../src/entries/index.js';
-import { expectMutableDates, expectReadOnlyDates } from '../../../../support/assertions/read-only-dates.js';
+import { expectReadOnlyDates } from '../../../../support/assertions/read-only-dates.js';
 import { testCluster } from '../../../../support/state-machines/nodes.js';
 
 const tables = { jobs: table(z.object({ id: z.string(), due: z.date() }), { primaryKey: 'id' }) };
@@ -17,35 +17,26 @@ const commands = {
   }),
 };
 const v1 = { tables, commands, mode: 'production' } as const;
-const v2 = { ...v1, release: 2, readOnlyDates: true };
 
-it.each([false, true])('converts the existing Dates at each activation (folders: %s)', async (hasFolders) => {
+it.each([false, true])('keeps the Dates read-only through an activation (folders: %s)', async (hasFolders) => {
   const { open, errors } = testCluster({ hasFolders });
   let node = await open('n1', v1);
-  const jobs = () => node.read((db) => [...db.jobs.scan()]);
   await node.run('add', 'a');
   const added = node.store.head;
   await node.close();
 
-  node = await open('n1', { ...v2, previous: v1, activation: 'manual' });
-  expectMutableDates(await jobs());
+  node = await open('n1', { ...v1, release: 2, previous: v1, activation: 'manual' });
   await node.activate();
   await node.run('add', 'b');
-  expectReadOnlyDates(await jobs());
+  expectReadOnlyDates(await node.read((db) => [...db.jobs.scan()]));
   if (hasFolders) expectReadOnlyDates(await readAt(node.store, added, (db) => db.jobs.get('a')));
   await expect(node.run('extend', 'a')).rejects.toThrow('read-only');
-  await node.close();
-
-  node = await open('n1', { ...v1, release: 3, previous: v2, activation: 'manual' });
-  expectReadOnlyDates(await jobs());
-  await node.activate();
-  expectMutableDates(await jobs());
   expect(errors).toEqual([]);
 });
 
 it('gives a command the same outcome on nodes in different modes', async () => {
   const { open, errors } = testCluster({ hasFolders: false });
-  const nodes = await Promise.all([open('n1', v2), open('n2', { ...v2, mode: 'development' })]);
+  const nodes = await Promise.all([open('n1', v1), open('n2', { ...v1, mode: 'development' })]);
   await nodes[0].run('add', 'a');
   for (const node of nodes) {
     await expect(node.run('extend', 'a')).rejects.toThrow('read-only');

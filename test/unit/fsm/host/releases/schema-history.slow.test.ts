@@ -156,7 +156,7 @@ describe.each(Object.entries(LIVES))('if %s', (_, steps) => {
     // Each release has written a row of its own, so the present has all that were not dropped.
     expect(await writesOf(nodes[0].store)).toEqual(expected.at(-1));
     await nodes[0].close();
-    const alone = { ...releaseOf(steps, steps.length), drop: 'all' };
+    const alone = { ...releaseOf(steps, steps.length), drop: undefined };
     const again = await open('n1', alone);
     expect(await statesOf(again.store, last, offsets)).toEqual(expected);
     expect((await hashesOf(again, nodes[1], await open('n3', alone))).size).toBe(1);

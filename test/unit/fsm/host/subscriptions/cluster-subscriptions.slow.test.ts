@@ -10,7 +10,8 @@ import { SimulatedDisk } from '../../../../support/logs/simulated-disk.js';
 import { SimulatedHost } from '../../../../support/logs/simulated-host.js';
 import { hashesOf, testCluster, v1, type TestNode } from '../../../../support/state-machines/nodes.js';
 
-const shared = { ...v1, subscriptions: ['broker', 'search'] };
+const named = { ...v1, environment: 'test' };
+const shared = { ...named, subscriptions: ['broker', 'search'] };
 const add = (node: TestNode, id: string) => node.run('add', { id, name: id });
 const soon = <A>(read: () => A) => expect.poll(read, { timeout: 10_000 });
 const lagOf = async (node: TestNode, name = 'broker') =>
@@ -105,7 +106,7 @@ describe('a subscription of the cluster', () => {
   it('begins where a local subscription of its name has stopped', async () => {
     const { open } = testCluster({ hasFolders: true });
     const target = new Target();
-    const old = [await open('n1'), await open('n2')] as const;
+    const old = [await open('n1', named), await open('n2', named)] as const;
     target.subscribe(old[1]);
     await add(old[1], 'a');
     await soon(() => target.got).toEqual(['n2:a']);
@@ -113,7 +114,7 @@ describe('a subscription of the cluster', () => {
     await add(old[0], 'b');
     await old[0].close();
     for (const id of ['n1', 'n2'])
-      target.subscribe(await open(id, { ...shared, release: 2, previous: v1 }), { from: 1 });
+      target.subscribe(await open(id, { ...shared, release: 2, previous: named }), { from: 1 });
     await soon(() => target.got).toEqual(['n2:a', 'n1:b']);
   });
 
@@ -218,14 +219,13 @@ describe('a subscription of the cluster', () => {
     expect((await listConsumers(store))[0]!.ageMs).toBeGreaterThan(200);
   });
 
-  it('needs a folder, a release and `changes`', async () => {
+  it('needs a folder and a release', async () => {
     await expect(testCluster().open('n1', shared)).rejects.toMatchObject({ code: 'DefinitionInvalid', path: 'log' });
     const { open } = testCluster({ hasFolders: true });
     const node = await open('n1', shared);
     await node.waitForRelease();
-    expect(() => node.store.follow({ name: 'broker', hold: true } as object)).toThrow('changes({ name })');
     await node.close();
-    await expect(open('n1', { ...v1, subscriptions: ['broker'] })).rejects.toThrow(
+    await expect(open('n1', { ...named, subscriptions: ['broker'] })).rejects.toThrow(
       'the subscription search is missing',
     );
   });
@@ -233,7 +233,7 @@ describe('a subscription of the cluster', () => {
 
 describe('deleteHistory with waitForSubscribers', () => {
   it('deletes nothing until all named subscriptions on all members have acknowledged the batches', async () => {
-    const nodes = await testCluster({ hasFolders: true }).openThree({ ...v1, subscriptions: ['broker'] });
+    const nodes = await testCluster({ hasFolders: true }).openThree({ ...named, subscriptions: ['broker'] });
     const target = new Target();
     await nodes[2].waitForRelease();
     target.isDown = true;

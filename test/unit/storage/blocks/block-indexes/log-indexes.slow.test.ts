@@ -1,7 +1,7 @@
 import * as t from 'io-ts';
 import { beforeEach, expect, it, onTestFinished } from 'vitest';
 
-import { createStore, openStore, table } from '../../../../../src/entries/index.js';
+import { createStore, event, openStore, table } from '../../../../../src/entries/index.js';
 import { runNumberOf } from '../../../../../src/storage/blocks/block-indexes/run-builder.js';
 import { decodeBlock } from '../../../../../src/storage/blocks/block.js';
 import { sharedLog } from '../../../../../src/storage/blocks/shared-log.js';
@@ -11,7 +11,7 @@ import { BlockMedium } from '../../../../support/logs/memory-block-store.js';
 import { useSmallRuns } from '../../../../support/logs/small-runs.js';
 
 const tables = { cards: table(t.strict({ id: t.string, owner: t.string, n: t.number }), { primaryKey: 'id' }) };
-const events = { Paid: t.strict({ n: t.number }) };
+const events = { Paid: event(t.strict({ n: t.number }), { personal: [] }) };
 const RARE = [0, 50, 100, 150];
 
 beforeEach(useSmallRuns);
@@ -257,8 +257,10 @@ it('does not use runs of blocks that the database has lost', async () => {
   await store.close();
   const index = medium.indexValues.map((name) => [name, medium.values.get(name)!] as const);
   medium.lose(90);
-  const next = await medium.store({ retain: undefined, keep: { batches: 1000 } });
+  const next = await medium.store({ keep: { batches: 1000 } });
   for (let n = 0; n < 100; n++) await pay(next, n === 7 ? 'rare' : 'busy', n);
+  await next.close();
+  for (const name of medium.indexValues) medium.values.delete(name);
   for (const value of index) medium.values.set(...value);
   expect(await historyOf(await medium.store({ readOnly: true }), 'rare')).toEqual([0, 50, 100, 7]);
 });

@@ -28,14 +28,14 @@ const NOTHING = { rows: [], history: [], stream: [] };
 const ALL = { rows: [COMMENT], history: ['insert', 'delete'], stream: ['insert', 'delete'] };
 
 /** Bob is a member of the board `shared`. Batch 1 adds the card `plan` with a comment. */
-function kanban(past: true | undefined, board = 'shared') {
+function kanban(board = 'shared') {
   const store = createStore({ tables: { boards, members, cards, comments } });
   const handler = serve(store, {
     authenticate,
     access: {
-      boards: { read: true },
-      cards: { read: ofMember, ...(past && { past }) },
-      comments: { read: (user) => ({ $has: { ofCard: ofMember(user) } }), ...(past && { past }) },
+      boards: { read: true, past: true },
+      cards: { read: ofMember, past: true },
+      comments: { read: (user) => ({ $has: { ofCard: ofMember(user) } }), past: true },
     },
   });
   onTestFinished(() => handler.close());
@@ -74,25 +74,22 @@ function kanban(past: true | undefined, board = 'shared') {
   return { store, pastOf, rest, bob: callerOf(handler, 'bob') };
 }
 
-describe('a deleted row of a table whose rule states past', () => {
-  it.each([
-    [true, NOTHING],
-    [undefined, ALL],
-  ] as const)('stays hidden if it was deleted while its card was private (past: %s)', async (past, expected) => {
-    const { store, pastOf } = kanban(past, 'private');
+describe('a deleted row', () => {
+  it('stays hidden if it was deleted while its card was private', async () => {
+    const { store, pastOf } = kanban('private');
     store.transact((tx) => tx.comments.delete('c'));
     store.transact((tx) => tx.cards.update('plan', { board: 'shared' }));
-    expect(await pastOf('bob')).toEqual(expected);
+    expect(await pastOf('bob')).toEqual(NOTHING);
   });
 
   it('stays hidden if the batch that deletes it shares its card', async () => {
-    const { store, pastOf } = kanban(true, 'private');
+    const { store, pastOf } = kanban('private');
     store.transact((tx) => [tx.comments.delete('c'), tx.cards.update('plan', { board: 'shared' })]);
     expect(await pastOf('bob')).toEqual(NOTHING);
   });
 
   it('stays in past states when its card is deleted, and when that is undone', async () => {
-    const { store, pastOf, bob } = kanban(true);
+    const { store, pastOf, bob } = kanban();
     const { offset } = store.transact((tx) => tx.cards.delete('plan'));
     expect(await pastOf('bob')).toEqual(ALL);
     store.undo(offset);
@@ -104,7 +101,7 @@ describe('a deleted row of a table whose rule states past', () => {
     ['its member is removed', (tx) => tx.members.delete(['shared', 'bob'])],
     ['its card is made private', (tx) => tx.cards.update('plan', { board: 'private' })],
   ] satisfies [string, Body][])('is hidden if its deletion is undone, and then %s', async (_, revoke) => {
-    const { store, pastOf } = kanban(true);
+    const { store, pastOf } = kanban();
     store.undo(store.transact((tx) => tx.boards.delete('shared')).offset);
     store.transact((tx) => void revoke(tx));
     const hidden = { ...NOTHING, stream: ['key'] };
@@ -114,21 +111,21 @@ describe('a deleted row of a table whose rule states past', () => {
   });
 
   it('stays visible if its deletion is undone and redone', async () => {
-    const { store, pastOf } = kanban(true);
+    const { store, pastOf } = kanban();
     store.undo(store.undo(store.transact((tx) => tx.comments.delete('c')).offset).offset);
     const twice = ['insert', 'delete', 'insert', 'delete'];
     expect(await pastOf('bob')).toEqual({ rows: [COMMENT], history: twice, stream: twice });
   });
 
   it('stays visible to the members of a deleted board, but not to those of a new one with its key', async () => {
-    const { store, pastOf } = kanban(true);
+    const { store, pastOf } = kanban();
     store.transact((tx) => tx.boards.delete('shared'));
     store.transact((tx) => [tx.boards.insert({ id: 'shared' }), tx.members.insert({ board: 'shared', user: 'eve' })]);
     expect([await pastOf('bob'), await pastOf('eve')]).toEqual([ALL, NOTHING]);
   });
 
   it('is hidden from a member who joins after the deletion', async () => {
-    const { store, pastOf } = kanban(true);
+    const { store, pastOf } = kanban();
     store.transact((tx) => tx.members.insert({ board: 'shared', user: 'ada' }));
     store.transact((tx) => tx.cards.delete('plan'));
     store.transact((tx) => tx.members.insert({ board: 'shared', user: 'eve' }));
@@ -136,9 +133,9 @@ describe('a deleted row of a table whose rule states past', () => {
   });
 });
 
-describe.each([true, undefined] as const)('with past: %s', (past) => {
+describe('around a deletion', () => {
   it.each(['before', 'after'])('a member who is removed %s a deletion gets nothing', async (when) => {
-    const { store, pastOf } = kanban(past);
+    const { store, pastOf } = kanban();
     if (when === 'after') store.transact((tx) => tx.cards.delete('plan'));
     store.transact((tx) => tx.members.delete(['shared', 'bob']));
     expect(await pastOf('bob')).toEqual(NOTHING);
@@ -150,7 +147,7 @@ describe.each([true, undefined] as const)('with past: %s', (past) => {
     ['shared', ['key']],
     ['private', []],
   ])('a lagging stream gets the key of a cascade only if the row was visible (%s)', async (board, expected) => {
-    const { store, rest, bob } = kanban(past, board);
+    const { store, rest, bob } = kanban(board);
     const lines = await bob.follow('changes');
     store.transact((tx) => tx.cards.delete('plan'));
     store.transact((tx) => tx.boards.delete('shared'));
@@ -158,16 +155,10 @@ describe.each([true, undefined] as const)('with past: %s', (past) => {
   });
 
   it('a lagging stream gets the key of a deleted row whose card a later batch has deleted', async () => {
-    const { store, rest, bob } = kanban(past);
+    const { store, rest, bob } = kanban();
     const lines = await bob.follow('changes');
     store.transact((tx) => tx.comments.delete('c'));
     store.transact((tx) => tx.cards.delete('plan'));
     expect(await rest(lines)).toEqual(['key']);
   });
-});
-
-it('without past, a stream that resumes gets only the key of a row that a cascade has deleted', async () => {
-  const { store, pastOf } = kanban(undefined);
-  store.transact((tx) => tx.cards.delete('plan'));
-  expect([await pastOf('bob'), await pastOf('eve')]).toEqual([{ ...NOTHING, stream: ['key'] }, NOTHING]);
 });

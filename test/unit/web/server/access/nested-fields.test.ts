@@ -20,7 +20,10 @@ const top = topN({ name: 'top', of: { cards }, index: 'byPoints', by: ['team'], 
 const tables = { cards, ...top.tables };
 const query = queryOn(tables);
 
-const hiding = { cards: { read: true, hide: ['cost'] }, top: { read: true, hide: ['row.cost'] } };
+const hiding = {
+  cards: { read: true, hide: ['cost'], past: true },
+  top: { read: true, hide: ['row.cost'], past: true },
+};
 const visible = { team: 'red', rank: 1, row: { id: 'a', team: 'red', points: 5 } };
 
 function setUp(access: object = hiding, cost = SECRET) {
@@ -28,10 +31,12 @@ function setUp(access: object = hiding, cost = SECRET) {
   store.transact((tx) => tx.cards.insert({ id: 'a', team: 'red', points: 5, cost }));
   const command = commandOn(tables).forUser();
   const commands = {
-    first: command(t.null, (tx) => tx.top.get(['red', 1])),
-    selected: command(t.null, (tx) => query('top', { select: ['row'] })(tx)),
-    inner: command(t.null, (tx) => tx.top.get(['red', 1])!.row),
-    cost: command(t.null, (tx) => void tx.cards.update('a', { points: tx.top.get(['red', 1])!.row.cost })),
+    first: command(t.null, (tx) => tx.top.get(['red', 1]), { allow: true }),
+    selected: command(t.null, (tx) => query('top', { select: ['row'] })(tx), { allow: true }),
+    inner: command(t.null, (tx) => tx.top.get(['red', 1])!.row, { allow: true }),
+    cost: command(t.null, (tx) => void tx.cards.update('a', { points: tx.top.get(['red', 1])!.row.cost }), {
+      allow: true,
+    }),
   };
   const errors: unknown[] = [];
   const handler = serve(store, {

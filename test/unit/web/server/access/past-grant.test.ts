@@ -67,13 +67,13 @@ describe('the grant of the past', () => {
   });
 
   it.each([
-    ['past: false', false, {}, 403],
-    ['a function that denies', ({ id }: typeof ada) => id === 'boss', {}, 403],
-    ['defaultPast: false', undefined, { defaultPast: false }, 403],
-    ['a function that grants', ({ id }: typeof ada) => id === 'ada', {}, 200],
-    ['no option', undefined, {}, 200],
-  ])('decides each request for the past, with %s', async (_, past, options, status) => {
-    const caller = deskWith(past, options).as('ada');
+    ['past: false', false, 403],
+    ['a function that denies', ({ id }: typeof ada) => id === 'boss', 403],
+    ['no option', undefined, 403],
+    ['a function that grants', ({ id }: typeof ada) => id === 'ada', 200],
+    ['past: true', true, 200],
+  ])('decides each request for the past, with %s', async (_, past, status) => {
+    const caller = deskWith(past).as('ada');
     for (const [name, request] of Object.values(REQUESTS).flatMap((route) => Object.entries(route))) {
       const response = await request(caller);
       expect(response.status, name).toBe(status);
@@ -82,15 +82,15 @@ describe('the grant of the past', () => {
     }
   });
 
-  it('of a rule overrides the default, and is not needed for the tables that only a rule reads', async () => {
-    const caller = deskWith(true, { defaultPast: false }).as('ada');
+  it('holds for one table, and is not needed for the tables that only a rule reads', async () => {
+    const access = { projects: { read: deskAccess.projects.read }, tickets: deskAccess.tickets };
+    const caller = deskWith(true, { access }).as('ada');
     expect((await caller.ask({ from: 'tickets' }, 1)).result).toEqual([seen(1, 'a', 'former'), seen(2)]);
     expect(await caller.ask({ from: 'tickets', with: { project: true } }, 1)).toMatchObject(DENIED);
   });
 
   it('must be a boolean, or a function that returns one', async () => {
     expect(() => deskWith('yes')).toThrow('access.tickets.past must be true, false or a function');
-    expect(() => deskWith(true, { defaultPast: 0 })).toThrow('defaultPast must be true or false');
     const { as, errors } = deskWith(() => Promise.resolve(false));
     expect(await as('ada').ask({ from: 'tickets' }, 1)).toMatchObject({ status: 500 });
     expect(errors).toMatchObject([{ code: 'DefinitionInvalid' }]);
@@ -112,7 +112,7 @@ describe('where the past is denied', () => {
   });
 
   it('events follow their own rules', async () => {
-    const { store, as } = deskWith(false, { defaultPast: false, events: { Noted: true } });
+    const { store, as } = deskWith(false, { events: { Noted: true } });
     store.transact((tx) => tx.emit('Noted', { to: 'ada' }));
     const lines = await as('ada').follow('events?from=1');
     await lines.next();
@@ -121,6 +121,7 @@ describe('where the past is denied', () => {
 
   it('undo works, and neither its result nor its conflict has a row', async () => {
     const rename = commandOn(deskTables)(t.string, (tx, title) => void tx.tickets.update(1, { title }), {
+      allow: true,
       canUndo: () => true,
     });
     const { store, as } = deskWith(false, { commands: { rename } });
@@ -194,7 +195,7 @@ describe('the grant of the past applies to routes and readAs', () => {
   });
 
   it('of a node', async () => {
-    const add = commandOn(teamTables)(t.string, (tx, id) => void tx.notes.insert({ id }));
+    const add = commandOn(teamTables)(t.string, (tx, id) => void tx.notes.insert({ id }), { allow: true });
     const node = await upgradedNode({ tables: { notes: teamTables.notes }, commands: { add } });
     const { handler } = servedNode(node, { access, commands: { add } });
     await handler.run('add', 'first' as never, { user: ada });

@@ -16,7 +16,7 @@ allowWarnings('ErasureIncomplete');
 type Desk = ReturnType<typeof servedDesk>;
 
 const NOTE = { id: 1, ticket: 1, author: 'ada', shared: true };
-const UNLESS_SECRET = { notes: { read: { $hasNo: { ticket: { title: 'secret' } } } } };
+const UNLESS_SECRET = { notes: { read: { $hasNo: { ticket: { title: 'secret' } } }, past: true } };
 
 /** The offsets at which a user's queries find a row, and those of its history. */
 async function pastOf({ store, as }: Desk, user: string, from: string, id: number | string) {
@@ -49,7 +49,7 @@ describe('a delete', () => {
   });
 
   it('of a row that hides another by $hasNo reveals only later states, while an update reveals all', async () => {
-    const desk = servedDesk({ access: { tickets: { read: { $hasNo: { notes: { shared: true } } } } } });
+    const desk = servedDesk({ access: { tickets: { read: { $hasNo: { notes: { shared: true } } }, past: true } } });
     desk.store.transact((tx) => [1, 2].map((id) => tx.notes.insert({ ...NOTE, id, ticket: id })));
     desk.store.transact((tx) => [tx.notes.delete(1), tx.notes.update(2, { shared: false })]);
     expect(await pastOf(desk, 'ada', 'tickets', 1)).toEqual({ states: [3], changes: [] });
@@ -71,7 +71,7 @@ it('an erasure that sets a reference to null reveals nothing that the erased row
   store.transact((tx) => tx.notes.delete(2));
   const handler = serve(store, {
     authenticate,
-    access: { notes: { read: { $hasNo: { ticket: { isSecret: true } } } } },
+    access: { notes: { read: { $hasNo: { ticket: { isSecret: true } } }, past: true } },
   });
   const desk = { store, as: (user: string) => callerOf(handler, user) } as unknown as Desk;
   expect(await pastOf(desk, 'ada', 'notes', 1)).toEqual(NOTHING);
@@ -97,7 +97,7 @@ describe('a row that hides other rows through a $hasNo rule', () => {
     const handler = serve(store, {
       authenticate,
       relations,
-      access: { notes: { read: { $hasNo: { lock: true } } } },
+      access: { notes: { read: { $hasNo: { lock: true } }, past: true } },
     } as never);
     return {
       store,
@@ -137,35 +137,46 @@ describe('a row that hides other rows through a $hasNo rule', () => {
     const handler = serve(store, {
       authenticate,
       relations,
-      access: { notes: { read: { $hasNo: { lock: { [field]: 'bob' } } } } },
+      access: { notes: { read: { $hasNo: { lock: { [field]: 'bob' } } }, past: true } },
     });
     expect(await pastOf({ store, as: (user: string) => callerOf(handler, user) } as never, 'ada', 'notes', 1)).toEqual(
       NOTHING,
     );
   });
 
-  it('keeps their past hidden if its projection was added after its source row was deleted', async () => {
-    const dir = testFolder();
-    const first = await openStore({ tables: { topics, notes }, log: fileLog({ dir }) });
-    await first.transact((tx) => [
-      tx.topics.insert({ id: 1, slug: 'secret', owner: 'bob' }),
-      tx.notes.insert({ id: 1, slug: 'secret' }),
-    ]);
-    await first.transact((tx) => [tx.notes.delete(1), tx.topics.delete(1)]);
-    await first.close();
-    await using store = await openStore({ tables: { topics, notes }, projections: [locks], log: fileLog({ dir }) });
-    await store.transact((tx) => tx.notes.insert({ id: 2, slug: 'open' }));
-    await store.transact((tx) => tx.notes.delete(2));
-    const relations = { notes: { lock: { table: 'locks', on: { slug: 'slug' } } } };
-    const access = { notes: { read: { $hasNo: { lock: true } } }, locks: { read: true } };
-    const handler = serve(store, { authenticate, relations, access } as never);
-    const desk = { store, as: (user: string) => callerOf(handler, user) } as unknown as Desk;
-    expect([await pastOf(desk, 'ada', 'notes', 1), (await pastOf(desk, 'ada', 'notes', 2)).states]).toEqual([
-      NOTHING,
-      [store.head - 1],
-    ]);
-    expect(await desk.as('ada').ask({ from: 'locks' }, 1)).toMatchObject({ status: 410, code: 'ProjectionStale' });
-  });
+  it.each([
+    ['recomputed', { result: [{ slug: 'secret', owner: 'bob', n: 1 }] }],
+    ['recorded', { status: 410, code: 'ProjectionStale' }],
+  ] as const)(
+    'keeps their past hidden if its %s projection was added after its source row was deleted',
+    async (projectionPast, pastLocks) => {
+      const dir = testFolder();
+      const first = await openStore({ tables: { topics, notes }, log: fileLog({ dir }) });
+      await first.transact((tx) => [
+        tx.topics.insert({ id: 1, slug: 'secret', owner: 'bob' }),
+        tx.notes.insert({ id: 1, slug: 'secret' }),
+      ]);
+      await first.transact((tx) => [tx.notes.delete(1), tx.topics.delete(1)]);
+      await first.close();
+      await using store = await openStore({
+        tables: { topics, notes },
+        projections: [locks],
+        projectionPast,
+        log: fileLog({ dir }),
+      });
+      await store.transact((tx) => tx.notes.insert({ id: 2, slug: 'open' }));
+      await store.transact((tx) => tx.notes.delete(2));
+      const relations = { notes: { lock: { table: 'locks', on: { slug: 'slug' } } } };
+      const access = { notes: { read: { $hasNo: { lock: true } }, past: true }, locks: { read: true, past: true } };
+      const handler = serve(store, { authenticate, relations, access } as never);
+      const desk = { store, as: (user: string) => callerOf(handler, user) } as unknown as Desk;
+      expect([await pastOf(desk, 'ada', 'notes', 1), (await pastOf(desk, 'ada', 'notes', 2)).states]).toEqual([
+        NOTHING,
+        [store.head - 1],
+      ]);
+      expect(await desk.as('ada').ask({ from: 'locks' }, 1)).toMatchObject(pastLocks);
+    },
+  );
 
   it('keeps their past hidden if its projection is refolded by the erasure of a field', async () => {
     const { store, pastOfNote } = lockedDesk('locks');
@@ -195,7 +206,7 @@ describe('a key that is used again', () => {
     store.transact((tx) => tx.projects.insert({ id: 'p', owner: 'ada', until: 99 }));
     const handler = serve(store, {
       authenticate,
-      access: { tickets: { read: ({ id }) => ({ $has: { project: { owner: id } } }) } },
+      access: { tickets: { read: ({ id }) => ({ $has: { project: { owner: id } } }), past: true } },
     });
     const desk = { store, as: (user: string) => callerOf(handler, user) } as unknown as Desk;
     expect(await pastOf(desk, 'ada', 'tickets', 1)).toEqual(NOTHING);
@@ -237,7 +248,7 @@ describe('a key that is used again', () => {
     const handler = serve(store, {
       authenticate,
       relations: { pages: { site: { table: 'sites', on: { slug: 'slug' } } } },
-      access: { pages: { read: { $has: { site: { owner: 'eve' } } } } },
+      access: { pages: { read: { $has: { site: { owner: 'eve' } } }, past: true } },
     });
     expect((await callerOf(handler, 'eve').ask({ from: 'pages' }, 1)).result).toEqual([]);
   });

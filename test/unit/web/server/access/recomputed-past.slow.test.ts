@@ -12,10 +12,19 @@ const relations = {
   balances: { peak: { table: 'peaks', on: { id: 'id' } } },
 };
 const RULES = {
-  all: { balances: { read: true }, accounts: { read: true } },
-  fields: { balances: { read: { cents: { lt: 90 } }, hide: ['memo'] }, accounts: { read: { owner: 'a1' } } },
-  granting: { balances: { read: { $has: { peak: true } } }, accounts: { read: { $has: { balance: true } } } },
-  denying: { balances: { read: false }, accounts: { read: { $not: { $has: { balance: { cents: { gt: 60 } } } } } } },
+  all: { balances: { read: true, past: true }, accounts: { read: true, past: true } },
+  fields: {
+    balances: { read: { cents: { lt: 90 } }, hide: ['memo'], past: true },
+    accounts: { read: { owner: 'a1' }, past: true },
+  },
+  granting: {
+    balances: { read: { $has: { peak: true } }, past: true },
+    accounts: { read: { $has: { balance: true } }, past: true },
+  },
+  denying: {
+    balances: { read: false, past: true },
+    accounts: { read: { $not: { $has: { balance: { cents: { gt: 60 } } } } }, past: true },
+  },
   past: {
     balances: { read: { $has: { peak: { cents: { gt: 90 } } } }, past: true },
     accounts: { read: { $has: { balance: true } }, past: true },

@@ -55,7 +55,7 @@ describe('a misspelt field in a rule that is a function', () => {
   });
 
   it('does not leak the intended field in the result of a command', async () => {
-    const commands = { get: commandOn(deskTables)(t.null, (tx) => tx.tickets.get(1)) };
+    const commands = { get: commandOn(deskTables)(t.null, (tx) => tx.tickets.get(1), { allow: true }) };
     const access = { tickets: { read: true, hide: () => ['costs'] } };
     const { as, errors } = servedDesk({ commands, access, hideInResults: true });
     const response = await as('ada').post('commands', { id: 'a', name: 'get', input: null });

@@ -17,15 +17,23 @@ const topics = groupBy({ name: 'topics', of: tables, by: ['topic'], measures: { 
 it('a rule that reads a projection which is not built yet gives 503 on every route', async () => {
   const medium = new BlockMedium();
   const log = () => sharedLog(() => Promise.resolve(medium.open()), { name: 'test' });
-  await using writer = await openStore({ tables, events, log: log() });
+  await using writer = await openStore({ tables, events, log: log(), retain: 'all' });
   await writer.transact((tx) => [tx.notes.insert({ id: 1, topic: 'a' }), tx.emit('Noted', { topic: 'a' })]);
-  // A reader cannot build its new projection.
-  await using store = await openStore({ tables, events, projections: [topics], log: log(), readOnly: true });
+  // A reader cannot build its new projection, and with the recorded past it does not recompute it.
+  await using store = await openStore({
+    tables,
+    events,
+    projections: [topics],
+    log: log(),
+    retain: 'all',
+    readOnly: true,
+    projectionPast: 'recorded',
+  });
   const errors: unknown[] = [];
   const handler = serve(store, {
     authenticate,
     relations: { notes: { ofTopic: { table: 'topics', on: { topic: 'topic' } } } },
-    access: { notes: { read: { $has: { ofTopic: true } } } },
+    access: { notes: { read: { $has: { ofTopic: true } }, past: true } },
     events: { Noted: (_user, { data }, view) => view.topics.has([data.topic]) },
     onError: (error) => errors.push(error),
   });

@@ -8,7 +8,9 @@ import { localCluster } from 'memoir/testing';
 import { expect, it, onTestFinished } from 'vitest';
 
 const tables = { stamps: table(t.strict({ at: t.number }), { primaryKey: 'at' }), ...sessionTables() };
-const commands = { stamp: commandOn(tables)(t.null, (tx) => void tx.stamps.insert({ at: Date.now() })) };
+const commands = {
+  stamp: commandOn(tables)(t.null, (tx) => void tx.stamps.insert({ at: Date.now() }), { allow: true }),
+};
 const user = { id: 'ada' };
 const message = expect.stringContaining('Date.now') as string;
 const withCause = (code: string) => ({ code, message, cause: { message } });

@@ -22,7 +22,7 @@ function servedMachine() {
   const fsm = createFsm({ tables: servedTables, commands: bankCommands, lineage: 'bank' });
   const propose = (data: Uint8Array) => fsm.apply({ index: fsm.appliedIndex + 1, term: 1, data });
   const errors: unknown[] = [];
-  const access = { accounts: { read: true } };
+  const access = { accounts: { read: true, past: true } };
   const handler = serve(fsm, { commands: bankCommands, propose, authenticate, access, onError: (e) => errors.push(e) });
   const get = (path: string) =>
     handler(new Request(`http://bank.test/${path}`, { headers: { authorization: 'Bearer ada' } }));
@@ -88,10 +88,14 @@ it('proposes a command in the version of its client, so that nodes of the old re
       .pipe(z.number()),
   });
   const to = (old: { n: number }) => ({ doubled: (old.n *= 2) });
-  const before = { calculate: command(V1, (_tx, { n }) => 2 * n) };
+  const before = { calculate: command(V1, (_tx, { n }) => 2 * n, { allow: true }) };
   const upcasts = { 1: { codec: V1, to } };
   const after = {
-    calculate: command(z.object({ doubled: z.number() }), (_tx, { doubled }) => doubled, { version: 2, upcasts }),
+    calculate: command(z.object({ doubled: z.number() }), (_tx, { doubled }) => doubled, {
+      allow: true,
+      version: 2,
+      upcasts,
+    }),
   };
   const old = createFsm({ tables: servedTables, commands: before });
   const upgraded = createFsm({ tables: servedTables, commands: after });

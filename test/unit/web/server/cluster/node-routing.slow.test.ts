@@ -18,20 +18,24 @@ const Job = z.object({ id: z.string(), secret: z.string() });
 const jobs = table(Job, { primaryKey: 'id' });
 const tables = { jobs, notes: table(z.object({ id: z.string() }), { primaryKey: 'id' }) };
 const command = commandOn(tables);
-const add = (secret: string) => command(z.string(), (tx, id) => (tx.jobs.put({ id, secret }), secret));
+const add = (secret: string) => command(z.string(), (tx, id) => (tx.jobs.put({ id, secret }), secret), { allow: true });
 const v1 = {
   tables: { jobs },
-  commands: { add: add('one'), purge: command(z.null(), () => 'purged'), rank: command(z.enum(['low']), () => 1) },
+  commands: {
+    add: add('one'),
+    purge: command(z.null(), () => 'purged', { allow: true }),
+    rank: command(z.enum(['low']), () => 1, { allow: true }),
+  },
 };
 const v2 = {
   tables,
   commands: {
     add: add('two'),
-    note: command(z.string(), (tx, id) => void tx.notes.put({ id })),
-    rank: command(z.enum(['low', 'high']), () => 2),
+    note: command(z.string(), (tx, id) => void tx.notes.put({ id }), { allow: true }),
+    rank: command(z.enum(['low', 'high']), () => 2, { allow: true }),
   },
 };
-const access = { jobs: { read: true, hide: ['secret'] }, notes: { read: true } };
+const access = { jobs: { read: true, hide: ['secret'], past: true }, notes: { read: true, past: true } };
 const options = { commands: v2.commands, access };
 const always = (): boolean => true;
 const ada = { id: 'ada' };
@@ -221,7 +225,8 @@ describe('the options of a node', () => {
       ...v2,
       commands: { add: commandOn(tables).forUser()(z.string(), () => 1, { allow: () => false }) },
     };
-    const other = await upgradedNode(v1, guarded);
+    const unguarded = { ...v1, commands: { add: command(z.string(), () => 1) } };
+    const other = await upgradedNode(unguarded, guarded);
     expect(() => servedNode(other, { commands: guarded.commands })).toThrow('previous.commands');
     expect(() => servedNode(node, { events: { done: (_a: 0, _b: 0, _view: 0) => true } })).toThrow('previous.events');
     expect(() => servedNode(node, { access: { notes: { read: { text: 'a' } } } })).toThrow('access.notes');
@@ -241,7 +246,7 @@ it('lets the inspector and the metrics read the store of a node, also after an a
 });
 
 it('omits a field that the previous release hid when a command is retried after the activation', async () => {
-  const make = { make: command(z.string(), (tx, id) => tx.jobs.put({ id, secret: 'old' })) };
+  const make = { make: command(z.string(), (tx, id) => tx.jobs.put({ id, secret: 'old' }), { allow: true }) };
   const renamed = {
     jobs: table(z.object({ id: z.string(), price: z.string() }), {
       primaryKey: 'id',
@@ -268,7 +273,9 @@ it('omits a field that the previous release hid when a command is retried after 
 it('makes in-process calls wait for the node to start, and uses the user as it was at the call', async () => {
   const cluster = localCluster();
   cluster.elect(undefined);
-  const commands = { who: command.forUser<{ id: string }>()(z.null(), (_tx, _input, { user }) => user.id) };
+  const commands = {
+    who: command.forUser<{ id: string }>()(z.null(), (_tx, _input, { user }) => user.id, { allow: true }),
+  };
   await using node = await openNode({
     tables: { ...tables, ...sessionTables() },
     commands,

@@ -33,12 +33,4 @@ describe('a command with allow', () => {
   it('cannot be defined with another value', () => {
     expect(() => command(t.null, () => 1, { allow: false as never })).toThrow('allow must be true or a function');
   });
-
-  it('makes a server report the commands that lack it', async () => {
-    const stated = { remove, open: command(t.null, () => 1, { allow: true }) };
-    const [some, all, none] = [commands, stated, bankCommands].map((one) => servedBank({ commands: one }).errors);
-    await Promise.resolve();
-    const message = expect.stringContaining('can run open,') as unknown;
-    expect([some, all, none]).toMatchObject([[{ reason: 'CommandUnguarded', message }], [], []]);
-  });
 });

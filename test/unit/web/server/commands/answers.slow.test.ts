@@ -94,7 +94,7 @@ describe('a short answer', () => {
 
 describe('a stream that is not read', () => {
   it('stays open, and after it ends counts toward the limits until its connection times out', async () => {
-    const { handler, get, probe, parts } = servedAnswers(ONE);
+    const { handler, get, probe, parts } = servedAnswers({ ...ONE, reconnectMs: Infinity });
     const reader = (await get('stream/1')).body!.getReader();
     await reader.read();
     await vi.advanceTimersByTimeAsync(10 * MINUTE);

@@ -24,6 +24,7 @@ describe('valuesPerInput', () => {
       list: command(
         z.array(z.object({ n: z.number() })).refine((list) => seen.push(list)),
         (_tx, list) => list.length,
+        { allow: true },
       ),
     };
     const { post } = servedBank({ commands, limits: { valuesPerInput: 5 } });
@@ -45,7 +46,7 @@ describe('valuesPerInput', () => {
     const wait = vi.spyOn(platform, 'wait').mockImplementation(() => new Promise((resolve) => (endWait = resolve)));
     onTestFinished(() => [elapsed, wait].forEach((spy) => spy.mockRestore()));
     const slowlyRefused = z.array(z.null()).refine((list) => list.length === 0 || (now += 100) < 0);
-    const { post } = servedBank({ commands: { list: command(slowlyRefused, () => 'done') } });
+    const { post } = servedBank({ commands: { list: command(slowlyRefused, () => 'done', { allow: true }) } });
     const answered: unknown[] = [];
     const invalid = post(queue(1, [{ name: 'list', input: times(2000, null) }])).then((one) =>
       answered.push(results(one)),
@@ -68,6 +69,7 @@ describe('the commands of one user', () => {
     const slow = command(
       z.null().refine(() => ++now),
       (_tx, _input, { user }) => void (now++, ran.push(user.id)),
+      { allow: true },
     );
     return { ...servedBank({ commands: { slow }, ...options }), ran, now: () => now };
   }
@@ -121,8 +123,8 @@ describe('the commands of one user', () => {
 
 describe('memoryPerUser', () => {
   const commands = {
-    fill: command(t.number, (_tx, length) => 'x'.repeat(length)),
-    drop: command(t.unknown, () => undefined),
+    fill: command(t.number, (_tx, length) => 'x'.repeat(length), { allow: true }),
+    drop: command(t.unknown, () => undefined, { allow: true }),
   };
   const limits = { memoryPerUser: 1_000_000 };
   const fills = (count: number) => queue(1, times(count, { name: 'fill', input: 100_000 }));

@@ -141,7 +141,7 @@ describe('the queue of a client', () => {
 
 describe('a command that fails', () => {
   const failing = (handler: () => unknown) =>
-    servedBank({ commands: { ...bankCommands, fail: command(t.null, handler) } });
+    servedBank({ commands: { ...bankCommands, fail: command(t.null, handler, { allow: true }) } });
 
   it('gives code and data of a Rejection, as a problem if it is alone, and leaves no write', async () => {
     const { store, post } = servedBank();
@@ -225,6 +225,7 @@ describe('a command that fails', () => {
 
 describe('versions of commands', () => {
   const greet = command(z.object({ names: z.array(z.string()) }), (_tx, { names }) => names, {
+    allow: true,
     version: 4,
     upcasts: {
       2: { codec: z.object({ name: z.string().default('you') }), to: (old: { name: string }) => ({ first: old.name }) },

@@ -22,11 +22,22 @@ import { servedNode, upgradedNode } from '../../../../support/servers/served-nod
 const user = { id: 'ada' };
 const commands = {
   ...bankCommands,
-  full: command(t.null, () => {
-    throw new Rejection('Full', 'for the operator', { at: new Date(5) }, { userMessage: 'It is full.' });
+  full: command(
+    t.null,
+    () => {
+      throw new Rejection('Full', 'for the operator', { at: new Date(5) }, { userMessage: 'It is full.' });
+    },
+    { allow: true },
+  ),
+  second: command(t.number, (_tx, n) => n, {
+    allow: true,
+    version: 2,
+    upcasts: { 1: { codec: t.number, to: () => 0 } },
   }),
-  second: command(t.number, (_tx, n) => n, { version: 2, upcasts: { 1: { codec: t.number, to: () => 0 } } }),
-  put: command(t.string, (tx, id) => tx.accounts.put({ id, owner: 'ada', balance: 1 }), { canUndo: () => true }),
+  put: command(t.string, (tx, id) => tx.accounts.put({ id, owner: 'ada', balance: 1 }), {
+    allow: true,
+    canUndo: () => true,
+  }),
 };
 
 function setUp(options: Partial<Omit<ServeOptions<typeof servedTables>, 'commands'>> = {}) {
@@ -131,7 +142,7 @@ describe('run', () => {
   });
 
   it('proposes to a state machine, which applies a duplicate once, and refuses without propose', async () => {
-    const own = { next: commandOn(bankTables)(t.null, (tx) => tx.nextId('n')) };
+    const own = { next: commandOn(bankTables)(t.null, (tx) => tx.nextId('n'), { allow: true }) };
     const fsm = createFsm({ tables: servedTables, commands: own });
     const apply = (data: Uint8Array) => fsm.apply({ index: fsm.appliedIndex + 1, term: 1, data });
     const handler = serve(fsm, { commands: own, authenticate, propose: (data) => [apply(data), apply(data)][1]! });
@@ -160,7 +171,7 @@ describe('run in a follower', () => {
     const medium = new BlockMedium();
     const openShared = async () => {
       const log = sharedLog(() => Promise.resolve(medium.open({ random: () => 1, delayMs: 0 })), { name: 'test' });
-      const store = await openStore({ tables: servedTables, log });
+      const store = await openStore({ tables: servedTables, log, retain: 'all' });
       onTestFinished(() => store.close());
       return store;
     };

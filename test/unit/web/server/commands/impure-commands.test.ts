@@ -8,7 +8,10 @@ import { command, servedBank } from '../../../../support/servers/served-bank.js'
 /** Sends a command twice. */
 async function run(handler: () => unknown, options: { deterministic?: boolean } = {}, mode = 'development') {
   const { onError, warnings } = collectWarnings();
-  const { post } = servedBank({ commands: { draw: command(t.null, handler, options) } }, { onError, mode });
+  const { post } = servedBank(
+    { commands: { draw: command(t.null, handler, { allow: true, ...options }) } },
+    { onError, mode },
+  );
   const { body } = await post({ commands: ['1', '2'].map((id) => ({ id, name: 'draw', input: null })) });
   expect(body.outcomes).toMatchObject([{ status: 'accepted' }, { status: 'accepted' }]);
   return warnings();

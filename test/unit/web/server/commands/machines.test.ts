@@ -26,13 +26,16 @@ import {
 
 const commands = {
   ...bankCommands,
-  broken: command(t.null, (tx) => tx.accounts.insert({ id: 'b', owner: 'ada', balance: 'secret' as never })),
+  broken: command(t.null, (tx) => tx.accounts.insert({ id: 'b', owner: 'ada', balance: 'secret' as never }), {
+    allow: true,
+  }),
   double: command(
     z
       .number()
       .transform((n) => 2 * n)
       .pipe(z.number()),
     (_tx, n) => n,
+    { allow: true },
   ),
 };
 
@@ -129,11 +132,11 @@ describe('a served state machine', () => {
   });
 
   it('passes only index, term and time to plain entries, and rejects those that need a user', () => {
-    const info = commandOn(bankTables)(t.null, (_tx, _input, entry) => entry);
+    const info = commandOn(bankTables)(t.null, (_tx, _input, entry) => entry, { allow: true });
     const fsm = createFsm({ tables: servedTables, commands: { ...bankCommands, info } });
     const data = fsm.encode('info', null, { at: 3 });
     const { value } = fsm.apply({ index: 1, term: 2, data }) as { value?: unknown };
-    expect([data[0], value]).toStrictEqual([1, { index: 1, term: 2, at: 3 }]);
+    expect([data[0], value]).toStrictEqual([4, { index: 1, term: 2, at: 3 }]);
     expect(fsm.apply({ index: 2, term: 2, data: fsm.encode('open', 'a') })).toMatchObject({ code: 'UserMissing' });
   });
 });
@@ -149,10 +152,24 @@ describe('entries of format 2', () => {
     expect(fsm.stateHash()).toBe(golden.stateHash);
   });
 
-  it('are written with the same bytes', async () => {
+  function stopClock(): void {
     const now = vi.spyOn(platform, 'clock').mockReturnValue(golden.at);
     onTestFinished(() => now.mockRestore());
-    expect(await proposeEntries()).toEqual(golden.entries);
+  }
+
+  it('are written with the same bytes by a machine that has applied an older entry', async () => {
+    stopClock();
+    const fsm = createBank();
+    const apply = fsm.apply.bind(fsm);
+    apply({ index: 1, term: 1, data: Uint8Array.of(1, ...fsm.encode('open', 'z').subarray(1)) });
+    vi.spyOn(fsm, 'apply').mockImplementation((entry) => apply({ ...entry, index: entry.index + 1 }));
+    expect(await proposeEntries(fsm)).toEqual(golden.entries);
+  });
+
+  it('differ only in the first byte from those of format 5, which an empty machine writes', async () => {
+    stopClock();
+    const marked = entries.map((data) => Buffer.from([5, ...data.subarray(1)]).toString('base64'));
+    expect(await proposeEntries()).toEqual(marked);
   });
 
   it('are invalid if they are cut short, or the machine has no session tables', () => {

@@ -22,24 +22,36 @@ const textOf = vi.fn((tx: Tx, stream: string) =>
 
 const command = commandOn(tables, events).forUser();
 const commands = {
-  append: command(t.string, (tx, stream) => {
-    say(tx, stream, '+');
-    return textOf(tx, stream);
-  }),
-  emit: command(t.string, (tx, stream) => say(tx, stream, '!')),
-  both: command(t.string, (tx) => textOf(tx, 'a') + textOf(tx, 'b')),
-  floor: command(t.string, (tx, stream) => tx.stream(stream).floor),
-  reject: command(t.string, (tx, stream) => {
-    throw new Rejection(textOf(tx, stream), 'as asked');
-  }),
-  catching: command(t.string, (tx, reaction) => {
-    try {
-      return textOf(tx, 'a');
-    } catch {
-      if (reaction === 'reject') throw new Rejection('Unreadable', 'the stream cannot be read');
-      return 'guessed';
-    }
-  }),
+  append: command(
+    t.string,
+    (tx, stream) => {
+      say(tx, stream, '+');
+      return textOf(tx, stream);
+    },
+    { allow: true },
+  ),
+  emit: command(t.string, (tx, stream) => say(tx, stream, '!'), { allow: true }),
+  both: command(t.string, (tx) => textOf(tx, 'a') + textOf(tx, 'b'), { allow: true }),
+  floor: command(t.string, (tx, stream) => tx.stream(stream).floor, { allow: true }),
+  reject: command(
+    t.string,
+    (tx, stream) => {
+      throw new Rejection(textOf(tx, stream), 'as asked');
+    },
+    { allow: true },
+  ),
+  catching: command(
+    t.string,
+    (tx, reaction) => {
+      try {
+        return textOf(tx, 'a');
+      } catch {
+        if (reaction === 'reject') throw new Rejection('Unreadable', 'the stream cannot be read');
+        return 'guessed';
+      }
+    },
+    { allow: true },
+  ),
 };
 type Sent = readonly [name: keyof typeof commands, input: string];
 

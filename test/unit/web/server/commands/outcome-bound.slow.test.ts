@@ -23,7 +23,7 @@ import { allowWarnings } from '../../../../support/assertions/warnings.js';
 
 allowWarnings('ErasureIncomplete', 'QuotaNearlyReached', 'QuotaReached');
 
-const commands = { ...bankCommands, fill: command(t.number, (_tx, length) => 'x'.repeat(length)) };
+const commands = { ...bankCommands, fill: command(t.number, (_tx, length) => 'x'.repeat(length), { allow: true }) };
 
 /** Three outcomes of `fill` reach it. */
 const LIMIT = 25_000;
@@ -146,8 +146,8 @@ describe('outcomeBytesPerUser', () => {
   it('holds for the processes of a shared log together', async () => {
     const medium = new BlockMedium();
     const log = () => sharedLog(() => Promise.resolve(medium.open()), { name: 'test', writers: 'many' });
-    await using one = await openStore({ tables: servedTables, log: log() });
-    await using other = await openStore({ tables: servedTables, log: log() });
+    await using one = await openStore({ tables: servedTables, log: log(), retain: 'all' });
+    await using other = await openStore({ tables: servedTables, log: log(), retain: 'all' });
     const [postToOne, postToOther] = [postTo(one), postTo(other)];
     await postToOther(withIds('a'));
     await one.sync();

@@ -23,11 +23,12 @@ const refuse = (_tx: unknown, { phone }: { phone: string }): never => {
   throw Object.assign(new Rejection('Abroad', 'too far', { phone }), { userMessage: `${phone} is abroad` });
 };
 const commands = {
-  echo: command(Call, echo, { personal }),
-  refuse: command(Call, refuse, { personal }),
-  omitted: command(Call, echo, { personal, omit: ['phone'] }),
-  own: command(Call, echo, { personal: { ...personal, key: (_input, user) => user.person } }),
+  echo: command(Call, echo, { allow: true, personal }),
+  refuse: command(Call, refuse, { allow: true, personal }),
+  omitted: command(Call, echo, { allow: true, personal, omit: ['phone'] }),
+  own: command(Call, echo, { allow: true, personal: { ...personal, key: (_input, user) => user.person } }),
   numeric: command(t.strict({ person: t.string, phone: t.number }), () => 0, {
+    allow: true,
     personal: { ...personal, fields: { phone: 0 } },
   }),
 };
@@ -39,7 +40,7 @@ async function served() {
   const medium = new BlockMedium();
   const time = { now: 0 };
   const log = () => sharedLog(() => Promise.resolve(medium.openErasable()), { name: 'test', writers: 'many' });
-  const open = () => openStore({ tables, log: log(), stateHash: true, clock: () => time.now });
+  const open = () => openStore({ tables, log: log(), retain: 'all', stateHash: true, clock: () => time.now });
   const store = await open();
   await store.transact((tx) => tx.people.insert({ id: 'ada', phone: 'unknown', age: 36 }));
   const post = poster(serve(store, { commands, record: true, authenticate }));

@@ -4,7 +4,10 @@ import { describe, expect, it } from 'vitest';
 import { command, servedBank } from '../../../../support/servers/served-bank.js';
 
 async function warningsOf(input: unknown, options: object = {}, record = true, codec: t.Mixed = t.unknown) {
-  const { post, errors } = servedBank({ commands: { act: command(codec, () => {}, options) }, record });
+  const { post, errors } = servedBank({
+    commands: { act: command(codec, () => {}, { allow: true, ...options }) },
+    record,
+  });
   await post({ commands: ['1', '2'].map((id) => ({ id, name: 'act', input })) });
   return errors;
 }

@@ -18,10 +18,10 @@ const refuse = (): never => {
   throw new Rejection('Closed', 'come back tomorrow');
 };
 const commands = {
-  declared: command(Weighing, refuse, { personal }),
-  computed: command(Weighing, refuse, { personal: { ...personal, key: ({ no }) => no } }),
-  undeclared: command(t.unknown, refuse),
-  feed: command(t.null, (tx) => void tx.people.update(1, { weight: 72 })),
+  declared: command(Weighing, refuse, { allow: true, personal }),
+  computed: command(Weighing, refuse, { allow: true, personal: { ...personal, key: ({ no }) => no } }),
+  undeclared: command(t.unknown, refuse, { allow: true }),
+  feed: command(t.null, (tx) => void tx.people.update(1, { weight: 72 }), { allow: true }),
 };
 const input = { no: 1, kg: 71, age: 36 };
 
@@ -42,6 +42,7 @@ async function afterErasure({ wire, user = { id: 'clerk' }, record = {}, later, 
     openStore({
       tables,
       log: sharedLog(() => Promise.resolve(medium.openErasable()), { name: 'test', writers: 'many' }),
+      retain: 'all',
       ...options,
     });
   await using first = await open();
@@ -54,7 +55,7 @@ async function afterErasure({ wire, user = { id: 'clerk' }, record = {}, later, 
   await using reader = await open(later);
   const stored = [...medium.blocks.values(), ...medium.values.values()].map((bytes) => new TextDecoder().decode(bytes));
   expect(stored.join().includes('Lovelace')).toBe(fields !== undefined);
-  return recordedCommand(await firstValueFrom(reader.changes({ from: 2 })))!;
+  return recordedCommand(await firstValueFrom(reader.changes({ from: 2, erasures: 'handled' })))!;
 }
 
 describe('an erasure', () => {

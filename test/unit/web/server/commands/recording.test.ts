@@ -68,9 +68,13 @@ describe('the option record', () => {
   });
 
   it('has the time and the seed with which a rejected handler ran', async () => {
-    const draw = command(t.null, (tx) => {
-      throw new Rejection('Lost', 'no luck', [tx.at, tx.random()]);
-    });
+    const draw = command(
+      t.null,
+      (tx) => {
+        throw new Rejection('Lost', 'no luck', [tx.at, tx.random()]);
+      },
+      { allow: true },
+    );
     let time = 0;
     const { store, post } = servedBank({ record: true, commands: { draw } }, { clock: () => ++time });
     await post({ id: '1', name: 'draw' });
@@ -85,6 +89,7 @@ describe('the option record', () => {
       openStore({
         tables: servedTables,
         log: sharedLog(() => Promise.resolve(medium.open()), { name: 'test', writers: 'many' }),
+        retain: 'all',
       });
     await using store = await openOne();
     await using other = await openOne();
@@ -111,12 +116,15 @@ describe('the option record', () => {
     [{}, { personal: { table: 'accounts', key: 'id', fields: { crad: 0 } } }, 'no field "crad"'],
     [{}, { omit: ['id'], personal: { table: 'accounts', key: 'id', fields: {} } }, 'erasure needs the key'],
   ])('refuses %j with %j', (options, ofCommand, message) => {
-    const one = command(t.strict({ id: t.string, card: t.strict({ pin: t.number }) }), () => 0, ofCommand as never);
+    const one = command(t.strict({ id: t.string, card: t.strict({ pin: t.number }) }), () => 0, {
+      allow: true,
+      ...ofCommand,
+    } as never);
     expect(() => servedBank({ record: true, commands: { one }, ...options })).toThrow(message);
   });
 
   it('refuses to omit a field of an input whose type is unknown', () => {
-    const one = command(t.unknown, () => 0, { omit: ['pin'] });
+    const one = command(t.unknown, () => 0, { allow: true, omit: ['pin'] });
     expect(() => servedBank({ record: true, commands: { one } })).toThrow('Its type must name it');
   });
 });
@@ -129,6 +137,7 @@ describe('the option omit', () => {
       for (const card of cards) card.label = String(card.pin);
     },
     {
+      allow: true,
       omit: ['cards.pin'],
       version: 2,
       upcasts: { 1: { codec: t.number, to: (pin: number) => ({ cards: [{ label: 'old', pin }] }) } },
@@ -156,7 +165,7 @@ describe('the option omit', () => {
     [['*.pin'], { a: { label: 'a' } }],
   ] as const)('accepts the paths %j', async (omit, input) => {
     const { record } = await run(
-      command(t.record(t.string, Card), () => 0, { omit }),
+      command(t.record(t.string, Card), () => 0, { allow: true, omit }),
       { input: { a: { label: 'a', pin: 1 } } },
     );
     expect([record.input, record.incomplete]).toEqual([input, 'omitted']);
@@ -165,19 +174,19 @@ describe('the option omit', () => {
 
 describe('a record that cannot be stored', () => {
   const unstorable = { input: undefined, incomplete: 'unstorable', outcome: { status: 'accepted' } };
-  const ignore = command(t.unknown, () => 0);
+  const ignore = command(t.unknown, () => 0, { allow: true });
 
   it('loses an input that is too large or too deep', async () => {
     expect((await run(ignore, { input: 'x'.repeat(2 ** 18) })).record).toMatchObject(unstorable);
     const to = (): unknown => JSON.parse('['.repeat(255) + ']'.repeat(255));
-    const deep = command(t.unknown, () => 0, { version: 2, upcasts: { 1: { codec: t.null, to } } });
+    const deep = command(t.unknown, () => 0, { allow: true, version: 2, upcasts: { 1: { codec: t.null, to } } });
     expect((await run(deep, {})).record).toMatchObject(unstorable);
   });
 
   it('is reported if the function of a key throws', async () => {
     const personal = { table: 'accounts', key: (): unknown => JSON.parse(''), fields: {} };
     const { record, errors } = await run(
-      command(t.strict({}), () => 0, { personal }),
+      command(t.strict({}), () => 0, { allow: true, personal }),
       { input: {} },
     );
     expect(record).toMatchObject(unstorable);
@@ -191,8 +200,9 @@ describe('a record that cannot be stored', () => {
         name: 'test',
         writers: 'many',
       }),
+      retain: 'all',
     });
-    const pop = command(t.array(t.string), (_tx, texts) => texts.pop()!.length);
+    const pop = command(t.array(t.string), (_tx, texts) => texts.pop()!.length, { allow: true });
     const post = poster(serve(store, { commands: { pop }, authenticate, record: true }));
     const sent = [2 ** 15, 1].map((length) => ({ name: 'pop', input: ['x'.repeat(length)] }));
     expect(results(await post(queue(1, sent)))).toEqual([2 ** 15, 1]);
@@ -212,11 +222,15 @@ describe('a record', () => {
     const delivery = gate();
     const effects = [mailsTo(() => delivery.passed)];
     const store = createStore({ tables: servedTables, events, effects, projections: [seen], streamsAsState: true });
-    const emit = commandOn(servedTables, events)(t.string, (tx) => {
-      tx.accounts.insert({ id: 'a', owner: 'ada', balance: 0 });
-      tx.emit('Opened', { id: 'a' }, { stream: 'a' });
-    });
-    const visible = { access: { accounts: { read: true } }, meta: ['command', 'memoirRecord'] };
+    const emit = commandOn(servedTables, events)(
+      t.string,
+      (tx) => {
+        tx.accounts.insert({ id: 'a', owner: 'ada', balance: 0 });
+        tx.emit('Opened', { id: 'a' }, { stream: 'a' });
+      },
+      { allow: true },
+    );
+    const visible = { access: { accounts: { read: true, past: true } }, meta: ['command', 'memoirRecord'] };
     const handler = serve(store, { commands: { emit }, authenticate, record: true, ...visible });
     await poster(handler)({ id: '1', name: 'emit', input: 'private' });
     expect(recordedCommand(store.batch(1))?.input).toBe('private');
@@ -230,7 +244,7 @@ describe('a record', () => {
   });
 
   it('counts toward the bytes of the window, but not toward the limit of its batch', async () => {
-    const commands = { ignore: command(t.string, () => undefined) };
+    const commands = { ignore: command(t.string, () => undefined, { allow: true }) };
     const { store, post } = servedBank(
       { record: true, commands },
       { keep: { bytes: 50_000 }, batchBytesMax: 5000, rowBytesMax: 1000 },

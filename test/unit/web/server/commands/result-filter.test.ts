@@ -20,14 +20,14 @@ import {
 type Body = (tx: Transaction<typeof deskTables>) => unknown;
 
 const query = queryOn(deskTables);
-const commandsOf = (body: Body) => ({ act: commandOn(deskTables)(t.null, body) });
+const commandsOf = (body: Body) => ({ act: commandOn(deskTables)(t.null, body, { allow: true }) });
 const act = (id = '1') => ({ id, name: 'act', input: null });
 const first: Body = (tx) => tx.tickets.get(1);
 const reject: Body = (tx) => {
   throw new Rejection('Taken', 'taken', { by: first(tx) });
 };
 
-function served(body: Body, options: object = { hideInResults: true }, store = deskStore()) {
+function served(body: Body, options: object = {}, store = deskStore()) {
   const { handler, errors } = servedDesk({ commands: commandsOf(body), ...options }, store);
   const send = async (id?: string, user = 'ada') =>
     (await poster(handler)(act(id), { authorization: `Bearer ${user}` })).body;
@@ -49,7 +49,7 @@ const ROWS: readonly (readonly [string, Body, unknown])[] = [
   ],
 ];
 
-describe('with hideInResults', () => {
+describe('by default', () => {
   it.each(ROWS)('hidden fields of %s are neither sent nor stored', async (_, body, value) => {
     const { send, stored, errors } = served(body);
     expect([(await send()).value, stored()?.value, errors]).toEqual([value, value, []]);
@@ -88,7 +88,7 @@ describe('with hideInResults', () => {
     });
   });
 
-  it('an outcome that was stored without the option is repeated without hidden fields', async () => {
+  it('an outcome that was stored with hideInResults: false is repeated without hidden fields', async () => {
     const store = deskStore();
     await served(first, { hideInResults: false }, store).send();
     expect(await served(first, undefined, store).send()).toEqual(
@@ -104,7 +104,7 @@ describe('with hideInResults', () => {
 
   it('a replay finds the same outcome', async () => {
     const store = deskStore();
-    await served((tx) => tx.tickets.update(1, { title: 'x' }), { hideInResults: true, record: true }, store).send();
+    await served((tx) => tx.tickets.update(1, { title: 'x' }), { record: true }, store).send();
     const commands = commandsOf((tx) => tx.tickets.update(1, { title: 'x' }));
     expect(await replay(store, { commands, onto: await store.fork({ at: 1 }) })).toMatchObject({ verdict: 'same' });
   });
@@ -113,26 +113,20 @@ describe('with hideInResults', () => {
     const commands = commandsOf((tx) => tx.projects.insert({ id: 'a', budget: 1 }));
     const fsm = createFsm({ tables: { ...deskTables, ...sessionTables() }, commands });
     const propose = (data: Uint8Array) => fsm.apply({ index: fsm.appliedIndex + 1, term: 1, data });
-    const post = poster(serve(fsm, { authenticate, commands, propose, access: deskAccess, hideInResults: true }));
+    const post = poster(serve(fsm, { authenticate, commands, propose, access: deskAccess }));
     for (const _ of [1, 2]) expect((await post(act())).body.value).toEqual({ id: 'a' });
   });
 });
 
-describe('without hideInResults', () => {
-  it.each([first, reject])('a row with a hidden field is sent, and reported once', async (body) => {
-    const { send, errors } = served(body, {});
-    for (const id of ['1', '2']) expect(JSON.stringify(await send(id))).toContain('"cost":7');
-    expect(errors).toMatchObject([{ reason: 'HiddenFieldReturned', table: 'tickets', path: 'commands.act' }]);
-  });
-
-  it('nothing is reported if the user may see the field, or if the option is false', async () => {
-    const [open, stated] = [served(first, {}), served(first, { hideInResults: false })];
-    await open.send('1', 'boss');
-    expect([(await stated.send()).value, open.errors, stated.errors]).toEqual([ticket(1), [], []]);
+describe('with hideInResults: false', () => {
+  it.each([first, reject])('a row with a hidden field is sent, and nothing is reported', async (body) => {
+    const { send, errors } = served(body, { hideInResults: false });
+    expect(JSON.stringify(await send())).toContain('"cost":7');
+    expect(errors).toEqual([]);
   });
 
   it('a command still returns its result if a `hide` rule throws', async () => {
-    const { send } = served(first, { access: { tickets: { read: true, hide: () => JSON.parse('') } } });
-    expect((await send()).value).toEqual(ticket(1));
+    const access = { tickets: { read: true, hide: () => JSON.parse('') } };
+    expect((await served(first, { access, hideInResults: false }).send()).value).toEqual(ticket(1));
   });
 });

@@ -16,7 +16,7 @@ const TRACE_ID = '4bf92f3577b34da6a3ce929d0e0e4736';
 const PARENT_ID = '00f067aa0ba902b7';
 const IDS = `${TRACE_ID}-${PARENT_ID}`;
 const traceparent = `00-${IDS}-01`;
-const commands = { traced: command(t.null, (_tx, _input, { trace }) => trace ?? {}) };
+const commands = { traced: command(t.null, (_tx, _input, { trace }) => trace ?? {}, { allow: true }) };
 const call = { id: '1', name: 'traced', input: null };
 
 /** The trace that a handler gets, which must also be in the batch. */

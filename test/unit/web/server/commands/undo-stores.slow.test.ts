@@ -31,7 +31,7 @@ function logOn(medium: BlockMedium, options = {}) {
 }
 
 async function openBoard(log: ReturnType<typeof logOn>, options = {}) {
-  const store = await openStore({ ...boardOptions, log });
+  const store = await openStore({ ...boardOptions, log, retain: 'all' });
   onTestFinished(() => store.close());
   return { store, ...serveBoard(store, options) };
 }
@@ -72,7 +72,7 @@ describe('random commands, undos and restarts agree with a model', () => {
     ['in a folder', () => ({ log: folderLog() })],
     ['in a folder with a synchronous writer', () => ({ log: folderLog(), sync: true })],
     ['in a folder with a small window', () => ({ log: folderLog(), ...small })],
-    ['on a shared log', () => ({ log: logOn(new BlockMedium()) })],
+    ['on a shared log', () => ({ log: logOn(new BlockMedium()), retain: 'all' })],
     ['on a shared log with a small window', () => ({ log: logOn(new BlockMedium()), ...small })],
   ])('%s', async (seed, optionsOf) => {
     const random = seededRandom(seed);

@@ -118,7 +118,9 @@ describe('memoir.undo and memoir.redo', () => {
   });
 
   it('can be overridden by application commands with the same names', async () => {
-    const { run } = servedBoard({ commands: { ...boardCommands, 'memoir.undo': command(t.null, () => 'own') } });
+    const { run } = servedBoard({
+      commands: { ...boardCommands, 'memoir.undo': command(t.null, () => 'own', { allow: true }) },
+    });
     expect(await run('ada', put('a', 'one'), undo)).toEqual([_, 'own']);
   });
 
@@ -159,8 +161,12 @@ describe('a conflict', () => {
 });
 
 describe('canUndo', () => {
-  const withOptions = (options: object) =>
-    servedBoard({ commands: { put: { ...boardCommands.put, options }, star: { ...boardCommands.star, options } } });
+  const withOptions = (given: object) => {
+    const options = { allow: true, ...given };
+    return servedBoard({
+      commands: { put: { ...boardCommands.put, options }, star: { ...boardCommands.star, options } },
+    });
+  };
 
   it('checks the present rights for undo and redo, before a conflict is looked for', async () => {
     const { store, run } = servedBoard();

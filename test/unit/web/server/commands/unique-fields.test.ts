@@ -21,7 +21,7 @@ const users = table(User, {
   },
 });
 const tables = { users, ...sessionTables() };
-const commands = { join: commandOn({ users })(User, (tx, user) => void tx.users.insert(user)) };
+const commands = { join: commandOn({ users })(User, (tx, user) => void tx.users.insert(user), { allow: true }) };
 const hide = ({ id }: { id: string }) => (id === 'boss' ? [] : (['email'] as const));
 const options = { commands, authenticate, access: { users: { read: true, hide } }, hideInResults: true };
 

@@ -32,7 +32,7 @@ async function readerOf(url: string, options: object = {}) {
   const medium = new BlockMedium();
   const openShared = async () => {
     const log = sharedLog(() => Promise.resolve(medium.open({ random: () => 1, delayMs: 0 })), { name: 'test' });
-    const store = await openStore({ tables: servedTables, log });
+    const store = await openStore({ tables: servedTables, log, retain: 'all' });
     onTestFinished(() => store.close());
     return store;
   };

@@ -19,10 +19,10 @@ const Values = t.strict({ at: date, data: bytes, pair: t.tuple([t.bigint, t.keyo
 const nothing = () => {};
 const commands = {
   ...bankCommands,
-  'plant tree': command(Tree, nothing),
-  'plant/tree': command(Folder, nothing, { version: 2 }),
-  values: command(Values, nothing),
-  dated: command(z.object({ at: z.date() }), nothing),
+  'plant tree': command(Tree, nothing, { allow: true }),
+  'plant/tree': command(Folder, nothing, { allow: true, version: 2 }),
+  values: command(Values, nothing, { allow: true }),
+  dated: command(z.object({ at: z.date() }), nothing, { allow: true }),
 };
 
 async function served() {

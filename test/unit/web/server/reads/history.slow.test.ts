@@ -81,7 +81,7 @@ describe('POST history', () => {
 
   it('is served by a state machine', async () => {
     const fsm = createFsm({ tables: bankTables, commands: bankCommands });
-    const handler = serve(fsm, { authenticate, access: { accounts: { read: true } } });
+    const handler = serve(fsm, { authenticate, access: { accounts: { read: true, past: true } } });
     expect(offsetsOf(await ask(handler, { table: 'accounts', key: 'a', limit: 1 }))).toEqual([[], false]);
   });
 
@@ -115,7 +115,9 @@ describe('POST history for a client of another release', () => {
   const day = { $date: 5 };
 
   function askWith(tables: Tables, changed: object = {}) {
-    const { handler, put } = deploy({ tasks }, task('one', 0), { access: { tasks: { read: true, hide: ['price'] } } });
+    const { handler, put } = deploy({ tasks }, task('one', 0), {
+      access: { tasks: { read: true, hide: ['price'], past: true } },
+    });
     put(task('two', 0));
     put(task('two', 1));
     const described = Object.entries(tables).map(([name, one]) => [name, { ...describeTable(name, one), ...changed }]);

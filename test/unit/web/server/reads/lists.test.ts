@@ -31,14 +31,20 @@ describe('a served list', () => {
     );
     const n = store.now().tickets.size;
     store.transact((tx) => tx.tickets.delete(10));
-    const { ask } = servedDesk({ access: { tickets: { read: true } }, limits: { workPerQuery: 20 } }, store).as('ada');
+    const { ask } = servedDesk(
+      { access: { tickets: { read: true, past: true } }, limits: { workPerQuery: 20 } },
+      store,
+    ).as('ada');
     expect(await ask({ from: 'tickets', measures: { n: 'count' } }, at)).toMatchObject({ result: { n } });
   });
 
   it('charges rows that `offset` skips to workPerQuery', async () => {
     const store = deskStore();
     store.transact((tx) => Array.from({ length: 30 }, (_, i) => tx.tickets.insert(ticket(10 + i))));
-    const { ask } = servedDesk({ access: { tickets: { read: true } }, limits: { workPerQuery: 20 } }, store).as('ada');
+    const { ask } = servedDesk(
+      { access: { tickets: { read: true, past: true } }, limits: { workPerQuery: 20 } },
+      store,
+    ).as('ada');
     expect(await ask({ from: 'tickets', offset: 3, limit: 1 })).toMatchObject({ result: [{ id: 10 }] });
     expect(await ask({ from: 'tickets', offset: 25, limit: 1 })).toMatchObject({ limit: { name: 'workPerQuery' } });
   });

@@ -47,7 +47,7 @@ describe('an erasure', () => {
   });
 
   it('does not reveal the keys of rows that were hidden because of the erased row', async () => {
-    const access = { notes: { read: { $hasNo: { ticket: { title: EMAIL } } } } };
+    const access = { notes: { read: { $hasNo: { ticket: { title: EMAIL } } }, past: true } };
     const { store, as } = servedDesk({ access }, deskStore({}, EMAIL));
     store.transact((tx) => [1, 2].map((id) => tx.notes.insert({ id, ticket: id, author: 'bob', shared: true })));
     const lines = await as('ada').follow('changes');
@@ -163,15 +163,16 @@ describe('GET changes and events', () => {
 
 it('a stream ends if a state machine is restored to an earlier state, even within the same lineage', async () => {
   const tables = { notes: table(t.strict({ id: t.string }), { primaryKey: 'id' }) };
-  const commands = { add: commandOn(tables)(t.string, (tx, id) => void tx.notes.put({ id })) };
+  const commands = { add: commandOn(tables)(t.string, (tx, id) => void tx.notes.put({ id }), { allow: true }) };
   const fsm = createFsm({ tables, commands, lineage: 'notes' });
   const add = (index: number, id: string) => fsm.apply({ index, term: 1, data: fsm.encode('add', id, { at: index }) });
   add(1, 'kept');
   const parts = [];
   for await (const part of fsm.snapshot().persist()) parts.push(part);
-  const lines = await callerOf(serve(fsm, { authenticate, access: { notes: { read: true } } }), 'ada').follow(
-    'changes',
-  );
+  const lines = await callerOf(
+    serve(fsm, { authenticate, access: { notes: { read: true, past: true } } }),
+    'ada',
+  ).follow('changes');
   add(2, 'lost');
   expect([(await lines.next()).type, (await lines.next()).position.offset]).toEqual(['heartbeat', 2]);
   await fsm.restore(concatBytes(parts));
@@ -189,7 +190,7 @@ describe('a shared log', () => {
       await store.transact((tx) => [tx.notes.put({ id: 1, owner }), tx.notes.put({ id: 2, owner: 'ada' })]);
     await store.transact((tx) => [tx.notes.delete(1), tx.notes.delete(2)]);
     for (let i = 0; i < 30; i++) await store.transact((tx) => tx.notes.put({ id: 3, owner: `${i}` }));
-    const handler = serve(store, { authenticate, access: { notes: { read: { owner: 'ada' } } } });
+    const handler = serve(store, { authenticate, access: { notes: { read: { owner: 'ada' }, past: true } } });
     onTestFinished(() => handler.close());
     const { ask, read, follow } = callerOf(handler, 'ada');
     expect((await ask({ from: 'notes', select: ['id'] }, 1)).result).toEqual([{ id: 2 }]);

@@ -16,8 +16,8 @@ const events = { Paid: z.object({}) };
 const payer = decider({ initialState: () => 0, evolve: (n: number) => n, decide: () => [] });
 const command = commandOn({ ...tables, copies }, events);
 const commands = {
-  pay: command(z.null(), (tx) => void decideOn(tx as never, 's', payer, undefined)),
-  count: command(z.null(), (tx) => tx.copies.size),
+  pay: command(z.null(), (tx) => void decideOn(tx as never, 's', payer, undefined), { allow: true }),
+  count: command(z.null(), (tx) => tx.copies.size, { allow: true }),
 };
 
 const withVersion = (version: number) => ({

@@ -39,6 +39,18 @@ function desk(count: number, limits: object = {}, options: object = {}, title = 
   return { ...served, write, bytes };
 }
 
+/** Like `desk`, but served through a wrapper that hides how the store loads parts of its past. */
+function wrappedDesk(count: number, limits: object, options: object) {
+  const { store, write } = desk(count, {}, options);
+  const wrapper = new Proxy(store, {
+    get(_, name) {
+      const member: unknown = name === PAST ? undefined : Reflect.get(store, name);
+      return typeof member === 'function' ? (member.bind(store) as unknown) : member;
+    },
+  });
+  return { ...servedDesk({ limits: { msPerQuery: Infinity, ...limits } }, wrapper), store, write };
+}
+
 /** The number of turns of the event loop until a promise has settled. */
 async function turnsUntil(promise: Promise<unknown>): Promise<number> {
   let turns = 0;
@@ -210,7 +222,7 @@ describe('memory', () => {
     const store = createStore({ tables: { wide }, mode: 'production' });
     store.transact((tx) => range(500).map((i) => tx.wide.insert(Object.fromEntries(names.map((name) => [name, i])))));
     const { ask } = callerOf(
-      serve(store, { authenticate, access: { wide: { read: true } }, limits: { memoryPerUser: 3 * MB } }),
+      serve(store, { authenticate, access: { wide: { read: true, past: true } }, limits: { memoryPerUser: 3 * MB } }),
       'ada',
     );
     expect((await ask({ from: 'wide' })).result).toHaveLength(500);
@@ -262,8 +274,7 @@ describe('memory', () => {
   it('for the rebuilt state of a wrapped store is charged, and one state is rebuilt at a time', async () => {
     useSteppingClock(() => 0.1);
     const options = { history: { batches: 1, checkpointEvery: 1 } };
-    const { as, store, write } = desk(2000, {}, options);
-    Object.defineProperty(store, PAST, { value: undefined });
+    const { as, store, write } = wrappedDesk(2000, {}, options);
     for (const text of 'abc') write(text);
     await expect.poll(() => store.stats().history.from).toBeGreaterThan(3);
     const asOfAsync = store.asOfAsync.bind(store);
@@ -278,8 +289,7 @@ describe('memory', () => {
       [1, 1, 1],
       [1, 1, 1],
     ]);
-    const small = desk(2000, { memoryPerUser: 100_000 }, options);
-    Object.defineProperty(small.store, PAST, { value: undefined });
+    const small = wrappedDesk(2000, { memoryPerUser: 100_000 }, options);
     for (const text of 'abc') small.write(text);
     await expect.poll(() => small.store.stats().history.from).toBeGreaterThan(2);
     expect(await small.as('ada').ask(FIRST, 2)).toMatchObject(exceeds('memoryPerUser', 413));

@@ -51,7 +51,7 @@ function forgetful(count: number, options: object = {}) {
 }
 
 it('reads only the batches of the tables of a query, and charges only for those', async () => {
-  const access = { notes: { read: true }, tickets: { read: true } };
+  const access = { notes: { read: true, past: true }, tickets: { read: true, past: true } };
   const { as, errors } = servedDesk({ access, ...limitsOf(100_000) }, await reopened());
   const decode = vi.spyOn(BatchDecoder.prototype, 'decode');
   onTestFinished(() => decode.mockRestore());

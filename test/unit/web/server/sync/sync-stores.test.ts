@@ -37,7 +37,7 @@ describe('the sync stream of', () => {
   });
 
   it('a state machine sends rows together with the sequence number of the last applied command', async () => {
-    const commands = { add: commandOn(tables)(t.number, (tx, id) => void tx.files.insert(file(id))) };
+    const commands = { add: commandOn(tables)(t.number, (tx, id) => void tx.files.insert(file(id)), { allow: true }) };
     using fsm = createFsm({ tables: { ...tables, ...sessionTables() }, commands, lineage: 'files' });
     let index = 0;
     const propose = (data: Uint8Array) => fsm.apply({ index: ++index, term: 1, data });

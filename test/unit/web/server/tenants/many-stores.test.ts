@@ -68,13 +68,13 @@ it('runs a command while it drains, also if storeOf is pending and the store is 
   expect(await stores.use('a', (store) => [...store.now().notes.scan()])).toEqual([{ id: 'late' }]);
 });
 
-it('warns once of a hidden field in a result, whatever the store', async () => {
+it('removes a hidden field from a result, whatever the store', async () => {
   const cards = table(t.strict({ id: t.string, cost: t.number }), { primaryKey: 'id' });
-  const add = commandOn({ cards })(t.string, (tx, id) => tx.cards.insert({ id, cost: 1 }));
+  const add = commandOn({ cards })(t.string, (tx, id) => tx.cards.insert({ id, cost: 1 }), { allow: true });
   const access = { cards: { read: true, hide: ['cost'] } };
   const { a, b, errors } = await setUp({ commands: { add }, access } as never, { ...teamTables, cards });
-  for (const one of [a, b]) await one.add('1');
-  expect(errors).toMatchObject([{ reason: 'HiddenFieldReturned', table: 'cards' }]);
+  for (const one of [a, b]) expect(await (await one.add('1')).json()).toHaveProperty('value', { id: '1' });
+  expect(errors).toEqual([]);
 });
 
 it('creates a store only if createStore allows it', async () => {

@@ -19,27 +19,27 @@ const contentOf = (dir: string, names = readdirSync(dir)) =>
 
 const logIn = (dir: string) => fileLog({ dir, fsync: 'never', segmentBytes: 1, isCopy: false });
 
-it('leaves a folder of 0.8 untouched if the edition refuses the options', async () => {
+it('leaves a folder of 0.8 untouched if a required option is missing', async () => {
   const dir = folderOf08();
   const before = contentOf(dir);
-  const opening = openStore({ ...shop(() => undefined), edition: 2027, log: logIn(dir) });
+  const opening = openStore({ ...shop(() => undefined), log: logIn(dir) });
   await expect(opening).rejects.toMatchObject({ code: 'DefinitionInvalid', path: 'retain' });
   expect(contentOf(dir)).toEqual(before);
 });
 
-it('adopts the edition on a folder of 0.8 with all its history, and rolls back', async () => {
+it('opens a folder of 0.8 with all its history, and continues it', async () => {
   const dir = folderOf08();
   const segments = readdirSync(dir).filter((name) => name.startsWith('log-'));
   const before = contentOf(dir, segments);
   const mailed: number[] = [];
   const options = { ...shop((id) => void mailed.push(id)), retain: 'all' } as const;
 
-  const adopted = await openStore({ ...options, edition: 2027, log: logIn(dir) });
-  const { lineage } = adopted;
-  expect(adopted.head).toBe(4);
-  await adopted.transact(() => undefined, { id: 'empty' });
-  await adopted.saveSnapshot();
-  await adopted.close();
+  const first = await openStore({ ...options, log: logIn(dir) });
+  const { lineage } = first;
+  expect(first.head).toBe(4);
+  await first.transact(() => undefined, { id: 'empty' });
+  await first.saveSnapshot();
+  await first.close();
   expect(contentOf(dir, segments)).toEqual(before);
 
   await using store = await openStore({ ...options, log: logIn(dir) });
@@ -47,7 +47,7 @@ it('adopts the edition on a folder of 0.8 with all its history, and rolls back',
   expect((await store.historyAsync('orders', 1, { from: 1 })).map(({ offset }) => offset)).toEqual([1, 4]);
   expect(await store.transact(() => undefined, { id: 'empty' })).toMatchObject({ repeated: true, offset: 5 });
   await store.transact((tx) => {
-    tx.orders.update(2, { note: undefined });
+    tx.orders.update(2, ({ id }) => ({ id }));
     tx.emit('Placed', { id: 2 });
   });
   await expect.poll(() => mailed).toEqual([2]);

@@ -25,7 +25,6 @@ import { BlockMedium } from '../../../support/logs/memory-block-store.js';
 const tables = { users: table(t.strict({ id: t.string, mail: t.string }), { primaryKey: 'id' }) };
 const events = { Mailed: t.strict({ to: t.string }) };
 const mails = [effects({ name: 'mails', events, on: { Mailed: () => Promise.resolve() } })];
-const safe = { edition: 2027, tables } as const;
 const keep = { batches: 5 };
 
 const newDir = (): string => join(testFolder(), 'data');
@@ -38,63 +37,59 @@ const refusalOf = (path: string, wayOut: string) => ({
 describe.each([
   [
     'openStore',
-    (dir: string, ofLog: object, more: object) => openStore({ ...safe, ...more, log: fileLog({ dir, ...ofLog }) }),
+    (dir: string, ofLog: object, more: object) => openStore({ tables, ...more, log: fileLog({ dir, ...ofLog }) }),
   ],
   [
     'openStores',
-    (dir: string, ofLog: object, more: object) => openStores({ ...safe, ...more, logs: fileLogs({ dir, ...ofLog }) }),
+    (dir: string, ofLog: object, more: object) => openStores({ tables, ...more, logs: fileLogs({ dir, ...ofLog }) }),
   ],
-])('%s with the edition', (_, open) => {
+])('%s', (_, open) => {
   it.each([
     ['keep on the store', {}, { keep }, refusalOf('retain', "retain: 'all'")],
-    ['keep on the log', { keep }, {}, refusalOf('retain', 'requireRetain: false')],
-    ['effects without environment', {}, { events, effects: mails }, refusalOf('environment', 'requireEnvironment')],
-    ["drop: 'all'", {}, { drop: 'all' }, refusalOf('drop', 'requireDropList: false')],
+    ['keep on the log', { keep }, {}, refusalOf('retain', "retain: 'all'")],
+    [
+      'effects without environment',
+      {},
+      { events, effects: mails },
+      refusalOf('environment', "environment: 'production'"),
+    ],
+    ["drop: 'all'", {}, { drop: 'all' }, refusalOf('drop', 'List the names')],
   ])('refuses %s before it creates the folder', async (_title, ofLog, more, refusal) => {
     const dir = newDir();
     await expect(open(dir, ofLog, more)).rejects.toMatchObject(refusal);
     expect(existsSync(dir)).toBe(false);
   });
 
-  it.each([
-    { keep: 'all' },
-    { keep, retain: 'all', events, effects: mails, environment: 'test', drop: ['notes'] },
-    {
-      keep,
-      events,
-      effects: mails,
-      drop: 'all',
-      requireRetain: false,
-      requireEnvironment: false,
-      requireDropList: false,
+  it.each([{ keep: 'all' }, { keep, retain: 'all', events, effects: mails, environment: 'test', drop: ['notes'] }])(
+    'opens if each rule is met, and so does a reader without those options',
+    async (more) => {
+      const dir = newDir();
+      await (await open(dir, { keep }, more)).close();
+      const reader = await open(dir, { keep }, { keep, events, effects: mails, readOnly: true });
+      await expect(reader.close()).resolves.toBeUndefined();
     },
-  ])('opens if each rule is met or turned off, and so does a reader without those options', async (more) => {
-    const dir = newDir();
-    await (await open(dir, { keep }, more)).close();
-    const reader = await open(dir, { keep }, { keep, events, effects: mails, readOnly: true });
-    await expect(reader.close()).resolves.toBeUndefined();
-  });
+  );
 });
 
-describe('requireRetain', () => {
+describe('retain', () => {
   // The refusal comes before any connection, and `join` is replaced so that a test cannot make one.
   it.each([
     ['etcd', () => etcdLog({ endpoints: ['http://etcd.invalid'], name: 'shop' })],
     ['JetStream', () => jetstreamLog({ servers: ['nats.invalid'], name: 'shop' })],
-  ])('refuses %s without retain', async (_, plan) => {
+  ])('is required for %s', async (_, plan) => {
     const log = { ...plan(), join: () => Promise.reject(new Error('connects')) } as LogPlan;
-    await expect(openStore({ ...safe, log })).rejects.toMatchObject(refusalOf('retain', 'last 100000 batches'));
-    await expect(openStore({ ...safe, log, retain: 'all' })).rejects.toThrow('connects');
+    await expect(openStore({ tables, log })).rejects.toMatchObject(refusalOf('retain', 'is required for this log'));
+    await expect(openStore({ tables, log, retain: 'all' })).rejects.toThrow('connects');
   });
 
-  it('refuses a custom shared log with a default limit, before it appends a block', async () => {
+  it('is required for a custom shared log that does not hold all history, before a block is appended', async () => {
     const medium = new BlockMedium();
     const log = sharedLog(() => Promise.resolve(medium.open()), { name: 'shop' });
-    await expect(openStore({ ...safe, log })).rejects.toMatchObject({ path: 'retain' });
+    await expect(openStore({ tables, log })).rejects.toMatchObject({ path: 'retain' });
     expect(medium.last).toBe(0);
     const unlimited = Object.assign(medium.open(), { history: 'all' } as const);
     await using store = await openStore({
-      ...safe,
+      tables,
       log: sharedLog(() => Promise.resolve(unlimited), { name: 'shop' }),
     });
     expect(store.head).toBe(0);
@@ -102,16 +97,16 @@ describe('requireRetain', () => {
 
   it('is checked by planRelease, and not in memory', async () => {
     const log = fileLog({ dir: testFolder() });
-    await expect(planRelease({ ...safe, keep, log })).rejects.toMatchObject({ path: 'retain' });
-    expect(createStore({ ...safe, keep }).head).toBe(0);
+    await expect(planRelease({ tables, keep, log })).rejects.toMatchObject({ path: 'retain' });
+    expect(createStore({ tables, keep }).head).toBe(0);
   });
 });
 
 it('requires an environment for the mirror of a stored log, also of a reader, but not of a fork', async () => {
   const log = fileLog({ dir: newDir() });
-  await using store = await openStore({ ...safe, log });
-  await using reader = await openStore({ ...safe, log, readOnly: true });
-  await using named = await openStore({ ...safe, log, readOnly: true, environment: 'test' });
+  await using store = await openStore({ tables, log });
+  await using reader = await openStore({ tables, log, readOnly: true });
+  await using named = await openStore({ tables, log, readOnly: true, environment: 'test' });
   using fork = await store.fork();
   const start = (source: object) => () => mirror(source as never, { tables: ['users'] });
   for (const source of [store, reader]) expect(start(source)).toThrow('environment: is required for a mirror');
@@ -119,10 +114,10 @@ it('requires an environment for the mirror of a stored log, also of a reader, bu
   for (const source of [named, fork]) expect(start(source)).toThrow('give either `postgres` or `sqlite`');
 });
 
-describe('requirePersonal', () => {
+describe('personal', () => {
   function storeWith(options: object) {
     const store = createStore({
-      ...safe,
+      tables,
       events: { ...events, Tick: event(t.strict({}), { personal: [] }) },
       ...options,
     });
@@ -131,17 +126,18 @@ describe('requirePersonal', () => {
   }
   const ada = { table: 'users', key: 'ada' } as const;
 
-  it.each([false, true])('refuses an erasure, and names the undeclared events (dryRun: %s)', async (dryRun) => {
-    const store = storeWith({});
-    const refusal = refusalOf('events.Mailed.personal', 'the events Mailed and');
-    await expect(store.erase(ada, { dryRun })).rejects.toMatchObject(refusal);
-    expect([store.head, store.now().users.size]).toEqual([1, 1]);
-  });
-
-  it.each([{ events: { Mailed: event(events.Mailed, { personal: [] }) } }, { requirePersonal: false }])(
-    'erases if all events are declared, or if it is turned off',
-    async (options) => {
-      expect(await storeWith(options).erase(ada)).toMatchObject({ offset: 2, isComplete: true });
+  it.each([false, true])(
+    'is required by an erasure, which names the undeclared events (dryRun: %s)',
+    async (dryRun) => {
+      const store = storeWith({});
+      const refusal = refusalOf('events.Mailed.personal', 'the events Mailed.');
+      await expect(store.erase(ada, { dryRun })).rejects.toMatchObject(refusal);
+      expect([store.head, store.now().users.size]).toEqual([1, 1]);
     },
   );
+
+  it('lets an erasure run if all events have it', async () => {
+    const store = storeWith({ events: { Mailed: event(events.Mailed, { personal: [] }) } });
+    expect(await store.erase(ada)).toMatchObject({ offset: 2, isComplete: true });
+  });
 });
