@@ -131,13 +131,7 @@ export const SUBJECTS = {
     needs: ['chromium'],
     steps: [
       'fast_compilers',
-      slow(
-        'test/unit/codecs/',
-        'test/property/codecs/',
-        'test/type-budget.',
-        'test/required-brands.',
-        'test/completions.',
-      ),
+      slow('test/unit/codecs/', 'test/property/codecs/', 'test/type-budget.', 'test/completions.'),
       // The parts that generate code, and those that read and write bytes. The stage `hosts` runs the rest.
       `on_newest tests csp test/{unit,property}/codecs/{avro,json,shapes,values}/ test/unit/core/core-store \
         test/unit/{codecs/standard-schema/compile-zod,engine/tables/row-prefetch,query/group-keys} \
@@ -372,12 +366,11 @@ export const NIGHTLY = {
   },
   previous: {
     covers: ['test/previous-release/'],
-    needs: ['servers', 'browsers', 'use_compose'],
+    needs: ['servers'],
     steps: [
       'pack',
+      suite('on_lts tests', ['previous'])('test/previous-release/'),
       suite('on_lts tests', ['mixed'])('test/previous-release/mixed/'),
-      'on_lts step npm run -s test:previous -- "$tarball"', // a cluster test of 0.8 does not start on the oldest Node
-      cluster('test/cluster/earlier-starter.'),
     ],
   },
 };

@@ -3,10 +3,9 @@ import { join } from 'node:path';
 import * as t from 'io-ts';
 import { openStore, table } from 'memoir';
 import { fileLog } from 'memoir/log/file';
-import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { describe, expect, it } from 'vitest';
 
 import { testFolder } from '../../test/support/folders/temporary-folders.js';
-import { Source } from '../src/data/source.js';
 import { memoir, valuesIn } from './support/memoir.js';
 
 const COUNT = 'select count(*) as n from tickets';
@@ -91,12 +90,5 @@ describe('memoir sql --every', () => {
   ])('refuses: %s', async (message, options) => {
     const { code, out, err } = await memoir('sql', await folder(), 'select sum(id) from tickets', ...options);
     expect({ code, out, err }).toEqual({ code: 2, out: '', err: expect.stringContaining(message) });
-  });
-
-  it('refuses a copy of memoir without timelines', async () => {
-    const hasTimeline = vi.spyOn(Source.prototype, 'hasTimeline', 'get').mockReturnValue(false);
-    onTestFinished(() => hasTimeline.mockRestore());
-    const { code, err } = await memoir('sql', await folder(), COUNT, '--every', '1d');
-    expect([code, err]).toEqual([2, expect.stringContaining('too old for --every: leave out --definitions')]);
   });
 });

@@ -1,9 +1,7 @@
 import * as t from 'io-ts';
-import { createStore, describeSchema, table } from 'memoir';
+import { createStore, table } from 'memoir';
 import { describe, expect, it } from 'vitest';
 
-import { parseSchema } from '../src/data/schema.js';
-import { prepare } from '../src/sql/prepare.js';
 import { sqlOn } from './support/shop-store.js';
 
 const SIZE = 3000;
@@ -123,10 +121,5 @@ describe("SQL on the views of a program's own copy of memoir", () => {
     people.transact((tx) => [1, 2].forEach((id) => tx.people.insert({ id, name: 'a' })));
     const range = { gt: ['a', 1], [Symbol.for('memoir.withPrimaryKey')]: true };
     expect([...people.now().people.scan('byName', range as never)]).toEqual([{ id: 2, name: 'a' }]);
-  });
-
-  it('says what to do if that copy has no planner', async () => {
-    const prepared = await prepare('select * from people', parseSchema(describeSchema({ tables })).tables);
-    expect(() => prepared.rows({ people: { size: 0 } })).toThrow('too old for SQL: leave out --definitions');
   });
 });

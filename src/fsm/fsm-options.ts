@@ -1,6 +1,6 @@
 import type { Commands, RecordingOptions } from '../commands/command-types.js';
-import type { EventSchemas, NoEvents, OutcomeRule, Tables } from '../core/facade.js';
-import type { Projection, Sampling, StoreOptions, TablesOf } from '../store/facade.js';
+import type { EventSchemas, NoEvents, Tables } from '../core/facade.js';
+import type { PreviousOptions, Projection, Sampling, StoreOptions, TablesOf } from '../store/facade.js';
 import type { OnInvalid } from './entry-applier.js';
 
 /** Options of a state machine: those of a store, and commands. */
@@ -11,8 +11,6 @@ export interface FsmOptions<
   P extends readonly Projection[] = readonly [],
 > extends Omit<
   StoreOptions<S, E>,
-  | 'edition'
-  | OutcomeRule
   | 'clock'
   | 'snapshot'
   | 'stateHash'
@@ -36,6 +34,8 @@ export interface FsmOptions<
    * What to do with an unknown or invalid command: `halt` or `skip`. Use the same value on all nodes. Default: `halt`.
    */
   readonly onInvalid?: OnInvalid;
+  /** The options with which memoir 0.12 or earlier applied the entries before the switch. Default: none. */
+  readonly previous?: PreviousOptions;
   /** Treats a gap between indexes as an error, for logs that deliver every entry. Default: false. */
   readonly contiguous?: boolean;
   /** Runs every nth command and fold twice, and halts with `ImpureFold` if the results differ. Default: no check. */
@@ -46,7 +46,7 @@ export interface FsmOptions<
 
 /** The options of any state machine. Only a node's machine accepts those that `FsmOptions` lacks. */
 export type AnyFsmOptions = FsmOptions<Tables, Commands<Tables, EventSchemas>, EventSchemas, readonly Projection[]> &
-  Pick<StoreOptions<Tables, EventSchemas>, 'effects' | 'edition' | OutcomeRule> & {
+  Pick<StoreOptions<Tables, EventSchemas>, 'effects'> & {
     readonly skipBackfill?: readonly string[];
     readonly record?: boolean | RecordingOptions;
     readonly rebuild?: 'online';

@@ -1,17 +1,19 @@
 import type { AnyCommand } from '../commands/command-types.js';
 import {
+  CURRENT_RULES,
   json,
   MemoirError,
-  OUTCOME_RULES,
-  OUTCOME_RULES_OFF,
   outsideSharedGuard,
   show,
   type Abort,
   type EventSchemas,
+  type OutcomeRules,
   type Tables,
 } from '../core/facade.js';
 import {
+  DROP_UNDEFINED,
   MACHINE,
+  refuseDropAll,
   WriteSets,
   type MachineSettings,
   type MachineSetup,
@@ -23,6 +25,7 @@ import type { AnyFsmOptions } from './fsm-options.js';
 import { EntryApplier } from './entry-applier.js';
 import { EntryRecorder } from './entry-recorder.js';
 import { OUTBOX, outboxCommand } from './outbox-command.js';
+import { checkPreviousOptions } from './previous-options.js';
 import { ReplicatedFsm } from './replicated-fsm.js';
 import { RETRY_TIMER, retryTimerCommand } from './retry-timer-command.js';
 import { SETUP_COMMANDS, setupCommands } from './setup.js';
@@ -31,7 +34,10 @@ import { WRITE_SET, writeSetCommand } from './write-set-command.js';
 /** The hidden option that passes the release number to a node's machine. */
 export const RELEASE = Symbol('memoir.release');
 
-type MachineOptions = AnyFsmOptions & { readonly [RELEASE]?: number };
+/** The hidden option that passes the recorded rules of a release, if those are not the current ones. */
+export const OLD_RULES = Symbol('memoir.oldRules');
+
+export type MachineOptions = AnyFsmOptions & { readonly [RELEASE]?: number; readonly [OLD_RULES]?: OutcomeRules };
 
 /** The services that a node provides to its machine. */
 export interface Hosting {
@@ -53,14 +59,18 @@ export interface MachinePlan {
 /** @throws `DefinitionInvalid` */
 export function planMachine(options: MachineOptions, hosting: Hosting | undefined): MachinePlan {
   checkOptions(options, hosting !== undefined);
-  const { commands, effects, skipBackfill, rebuild, record = false, onInvalid, contiguous, ...rest } = options;
+  const { commands, effects, skipBackfill, rebuild, record, onInvalid, contiguous, previous, ...rest } = options;
   const isActive = hosting?.isActive === true;
+  const development = options.mode !== 'production';
+  const unrecorded = { ...checkPreviousOptions(previous), development };
   let now = 0;
   let attached: MachineSetup | undefined;
   const guard = new CommandGuard();
   const machine: MachineSettings = {
     ...hostingSettings(options, hosting),
     halt: guard.halt.bind(guard),
+    rules: isActive ? (options[OLD_RULES] ?? CURRENT_RULES) : { ...CURRENT_RULES },
+    unrecordedRules: isActive ? undefined : unrecorded,
     skipBackfill,
     rebuild: isActive ? rebuild : undefined,
     watchesPurity: true,
@@ -68,13 +78,9 @@ export function planMachine(options: MachineOptions, hosting: Hosting | undefine
   };
   const storeOptions = {
     idWindow: 1,
-    // Unknown tables are dropped, or a restored node would differ from one that has applied all entries.
-    drop: 'all',
+    drop: DROP_UNDEFINED,
     ...rest,
-    ...(options.drop === undefined && { requireDropList: false }),
     ...(isActive && effects !== undefined && { effects }),
-    // Entries from before the first release keep the outcomes that `createFsm` gave them.
-    ...(!isActive && OUTCOME_RULES_OFF),
     ...unguardedOnError(options),
     stateHash: options.stateHash ?? true,
     clock: () => now,
@@ -86,24 +92,20 @@ export function planMachine(options: MachineOptions, hosting: Hosting | undefine
     const setup = attached!;
     const setTime = (at: number): void => void (now = at);
     const writeSets = hosting && new WriteSets(store, setTime);
-    const ofNode = hosting && {
-      [OUTBOX]: outboxCommand(),
-      [WRITE_SET]: writeSetCommand(),
-      [RETRY_TIMER]: retryTimerCommand(setup),
-    };
     const own = commands as Readonly<Record<string, AnyCommand>>;
-    const all = { ...own, ...setupCommands(setup), ...ofNode };
+    const all = { ...own, ...setupCommands(setup), ...(hosting && nodeCommands(setup)) };
     const applier = new EntryApplier({
       store,
       guard,
       setup,
       commands: new Map(Object.entries(all)),
       codec: options.codec ?? json,
-      recorder: isActive && record !== false ? new EntryRecorder(own, record, setup.hosted) : undefined,
+      recorder:
+        isActive && record !== undefined && record !== false ? new EntryRecorder(own, record, setup.hosted) : undefined,
       onInvalid: onInvalid ?? 'halt',
       hasSameInputs: isActive,
       contiguous: contiguous ?? false,
-      development: options.mode !== 'production',
+      development,
       purityWatch: setup.hosted.purityWatch,
       purityCheckEvery: options.checkPurity?.every ?? 0,
       setTime,
@@ -112,6 +114,10 @@ export function planMachine(options: MachineOptions, hosting: Hosting | undefine
     return new ReplicatedFsm({ store, applier, guard, setup, writeSets, commandNames: Object.keys(commands) });
   };
   return { storeOptions, complete };
+}
+
+function nodeCommands(setup: MachineSetup) {
+  return { [OUTBOX]: outboxCommand(), [WRITE_SET]: writeSetCommand(), [RETRY_TIMER]: retryTimerCommand(setup) };
 }
 
 /** Warnings are delivered between the entries of a group, which share one purity guard. */
@@ -123,7 +129,7 @@ function unguardedOnError({ onError }: MachineOptions): Pick<MachineOptions, 'on
 function hostingSettings(
   options: MachineOptions,
   hosting: Hosting | undefined,
-): Omit<MachineSettings, 'halt' | 'attach'> {
+): Omit<MachineSettings, 'halt' | 'attach' | 'rules'> {
   const isActive = hosting?.isActive === true;
   return {
     // Use a fixed lineage in page tokens until a release is active, since each node has its own random one.
@@ -148,18 +154,12 @@ const REFUSED: Readonly<Record<string, string>> = {
   environment: 'option environment: leave it out',
   skipBackfill: 'option skipBackfill, because each node would start at another entry: use openNode',
   rebuild: 'option rebuild, because each node would finish the build at another entry: use openNode',
-  ...Object.fromEntries(
-    ['edition', ...OUTCOME_RULES].map((name) => [
-      name,
-      `option ${name}, because old entries would get new outcomes: use openNode, where it is part of a release`,
-    ]),
-  ),
   upgrades:
     'option upgrades: keep the old tables until a command has moved their rows, at the same entry on every node',
 };
 
 /** The options in `REFUSED` that a node does accept. */
-const OF_NODES = ['effects', 'environment', 'record', 'skipBackfill', 'rebuild', 'edition', ...OUTCOME_RULES];
+const OF_NODES = ['effects', 'environment', 'record', 'skipBackfill', 'rebuild'];
 
 export function isRefusedOption(name: string, isHosted: boolean): boolean {
   return Object.hasOwn(REFUSED, name) && !(isHosted && OF_NODES.includes(name));
@@ -171,6 +171,7 @@ function checkOptions(options: AnyFsmOptions, isHosted: boolean): void {
   if (typeof commands !== 'object' || (commands as unknown) === null || Object.keys(commands).length === 0)
     throw invalid('commands must be an object with at least one command');
   if (!['halt', 'skip'].includes(onInvalid)) throw invalid(`onInvalid must be 'halt' or 'skip', got ${onInvalid}`);
+  refuseDropAll(options.drop);
   const refused = Object.keys(REFUSED).find(
     (name) => Reflect.get(options, name) !== undefined && isRefusedOption(name, isHosted),
   );

@@ -1,10 +1,9 @@
-// The option `requireSubscriptionEnvironment`. A subscription pauses in a copy of the data only if the log records an
-// environment, so one that outlives its process must not publish from a log that stays without one.
+// A subscription pauses in a copy of the data only if the log records an environment, so one that outlives its process
+// must not publish from a log that stays without one.
 
 import type { StoreParts } from '../../core/store-parts.js';
-import { invalidDefinition, MemoirError, show } from '../../platform/errors.js';
-import { environmentMismatch, requireEnvironmentFor, type EnvironmentSettings } from '../effects/environment.js';
-import type { SubscriptionParts } from './subscription-parts.js';
+import { invalidDefinition, type MemoirError } from '../../platform/errors.js';
+import { requireEnvironmentFor, type EnvironmentSettings } from '../effects/environment.js';
 import { isDurable } from './subscription-settings.js';
 
 /** The store that has the stored log: the subscribed one, or the source of a background projection. */
@@ -17,21 +16,10 @@ export function checkSubscriptionEnvironment(settings: EnvironmentSettings, opti
   if (isDurable(options)) requireEnvironmentFor('a subscription with `name` or `after`', settings);
 }
 
-/** A named `follow` fails where a subscription would wait. @throws `DefinitionInvalid`, `LineageChanged` */
-export function checkFollowerEnvironment({ settings, metadata }: SubscriptionParts, holder: string): void {
-  if (!settings.requireSubscriptionEnvironment) return;
-  requireEnvironmentFor('`follow` with a `name`', settings);
-  const mismatch = environmentMismatch(settings.environment, metadata.sequences);
-  if (mismatch === undefined) return;
-  const message = `the follower ${show(holder)} cannot run, because ${mismatch}`;
-  throw new MemoirError('LineageChanged', message, { reason: 'EnvironmentDiffers', holder });
-}
-
 export function unnamedLogError(): MemoirError {
   return invalidDefinition(
     'environment',
     'is not recorded in the log, so a read-only subscription cannot tell the log from a copy. Deploy the writer with ' +
-      '`environment` first; an empty log records it with its first batch. `requireSubscriptionEnvironment: false` ' +
-      'turns this check off',
+      '`environment` first; an empty log records it with its first batch',
   );
 }

@@ -4,7 +4,6 @@ import {
   MemoirError,
   platform,
   show,
-  withEdition,
   type EventSchemas,
   type NoEvents,
   type Tables,
@@ -16,6 +15,7 @@ import { parseRejectedEntries } from './applying/rejections.js';
 import type { Consensus } from './consensus.js';
 import { Host, type HostSettings } from './host.js';
 import { LOCAL_OPTIONS, type AnyRelease, type ClusterNode, type NodeOptions, type Release } from './node-types.js';
+import { unrecordedOptions, withoutOldOptions } from './releases/previous-release.js';
 import type { ReleaseOptions } from './releases/releases.js';
 import { REAL_RUNTIME, RUNTIME, type Runtime } from './runtime.js';
 
@@ -61,7 +61,7 @@ import { REAL_RUNTIME, RUNTIME, type Runtime } from './runtime.js';
  *   while a row has it. If a row has ever had it, keep the value: erasures, rebuilds and reads of the past fail where
  *   they reach it. If a table keeps a newer field, keep its newer enum values, too.
  * - Timers and deliveries are parked if the rollback lacks their event type, handler or name in `repeats`. They resume
- *   when a release has those again. Timers also wait until all members are reachable.
+ *   when a release has those again.
  *
  * @param options the definitions of a {@link Release}, and the {@link NodeOptions}
  * @returns the node, without waiting for a leader: `run` and `read` do that
@@ -97,14 +97,12 @@ export async function openNode<
   return new Node(host) as unknown as ClusterNode<S & TablesOf<P>, C, E, K, R>;
 }
 
-type AnyOptions = NodeOptions<Consensus, AnyRelease> &
-  AnyRelease & { readonly edition?: unknown; readonly [RUNTIME]?: Runtime };
+type AnyOptions = NodeOptions<Consensus, AnyRelease> & AnyRelease & { readonly [RUNTIME]?: Runtime };
 
 const NODE_OPTIONS: readonly string[] = [
   'consensus',
   'previous',
   'activation',
-  'inactiveReads',
   'onDivergence',
   'log',
   'retain',
@@ -127,11 +125,10 @@ function settingsOf(options: AnyOptions): HostSettings {
     log,
     retain,
     activation = 'automatic',
-    inactiveReads = 'allow',
-    onDivergence = 'continue',
+    onDivergence = 'stop-disputed',
     clockSkewMax = 10_000,
     staleAfterMs = 10_000,
-  } = withEdition('node', options.edition, options);
+  } = options;
   if (typeof (consensus as Partial<typeof consensus> | undefined)?.start !== 'function')
     throw invalid('consensus', 'hashicorpRaft({ … }) from memoir/raft, or another ConsensusPlan', consensus);
   if (previous !== undefined && (typeof previous !== 'object' || (previous as unknown) === null))
@@ -139,8 +136,6 @@ function settingsOf(options: AnyOptions): HostSettings {
   if (!['automatic', 'manual'].includes(activation)) throw invalid('activation', "'automatic' or 'manual'", activation);
   if (!['continue', 'stop', 'stop-disputed'].includes(onDivergence))
     throw invalid('onDivergence', "'continue', 'stop' or 'stop-disputed'", onDivergence);
-  if (!['allow', 'refuse'].includes(inactiveReads))
-    throw invalid('inactiveReads', "'allow' or 'refuse'", inactiveReads);
   for (const [name, ms] of Object.entries<unknown>({ clockSkewMax, staleAfterMs }))
     if (typeof ms !== 'number' || !(ms > 0)) throw invalid(name, 'a number of ms above 0', ms);
   if (log === undefined && retain !== undefined) throw invalid('retain', 'left out without `log`: use `keep`', retain);
@@ -149,10 +144,10 @@ function settingsOf(options: AnyOptions): HostSettings {
   return {
     plan: consensus,
     newest: releaseOptions(options, local),
-    previous: previous && releaseOptions(previous, local),
+    previous: previousOptions(previous, local),
+    superseded: previousOptions((previous as Partial<AnyOptions> | undefined)?.previous, local),
     folder: log && { log, ...(retain !== undefined && { retain }) },
     leader: { activation, clockSkewMax, hasLineage: options.lineage !== undefined },
-    inactiveReads,
     onDivergence,
     staleAfterMs,
     rejected: parseRejectedEntries(options.rejectEntries),
@@ -171,6 +166,10 @@ function checkSubscriptions(names: unknown, hasFolder: boolean): void {
 
 function isLocal(name: string): boolean {
   return (LOCAL_OPTIONS as readonly string[]).includes(name);
+}
+
+function previousOptions(given: AnyRelease | undefined, local: object): ReleaseOptions | undefined {
+  return given && { ...releaseOptions(withoutOldOptions(given), local), ...unrecordedOptions(given) };
 }
 
 /** Drops the node's options from a release, because `previous` may be the old program's entire options object. */

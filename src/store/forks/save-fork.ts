@@ -4,7 +4,6 @@ import { SlicedRead } from '../../features/past-states/sliced-read.js';
 import { offsetsIn, type OffsetRange } from '../../log/history/archive.js';
 import type { ByteLog, LogPlan } from '../../log/byte-log.js';
 import { lineageOfCopy } from '../../log/lineage.js';
-import { usePrivateFolders } from '../../log/stored/private-folders.js';
 import { usesTimers } from '../../log/system-catalog/timers.js';
 import { invalidDefinition as invalid, MemoirError } from '../../platform/errors.js';
 import type { Pacer } from '../../platform/scheduling/pacer.js';
@@ -12,7 +11,7 @@ import { platform } from '../../platform/platform.js';
 import { settled, type Steps } from '../../platform/async/steps.js';
 import { definitionsOf } from '../../engine/tables/engine-definitions.js';
 import { withoutOldValues } from '../../txn/metadata/erases.js';
-import { recordSavedRetention } from '../archive/recorded-retention.js';
+import { recordRetention } from '../archive/recorded-retention.js';
 import type { FullParts } from '../full-parts.js';
 import { checkPlan } from '../opening/open-log.js';
 import { snapshotOf, wholeStateAt } from './whole-state.js';
@@ -29,7 +28,6 @@ export async function saveFork(parts: FullParts, plan: LogPlan, check: () => voi
   checkPlan(plan);
   if ('join' in plan) throw invalid('log', 'a fork cannot be saved to a shared log: use `fileLog({ dir })`');
   check();
-  if (parts.settings.privateFolders) usePrivateFolders(plan);
   const { head, floor } = parts.log;
   const read = new SlicedRead(parts, undefined);
   const release = parts.retention.pinBatches('save()', () => floor);
@@ -39,7 +37,7 @@ export async function saveFork(parts: FullParts, plan: LogPlan, check: () => voi
     check();
     if (log.head > 0)
       throw new MemoirError('LogNotEmpty', `the log already has data up to offset ${log.head}: save to a new folder`);
-    recordSavedRetention(log, plan);
+    recordRetention(undefined, log, plan);
     const target = { log, codec: plan.codec };
     if (head > 0) await read.run((pacer) => writeHistory(parts, target, head, pacer)).finally(check);
   } finally {

@@ -29,7 +29,8 @@ import {
  * import { fileLog } from 'memoir/log/file';
  *
  * const tables = { notes: table(t.strict({ id: t.string }), { primaryKey: 'id' }) };
- * await using store = await openStore({ tables, log: fileLog({ dir: mkdtempSync(join(tmpdir(), 'notes-')) }) });
+ * const log = fileLog({ dir: mkdtempSync(join(tmpdir(), 'notes-')) });
+ * await using store = await openStore({ tables, log, environment: 'production' });
  * store.changes({ name: 'search' }).subscribe().unsubscribe();
  * await store.transact((tx) => tx.notes.insert({ id: 'n1' }));
  * for (const { name, lag } of await listConsumers(store)) console.log(name, lag); // search 1
@@ -44,7 +45,7 @@ export async function listConsumers(store: NamedConsumerMethods): Promise<readon
  *
  * A subscriber whose messages wait for their `ack` fails with the reason `LeaseLost`, so that its operators drop them.
  * An idle one continues at the new position, or fails with `OptionInvalid` if its name is removed. Removing a name that
- * another process owns takes its `takeoverMs`. Unless the log is shared, a loop over `follow` must end first.
+ * another process owns takes its `takeoverMs`.
  *
  * A running subscriber continues at the new position through `retry`, which also recreates a removed name. A seek
  * reloads a subscription with `initial`, so if its target refuses a row, correct the row. A subscriber with `after`
@@ -66,7 +67,8 @@ export async function listConsumers(store: NamedConsumerMethods): Promise<readon
  * import { fileLog } from 'memoir/log/file';
  *
  * const tables = { notes: table(t.strict({ id: t.string }), { primaryKey: 'id' }) };
- * await using store = await openStore({ tables, log: fileLog({ dir: mkdtempSync(join(tmpdir(), 'notes-')) }) });
+ * const log = fileLog({ dir: mkdtempSync(join(tmpdir(), 'notes-')) });
+ * await using store = await openStore({ tables, log, environment: 'production' });
  * store.changes({ name: 'search' }).subscribe().unsubscribe();
  * await store.transact((tx) => tx.notes.insert({ id: 'n1' }));
  * const { skipped } = await changeConsumer(store, { name: 'search', action: 'seek', after: 1 });

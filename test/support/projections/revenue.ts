@@ -1,22 +1,22 @@
 import { z } from 'zod';
 
-import { table, valueProjection, type DurableStore, type ScrubStats } from '../../../src/entries/index.js';
+import { event, table, valueProjection, type DurableStore, type ScrubStats } from '../../../src/entries/index.js';
 import { eventually } from '../async/eventually.js';
 
 export const Order = z.object({ id: z.int(), net: z.number(), tax: z.number() });
 export type Order = z.infer<typeof Order>;
 export const orders = table(Order, { primaryKey: 'id' });
-export const events = { Refunded: z.object({ net: z.number() }) };
+export const events = { Refunded: event(z.object({ net: z.number() }), { personal: [] }) };
 
 export const net = (order: Order): number => order.net;
 export const gross = (order: Order): number => order.net + order.tax;
 
 /** The text of its folds is the same whatever it is given. */
-export const revenue = (amount = net, { version = 1, fee = 0, source = orders, scrub = true } = {}) =>
+export const revenue = (amount = net, { version = 1, fee = 0, source = orders, keepRows = false } = {}) =>
   valueProjection({
     name: 'revenue',
     version,
-    scrub,
+    keepRows,
     sources: { orders: source },
     events,
     value: z.number(),

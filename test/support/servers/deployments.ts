@@ -20,23 +20,11 @@ export function deploy(tables: Tables, rows: Rows, { migrate = {}, ...options }:
   put(rows);
   const handler = serve(store, {
     authenticate: () => ({ user: { id: 'ada' } }),
-    access: Object.fromEntries(Object.keys(tables).map((name) => [name, { read: true }])),
+    access: Object.fromEntries(Object.keys(tables).map((name) => [name, { read: true, past: true }])),
     ...options,
   });
   onTestFinished(() => handler.close());
   return { handler, put };
-}
-
-/** A server as it was before clients sent their definitions: it refuses that member. */
-export function withoutDefinitions(handler: Handler): Handler {
-  return async (request) => {
-    if (!('definitions' in ((await request.clone().json()) as object))) return handler(request);
-    const problem = { status: 400, code: 'OptionInvalid', reason: 'RequestInvalid', path: 'definitions' };
-    return new Response(JSON.stringify(problem), {
-      status: 400,
-      headers: { 'content-type': 'application/problem+json' },
-    });
-  };
 }
 
 /** A client, with the requests that it has sent and all the text that it has received. */

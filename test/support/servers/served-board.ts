@@ -1,7 +1,7 @@
 import * as t from 'io-ts';
 
 import { commandOn, Rejection } from '../../../src/entries/commands.js';
-import { createStore, table, type ReadableStore, type Transaction } from '../../../src/entries/index.js';
+import { createStore, event, table, type ReadableStore, type Transaction } from '../../../src/entries/index.js';
 import { serve, sessionTables } from '../../../src/entries/server.js';
 import { authenticate, poster, queue, results } from './served-bank.js';
 
@@ -17,7 +17,7 @@ const comments = table(t.strict({ id: t.string, card: t.string }), {
 const bans = table(t.strict({ user: t.string, card: t.string }), { primaryKey: ['user', 'card'] });
 const cursors = table(t.strict({ id: t.string, until: t.number }), { primaryKey: 'id', expires: 'until' });
 const tables = { cards, comments, bans, cursors };
-const events = { Starred: t.strict({ by: t.number }) };
+const events = { Starred: event(t.strict({ by: t.number }), { personal: [] }) };
 
 export const boardOptions = { tables: { ...tables, ...sessionTables() }, events };
 export const command = commandOn(tables, events).forUser<{ id: string }>();
@@ -31,18 +31,20 @@ function putCard(tx: Transaction<typeof tables>, card: t.TypeOf<typeof Card>): v
 
 export const boardCommands = {
   put: command(Card, putCard, {
+    allow: true,
     canUndo: (tx, user, { changes }) =>
       changes.every((one) => one.table !== 'cards' || !tx.bans.has([user.id, one.key])),
   }),
-  remove: command(t.string, (tx, id) => void tx.cards.delete(id), { canUndo: () => true }),
+  remove: command(t.string, (tx, id) => void tx.cards.delete(id), { allow: true, canUndo: () => true }),
   star: command(t.null, (tx) => void tx.emit('Starred', { by: 1 }), {
+    allow: true,
     canUndo: () => true,
     compensate(tx, _user, undone) {
       for (const { data } of undone.events) tx.emit('Starred', { by: -data.by });
     },
   }),
-  putForGood: command(Card, putCard),
-  comment: command(t.string, (tx, card) => void tx.comments.insert({ id: `on ${card}`, card })),
+  putForGood: command(Card, putCard, { allow: true }),
+  comment: command(t.string, (tx, card) => void tx.comments.insert({ id: `on ${card}`, card }), { allow: true }),
 };
 
 export const put = (id: string, title: string, name = 'put') => ({ name, input: { id, title } });

@@ -2,7 +2,7 @@ import * as t from 'io-ts';
 import { onTestFinished } from 'vitest';
 
 import { commandOn } from '../../../src/entries/commands.js';
-import { createStore, table } from '../../../src/entries/index.js';
+import { createStore, event, table } from '../../../src/entries/index.js';
 import { fromWire, toWire } from '../../../src/web/protocol/wire-values.js';
 import { serve, sessionTables, type ServerHandler } from '../../../src/entries/server.js';
 import { authenticate, postRequest } from './served-bank.js';
@@ -27,18 +27,19 @@ const isMember = (user: { id: string }) => ({ $has: { members: { user: user.id }
 
 /** `members` has no rule. Only `boss` sees costs. */
 export const deskAccess = {
-  projects: { read: isMember, hide: ['budget'] },
+  projects: { read: isMember, hide: ['budget'], past: true },
   tickets: {
     read: (user: { id: string }) => ({ $has: { project: isMember(user) } }),
     hide: (user: { id: string }) => (user.id === 'boss' ? [] : (['cost'] as const)),
+    past: true,
   },
-  notes: { read: (user: { id: string }) => ({ $or: [{ shared: true }, { author: user.id }] }) },
+  notes: { read: (user: { id: string }) => ({ $or: [{ shared: true }, { author: user.id }] }), past: true },
 } as const;
 
 const command = commandOn(deskTables).forUser<{ id: string }>();
 const commands = {
-  rename: command(t.string, (tx, title) => void tx.tickets.update(1, { title })),
-  nothing: command(t.null, () => {}),
+  rename: command(t.string, (tx, title) => void tx.tickets.update(1, { title }), { allow: true }),
+  nothing: command(t.null, () => {}, { allow: true }),
 };
 
 const SECRET = 'a secret of more than thirty-two characters';
@@ -48,7 +49,10 @@ export const seen = (id: number, project = 'a', title = `t${id}`) => ({ id, proj
 
 /** In batch 1, `ada` and `boss` get the project `a` with the tickets 1 and 2, and `bob` gets `b` with ticket 3. */
 export function deskStore(options: object = {}, firstTitle = 't1') {
-  const events = { Noted: t.strict({ to: t.string }), Audited: t.strict({ text: t.string }) };
+  const events = {
+    Noted: event(t.strict({ to: t.string }), { personal: [] }),
+    Audited: event(t.strict({ text: t.string }), { personal: [] }),
+  };
   const store = createStore({ tables: { ...deskTables, ...sessionTables() }, events, ...options });
   store.transact((tx) => {
     for (const id of ['a', 'b']) tx.projects.insert({ id, budget: 100 });

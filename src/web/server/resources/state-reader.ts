@@ -63,7 +63,7 @@ export class StateReader {
 
   /** By table: the offset before which its states are recomputed. Empty if the past is read as it was recorded. */
   get boundaries(): ReadonlyMap<string, number> {
-    return this.states.recomputedPast?.boundaries?.() ?? NO_BOUNDARIES;
+    return this.states.recomputedPast?.boundaries() ?? NO_BOUNDARIES;
   }
 
   /** The first state in which none of some tables is recomputed. It is Infinity while one of them awaits a build. */
@@ -186,8 +186,8 @@ export class StateReader {
   }
 
   /**
-   * Rebuilds a whole past state: the fallback for a wrapped store, or one of memoir 0.4. Only one rebuild runs at a
-   * time. Each user has at most one waiting job, so users take turns.
+   * Rebuilds a whole past state: the fallback for a wrapped store. Only one rebuild runs at a time. Each user has at
+   * most one waiting job, so users take turns.
    */
   *#rebuilt<A>(request: Requester, { point, work, isRecorded }: PastRead<A>, check: () => void): Steps<A> {
     const previous = this.#lastRebuild;
