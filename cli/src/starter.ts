@@ -52,7 +52,7 @@ export function serverStarter(folder: string): Starter {
       // npm passes SIGTERM only to its shell, and dash does not pass it on. These two never run on Windows.
       supervise: `exec memoir supervise --folder ${folder} --restart-hung`,
       // The shell knows npm's process id even if npm is killed while Node starts.
-      deploy: `DEPLOY_PARENT=$PPID exec memoir deploy --folder ${folder} --require-equal-projections`,
+      deploy: `DEPLOY_PARENT=$PPID exec memoir deploy --folder ${folder}`,
     },
     nextSteps: ['npm install', 'npm run test', 'npm run seed', 'npm run dev'],
   };

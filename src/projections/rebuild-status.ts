@@ -8,6 +8,7 @@ import { messageOf } from '../platform/error-message.js';
 import { MemoirError } from '../platform/errors.js';
 import { errorWithHint } from '../platform/hints.js';
 import type { ProjectionDefinition } from './definition/projection.js';
+import { HeldCalls } from './held-calls.js';
 import type { ProjectionPast } from './past/projection-past.js';
 import type { Projector } from './projector.js';
 
@@ -40,6 +41,7 @@ interface Failure {
 export class RebuildStatus implements Listener {
   /** The attempt that is under way in the background. */
   running: { readonly projection: string; build?: { readonly progress: number } } | undefined;
+  readonly held = new HeldCalls();
   readonly #parts: RebuildStatusParts;
   /** The projections that have been stale since this process began to accept writes. */
   readonly #deferred = new Set<string>();

@@ -104,16 +104,18 @@ export class WritableStore<S extends Tables, E extends Events, IsAsync extends b
     this.#parts.bodyReads.noteCall('transact');
     if (this.#parts.settings.importing && !hasTime(options))
       return this.#writer.transact(refuseUndated, NO_OPTIONS) as never;
-    const result = this.#writer.transact(body as unknown as AnyBody, options);
+    const result = this.#mustWait
+      ? this.#parts.rebuilds.held.add(() => this.#writer.transact(body as unknown as AnyBody, options))
+      : this.#writer.transact(body as unknown as AnyBody, options);
     return (this.#effects?.transactions.track(result) ?? result) as Outcome<IsAsync, Appended<S, A, E>>;
   }
 
   async transactAsync<A>(body: AsyncBody<S, A, E>, options: unknown = NO_OPTIONS): Promise<Appended<S, A, E>> {
-    this.#asyncTransactions ??= new AsyncTransactionRunner(this.#parts, this.#writer);
+    const runner = (this.#asyncTransactions ??= new AsyncTransactionRunner(this.#parts, this.#writer));
     this.#parts.bodyReads.noteCall('transactAsync');
     try {
       if (this.#parts.settings.importing && !hasTime(options)) refuseUndated();
-      const result = this.#asyncTransactions.run(body as unknown as AnyAsyncBody, options);
+      const result = this.#afterRepair(() => runner.run(body as unknown as AnyAsyncBody, options));
       return (await (this.#effects?.transactions.track(result) ?? result)) as Appended<S, A, E>;
     } catch (error) {
       this.#parts.writes.countError(error);
@@ -124,13 +126,13 @@ export class WritableStore<S extends Tables, E extends Events, IsAsync extends b
   /** The type of the result depends on the options: see `UndoMethod`. */
   undo(target: UndoTarget, options: object = {}): never {
     this.#parts.bodyReads.noteCall('undo');
-    return undo(this.#parts, this.#writer, target, options) as never;
+    return this.#afterRepair(() => undo(this.#parts, this.#writer, target, options)) as never;
   }
 
   /** The type of the result depends on the options: see `MergeMethod`. */
   async merge(fork: { readonly origin: Position }, options: object = {}): Promise<never> {
     this.#parts.bodyReads.noteCall('merge');
-    return mergeFork(this.#parts, this.#writer, fork, options) as Promise<never>;
+    return this.#afterRepair(() => mergeFork(this.#parts, this.#writer, fork, options)) as Promise<never>;
   }
 
   override [STORE_PARTS](): Pick<WritableStoreParts, 'parts' | 'effects'> {
@@ -143,7 +145,7 @@ export class WritableStore<S extends Tables, E extends Events, IsAsync extends b
 
   [WRITTEN_BATCHES](): WrittenBatches {
     const { retained: log, committer } = this.#parts;
-    return { log, committer, hasQueuedCalls: () => this.#writer.mayBeBehind === true };
+    return { log, committer, hasQueuedCalls: () => this.#writer.mayBeBehind === true || this.#mustWait };
   }
 
   [COMMAND_STACKS](names: CommandNames): CommandStacks {
@@ -174,7 +176,7 @@ export class WritableStore<S extends Tables, E extends Events, IsAsync extends b
 
   async restore(snapshot: Uint8Array | VerifiedSnapshot, options: RestoreOptions = {}): Promise<void> {
     this.#parts.bodyReads.noteCall('restore');
-    return this.#countRewrite(this.#writer.restore(snapshot, options));
+    return this.#countRewrite(this.#afterRepair(() => this.#writer.restore(snapshot, options)));
   }
 
   confirmClock(): void {
@@ -190,14 +192,16 @@ export class WritableStore<S extends Tables, E extends Events, IsAsync extends b
 
   async fireTimers(): Promise<FiredTimers> {
     this.#parts.bodyReads.noteCall('fireTimers');
-    return this.#timers.fireAll();
+    return this.#afterRepair(() => this.#timers.fireAll());
   }
 
   async erase(target: unknown, options: unknown = {}): Promise<ErasureReceipt> {
     this.#parts.bodyReads.noteCall('erase');
     this.#writer.checkWritable();
-    if (this.#writer.erasureLog === undefined) throw refusedError();
-    return this.#countRewrite(eraseRow(this.#parts, this.#writer.erasureLog, copyGraph(target), copyGraph(options)));
+    const { erasureLog } = this.#writer;
+    if (erasureLog === undefined) throw refusedError();
+    const given = [copyGraph(target), copyGraph(options)] as const;
+    return this.#countRewrite(this.#afterRepair(() => eraseRow(this.#parts, erasureLog, ...given)));
   }
 
   // These methods return `this`. The public interface derives its new type from the arguments.
@@ -223,6 +227,16 @@ export class WritableStore<S extends Tables, E extends Events, IsAsync extends b
   async rebuild<O extends Tables>(projection: Projection<O>, options: RebuildOptions<O> = {}): Promise<Rebuilt<O>> {
     this.#parts.bodyReads.noteCall('rebuild');
     return new ProjectionRebuilder(this.#parts, this.#writer).rebuild(projection, options);
+  }
+
+  /** A synchronous store cannot wait for a repair, and a nested call must fail at once. */
+  get #mustWait(): boolean {
+    const { rebuilds, transactions } = this.#parts;
+    return rebuilds.held.isHolding && this.#writer.isAsync === true && !transactions.isRunning;
+  }
+
+  #afterRepair<A>(write: () => A): A | Promise<Awaited<A>> {
+    return this.#mustWait ? this.#parts.rebuilds.held.add(write) : write();
   }
 
   #countRewrite<A>(rewrite: Promise<A>): Promise<A> {

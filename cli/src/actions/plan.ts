@@ -95,7 +95,7 @@ function planText(plan: ReleasePlan): string {
 function checkLines({ name, result, details }: ProjectionCheck): readonly string[] {
   if (result === 'skipped') return details.map((detail) => `skipped      ${detail}`);
   if (result === 'equal') return [`equal        the projection ${name}`];
-  const advice = 'if a fold has changed, raise its `version`';
+  const advice = 'a fold may have changed';
   return [`different    the projection ${name}: ${advice}`, ...details.map((detail) => `               ${detail}`)];
 }
 

@@ -26,11 +26,11 @@ export class ScrubGroup {
     return [...this.#closed.values()].flatMap(({ results }) => results);
   }
 
-  /** Returns and forgets the results of a store that opens again. None if it has new batches, such as a rebuild. */
+  /** Forgets the results of a store that opens again, and returns the verified ones, unless it has new batches. */
   take({ lineage, head }: LogHead): readonly ScrubStats[] {
     const closed = this.#closed.get(lineage);
     this.#closed.delete(lineage);
-    return closed?.head === head ? closed.results : [];
+    return closed?.head === head ? closed.results.filter(({ state }) => state === 'verified') : [];
   }
 }
 

@@ -9,9 +9,9 @@ const SLICE_MS = 4;
 const PAUSE_PER_SLICE = 9;
 
 export interface ScrubTask {
-  /** True while `openStore` waits for the task, which then runs at full speed. */
+  /** True while an opening or a takeover waits for the task, which then runs at full speed. */
   readonly isAwaited: boolean;
-  /** Compares one projection. It never rejects. */
+  /** Compares one projection, and has it repaired. It never rejects. */
   runNext(): Promise<void>;
 }
 

@@ -32,3 +32,8 @@ export function obstaclesOf(
     all.push({ kind: 'searched', cause: `an erasure has searched the rows of ${name} for erased texts` });
   return all.filter(({ kind }) => !tolerated.includes(kind));
 }
+
+/** True if `migrate` has a step for a table of the projection, whose effect a new fold would undo. */
+export function isMigrated({ tables }: ProjectionDefinition, { migrate }: { readonly migrate: unknown }): boolean {
+  return [...tables.keys()].some((table) => Object.hasOwn(migrate ?? {}, table));
+}

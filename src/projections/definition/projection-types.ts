@@ -69,7 +69,11 @@ export interface KeepRowsOption {
 export interface ProjectionSources<S extends Tables, E extends Events> extends KeepRowsOption {
   /** The name of the projection, which must be unique in the store. */
   readonly name: string;
-  /** Increase this number whenever you change the folds, so that stored results are not reused. Default: 1. */
+  /**
+   * A new number rebuilds the projection without a comparison. The scrub repairs changed folds without it, so you need
+   * it only where the scrub cannot compare: with `keepRows`, `store.project`, `createFsm`, a `migrate` step for the
+   * projection's table, or a log that lacks its first batches. Default: 1.
+   */
   readonly version?: number;
   /**
    * The tables that the folds read or receive changes of, by their names in the store. They may belong to other
@@ -85,7 +89,7 @@ export interface ProjectionSources<S extends Tables, E extends Events> extends K
    *
    * A reader of a rebuilt projection that cannot be rebuilt itself folds the changed rows instead, and warns with
    * `ReaderNotRebuilt`. At a cluster's activation, a reader with `'rows'` also only folds the changed rows of its
-   * source. If the scrub then reports that reader, or a `topN` after a rename, raise its `version`.
+   * source. If its rows are wrong then, or those of a `topN` after a rename, the scrub repairs them.
    *
    * After a rollback, or if the table loses a field, the batch of a rebuild also lists the unchanged rows. If only
    * those exceed the log's limit, the writer warns with `RebuildTooLarge`, and saves a snapshot instead.

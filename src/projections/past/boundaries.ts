@@ -25,6 +25,7 @@ export class Boundaries implements Listener {
   #loaded: number;
   /** By projection: the last batch since then that has changed its version or dependencies. */
   readonly #lastChanged = new Map<string, number>();
+  readonly #excluded = new Set<string>();
   #known: { readonly head: number; readonly byTable: ReadonlyMap<string, number> } | undefined;
 
   constructor(parts: BoundaryParts) {
@@ -45,6 +46,12 @@ export class Boundaries implements Listener {
     return this.#parts.projector.definitions.flatMap(({ name: projection, tables }) =>
       Array.from(tables.keys(), (table) => ({ projection, table, offset: byTable.get(table)!, allowsForward: false })),
     );
+  }
+
+  /** Makes the boundary of a projection Infinity. */
+  exclude(projection: string): void {
+    this.#excluded.add(projection);
+    this.#known = undefined;
   }
 
   deliver({ offset, sequences }: AnyBatch): void {
@@ -84,6 +91,7 @@ export class Boundaries implements Listener {
     const { metadata, log, isReadable } = this.#parts;
     const { sequences } = metadata;
     if (log.head === 0) return 0;
+    if (this.#excluded.has(definition.name)) return Infinity;
     const change = record.changeSince(sequences);
     if (!isCurrentIn(sequences, definition) || change?.forbidsUse === true || !isReadable(definition.name))
       return Infinity;

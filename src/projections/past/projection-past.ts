@@ -185,6 +185,11 @@ export class ProjectionPast {
     this.#gaps.endMigration(projection, offset);
   }
 
+  /** Records that no recorded state of a projection can be trusted, because other folds have written them. */
+  addOtherFolds(projection: string): void {
+    this.#boundaries?.exclude(projection);
+  }
+
   addRebuild(projection: string, { offset, sequences }: Pick<AnyBatch, 'offset' | 'sequences'>): void {
     this.#seen.leftOverSince.delete(projection);
     this.#gaps.close(projection, offset);

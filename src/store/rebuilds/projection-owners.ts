@@ -22,12 +22,15 @@ export class ProjectionOwners {
   /** The time between two heartbeats, in ms. */
   readonly checkMs: number;
   readonly #log: BlockLog;
+  readonly #onSilent: () => void;
   /** The projections for which this process sends heartbeats: another release may wait for them. */
   readonly #owned = new Set<string>();
   /** The projections that belong to another release. */
   readonly #foreign = new Map<string, Heartbeat>();
 
-  constructor(log: BlockLog, takeoverMs: number) {
+  /** @param onSilent called when the owner of a projection has stopped */
+  constructor(log: BlockLog, takeoverMs: number, onSilent: () => void) {
+    this.#onSilent = onSilent;
     this.#log = log;
     this.checkMs = takeoverMs / CHECKS;
   }
@@ -73,8 +76,10 @@ export class ProjectionOwners {
     const text = await this.#log.readHeartbeat(heartbeatOf(name));
     if (this.#foreign.get(name) !== last) return;
     const silentChecks = text === last.text ? last.silentChecks + 1 : 0;
-    if (silentChecks > CHECKS) this.#foreign.delete(name);
-    else this.#foreign.set(name, { text, silentChecks });
+    this.#foreign.set(name, { text, silentChecks });
+    if (silentChecks <= CHECKS) return;
+    this.#foreign.delete(name);
+    this.#onSilent();
   }
 }
 

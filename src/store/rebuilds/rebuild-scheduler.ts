@@ -20,7 +20,7 @@ const PAUSE_PER_REBUILD = 4;
 const RETRY_MS = 1000;
 const RETRY_MS_MAX = 600_000;
 
-interface RebuildSchedulerParts {
+export interface RebuildSchedulerParts {
   /** The parts of a store that has projections. */
   readonly parts: FullParts;
   readonly writer: RebuildWriter;
@@ -62,7 +62,12 @@ export class RebuildScheduler implements Listener {
   deliver(batch: AnyBatch): void {
     const name = rebuiltBy(batch);
     const definition = name === undefined ? undefined : this.#definitions.find((one) => one.name === name);
-    if (definition !== undefined) this.#onRebuilt(definition, storedVersion(batch.sequences, definition.name)!);
+    if (definition === undefined) return;
+    const { parts, owners } = this.#parts;
+    this.#onRebuilt(definition, storedVersion(batch.sequences, definition.name)!);
+    // The version does not tell which release has repaired the rows, so only the process that has done it owns them.
+    const isRepairOfOther = batch.meta['repair'] === true && parts.rebuilds.held.projection !== name;
+    if (isRepairOfOther && !parts.rebuilds.isDeferred(definition.name)) owners?.cede(definition.name);
   }
 
   reset(): void {

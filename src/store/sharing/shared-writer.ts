@@ -90,8 +90,8 @@ export class SharedWriter implements FullWriter {
   }
 
   /**
-   * Upgrades data of older releases, and rebuilds projections that other programs have not kept up to date, before this
-   * process accepts transactions.
+   * Upgrades data of older releases, and rebuilds projections that other programs have not kept up to date or have
+   * folded differently, before this process accepts transactions.
    */
   async prepare(): Promise<void> {
     const { parts, writer, log, schedule } = this.#parts;
@@ -102,15 +102,24 @@ export class SharedWriter implements FullWriter {
       this.#receiver.notifyProgress();
       throw error;
     }
-    const commit = <A>(append: () => A): Promise<A> =>
-      this.#retryConflicts(() => (log.mayWrite ? writer.commit(append) : Promise.reject(replacedError())));
     try {
-      await rebuildOrDefer(parts, { commit, readOlder: writer.readOlder, saveSnapshot: () => writer.saveSnapshot() });
+      await rebuildOrDefer(parts, this.whilePreparing);
     } catch (error) {
       // Record the failure only if still the writer. Otherwise this process waits for its successor's build.
       if (log.mayWrite) parts.rebuilds.recordBlockingFailure(error);
       throw error;
     }
+    // The previous writer may have had other folds.
+    parts.scrub.reset();
+    await parts.scrub.waitIfNeeded();
+  }
+
+  /** Commits for a process that is elected, and does not accept transactions yet. */
+  get whilePreparing(): Required<Pick<FullWriter, 'commit' | 'readOlder' | 'saveSnapshot'>> {
+    const { writer, log } = this.#parts;
+    const commit = <A>(append: () => A): Promise<A> =>
+      this.#retryConflicts(() => (log.mayWrite ? writer.commit(append) : Promise.reject(replacedError())));
+    return { commit, readOlder: writer.readOlder, saveSnapshot: () => writer.saveSnapshot() };
   }
 
   /** Resolves when this or another process has run the upgrades. @throws (rejects) if one fails in this process */

@@ -38,9 +38,7 @@ export interface StandbyParts extends StandbyOptions {
 export interface Takeover {
   readonly log: ByteLog;
   /** The state at the head of the log; undefined if the store must open cold. */
-  readonly warm?: Pick<WarmState, 'settings' | 'state' | 'hasCheckedRows'> | undefined;
-  /** True if another process had the log open. */
-  readonly isTakeover?: boolean;
+  readonly warm?: Pick<WarmState, 'settings' | 'state' | 'hasCheckedRows' | 'acceptedCode'> | undefined;
 }
 
 /**
@@ -80,7 +78,7 @@ class Standby {
       }
       this.#stopped.abort();
       const warm = await closeOnError(log, () => this.#finish(log, following));
-      return { log, warm, isTakeover: following !== undefined };
+      return { log, warm };
     } catch (error) {
       this.#fail(error);
       await following;

@@ -1,6 +1,7 @@
 import { loadHistory } from '../../features/encoding/log-history.js';
 import { pendingUpgrades } from '../../features/upgrades/pending-upgrades.js';
 import type { StandbyLog } from '../../log/byte-log.js';
+import { settlesWithin } from '../../platform/async/settles-within.js';
 import { MemoirError } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
 import { commitToMemory } from '../full-parts.js';
@@ -8,8 +9,11 @@ import type { FullSettings } from '../full-settings.js';
 import { checkDefinitions } from '../opening/phases.js';
 import { checkRebuilds } from '../rebuilds/rebuild-or-defer.js';
 import { defaultWindow } from '../recovery/history-window.js';
-import { recoverStore } from '../recovery/recover-store.js';
+import { recoverStore, type RecoveredStore } from '../recovery/recover-store.js';
 import type { RecoveredState } from '../../features/snapshots/recovered-state.js';
+
+/** How often a standby that compares projections checks that it is still wanted, in ms. */
+const CHECK_MS = 100;
 
 export interface Trial {
   readonly state: RecoveredState;
@@ -17,6 +21,8 @@ export interface Trial {
   readonly hasCheckedRows: boolean;
   /** True if a projection must be built, and the checks have passed while the log still had its first batch. */
   readonly mayNeedWholeLog: boolean;
+  /** The projections for which the takeover of a long log need not wait, even if their text has changed. */
+  readonly acceptedCode?: readonly string[] | undefined;
 }
 
 export interface TrialControl {
@@ -58,9 +64,20 @@ export async function recoverOnTrial(
     const mayNeedWholeLog = (await checkRebuilds(parts, archive)) && isWhole;
     if (pendingUpgrades(parts).length > 0) return { state, hasCheckedRows: false, mayNeedWholeLog };
     await settings.codecCheck.checkAllRows(parts);
-    return { state, hasCheckedRows: true, mayNeedWholeLog };
+    const acceptedCode = await compareChangedCode(recovery, checkWanted);
+    return { state, hasCheckedRows: true, mayNeedWholeLog, acceptedCode };
   } finally {
     parts.streams.close();
     parts.log.close();
   }
+}
+
+/** Compares a long log while the writer serves. A short one is compared at the takeover, with its last batches. */
+async function compareChangedCode({ parts: { scrub }, archive }: RecoveredStore, checkWanted: () => void) {
+  if (scrub.code.isLogShort) return undefined;
+  scrub.repairer = () => Promise.resolve('this process is a standby. It rebuilds them when it takes over');
+  scrub.start({ stored: archive });
+  const compared = scrub.waitIfNeeded();
+  while (!(await settlesWithin(CHECK_MS, compared))) checkWanted();
+  return scrub.code.accepted;
 }

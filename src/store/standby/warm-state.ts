@@ -19,6 +19,7 @@ export class WarmState {
   readonly source: StandbyLog;
   readonly state: RecoveredState;
   readonly hasCheckedRows: boolean;
+  readonly acceptedCode: Trial['acceptedCode'];
   readonly #mayNeedWholeLog: boolean;
   readonly #origin: Origin;
   readonly #control: TrialControl;
@@ -30,6 +31,7 @@ export class WarmState {
     this.source = origin.source;
     this.state = state;
     this.hasCheckedRows = hasCheckedRows;
+    this.acceptedCode = trial.acceptedCode;
     this.#mayNeedWholeLog = trial.mayNeedWholeLog;
     this.#origin = origin;
     this.#control = control;

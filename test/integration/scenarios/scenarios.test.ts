@@ -129,8 +129,11 @@ describe.each(DEPLOYMENTS)('a program %s', (_, column, start) => {
     const result = await resultOf(task, siteOf(deployment), REFUSALS[column]?.[task]);
     expect(result).toBe(rows.find(([name]) => name === task)?.[header!.indexOf(column)]);
     // A node warns if it takes 10 s to start, as it can on a busy machine.
-    const reported = (warnings as MemoirError[]).filter(({ reason }) => reason !== 'NodeStale');
-    const expected = task === 'find a forgotten version' ? ['FoldChanged'] : [];
-    expect([...new Set(reported.map((one) => (one.reason === 'FoldChanged' ? one.reason : one)))]).toEqual(expected);
+    // A node that does not lead reports the rows until the leader has repaired them.
+    const isRepair = task === 'repair a forgotten version';
+    const ignored: unknown[] = ['NodeStale', ...(isRepair ? ['FoldChanged'] : [])];
+    const reported = (warnings as MemoirError[]).filter(({ reason }) => !ignored.includes(reason));
+    const reasons = reported.map((one) => (one.reason === 'ProjectionRepaired' ? one.reason : one));
+    expect([...new Set(reasons)]).toEqual(isRepair ? ['ProjectionRepaired'] : []);
   });
 });

@@ -21,12 +21,12 @@ export interface Process {
   readonly past: Past;
   /** What `onError` has got since the last check. */
   readonly errors: MemoirError[];
-  /** The projections that had a `FoldChanged` warning when `openStore` resolved. */
-  readonly warned: readonly unknown[];
+  /** The projections that were repaired when `openStore` resolved. */
+  readonly repaired: readonly unknown[];
 }
 
 interface Fault {
-  readonly kind: 'silently wrong' | 'false warning' | 'unexpected error' | 'wrong read' | 'refused read';
+  readonly kind: 'wrong rows' | 'needless repair' | 'unexpected error' | 'wrong read' | 'refused read';
   readonly text: string;
 }
 
@@ -53,9 +53,20 @@ export class Checks {
       this.#recorded.set(name, { release: writer.release, rows: expected[name] });
       const difference = differenceOf(rowsOf(writer, name), expected[name]);
       if (difference !== undefined && !this.#mayBeWrong(writer, name))
-        this.faults.push({ kind: 'silently wrong', text: `${name} ${difference}` });
+        this.faults.push({ kind: 'wrong rows', text: `${name} ${difference}` });
     }
+    this.#noteRepairs(writer);
     this.#checkErrors(writer);
+  }
+
+  /** Call when a read-only store has opened, with the log at rest. */
+  checkOwnRows(reader: Process): void {
+    const own = this.#expectedIn(reader);
+    for (const name of reader.release.deployed) {
+      const difference = differenceOf(rowsOf(reader, name), own[name]);
+      if (difference !== undefined) this.faults.push({ kind: 'wrong read', text: `${name} ${difference}` });
+    }
+    this.reach('forgotten: a read-only store that folds its own rows', reader.repaired.length > 0);
   }
 
   /** Call after `checkWriter`, when the read-only store has caught up. */
@@ -104,35 +115,33 @@ export class Checks {
     return expectedRows(process.release, this.transactions, rowsOf(process, 'accounts'));
   }
 
-  /** Wrong rows need a forgotten version, and a warning unless memoir lacks the batches to find them. */
-  #mayBeWrong({ store, release, warned }: Process, name: Name): boolean {
-    if (!this.#isSuspect(name)) return false;
-    const chain = withSources(name);
-    const isTruncated = store.retainedFrom > 1;
-    if (!chain.some((one) => warned.includes(one))) {
-      const isUnverifiable = isTruncated && chain.some((one) => !READY_MADE_FROM_ROWS.includes(one));
-      this.reach('truncated: wrong rows that no check can find', isUnverifiable);
-      return isUnverifiable;
+  /** Wrong rows need a forgotten version, and a log that lacks the batches to find them. A warning excuses none. */
+  #mayBeWrong({ store }: Process, name: Name): boolean {
+    const isUnverifiable =
+      store.retainedFrom > 1 && withSources(name).some((one) => !READY_MADE_FROM_ROWS.includes(one));
+    this.reach('truncated: wrong rows that no check can find', isUnverifiable && this.#isSuspect(name));
+    return isUnverifiable && this.#isSuspect(name);
+  }
+
+  #noteRepairs({ store, release, repaired }: Process): void {
+    for (const name of release.deployed.filter((one) => repaired.includes(one))) {
+      if (store.retainedFrom > 1) this.reach('truncated: a repair of a projection from rows');
+      else this.reach(`forgotten: a repair of a projection from ${FROM_LOG.includes(name) ? 'the log' : 'rows'}`);
+      const isRead = release.deployed.some((one) => one !== name && withSources(one).includes(name));
+      this.reach('forgotten: a repair of a projection that another one reads', isRead);
+      this.reach('forgotten: a repair after the rollback', release.forgotten.length === 0);
     }
-    if (isTruncated) {
-      this.reach('truncated: a warning for a projection from rows', warned.includes(name) && !FROM_LOG.includes(name));
-      return true;
-    }
-    if (chain.slice(1).some((one) => warned.includes(one)))
-      this.reach('forgotten: a warning for the source of wrong rows');
-    else this.reach(`forgotten: a warning for a projection from ${FROM_LOG.includes(name) ? 'the log' : 'rows'}`);
-    this.reach('forgotten: wrong rows after the rollback', release.forgotten.length === 0);
-    return true;
   }
 
   #isSuspect(name: Name): boolean {
     return withSources(name).some((one) => this.forgotten.has(one));
   }
 
-  #checkErrors({ errors }: Process): void {
+  #checkErrors({ errors, store }: Process): void {
     for (const { reason, projection, message } of errors.splice(0)) {
-      if (reason === 'FoldChanged' || reason === 'SourceDiffers') {
-        if (!this.#isSuspect(projection as Name)) this.faults.push({ kind: 'false warning', text: message });
+      const lacksBatches = reason === 'ReaderNotRebuilt' && store.retainedFrom > 1;
+      if (reason === 'ProjectionRepaired' || reason === 'SourceDiffers' || lacksBatches) {
+        if (!this.#isSuspect(projection as Name)) this.faults.push({ kind: 'needless repair', text: message });
       } else if (!EXPECTED_WARNINGS.includes(reason))
         this.faults.push({ kind: 'unexpected error', text: `${reason}: ${message}` });
     }

@@ -43,7 +43,7 @@ async function live(seed: number): Promise<readonly Case[]> {
 }
 
 it.each(SEEDS.map((seed) => [kindOf(seed), seed] as const))(
-  'the rows equal their definition or have a warning, with %s and seed %i',
+  'the rows equal their definition, with %s and seed %i',
   { timeout: 120_000 },
   async (_, seed) => void (await lifeOf(seed)),
 );

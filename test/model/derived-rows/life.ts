@@ -83,6 +83,7 @@ export class Life {
       if (random.bool(0.2)) await this.#saveSnapshot(writer);
     }
     await this.#check(writer);
+    if (this.#kind === 'forgotten versions') await this.#checkEarlierRelease();
   }
 
   async close(): Promise<void> {
@@ -125,8 +126,20 @@ export class Life {
     this.#readers.push(await this.#open(release, { readOnly: true }));
   }
 
-  async #open(release: Release, more: object): Promise<Process> {
-    const past = this.#random.pick<Past>(['recomputed', 'recorded']);
+  /** Reads the log with the previous release, whose folds may differ under the same version. */
+  async #checkEarlierRelease(): Promise<void> {
+    const release = this.#releases.at(-2);
+    if (release === undefined) return;
+    const reader = await this.#open(release, { readOnly: true }, 'recomputed');
+    await using _ = reader.store;
+    this.checks.checkOwnRows(reader);
+  }
+
+  async #open(
+    release: Release,
+    more: object,
+    past = this.#random.pick<Past>(['recomputed', 'recorded']),
+  ): Promise<Process> {
     const errors: MemoirError[] = [];
     const own = { projectionPast: past, onError: (error: MemoirError) => errors.push(error), ...more };
     this.trace.push(`  ${past}`);
@@ -135,8 +148,8 @@ export class Life {
       ...this.#options,
       ...own,
     } as never)) as unknown as Store;
-    const warned = errors.filter(({ reason }) => reason === 'FoldChanged').map(({ projection }) => projection);
-    return { store, release, past, errors, warned };
+    const repaired = errors.filter(({ reason }) => reason === 'ProjectionRepaired').map(({ projection }) => projection);
+    return { store, release, past, errors, repaired };
   }
 
   async #write(writer: Process): Promise<void> {

@@ -89,7 +89,7 @@ export const backups = feature({
       const isErasedLater = model.entries.slice(at + 1).some(({ erased }) => erased !== undefined);
       const report = options['onError'] as (error: unknown) => void;
       const onError = (error: { reason?: string }) =>
-        (isErasedLater && error.reason === 'FoldChanged') || report(error);
+        (isErasedLater && error.reason === 'ProjectionRepaired') || report(error);
       const outcome = await attemptAsync(() => openStore({ ...options, ...own, onError } as never));
       if (outcome.code === 'UniqueViolation' && at < world.constrainedAt) return;
       // A projection that had another version then may need batches that are gone.

@@ -42,6 +42,13 @@ export async function insertOrders(given: object, batches: number, perBatch = 1)
   await Promise.all(Array.from({ length: batches }, insert));
 }
 
+/** Appends empty batches up to an offset. */
+export async function padLog(given: object, head: number): Promise<void> {
+  const store = given as DurableStore<{ orders: typeof orders }>;
+  const append = () => store.transact(() => undefined, { evenEmpty: true });
+  while (store.head < head) await Promise.all(Array.from({ length: Math.min(5000, head - store.head) }, append));
+}
+
 /** Waits until no projection of a store is pending, and returns the results. */
 export function scrubbed(store: { stats(): { readonly scrub?: readonly ScrubStats[] } }) {
   return eventually(() => {

@@ -1,25 +1,32 @@
 import { createBatch, type AnyBatch, type AnyChange, type Meta } from '../../../log/batch.js';
 import { validSinceEntry } from '../../../log/system-catalog/projection-dependencies.js';
 import { projectionStatus } from '../../../log/system-catalog/projection-versions.js';
+import { Cancellation } from '../../../platform/async/abort.js';
 import type { ProjectionDefinition } from '../../../projections/definition/projection.js';
-import { endRebuild, type RebuildWriter } from '../../../projections/projection-rebuilder.js';
+import { endRebuild, ProjectionRebuilder, type RebuildWriter } from '../../../projections/projection-rebuilder.js';
 import type { RebuildStats } from '../../../projections/rebuild-status.js';
 import type { OpenTransaction } from '../../../txn/transaction.js';
 import { changeOf } from '../../../txn/writes/row-change.js';
 import type { LogArchive } from '../../archive/log-archive.js';
 import type { FullParts } from '../../full-parts.js';
 import { RebuildScheduler } from '../../rebuilds/rebuild-scheduler.js';
-import type { RunExclusive } from './run-exclusive.js';
+import type { Proposer, RunExclusive } from './run-exclusive.js';
 import { encodeWriteSet, repeatWrites, type WriteSet } from './write-set.js';
 
-/** The projections that `rebuild: 'online'` has left stale. Every node guards them, and the leader builds them. */
+/**
+ * The projections that `rebuild: 'online'` has left stale. Every node guards them, and the leader builds them. It also
+ * rebuilds those that its own scrub finds to differ.
+ */
 export class ClusterRebuilds {
   readonly #parts: FullParts;
   #scheduler: RebuildScheduler | undefined;
   #runExclusive: RunExclusive | undefined;
+  /** Defined between `start` and `stop`, which aborts it. */
+  #leading: Cancellation | undefined;
 
   constructor(parts: FullParts) {
     this.#parts = parts;
+    parts.scrub.repairer = (definition) => this.#repair(definition);
     if (parts.settings.rebuild !== 'online') return;
     const defer = (): void => parts.rebuilds.defer(this.#stale);
     parts.projectionGuard.activate();
@@ -45,23 +52,24 @@ export class ClusterRebuilds {
     return this.#parts.rebuilds.stats();
   }
 
-  /** Builds the stale projections in the background, until `stop`. */
+  /** Builds the stale projections in the background, and repairs those that differ, until `stop`. */
   start(runExclusive: RunExclusive): void {
-    if (!this.isPending) return;
-    const writer: RebuildWriter = {
-      readOlder: (last) => this.#archive?.readOlder(last),
-      replicate: (definition, finish) => this.#propose(definition, finish),
-    };
     this.#runExclusive = runExclusive;
+    this.#leading ??= new Cancellation();
+    this.#parts.scrub.retry();
+    if (!this.isPending) return;
+    const writer = this.#writer((work) => this.#runExclusive!(work));
     this.#scheduler ??= new RebuildScheduler({ parts: this.#parts, writer });
     this.#scheduler.setActive(true);
   }
 
   stop(): void {
     this.#scheduler?.setActive(false);
+    this.#leading?.abort();
+    this.#leading = undefined;
   }
 
-  /** Appends the batch with the rebuilt rows, and returns its offset. No folds run: dependent projections are stale. */
+  /** Appends the batch with the rebuilt rows, and returns its offset. No folds run: readers are stale, or included. */
   swap(writeSet: WriteSet, id: string, meta: Meta): number {
     const { transactions, projector } = this.#parts;
     const name = writeSet.rebuilds!;
@@ -76,13 +84,35 @@ export class ClusterRebuilds {
     return batch.offset;
   }
 
-  #propose({ name, version }: ProjectionDefinition, finish: () => readonly AnyChange[]): Promise<AnyBatch> {
-    return this.#runExclusive!(async ({ at, propose }) => {
-      const labels = { offset: this.#parts.log.head + 1, at, id: undefined, meta: { projection: name, version } };
-      const batch = createBatch({ ...labels, changes: finish(), events: [] });
-      await propose(await encodeWriteSet(this.#parts, { batch, rebuilds: name }));
-      return batch;
+  /** Holds all commands for the whole rebuild, so that none decides on rows that are known to be wrong. */
+  async #repair(definition: ProjectionDefinition): Promise<string | undefined> {
+    const leading = this.#leading;
+    // Nodes of 0.12, which never repair, may still run the release.
+    if (this.#parts.settings.rules.version < 1) return 'the active release is of memoir 0.12. Activate a new one';
+    if (leading === undefined) return 'only the leader rebuilds them, for all nodes';
+    await this.#runExclusive!((proposer) => {
+      const writer = this.#writer((work) => work(proposer));
+      return new ProjectionRebuilder(this.#parts, writer).repairDifference(definition, leading);
     });
+    return undefined;
+  }
+
+  #writer(runExclusive: RunExclusive): RebuildWriter {
+    return {
+      readOlder: (last) => this.#archive?.readOlder(last),
+      replicate: (definition, finish) => runExclusive((proposer) => this.#propose(proposer, definition, finish)),
+    };
+  }
+
+  async #propose(
+    { at, propose }: Proposer,
+    { name, version }: ProjectionDefinition,
+    finish: () => readonly AnyChange[],
+  ): Promise<AnyBatch> {
+    const labels = { offset: this.#parts.log.head + 1, at, id: undefined, meta: { projection: name, version } };
+    const batch = createBatch({ ...labels, changes: finish(), events: [] });
+    await propose(await encodeWriteSet(this.#parts, { batch, rebuilds: name }));
+    return batch;
   }
 
   get #stale(): readonly ProjectionDefinition[] {

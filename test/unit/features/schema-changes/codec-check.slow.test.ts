@@ -131,7 +131,7 @@ describe('a codec that has changed', () => {
     expect(warnings).toMatchObject([{ event: 'Seen' }, { table: 'users', key: ['u1'], path: 'v' }]);
   });
 
-  it('is reported for the table of a projection, until its version is raised', async () => {
+  it('is reported for the table of a projection, until that is rebuilt', async () => {
     const { optionsFor, warnings } = await logWith(t.string, ISO);
     const options = optionsFor(t.string);
     const open = async (codec: t.Mixed, at: unknown, version: number) => {
@@ -147,9 +147,9 @@ describe('a codec that has changed', () => {
     };
     await open(t.string, ISO, 1);
     const found = await open(DateFromISOString, MARCH, 1);
-    expect(found).toMatchObject([{ table: 'seen', path: 'at' }, { reason: 'FoldChanged' }]);
+    expect(found).toMatchObject([{ table: 'seen', path: 'at' }, { reason: 'ProjectionRepaired' }]);
     expect((found[0] as Error).message).toContain('Raise `version` of the projection visits');
-    expect(await open(DateFromISOString, MARCH, 2)).toEqual([]);
+    expect(await open(DateFromISOString, MARCH, 1)).toEqual([]);
     expect(await open(DateFromISOString, MARCH, 2)).toEqual([]);
   });
 

@@ -32,26 +32,26 @@ async function run(one: object, work?: (store: Store) => unknown, options: objec
 
 const insert = (total: number) => (store: Store) => insertOrders(store, total);
 
-const CHANGED = [{ code: 'ProjectionStale', reason: 'FoldChanged', projection: 'revenue', isWarning: true }];
+const CHANGED = [{ code: 'ProjectionStale', reason: 'ProjectionRepaired', projection: 'revenue', isWarning: true }];
 
 describe('a fold that was changed without its version', () => {
-  it.each(['development', 'production'])('is reported in %s, until the version is raised', async (mode) => {
-    await run(revenue(), insert(1), { mode });
-    const errors = await run(revenue(gross), insert(1), { mode });
+  it.each(['development', 'production'])('is repaired before the first read in %s, and once', async (mode) => {
+    const total = (expected: number) => (store: Store) => expect(store.read(revenue().read as never)).toBe(expected);
+    await run(revenue(), insert(2), { mode });
+    const errors = await run(revenue(gross), total(240), { mode });
     expect(errors).toMatchObject(CHANGED);
-    expect(errors[0]!.message).toMatch(/batch 1 .* stored 100, folded 120.* earlier ones, raise `version`/);
-    expect(await run(revenue(gross), undefined, { mode })).toMatchObject(CHANGED);
-    expect(await run(revenue(gross, { version: 2 }), insert(1), { mode })).toEqual([]);
-    expect(await run(revenue(gross, { version: 2 }), undefined, { mode })).toEqual([]);
+    expect(errors[0]!.message).toMatch(/batch 2 .* stored 200, folded 240.* `keepRows: true`/);
+    expect(await run(revenue(gross), total(240), { mode })).toEqual([]);
+    expect(await run(revenue(), total(200), { mode })).toMatchObject(CHANGED);
   });
 
-  it('is reported if the snapshot is at the head', async () => {
+  it('is repaired if the snapshot is at the head', async () => {
     await run(revenue(), insert(5), { log: fileLog({ dir, snapshotEvery: { batches: 5 } }) });
     expect(readdirSync(dir, { recursive: true }).join()).toMatch(/snapshot/);
-    expect(await run(revenue(gross), (store) => expect(store.stats().log.batches).toBe(0))).toMatchObject(CHANGED);
+    expect(await run(revenue(gross), (store) => expect(store.stats().log.batches).toBe(1))).toMatchObject(CHANGED);
   });
 
-  it('is reported on a shared log', async () => {
+  it('is repaired on a shared log', async () => {
     const medium = new BlockMedium();
     const log = () => sharedLog(() => Promise.resolve(medium.open()), { name: 'shop' });
     await run(revenue(), insert(3), { log: log(), retain: 'all' });
@@ -67,21 +67,21 @@ describe('a fold that was changed without its version', () => {
     expect(await run(revenue(net, { fee: 1 }))).toMatchObject([{ ...CHANGED[0], offset: 1000 }]);
   });
 
-  it('is reported after an erasure', async () => {
+  it('is repaired after an erasure', async () => {
     await run(revenue(), async (store) => {
       await insert(3)(store);
       await store.erase({ table: 'orders', key: 2 });
     });
-    expect(await run(revenue(gross))).toMatchObject(CHANGED);
     const options = { tables: { orders, notes }, events, log: fileLog({ dir }), checkProjections: true };
     const plan = await planRelease({ ...options, projections: [revenue(gross)] });
     expect(plan.projections).toMatchObject([{ result: 'different' }]);
+    expect(await run(revenue(gross))).toMatchObject(CHANGED);
   });
 
   it.each([
     ['store has scrub: false', revenue(gross), { scrub: false }],
     ['projection has keepRows: true', revenue(gross, { keepRows: true }), {}],
-  ])('is not reported if the %s', async (_, changed, options) => {
+  ])('is not repaired if the %s', async (_, changed, options) => {
     await run(revenue(), insert(3));
     const skipped = (store: Store) => expect(store.stats().scrub).toMatchObject([{ reason: 'Disabled' }]);
     expect(await run(changed, skipped, options)).toEqual([]);
@@ -90,7 +90,7 @@ describe('a fold that was changed without its version', () => {
     expect(plan).toMatchObject({ warnings: [], changes: [], projections: [{ result: 'skipped' }] });
   });
 
-  it('is reported if the release also adds a table and an optional field', async () => {
+  it('is repaired if the release also adds a table and an optional field', async () => {
     await run(revenue(), insert(1), { tables: { orders } });
     const source = table(Order.extend({ note: z.string().optional() }), { primaryKey: 'id' }) as never;
     const errors = await run(revenue(gross, { source }), undefined, { tables: { orders: source, notes } });
@@ -101,31 +101,34 @@ describe('a fold that was changed without its version', () => {
     ['widens a field', Order.extend({ tax: z.number().nullable() }), {}],
     ['removes a field', Order.omit({ tax: true }), {}],
     ['renames a field', Order.omit({ tax: true }).extend({ vat: z.number() }), { vat: { aliases: ['tax'] } }],
-  ])('is reported if the release also %s', async (_, row, fields) => {
+  ])('is repaired if the release also %s', async (_, row, fields) => {
     await run(revenue(), insert(1));
     const source = table(row, { primaryKey: 'id', fields } as never) as never;
     const options = { tables: { orders: source, notes } };
     const doubled = revenue((order) => order.net * 2, { source });
     const { warnings } = await planRelease({ ...options, events, projections: [doubled], log: fileLog({ dir }) });
-    expect(warnings).toContainEqual(expect.stringMatching(/raise `version`/));
+    expect(warnings).toContainEqual(expect.stringMatching(/will rebuild/));
     expect(await run(revenue(net, { source }), undefined, options)).toEqual([]);
   });
 
   it.each([
     [50, 150],
     [150, 50],
-  ])('is reported if the limit that `where` of groupBy uses goes from %i to %i', async (first, second) => {
+  ])('is repaired if the limit that `where` of groupBy uses goes from %i to %i', async (first, second) => {
     const large = (limit: number) =>
       groupBy({ name: 'large', of: { orders }, by: 'tax', where: (row) => row.net > limit, measures: { n: count() } });
     await run(large(first), insert(2));
-    expect(await run(large(second))).toMatchObject([{ reason: 'FoldChanged', projection: 'large' }]);
+    expect(await run(large(second))).toMatchObject([{ reason: 'ProjectionRepaired', projection: 'large' }]);
   });
 
   it('is a warning of planRelease', async () => {
     await run(revenue(), insert(3));
     const plan = (one: ReturnType<typeof revenue>) =>
       planRelease({ tables: { orders, notes }, events, projections: [one], log: fileLog({ dir }) });
-    expect(await plan(revenue(gross))).toMatchObject({ problems: [], warnings: [expect.stringMatching(/`version`/)] });
+    expect(await plan(revenue(gross))).toMatchObject({
+      problems: [],
+      warnings: [expect.stringMatching(/will rebuild/)],
+    });
     expect((await plan(revenue())).warnings).toEqual([]);
   });
 
@@ -181,21 +184,21 @@ describe.each(['development', 'production'])('a fold over nested values, in %s',
   it.each<[string, Label]>([
     ['its input', (after) => Object.values(after.options).join()],
     ['a row that it reads', (_, __, stored) => Object.values(stored.options).join()],
-  ])('is reported if it depends on the order of keys in %s', async (_, label) => {
+  ])('is repaired if it depends on the order of keys in %s', async (_, label) => {
     await openWith(label);
-    expect((await openWith(label)).errors).toMatchObject([{ reason: 'FoldChanged' }]);
+    expect((await openWith(label)).errors).toMatchObject([{ reason: 'ProjectionRepaired' }]);
   });
 
-  it('is not reported if it sorts the keys', async () => {
+  it('is not repaired if it sorts the keys', async () => {
     const sorted: Label = (after) => Object.keys(after.options).sort().join();
     await openWith(sorted);
     expect((await openWith(sorted)).errors).toEqual([]);
   });
 
-  it('is reported if it has changed', async () => {
+  it('is repaired if it has changed', async () => {
     await openWith((after) => Object.values(after.options).sort().join());
     const { errors } = await openWith((after) => Object.keys(after.options).sort().join());
-    expect(errors).toMatchObject([{ reason: 'FoldChanged' }]);
+    expect(errors).toMatchObject([{ reason: 'ProjectionRepaired' }]);
   });
 });
 
@@ -229,7 +232,7 @@ describe('the scrub', () => {
     expect(await run(ranks)).toEqual([]);
   });
 
-  it('skips a fold that throws, and reports one that is impure', async () => {
+  it('skips a fold that throws, and repairs one that is impure only once', async () => {
     await run(revenue(), insert(3));
     const failing = revenue(() => JSON.parse('') as number);
     const skipped = (store: Store) => expect(store.stats().scrub).toMatchObject([{ reason: 'FoldFailed' }]);
@@ -255,7 +258,7 @@ describe('the scrub', () => {
     expect(await run(revenue())).toEqual([]);
   });
 
-  it("reports a new field of the projection's table whose default the fold does not give", async () => {
+  it("repairs a new field of the projection's table whose default the fold does not give", async () => {
     const seen = (row: z.ZodObject, fields: object) =>
       projection({
         name: 'seen',
@@ -265,6 +268,6 @@ describe('the scrub', () => {
       });
     await run(seen(z.object({ id: z.int() }), {}), insert(3));
     const Row = z.object({ id: z.int(), state: z.string().default('new') });
-    expect(await run(seen(Row, { state: { default: 'unknown' } }))).toMatchObject([{ reason: 'FoldChanged' }]);
+    expect(await run(seen(Row, { state: { default: 'unknown' } }))).toMatchObject([{ reason: 'ProjectionRepaired' }]);
   });
 });

@@ -41,9 +41,9 @@ it('does not call a pipeline with state verified', async () => {
   expect(await scrubbed(totalsOf(unseeded))).toEqual({ state: 'different', reasons: ['HiddenState'] });
 });
 
-it('still reports that such a pipeline has changed', async () => {
+it('does not repair such a pipeline, although its rows differ', async () => {
   const { reasons } = await scrubbed(totalsOf(keyed), totalsOf(unseeded));
-  expect(reasons).toEqual(['HiddenState', 'FoldChanged']);
+  expect(reasons).toEqual(['HiddenState']);
 });
 
 it('verifies a correct pipeline with a subscription for each 1,000 inputs, and leaves none open', async () => {

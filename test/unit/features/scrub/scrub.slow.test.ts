@@ -1,15 +1,13 @@
 // When the scrub runs, and what it leaves alone.
 import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { z } from 'zod';
 
-import { commandOn } from '../../../../src/entries/commands.js';
 import { count, groupBy } from '../../../../src/entries/folds.js';
 import { createStore, openStore, readSnapshot, type MemoirError } from '../../../../src/entries/index.js';
 import { fileLog } from '../../../../src/entries/log-file.js';
 import { sharedLog } from '../../../../src/entries/log-shared.js';
 import { metrics } from '../../../../src/entries/metrics.js';
 import { fileLogs, openStores } from '../../../../src/entries/stores.js';
-import { deferred } from '../../../../src/platform/async/promises.js';
+import { CodeRecord } from '../../../../src/features/scrub/code-record.js';
 import { platform } from '../../../../src/platform/platform.js';
 import { heap } from '../../../../src/platform/runtime/heap.js';
 import { trackTimers } from '../../../support/async/running-timers.js';
@@ -25,7 +23,6 @@ import {
   revenue,
   scrubbed,
 } from '../../../support/projections/revenue.js';
-import { deployingCluster } from '../../../support/state-machines/deploys.js';
 
 let warnings: unknown[];
 let folder: () => ReturnType<typeof fileLog>;
@@ -43,6 +40,13 @@ async function open(one = revenue(), options: object = {}) {
   const store = await openStore({ ...releaseOf(one), log: folder(), retain: 'all', ...options });
   onTestFinished(() => store.close());
   return store;
+}
+
+/** Writes a log that counts as too long for an opening to wait. */
+async function fillLong(batches: number, perBatch: number, options: object = {}): Promise<void> {
+  await fill(batches, perBatch, options);
+  const isShort = vi.spyOn(CodeRecord.prototype, 'isLogShort', 'get').mockReturnValue(false);
+  onTestFinished(() => isShort.mockRestore());
 }
 
 async function fill(batches: number, perBatch: number, options: object = {}): Promise<void> {
@@ -87,23 +91,23 @@ describe.each([
   ['a folder', () => () => folder()],
   ['a shared log', sharedLogs],
 ])('opening %s', (_, logs) => {
-  it('waits for 5,000 rows and events, however long they take', async () => {
+  it('waits for a short log, however long that takes', async () => {
     const log = logs();
-    await fill(500, 10, { log: log() });
+    await fill(600, 10, { log: log() });
     holdTimers();
     const store = await open(revenue(slowFold(gross)), { log: log() });
-    expect(store.stats().scrub).toEqual([{ projection: 'revenue', state: 'different', offset: store.head }]);
-    expect(warnings).toEqual(['FoldChanged']);
+    expect(store.stats().scrub).toEqual([{ projection: 'revenue', state: 'verified', offset: 601 }]);
+    expect([store.read(revenue().read), warnings]).toEqual([6000 * 120, ['ProjectionRepaired']]);
   });
 
-  it('leaves the rest to the background, which compares the state at opening', async () => {
+  it('leaves a long log to the background', async () => {
     const log = logs();
-    await fill(502, 10, { log: log() });
+    await fillLong(50, 10, { log: log() });
     const release = holdTimers();
-    const store = await open(revenue(slowFold()), { log: log() });
+    const fold = vi.fn<typeof net>(net);
+    const store = await open(revenue(fold), { log: log() });
     const { head } = store;
-    await insertOrders(store, 3);
-    expect([stateOf(store), store.stats().pins]).toEqual(['pending', []]);
+    expect([stateOf(store), fold.mock.calls.length]).toEqual(['pending', 0]);
     release();
     expect([await scrubbed(store), warnings]).toEqual([
       [{ projection: 'revenue', state: 'verified', offset: head }],
@@ -114,17 +118,20 @@ describe.each([
 
 describe('a scrub in the background', () => {
   /** Opens a store whose scrub has paused. */
-  async function paused(amount = gross, batches = 520) {
-    await fill(batches, 10);
-    const release = holdTimers();
+  async function paused(amount = gross, batches = 20) {
+    await fillLong(batches, 10);
+    const first = holdTimers();
     const fold = slowFold(amount);
     const store = await open(revenue(fold));
-    expect(stateOf(store)).toBe('pending');
+    first();
+    const release = holdTimers();
+    await expect.poll(() => fold.mock.calls.length).toBeGreaterThan(0);
+    expect([stateOf(store), store.stats().pins]).toEqual(['pending', []]);
     return { store, fold, release };
   }
 
   it('pauses nine times as long as it has worked, on timers that keep no process alive', async () => {
-    await fill(504, 10);
+    await fillLong(4, 10);
     const referenced = trackTimers();
     const after = vi.spyOn(platform, 'after');
     onTestFinished(() => after.mockRestore());
@@ -173,12 +180,12 @@ describe('a scrub in the background', () => {
 describe('the scrub runs again', () => {
   it('after a rebuild, as the metrics show', async () => {
     await fill(3, 1);
-    const store = await open(revenue(gross));
+    const store = await open();
     const lines = () =>
       metrics(store)
         .text()
         .match(/^memoir_scrub.*/gm);
-    expect(lines()).toEqual([expect.stringMatching(/projection="revenue",state="different"\} 1$/)]);
+    expect(lines()).toEqual([expect.stringMatching(/state="verified"\} 1$/), expect.stringMatching(/offset.* 3$/)]);
     await store.rebuild(revenue(gross, { version: 2 }));
     await scrubbed(store);
     expect(lines()).toEqual([expect.stringMatching(/state="verified"\} 1$/), expect.stringMatching(/offset.* 4$/)]);
@@ -191,7 +198,8 @@ describe('the scrub runs again', () => {
     await insertOrders(writer, 3);
     expect([stateOf(next), warnings]).toEqual(['verified', []]);
     await writer.close();
-    await expect.poll(() => [stateOf(next), warnings]).toEqual(['different', ['FoldChanged']]);
+    await expect.poll(() => Reflect.get(next, 'role'), { timeout: 10_000 }).toBe('writer');
+    expect([next.read(revenue().read), warnings]).toEqual([360, ['ProjectionRepaired']]);
   });
 
   it('after a restore, also in memory', async () => {
@@ -211,43 +219,23 @@ describe('the scrub runs again', () => {
     await insertOrders(first, 3);
     using second = createStore(large(150));
     await second.restore(await readSnapshot(await first.snapshot().toBytes()));
-    expect([await scrubbed(second), warnings]).toMatchObject([[{ state: 'different', offset: 3 }], ['FoldChanged']]);
-  });
-
-  it('on a node after an activation', async () => {
-    const { deploy, errors } = deployingCluster();
-    const order = commandOn({ orders })(z.int(), (tx, id) => void tx.orders.insert({ id, net: 100, tax: 20 }));
-    const definitions = (one = revenue()) => ({ tables: { orders }, events, projections: [one], commands: { order } });
-    await (await deploy(definitions())).run('order', 1);
-    expect([await scrubbed((await deploy(definitions())).store), errors]).toMatchObject([[{ state: 'verified' }], []]);
-    expect(await scrubbed((await deploy(definitions(revenue(gross)))).store)).toMatchObject([{ state: 'different' }]);
-    expect(errors).toMatchObject([{ reason: 'FoldChanged' }]);
+    expect([await scrubbed(second), warnings]).toMatchObject([
+      [{ state: 'verified', offset: 4 }],
+      ['ProjectionRepaired'],
+    ]);
+    expect(second.now().large.size).toBe(0);
   });
 });
 
-it('does not delay the takeover of a standby', async () => {
-  const writer = await open();
-  await insertOrders(writer, 3);
-  const release = holdTimers();
-  const warm = deferred();
-  const opening = open(revenue(gross), { standby: { onChange: () => warm.resolve() } });
-  await warm.promise;
-  await writer.close();
-  const store = await opening;
-  expect(stateOf(store)).toBe('pending');
-  release();
-  expect([await scrubbed(store), warnings]).toMatchObject([[{ state: 'different' }], ['FoldChanged']]);
-});
-
-it('does not run in a read-only store or a fork', async () => {
+it('does not run in a fork, or in a read-only store that shows the recorded rows', async () => {
   await fill(3, 1);
-  const reader = await open(revenue(gross), { readOnly: true });
+  const reader = await open(revenue(gross), { readOnly: true, projectionPast: 'recorded' });
   expect([reader.stats().scrub, warnings]).toEqual([undefined, []]);
   using fork = await (await open()).fork();
   expect(fork.stats().scrub).toBeUndefined();
 });
 
-it('scrubs tenants in the background, one at a time, and once in a process', async () => {
+it('scrubs a tenant when it opens, and once in a process', async () => {
   const logs = fileLogs({ dir: testFolder(), fsync: 'never' });
   const first = await openStores({ ...releaseOf(), logs });
   for (const [name, tax] of Object.entries({ a: 1, b: 2 }))
@@ -260,12 +248,9 @@ it('scrubs tenants in the background, one at a time, and once in a process', asy
     );
   await first.close();
 
-  const release = holdTimers();
-  const fold = slowFold();
+  const fold = vi.fn<typeof net>(net);
   await using stores = await openStores({ ...releaseOf(revenue(fold)), logs, openMax: 2 });
-  for (const name of ['a', 'b']) expect(await stores.use(name, stateOf)).toBe('pending');
-  release();
-  for (const name of ['a', 'b']) await stores.use(name, scrubbed);
+  for (const name of ['a', 'b']) expect(await stores.use(name, stateOf)).toBe('verified');
   expect(fold.mock.calls.map(([{ tax }]) => tax).join('')).toBe('1'.repeat(10) + '2'.repeat(10));
 
   // A third store evicts the first.
@@ -276,10 +261,7 @@ it('scrubs tenants in the background, one at a time, and once in a process', asy
   expect(fold).toHaveBeenCalledTimes(20);
 });
 
-it.each([
-  ['different', 'verified', gross],
-  ['verified', 'different', net],
-])('replaces the result %s of a closed tenant that another process has rebuilt', async (before, after, amount) => {
+it('repairs a tenant again that another process has rebuilt while it was closed', async () => {
   const dir = testFolder();
   const openWith = (one: ReturnType<typeof revenue>) =>
     openStores({ ...releaseOf(one), logs: fileLogs({ dir, fsync: 'never' }), openMax: 1 });
@@ -287,15 +269,15 @@ it.each([
   await first.use('a', (store) => insertOrders(store, 3), { create: true });
   await first.close();
 
-  await using stores = await openWith(revenue(amount));
-  expect(await stores.use('a', scrubbed)).toMatchObject([{ state: before }]);
+  await using stores = await openWith(revenue(gross));
+  const total = () => stores.use('a', (store) => store.read(revenue().read));
+  expect(await total()).toBe(360);
   // A second store evicts the first.
   await stores.use('b', stateOf, { create: true });
   await expect.poll(() => stores.stats().open).toBe(1);
 
-  const rebuilt = revenue(gross);
-  const other = await open(rebuilt, { log: fileLog({ dir: `${dir}/stores/a` }), waitForLock: 10_000 });
-  await other.rebuild(rebuilt);
+  const other = await open(revenue(net), { log: fileLog({ dir: `${dir}/stores/a` }), waitForLock: 10_000 });
+  expect(other.read(revenue().read)).toBe(300);
   await other.close();
-  expect(await stores.use('a', scrubbed)).toMatchObject([{ state: after, offset: 4 }]);
+  expect(await total()).toBe(360);
 });

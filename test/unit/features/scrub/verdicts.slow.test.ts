@@ -69,7 +69,7 @@ function shop() {
   const log = fileLog({ dir: testFolder(), fsync: 'never', segmentBytes: 4096 });
   let time = 0;
 
-  /** Returns the result of each projection at opening, and the warnings. Then it writes. */
+  /** Returns the result of each projection at opening, and those that were repaired. Then it writes. */
   return async (projections: readonly Projection[], { deletesHistory = false, ...options }: object & Deleting = {}) => {
     const warned: unknown[] = [];
     const onError = (error: unknown) => void warned.push((error as MemoirError).projection);
@@ -90,19 +90,19 @@ interface Deleting {
 }
 
 describe('a projection from rows that keeps timestamps and emptied groups', () => {
-  it('is verified if it has folded every batch, and different if its fold has changed', async () => {
+  it('is verified if it has folded every batch, and repaired if its fold has changed', async () => {
     const open = shop();
     await open([totals()]);
     expect(await open([totals()])).toEqual(['verified']);
-    expect(await open([totals(gross)])).toEqual(['different', 'totals']);
+    expect(await open([totals(gross)])).toEqual(['verified', 'totals']);
   });
 
-  it('is skipped if it was built later, and still different if its fold has changed', async () => {
+  it('is skipped if it was built later, and still repaired if its fold has changed', async () => {
     const open = shop();
     await open([]);
     await open([totals()]);
     expect(await open([totals()])).toEqual(['HistoryDependent']);
-    expect(await open([totals(gross)])).toEqual(['different', 'totals']);
+    expect(await open([totals(gross)])).toEqual(['verified', 'totals']);
   });
 });
 
@@ -112,7 +112,7 @@ it('compares only the ready-made folds of rows if the first batches are gone', a
   const open = shop();
   await open([revenue(), totals(), large(1)], { deletesHistory: true });
   expect(await open([revenue(), totals(), large(1)])).toEqual(['NotRetained', 'NotRetained', 'verified']);
-  expect(await open([revenue(), totals(), large(50)])).toEqual(['NotRetained', 'NotRetained', 'different', 'large']);
+  expect(await open([revenue(), totals(), large(50)])).toEqual(['NotRetained', 'NotRetained', 'verified', 'large']);
 });
 
 it('verifies exact sums that hold their value in other parts', async () => {
@@ -139,17 +139,17 @@ it('skips rows that migrate converts', async () => {
 describe('a reader', () => {
   const chain = (source: ReturnType<typeof revenue>, step?: number) => [source, moves(source, step)];
 
-  it('is different if its own fold has changed', async () => {
+  it('is repaired if its own fold has changed', async () => {
     const open = shop();
     await open(chain(revenue()));
     expect(await open(chain(revenue()))).toEqual(['verified', 'verified']);
-    expect(await open(chain(revenue(), 2))).toEqual(['verified', 'different', 'moves']);
+    expect(await open(chain(revenue(), 2))).toEqual(['verified', 'verified', 'moves']);
   });
 
-  it('is not blamed for a source that has changed', async () => {
+  it('is rebuilt with a source that has changed', async () => {
     const open = shop();
     await open(chain(revenue()));
-    expect(await open(chain(revenue(gross)))).toEqual(['different', 'Stale', 'revenue']);
+    expect(await open(chain(revenue(gross)))).toEqual(['verified', 'verified', 'revenue']);
   });
 
   it('is verified against the logged rows of a source with keepRows: true', async () => {

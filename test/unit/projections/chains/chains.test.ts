@@ -133,7 +133,7 @@ describe('a projection that reads another', () => {
       tables: { picky: amounts },
       on: { Bid() {} },
     });
-    const store = await open([prices(), idle]);
+    const store = await open([prices(), idle], { scrub: false });
     expect(() => store.check()).toThrow(expect.objectContaining({ reason: 'ProjectionDiffers', projection: 'picky' }));
   });
 });
@@ -162,7 +162,7 @@ describe('a source whose rows the log does not reproduce', () => {
 
   it('is folded with its current definition if that has changed without its version', async () => {
     const { open, warnings } = await auction([prices()]);
-    const store = await open([wealth(), prices(1, { factor: 2 })]);
+    const store = await open([wealth(), prices(1, { factor: 2 })], { scrub: false });
     const report = await store.project(bids(), { catchUp: true });
     expect(report.now().bids.get('lamp')?.n).toBe(64);
     await report.waitFor((await store.transact((tx) => tx.emit('Bid', offer(2)))).offset);

@@ -41,7 +41,7 @@ function releaseOf(release: number) {
   });
   const top = topN({ name: 'top', version, of: tables, index: 'byPoints', n: 1 });
   const commands = { add: commandOn(tables)(row, (tx, card) => void tx.cards.put(card)) };
-  return { release, tables, commands, projections: [source, reader, top], activation: 'manual' };
+  return { release, tables, commands, projections: [source, reader, top], activation: 'manual', scrub: false };
 }
 
 function derivedRows(db: unknown): unknown[] {
@@ -52,7 +52,7 @@ function derivedRows(db: unknown): unknown[] {
 it.each([
   ['blocking', false],
   ['online', true],
-])('a cluster with %s rebuilds corrects readers and `topN` only for a new version', async (rebuild, hasFolders) => {
+])('an activation with %s rebuilds corrects readers and `topN` only for a new version', async (rebuild, hasFolders) => {
   const { open, openThree } = testCluster({ hasFolders });
   const optionsOf = (release: number) => ({ ...releaseOf(release), ...(rebuild === 'online' && { rebuild }) });
   const nodes: TestNode[] = [...(await openThree(optionsOf(1)))];

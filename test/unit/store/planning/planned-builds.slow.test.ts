@@ -93,7 +93,7 @@ describe("the plan for a cluster's node lists the projections that the cluster r
     await old.run('order', 'o1');
     await old.consensus.compact(old.status().appliedIndex);
     const plan = await planRelease({ tables, ...second, log, onError: ignore });
-    const node = await deploy({ tables, commands, ...second, onError: ignore });
+    const node = await deploy({ tables, commands, ...second, scrub: false, onError: ignore });
     await node.waitForRebuilds();
     return { plan, planned: buildsIn(plan), view: node.store.now() as unknown as Db };
   }
@@ -108,7 +108,7 @@ describe("the plan for a cluster's node lists the projections that the cluster r
     const { plan, planned, view } = await planAndActivate({ projections: copiesIn(1, copies) }, second);
     expect([planned, builtBy(2, view)]).toEqual([[...expected], [...expected]]);
     // The second release changes every fold, but only one version.
-    const isOfFold = (warning: string): boolean => warning.includes('differ from what its folds give');
+    const isOfFold = (warning: string): boolean => warning.includes('has wrong rows');
     expect(plan.warnings.filter(isOfFold)).toContainEqual(expect.stringContaining('the projection other'));
     const kept = plan.warnings
       .filter((warning) => !isOfFold(warning))
@@ -161,7 +161,8 @@ async function planAndOpen(log: LogPlan, projections: ReturnType<typeof copiesIn
   const release = { tables: copyTables, projections, rebuild, retain: 'all', onError };
   const plan = await planRelease({ ...(release as object), log });
   expect(plan.problems).toEqual([]);
-  await using store = await openRelease(release, log);
+  // The folds write their release into the rows, which the scrub would repair.
+  await using store = await openRelease({ ...release, scrub: false }, log);
   await store.waitForRebuilds();
   return { plan, planned: buildsIn(plan), rebuilt: builtBy(2, store.now()), warnings };
 }

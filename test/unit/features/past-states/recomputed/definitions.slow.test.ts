@@ -74,8 +74,7 @@ describe('a recomputed past', () => {
       },
     });
     for (const head of [2, 3]) {
-      // Ignore the warning that asks for a new version.
-      await using store = await open({ projections: [totals], onError: () => undefined });
+      await using store = await open({ projections: [totals], scrub: false });
       expect(store.head).toBe(head);
       expect(await totalAt(store, 1)).toMatchObject({ cents: 1, last: 1 });
       await store.transact((tx) => tx.emit('Sold', saleOf(300)));

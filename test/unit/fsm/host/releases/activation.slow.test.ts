@@ -312,7 +312,7 @@ it('needs only the active release in `previous`, even if a node closes right aft
   }
 });
 
-it('warns of a fold that a release has changed without its version', async () => {
+it('repairs a fold that a release has changed without its version', async () => {
   const { open, errors } = testCluster({ hasFolders: true });
   const tables = { names: table(Job, { primaryKey: 'id' }) };
   const withSuffix = (suffix: string) => ({
@@ -332,7 +332,7 @@ it('warns of a fold that a release has changed without its version', async () =>
   await first.run('add', { id: 'a', name: 'web' });
   await first.close();
   await (await open('n1', { ...withSuffix('!'), release: 2, previous: withSuffix('.') })).waitForRelease();
-  await expect.poll(() => errors.map(({ reason }) => reason)).toEqual(['FoldChanged']);
+  await expect.poll(() => errors.at(-1)?.reason).toBe('ProjectionRepaired');
 });
 
 it("nodes with and without a folder agree if a projection's source table reuses a field name", async () => {
