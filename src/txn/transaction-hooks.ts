@@ -30,6 +30,8 @@ export class TransactionHooks<Tx> {
   readonly rows: RowHooks | undefined;
   /** Throws if a table that the transaction cannot write is not up to date. Called before its first read. */
   readonly checkTable: ((tx: Tx, table: string) => void) | undefined;
+  /** Throws if a body must not read a derived table at all. Called before its first read. */
+  readonly checkBodyRead: ((table: string) => void) | undefined;
   /** Throws if such a body must not read a derived table after these writes. Called before each read. */
   readonly checkDerivedRead: ((table: string, writes: BodyWrites) => void) | undefined;
   /** Called when a transaction first needs its events. */

@@ -13,7 +13,7 @@ import type { BatchEvents, TransactionHooks } from './transaction-hooks.js';
 import { UntypedTableWriter } from './writes/table-writer.js';
 import type { ConstraintChecks, Limits, RowHooks, WriteContext, WriteSettings } from './writes/write-context.js';
 
-type BodyHook = 'rows' | 'checkTable' | 'checkDerivedRead' | 'openEvents';
+type BodyHook = 'rows' | 'checkTable' | 'checkBodyRead' | 'checkDerivedRead' | 'openEvents';
 
 export interface TransactionStart {
   readonly engine: Engine;
@@ -167,6 +167,7 @@ export class OpenTransaction implements WriteContext {
     let reader = this.#checkedReaders.get(name);
     if (reader === undefined) {
       this.#hooks.checkTable?.(this, name);
+      this.#hooks.checkBodyRead?.(name);
       reader = new CheckedReader(this.engine.tables.get(name)!, this);
       this.#checkedReaders.set(name, reader);
     }

@@ -47,6 +47,7 @@ export class FullPast implements PastSource {
   }
 
   *history(row: RowRef, query: HistoryQuery, pacer: Pacer) {
+    this.#parts().hiddenStates.check(row.table.name);
     const changes = yield* pastHistory(this.#parts(), row, query, pacer);
     const [first] = changes;
     if (first !== undefined)

@@ -3,6 +3,7 @@ import { defer, isObservable, map, merge, mergeMap, type Observable, type Operat
 import { equalPlain } from '../../codecs/values/equality.js';
 import { isPlainObject } from '../../codecs/values/plain-data.js';
 import { invalidDefinition as invalid, refuseUnknownOptions, show } from '../../platform/errors.js';
+import { scanStep, sortedScanStep, type Accumulator } from './durable-scan.js';
 import { OperatorStates, sortedCopy, type DurableRun } from './durable-state.js';
 import type { DurableOperators, DurableOptions, DurableStep } from './durable-types.js';
 
@@ -36,15 +37,14 @@ export function durableOperators(run: DurableRun): DurableOperators {
   return {
     step: (name, next, options) => step(name, next, checked(name, options, ['per']).per),
 
-    scan: <A, S>(name: string, accumulator: (state: S, value: A) => S, seed: S, options?: DurableOptions<A>) =>
-      step<A, Kept<S>, S>(
-        name,
-        (state, input) => {
-          const value = accumulator(state === undefined ? sortedCopy(seed) : state.value, input);
-          return { state: { value }, emit: [value] };
-        },
-        checked(name, options, ['per']).per,
-      ),
+    scan<A, S>(name: string, accumulator: Accumulator<S, A>, ...rest: [seed: S, options?: DurableOptions<A>]) {
+      const [seed, options] = rest;
+      const { per } = checked(name, options, ['per']);
+      if (run.rules.version === 0) return step(name, sortedScanStep(accumulator, seed), per);
+      const refuseScan = (problem: string): never => refuse(run, name, problem);
+      if ((rest as unknown[]).length === 0) refuseScan('needs a seed, as its third argument');
+      return step(name, scanStep(accumulator, seed, refuseScan), per);
+    },
 
     pairwise: <A>(name: string, options?: DurableOptions<A>) =>
       step<A, Kept<A>, [A, A]>(
@@ -90,35 +90,37 @@ function withLatestFrom<A, B>(
     ).pipe(pair);
 }
 
+/** Stops the pipeline, even if it catches the error. */
+function refuse(run: DurableRun, name: string, problem: string): never {
+  const error = invalid(`durable.${name}`, problem);
+  run.fail(error);
+  throw error;
+}
+
 /** Returns the operator on which all others are built. */
 function stepOperator(run: DurableRun): Step {
   const names = new Set<string>();
-  const refuse = (name: string, problem: string): never => {
-    const error = invalid(`durable.${name}`, problem);
-    run.fail(error);
-    throw error;
-  };
   return <A, S, B>(
     name: string,
     next: (state: S | undefined, value: A) => DurableStep<S, B>,
     per?: (value: A) => unknown,
   ) =>
     (values: Observable<A>) => {
-      if (names.has(name)) refuse(name, 'two operators have this name. Give each its own');
+      if (names.has(name)) refuse(run, name, 'two operators have this name. Give each its own');
       names.add(name);
       const states = new OperatorStates(name, run);
       const outputs = oncePerValue(values, run, (value) => {
         const key = states.keyOf(per?.(value));
         const result = next(states.get(key) as S | undefined, value);
         if (!isPlainObject(result) || !('state' in result) || !Array.isArray(result.emit ?? []))
-          refuse(name, `the function must return { state, emit: [...] }, got ${show(result)}`);
+          refuse(run, name, `the function must return { state, emit: [...] }, got ${show(result)}`);
         states.set(key, result.state);
         return result.emit ?? [];
       });
       return defer(() =>
         run.isSubscribing()
           ? outputs
-          : refuse(name, 'cannot start within a batch, as inside mergeMap. Move it out, and use the option per'),
+          : refuse(run, name, 'cannot start within a batch, as inside mergeMap. Move it out, and use the option per'),
       );
     };
 }

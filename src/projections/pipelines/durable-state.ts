@@ -7,10 +7,12 @@ import { equalPlain } from '../../codecs/values/equality.js';
 import { isDate } from '../../codecs/values/is-date.js';
 import { cloneData, copyPlain, isPlainObject, setOwn } from '../../codecs/values/plain-data.js';
 import { plainToJson } from '../../codecs/values/plain-json.js';
+import type { OutcomeRules } from '../../core/outcome-rules.js';
 import type { UntypedTableWriter } from '../../txn/writes/table-writer.js';
 
 /** What durable operators need of the subscription in which they run. */
 export interface DurableRun {
+  readonly rules: OutcomeRules;
   /** Returns the table of states in the current batch. Stops the pipeline and throws if there is no batch. */
   readonly writer: () => UntypedTableWriter;
   /** Returns a number that identifies the current event or change. */

@@ -19,8 +19,8 @@ export interface DurableStep<S, B> {
  * pipeline with `durable: true` gets them as `durable`.
  *
  * - The name identifies the state, and must be unique in the pipeline. Raise `version` when you change it.
- * - A state must be plain data, without Maps, Sets and instances of classes. An operator reads a copy, whose properties
- *   are sorted by name. Each change logs the whole state, so prefer `per` to one large state.
+ * - A state must be plain data, without Maps, Sets and instances of classes. An operator reads a copy. Except in
+ *   `scan`, its properties are sorted by name. Each change logs the whole state, so prefer `per` to one large state.
  * - Several branches can subscribe to an operator, and its state still changes once for each value.
  * - Values that arrive during the subscription, as from `startWith`, give the state until one is stored.
  * - An operator cannot start within a batch, as inside `mergeMap`. Use `per` instead of `groupBy`.
@@ -52,10 +52,13 @@ export interface DurableStep<S, B> {
  * ```
  */
 export interface DurableOperators {
-  /** As `scan`: emits each new state. The accumulator gets a copy, which it may change. */
+  /**
+   * As `scan` with a seed: emits each new state. The accumulator gets a copy, which it may change, with its properties
+   * in their order. With `per`, the index counts the values of each key. Its parameter must have no default.
+   */
   readonly scan: <A, S>(
     name: string,
-    accumulator: (state: S, value: A) => S,
+    accumulator: (state: S, value: A, index: number) => S,
     seed: S,
     options?: DurableOptions<A>,
   ) => OperatorFunction<A, S>;

@@ -41,7 +41,8 @@ export function ofType<A extends { readonly type: string }, const N extends A['t
 }
 
 /**
- * Returns a write that inserts or replaces a row. The pipeline must emit it in the same batch, or it fails.
+ * Inserts or replaces a row at once, so that `saved` shows it. The pipeline must emit the result in the same batch, or
+ * it fails.
  *
  * @example
  * ```ts
@@ -68,7 +69,7 @@ export function put<T>(table: SavedTable<T>, row: NewRow<T>): RowWrite {
 }
 
 /**
- * Returns a write that deletes a row, if it exists. The pipeline must emit it in the same batch, or it fails.
+ * Deletes a row at once, if it exists. The pipeline must emit the result in the same batch, or it fails.
  *
  * @example
  * ```ts

@@ -9,7 +9,7 @@ export interface WriteTarget {
   readonly definition: TableDefinition;
   /** Returns the table in the current batch. Stops the pipeline and throws if there is no batch. */
   readonly writer: () => UntypedTableWriter;
-  /** Registers a write that the pipeline must emit during the current batch, and returns it. */
+  /** Applies a write, and returns it. The pipeline must emit it during the current batch. */
   readonly track: (write: PipelineWrite) => PipelineWrite;
   /** Returns a number that identifies the current event or change. */
   readonly inputId: () => number;

@@ -47,6 +47,14 @@ const COUNTERS = {
         ),
       ),
     ),
+  /** Creates two writes to a row before it emits either. */
+  twice: (saved) =>
+    mergeMap(({ city, n: delta }) =>
+      [delta + 1, -1].map((part) => {
+        const n = (saved.get(city)?.n ?? 0) + part;
+        return n === 0 ? remove(saved, city) : put(saved, { city, n });
+      }),
+    ),
   durable: (saved, durable) =>
     durable.step(
       'count',

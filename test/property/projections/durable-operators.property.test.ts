@@ -67,6 +67,18 @@ const KINDS = {
   twice: ({ first }) => first.pipe(rx.mergeMap((value) => [value, { ...value, n: value.n + 1 }])),
   merge: ({ first, second }) => rx.merge(first, second),
   scan: ({ first, operators, name, options }) => first.pipe(operators.scan(name, combine, START, options)),
+  /** Depends on the index, and on the order of the keys in its state. */
+  recent: ({ first, operators, name, options }) =>
+    first.pipe(
+      operators.scan(
+        name,
+        (seen: Record<string, number>, { user, n }, index) =>
+          Object.fromEntries([...Object.entries(seen), [user, n + index] as const].slice(-2)),
+        {},
+        options,
+      ),
+      rx.map((seen) => ({ user: Object.keys(seen)[0]!, n: Object.values(seen).at(-1)! % 7 })),
+    ),
   pairwise: ({ first, operators, name, options }) => first.pipe(operators.pairwise(name, options), combined),
   startedPairwise: ({ first, operators, name, options }) =>
     first.pipe(rx.startWith(START), operators.pairwise(name, options), combined),

@@ -1,5 +1,5 @@
 import * as t from 'io-ts';
-import { createStore, event, table, type MemoirError } from 'memoir';
+import { createStore, event, table, type MemoirError, type Store } from 'memoir';
 import { ofType, pipeline, put, scanBy, type PipelineOptions } from 'memoir/folds';
 import { filter, finalize, groupBy, map, mergeMap, scan } from 'rxjs';
 
@@ -47,6 +47,27 @@ const grouped =
 
 export const seeded = grouped(true);
 export const unseeded = grouped(false);
+
+/** Writes a row only for the n-th payment of a subscription. */
+export const onlyAt =
+  (n: number): Pipe =>
+  (input) =>
+    payments(input).pipe(
+      filter((_, index) => index === n - 1),
+      map((payment) => put(input.saved.totals, payment)),
+    );
+
+/** Rolls back a write to `users`, after which the second subscription is new, and cannot check the next batch. */
+export function restartSearch(store: object): void {
+  try {
+    (store as Store<{ users: typeof users }>).transact((tx) => {
+      tx.users.put({ id: 'nobody', city: '' });
+      throw new RangeError('rolled back');
+    });
+  } catch (error) {
+    if (!(error instanceof RangeError)) throw error;
+  }
+}
 
 /** A pipeline that counts its subscriptions. */
 export function counted(pipe: Pipe) {

@@ -1,5 +1,5 @@
 // The scrub looks for state in the operators of a pipeline, also in production.
-import { openStore, type MemoirError, type Projection } from 'memoir';
+import { createStore, openStore, type MemoirError, type Projection } from 'memoir';
 import { pipeline, put } from 'memoir/folds';
 import { fileLog } from 'memoir/log/file';
 import { filter, map, scan, tap } from 'rxjs';
@@ -10,6 +10,7 @@ import {
   counted,
   events,
   keyed,
+  onlyAt,
   seeded,
   tables,
   totalsOf,
@@ -17,6 +18,17 @@ import {
   users,
   type Pipe,
 } from '../../../support/stores/payment-pipelines.js';
+
+function sizeOrReason(db: object): unknown {
+  try {
+    return (db as { totals: { size: number } }).totals.size;
+  } catch (error) {
+    return (error as MemoirError).reason;
+  }
+}
+
+const REFUSED = { state: 'different', reasons: ['HiddenState'], read: 'HiddenState' };
+const VERIFIED = { state: 'verified', reasons: [], read: 1 };
 
 /** Writes a log with one definition, and opens it with another. Each batch has a payment and changes a user. */
 async function scrubbed(written: Projection, opened = written, batches = 3) {
@@ -32,24 +44,30 @@ async function scrubbed(written: Projection, opened = written, batches = 3) {
   await Promise.all(Array.from({ length: batches }, (_, i) => write(i)));
   await first.close();
   await using store = await open(opened);
-  return { state: store.stats().scrub?.[0]?.state, reasons };
+  return { state: store.stats().scrub?.[0]?.state, reasons, read: store.read(sizeOrReason) };
 }
 
 const fromRows = (pipe: Pipe) => pipeline({ name: 'totals', from: 'rows', sources: { users }, tables, pipe });
 
-it('does not call a pipeline with state verified', async () => {
-  expect(await scrubbed(totalsOf(unseeded))).toEqual({ state: 'different', reasons: ['HiddenState'] });
+it('refuses the reads of a pipeline with state, although its rows equal a new fold', async () => {
+  expect(await scrubbed(totalsOf(onlyAt(0)), totalsOf(onlyAt(2)))).toEqual(REFUSED);
 });
 
-it('does not repair such a pipeline, although its rows differ', async () => {
-  const { reasons } = await scrubbed(totalsOf(keyed), totalsOf(unseeded));
-  expect(reasons).toEqual(['HiddenState']);
+it('refuses the reads of a pipeline that a release has given state, and does not repair it', async () => {
+  expect(await scrubbed(totalsOf(keyed), totalsOf(unseeded))).toMatchObject({
+    state: 'different',
+    read: 'HiddenState',
+  });
 });
 
-it('verifies a correct pipeline with a subscription for each 1,000 inputs, and leaves none open', async () => {
+it('finds state that shows only after the inputs that the transactions have checked', async () => {
+  expect(await scrubbed(totalsOf(onlyAt(1100)), undefined, 1200)).toEqual(REFUSED);
+});
+
+it('verifies a correct pipeline with one more subscription, and leaves none open', async () => {
   const { definition, subscriptions } = counted(seeded);
-  expect(await scrubbed(totalsOf(seeded), definition, 1200)).toEqual({ state: 'verified', reasons: [] });
-  expect(subscriptions).toEqual({ started: 1200 + 3, open: 0 });
+  expect(await scrubbed(totalsOf(seeded), definition, 1200)).toEqual(VERIFIED);
+  expect(subscriptions).toEqual({ started: 1200 + 1, open: 0 });
 });
 
 it('finds state across the changes of a row, in a pipeline from rows', async () => {
@@ -59,7 +77,8 @@ it('finds state across the changes of a row, in a pipeline from rows', async () 
       map((sum) => put(saved.totals, { user: 'all', sum })),
     ),
   );
-  expect(await scrubbed(count)).toEqual({ state: 'different', reasons: ['HiddenState'] });
+  const one = fromRows(({ changes, saved }) => changes.pipe(map(() => put(saved.totals, { user: 'all', sum: 1 }))));
+  expect(await scrubbed(one, count)).toEqual(REFUSED);
 });
 
 it('verifies a pipeline from rows that fails only for an earlier row', async () => {
@@ -71,5 +90,15 @@ it('verifies a pipeline from rows that fails only for an earlier row', async () 
         map(({ key }) => put(saved.totals, { user: key, sum: 0 })),
       ),
     );
-  expect(await scrubbed(copy('none'), copy('0'))).toEqual({ state: 'verified', reasons: [] });
+  expect(await scrubbed(copy('none'), copy('0'))).toEqual(VERIFIED);
+});
+
+it('a second subscription starts again after 100,000 inputs, which limits its memory', () => {
+  const { definition, subscriptions } = counted(onlyAt(0));
+  const store = createStore({ tables: { users }, events, projections: [definition] });
+  const open = [99_999, 1, 1].map((length) => {
+    store.transact((tx) => Array.from({ length }, () => tx.emit('Paid', { user: 'ada', sum: 1 })));
+    return subscriptions.open;
+  });
+  expect(open).toEqual([1, 0, 1]);
 });

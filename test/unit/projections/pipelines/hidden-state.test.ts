@@ -16,7 +16,7 @@ import {
 } from '../../../support/stores/payment-pipelines.js';
 
 function storeWith(...sums: readonly number[]) {
-  const { store, pay } = paymentStore();
+  const { store, pay } = paymentStore({ mode: 'production' });
   for (const sum of sums) pay('ada', sum);
   return store;
 }

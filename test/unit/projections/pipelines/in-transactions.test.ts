@@ -3,12 +3,14 @@ import { groupBy, count, pipeline, put } from 'memoir/folds';
 import * as rx from 'rxjs';
 import { describe, expect, it } from 'vitest';
 
+import { errorOf } from '../../../support/assertions/thrown-errors.js';
 import {
   counted,
   events,
   keyed,
   payments,
   paymentStore,
+  restartSearch,
   seeded,
   tables,
   totalsOf,
@@ -33,9 +35,6 @@ const failAt13 = rx.tap<Payment>(({ sum }) => {
 });
 
 describe.each(['development', 'production'] as const)('a pipeline in `projections`, in %s', (mode) => {
-  /** The second subscription stays open between batches. */
-  const lasting = mode === 'development' ? 1 : 0;
-
   function setUp(pipe: Pipe) {
     const { definition, subscriptions } = counted(pipe);
     return { ...paymentStore({ mode, projections: [definition] }), definition, subscriptions };
@@ -48,7 +47,7 @@ describe.each(['development', 'production'] as const)('a pipeline in `projection
     expect(store.batch(2).changes).toMatchObject([{ table: 'totals', before: { sum: 3 }, after: { sum: 7 } }]);
     expect(store.asOf(1).totals.get('ada')?.sum).toBe(3);
     store.check();
-    expect([errors, subscriptions.open]).toEqual([[], lasting]);
+    expect([errors, subscriptions.open]).toEqual([[], 1]);
     store.close();
     expect(subscriptions.open).toBe(0);
   });
@@ -101,14 +100,20 @@ describe.each(['development', 'production'] as const)('a pipeline in `projection
     ['scan', unseeded],
     ['pairwise', through(rx.pipe(rx.pairwise(), rx.mergeAll()))],
     ['take', through(rx.take(2))],
-  ])('reports the hidden state of %s in check(), and automatically in development', async (_, pipe) => {
-    const { store, pay, errors, subscriptions } = setUp(pipe);
-    for (const sum of [1, 2, 3, 4]) pay('ada', sum);
-    await Promise.resolve();
+  ])('finds the hidden state of %s in a transaction, or else in check()', (_, pipe) => {
     const found = { reason: 'HiddenState', projection: 'totals', offset: 2 };
-    expect(errors).toMatchObject(mode === 'development' ? [{ ...found, isWarning: true }] : []);
+    const checked = setUp(pipe);
+    checked.pay('ada', 1);
+    expect(errorOf(() => checked.pay('ada', 2))).toMatchObject(found);
+    const { store, pay, subscriptions } = setUp(pipe);
+    pay('ada', 1);
+    restartSearch(store);
+    pay('ada', 2);
+    restartSearch(store);
+    pay('ada', 3);
     expect(() => store.check()).toThrow(expect.objectContaining(found) as MemoirError);
     expect(() => store.check()).toThrow('Use scanBy');
+    store.close();
     expect(subscriptions.open).toBe(0);
   });
 
@@ -132,7 +137,7 @@ describe.each(['development', 'production'] as const)('a pipeline in `projection
     subscriptions.started = 0;
     for (let i = 0; i < 50; i++) pay();
     store.transact((tx) => tx.others.put({ id: 'ada', city: 'London' }));
-    expect(subscriptions).toEqual({ started: 50, open: lasting });
+    expect(subscriptions).toEqual({ started: 50, open: 1 });
   });
 
   it('feeds other projections, and runs in the background as well', async () => {
@@ -146,7 +151,7 @@ describe.each(['development', 'production'] as const)('a pipeline in `projection
 
   it('is run twice by `checkPurity`', () => {
     let calls = 0;
-    const { pay } = setUp(through(rx.map(({ user }) => ({ user, sum: calls++ }))));
+    const { pay } = setUp(through(rx.map(({ user }) => ({ user, sum: Math.min(calls++, 1) }))));
     expect(() => pay('ada', 1)).toThrow('folding batch 1 twice gave different rows');
   });
 

@@ -1,7 +1,6 @@
 // Random pipelines against plain RxJS on the committed events, through failed transactions, dry runs, restarts and
-// erasures. A store whose rows differ must have warned, and a stateless or durable pipeline must cause no warning.
-import { isDeepStrictEqual } from 'node:util';
-
+// erasures. A store that has reported hidden state, or has just opened, must serve no wrong row. A stateless or durable
+// pipeline must be right, and never be refused.
 import * as t from 'io-ts';
 import { event, openStore, projection, table, type MemoirError } from 'memoir';
 import { ofType, pipeline, put, scanBy, type DurableOperators } from 'memoir/folds';
@@ -121,8 +120,6 @@ async function trial(seed: number, family: Family, mode: 'development' | 'produc
   const reasons: unknown[] = [];
   const options = {
     mode,
-    // In development, the transactions alone must find the state.
-    scrub: mode === 'production',
     tables: { users },
     events,
     projections: [pipelineOf(flow, family), refusing],
@@ -137,6 +134,36 @@ async function trial(seed: number, family: Family, mode: 'development' | 'produc
   await store.transact((tx) => ['u0', 'u1', 'u2'].map((id) => tx.users.insert({ id, name: 'Somebody' })));
 
   const committed: Input[] = [];
+  let [failures, refusedReads] = [0, 0];
+  /** Returns false if hidden state has failed the transaction. */
+  const succeeds = async (transact: () => unknown): Promise<boolean> => {
+    try {
+      await transact();
+      return true;
+    } catch (error) {
+      if ((error as MemoirError).reason !== 'HiddenState') throw error;
+      failures++;
+      return false;
+    }
+  };
+  const checkRows = (): void => {
+    const input = new rx.Subject<Input>();
+    const expected = new Map<number, Item>();
+    flow(input).subscribe((item) => expected.set(item.k, digest(expected.get(item.k), item)));
+    for (const one of committed) input.next(one);
+    try {
+      const found = store.read((db) => new Map(Array.from(db.digests.scan(), (row) => [row.k, { ...row }])));
+      expect(found, `seed ${seed}, ${mode}`).toEqual(expected);
+    } catch (error) {
+      if ((error as MemoirError).reason !== 'HiddenState') throw error;
+      refusedReads++;
+    }
+  };
+  const reopen = async (): Promise<void> => {
+    await store.close();
+    store = await open();
+    checkRows();
+  };
   const draw = (): Input =>
     below(4) === 0
       ? { type: 'Priced', data: { k: 0, v: below(5) } }
@@ -147,34 +174,26 @@ async function trial(seed: number, family: Family, mode: 'development' | 'produc
       for (const { type, data } of batch) tx.emit(type as never, data as never);
     };
     const action = below(40);
-    if (action < 4) store.with(emit);
+    if (action < 4) await succeeds(() => store.with(emit));
     else if (action < 8) {
       batch.push({ type: 'Refused', data: {} });
-      await expect(store.transact(emit)).rejects.toThrow('refusing');
-    } else if (action < 10) {
-      await store.close();
-      store = await open();
-    } else if (action < 12) {
+      await expect(store.transact(emit)).rejects.toThrow(/refusing|keeps state/);
+    } else if (action < 10) await reopen();
+    else if (action < 12) {
       const who = `u${below(3)}`;
       await store.erase({ table: 'users', key: who }, { fields: { name: 'erased' } });
       for (const one of committed)
         if (one.type === 'Sold' && one.data.who === who) one.data = { ...one.data, name: 'erased' };
-    } else {
-      await store.transact(emit);
-      committed.push(...batch);
-    }
+    } else if (await succeeds(() => store.transact(emit))) committed.push(...batch);
+    else checkRows();
+    if (family !== 'stateful') checkRows();
   }
-  await store.close();
-  await using last = await open();
-
-  const input = new rx.Subject<Input>();
-  const expected = new Map<number, Item>();
-  flow(input).subscribe((item) => expected.set(item.k, digest(expected.get(item.k), item)));
-  for (const one of committed) input.next(one);
-  const found = last.read((db) => new Map(Array.from(db.digests.scan(), (row) => [row.k, { ...row }])));
+  await reopen();
+  await using last = store;
   return {
-    isWrong: !isDeepStrictEqual(found, expected),
-    hasWarned: reasons.includes('HiddenState'),
+    failures,
+    refusedReads,
+    reports: reasons.filter((reason) => reason === 'HiddenState').length,
     scrub: last.stats().scrub?.find(({ projection: name }) => name === 'random')?.state,
     hash: last.stateHash(),
   };
@@ -182,30 +201,28 @@ async function trial(seed: number, family: Family, mode: 'development' | 'produc
 
 describe('a random pipeline', () => {
   it(
-    'with state is reported whenever its rows are wrong, and has one hash in both modes',
+    'with state has the right rows, or refuses reads, and has one hash in both modes',
     async () => {
-      let wrong = 0;
+      const results = [];
       for (const seed of SEEDS) {
-        const live = await trial(seed, 'stateful', 'development');
-        const scrubbed = await trial(seed, 'stateful', 'production');
-        expect(live.hash, `seed ${seed}`).toBe(scrubbed.hash);
-        if (!live.isWrong) continue;
-        wrong++;
-        expect([live.hasWarned, scrubbed.hasWarned, scrubbed.scrub], `seed ${seed}`).toEqual([true, true, 'different']);
+        const result = await trial(seed, 'stateful', 'development');
+        expect(await trial(seed, 'stateful', 'production'), `seed ${seed}`).toEqual(result);
+        results.push(result);
       }
-      expect(wrong).toBeGreaterThan(0.75 * SEEDS.length);
+      const failed = results.filter(({ failures }) => failures > 0);
+      expect(failed.length).toBeGreaterThan(0.75 * SEEDS.length);
+      expect(failed.some(({ refusedReads }) => refusedReads > 0)).toBe(true);
     },
     10_000 * SEEDS.length,
   );
 
   it.each(['stateless', 'durable'] as const)(
-    'that is %s is right, and causes no warning',
+    'that is %s is right, and is never refused',
     async (family) => {
-      const quiet = { isWrong: false, hasWarned: false };
-      for (const seed of SEEDS) {
-        expect(await trial(seed, family, 'development'), `seed ${seed}`).toMatchObject(quiet);
-        expect(await trial(seed, family, 'production'), `seed ${seed}`).toMatchObject({ ...quiet, scrub: 'verified' });
-      }
+      const quiet = { failures: 0, refusedReads: 0, reports: 0, scrub: 'verified' };
+      for (const seed of SEEDS)
+        for (const mode of ['development', 'production'] as const)
+          expect(await trial(seed, family, mode), `seed ${seed}`).toMatchObject(quiet);
     },
     10_000 * SEEDS.length,
   );

@@ -3,10 +3,12 @@ import { ofType, pipeline, put } from 'memoir/folds';
 import * as rx from 'rxjs';
 import { describe, expect, it } from 'vitest';
 
+import { errorOf } from '../../../support/assertions/thrown-errors.js';
 import {
   counted,
   events,
   keyed,
+  onlyAt,
   payments,
   paymentStore,
   seeded,
@@ -17,79 +19,47 @@ import {
   type Pipe,
 } from '../../../support/stores/payment-pipelines.js';
 
-const hidden = (offset: number) => ({ reason: 'HiddenState', projection: 'totals', offset, isWarning: true });
+const hidden = (offset: number) => ({ reason: 'HiddenState', projection: 'totals', offset });
 
-/** Writes a row only for the n-th payment of a subscription. */
-const onlyAt =
-  (n: number): Pipe =>
-  (input) =>
-    payments(input).pipe(
-      rx.filter((_, index) => index === n - 1),
-      rx.map((payment) => put(input.saved.totals, payment)),
-    );
-
-describe('in development, a store', () => {
-  it('warns once of state that shows after many batches, and names the durable form', () => {
+describe.each(['development', 'production'] as const)('in %s, a store', (mode) => {
+  it('finds state that shows after many batches, and ends its second subscription', () => {
     const { definition, subscriptions } = counted(onlyAt(40));
-    const { store, pay, errors } = paymentStore({ projections: [definition] });
-    for (let i = 0; i < 100; i++) pay('ada', 1);
-    expect(errors).toMatchObject([hidden(40)]);
-    expect(errors[0]!.message).toMatch(/totals "ada" is missing.*`durable: true`.*durable\.withLatestFrom/);
-    expect([store.now().totals.size, subscriptions.open]).toEqual([0, 0]);
+    const { store, pay } = paymentStore({ mode, projections: [definition] });
+    for (let i = 1; i < 40; i++) pay('ada', 1);
+    expect(() => pay('ada', 1)).toThrow(/before batch 40, totals "ada" is missing.*durable\.withLatestFrom/);
+    expect([store.head, subscriptions.open]).toEqual([39, 0]);
   });
 
-  it('warns of a row that only the real subscription writes', () => {
-    const { pay, errors } = paymentStore({ projections: [totalsOf(onlyAt(1))] });
-    for (const user of ['ada', 'bob']) pay(user, 1);
-    expect(errors[0]?.message).toContain('totals "bob" should not exist');
+  it('finds a row that only the real subscription writes', () => {
+    const { pay } = paymentStore({ mode, projections: [totalsOf(onlyAt(1))] });
+    pay('ada', 1);
+    expect(() => pay('bob', 1)).toThrow('totals "bob" should not exist');
   });
 
-  it('warns although the pipeline has `keepRows: true`', () => {
+  it('finds state although the pipeline has `keepRows: true`', () => {
     const kept = pipeline({ name: 'totals', sources: { users }, events, tables, keepRows: true, pipe: unseeded });
-    const { pay, errors } = paymentStore({ projections: [kept] });
-    for (const sum of [1, 2]) pay('ada', sum);
-    expect(errors).toMatchObject([hidden(2)]);
+    const { pay } = paymentStore({ mode, projections: [kept] });
+    pay('ada', 1);
+    expect(errorOf(() => pay('ada', 2))).toMatchObject(hidden(2));
   });
 
   it.each([
     ['throws', () => JSON.parse('') as never],
-    ['reads the clock', () => Date.now()],
-  ])('commits a batch in which only the second subscription %s', (_, fail) => {
+    ['starts a timer', () => setInterval(() => {}, 1000)],
+  ])('fails a batch in which only the second subscription %s', (_, fail) => {
     const pipe: Pipe = (input) =>
       rx.merge(keyed(input), payments(input).pipe(rx.skip(1), rx.tap(fail), rx.ignoreElements()));
-    const { store, pay, errors } = paymentStore({ projections: [totalsOf(pipe)] });
-    for (const sum of [1, 2]) pay('ada', sum);
-    expect([store.now().totals.get('ada')?.sum, errors]).toMatchObject([3, [hidden(2)]]);
-  });
-
-  it('does not report a refused write of the second subscription as a violation', () => {
-    const pipe: Pipe = (input) =>
-      payments(input).pipe(
-        rx.skip(1),
-        rx.map(() => put(input.saved.totals, {} as never)),
-      );
-    const { store, pay } = paymentStore({ projections: [totalsOf(pipe)] });
+    const { store, pay } = paymentStore({ mode, projections: [totalsOf(pipe)] });
     pay('ada', 1);
-    expect(store.with((tx) => tx.emit('Paid', { user: 'ada', sum: 1 })).violations).toEqual([]);
+    expect([errorOf(() => pay('ada', 2)), store.now().totals.get('ada')?.sum]).toMatchObject([hidden(2), 1]);
   });
 
-  it('logs the same batches as in production', () => {
-    const changesIn = (mode: 'development' | 'production') => {
-      const { store, pay } = paymentStore({ mode, projections: [totalsOf(unseeded)] });
-      return ['ada', 'bob', 'ada', 'cy'].map((user) => store.batch(pay(user, 1, 2)).changes);
-    };
-    expect(changesIn('development')).toEqual(changesIn('production'));
-  });
-
-  it.each([
-    ['development', 6],
-    ['production', 3],
-  ] as const)('runs `tap` twice as often as in production: %s', (mode, expected) => {
+  it('runs `tap` twice while it looks for state', () => {
     let calls = 0;
-    const projections = [totalsOf((input) => keyed(input).pipe(rx.tap(() => calls++)))];
-    const store = createStore({ mode, tables: { users }, events, projections });
-    for (let i = 0; i < 3; i++) store.transact((tx) => tx.emit('Paid', { user: 'ada', sum: 1 }));
-    expect(calls).toBe(expected);
+    const { definition, subscriptions } = counted((input) => keyed(input).pipe(rx.tap(() => calls++)));
+    const store = createStore({ mode, tables: { users }, events, projections: [definition] });
+    for (let i = 0; i < 1003; i++) store.transact((tx) => tx.emit('Paid', { user: 'ada', sum: 1 }));
+    expect([calls, subscriptions.open]).toEqual(mode === 'development' ? [2006, 1] : [2003, 0]);
   });
 });
 
@@ -116,14 +86,6 @@ describe('the second subscription starts again', () => {
     });
     return { definition, held: () => [...open].flat() };
   }
-
-  it('after 1,000 inputs', () => {
-    const { definition, held } = remembering();
-    const { pay, errors } = paymentStore({ projections: [definition] });
-    pay('ada', ...Array.from({ length: 998 }, () => 1));
-    const sizes = [1, 2, 3].map(() => pay('ada', 1) && held().length);
-    expect([sizes, errors]).toEqual([[999, 0, 1], []]);
-  });
 
   it.each([
     ['folds it again', 1000],
@@ -205,8 +167,6 @@ describe('the second subscription starts again', () => {
 });
 
 describe.each(['development', 'production'] as const)('outside transactions, in %s', (mode) => {
-  const warnings = (offset: number) => (mode === 'development' ? [hidden(offset)] : []);
-
   function filled() {
     const made = paymentStore({ mode });
     for (const sum of [1, 2, 4]) made.pay('ada', sum);
@@ -214,27 +174,24 @@ describe.each(['development', 'production'] as const)('outside transactions, in 
   }
 
   it.each([
-    ['unseeded', unseeded, [1, 2, 4], warnings(2)],
-    ['seeded', seeded, [1, 3, 7], []],
-  ])('readAt and timeline warn only of state, and leave no subscription: %s', async (_, pipe, sums, expected) => {
+    ['unseeded', unseeded, hidden(2), hidden(2)],
+    ['seeded', seeded, 7, [1, 3, 7]],
+  ])('readAt and timeline fail only for state, and leave no subscription: %s', async (_, pipe, last, all) => {
     const { definition, subscriptions } = counted(pipe);
     const projections = [definition];
-    const read = filled();
-    expect(await readAt(read.store, 3, (db) => db.totals.get('ada')?.sum, { projections })).toBe(sums[2]);
-    const { store, errors } = filled();
-    const points = timeline(store, (db) => db.totals.get('ada')?.sum, { projections, from: 1, to: 3 });
-    expect(
-      await rx.lastValueFrom(
-        points.pipe(
-          rx.map(({ value }) => value),
-          rx.toArray(),
-        ),
+    const read = readAt(filled().store, 3, (db) => db.totals.get('ada')?.sum, { projections });
+    const points = timeline(filled().store, (db) => db.totals.get('ada')?.sum, { projections, from: 1, to: 3 });
+    const sums = rx.lastValueFrom(
+      points.pipe(
+        rx.map(({ value }) => value),
+        rx.toArray(),
       ),
-    ).toEqual(sums);
-    expect([read.errors, errors, subscriptions.open]).toMatchObject([expected, expected, 0]);
+    );
+    const results = await Promise.all([read, sums].map((result) => result.catch((error: unknown) => error)));
+    expect([...results, subscriptions.open]).toMatchObject([last, all, 0]);
   });
 
-  it('a durable operator causes no warning', async () => {
+  it('a durable operator is accepted', async () => {
     const durableTotals = pipeline({
       name: 'totals',
       events,
@@ -253,12 +210,6 @@ describe.each(['development', 'production'] as const)('outside transactions, in 
     expect([past, projected.now().totals.get('ada')?.sum, errors]).toEqual([7, 7, []]);
   });
 
-  it('store.project warns of state that a snapshot would lose, and keeps its rows', async () => {
-    const { store, errors } = filled();
-    const totals = await store.project(totalsOf(unseeded));
-    expect([totals.now().totals.get('ada')?.sum, errors]).toMatchObject([7, warnings(2)]);
-  });
-
   it('store.project accepts a seeded pipeline, through a snapshot, a replay and an erasure', async () => {
     const { store, pay, errors } = filled();
     const snapshot = await readSnapshot(await (await store.project(totalsOf(seeded))).snapshot().toBytes());
@@ -271,6 +222,12 @@ describe.each(['development', 'production'] as const)('outside transactions, in 
     const found = errors.filter(({ reason }) => reason === 'HiddenState');
     expect([totals.now().totals.get('ada')?.sum, found]).toEqual([15, []]);
   });
+});
+
+it('store.project fails for state that a snapshot would lose', async () => {
+  const { store, pay } = paymentStore();
+  for (const sum of [1, 2]) pay('ada', sum);
+  await expect(store.project(totalsOf(unseeded))).rejects.toMatchObject(hidden(2));
 });
 
 describe('check()', () => {

@@ -1,0 +1,124 @@
+// Nodes have different second subscriptions, so hidden state must change the outcome of no entry.
+import { commandOn } from 'memoir/commands';
+import { pipeline } from 'memoir/folds';
+import { createFsm } from 'memoir/fsm';
+import * as rx from 'rxjs';
+import { describe, expect, it } from 'vitest';
+import { z } from 'zod';
+
+import { errorOf } from '../../../support/assertions/thrown-errors.js';
+import { deployingCluster } from '../../../support/state-machines/deploys.js';
+import { hashesOf, testCluster } from '../../../support/state-machines/nodes.js';
+import {
+  events,
+  keyed,
+  payments,
+  tables,
+  totalsOf,
+  unseeded,
+  users,
+  type Pipe,
+} from '../../../support/stores/payment-pipelines.js';
+
+const refused = { code: 'ProjectionStale', reason: 'HiddenState', projection: 'totals' };
+const command = commandOn({ users }, events);
+const sumOf = (db: unknown) => (db as { totals: Map<string, { sum: number }> }).totals.get('ada')?.sum;
+const commands = {
+  pay: command(z.number(), (tx, sum) => void tx.emit('Paid', { user: 'ada', sum })),
+  total: command(z.null(), (tx) => sumOf(tx)),
+};
+const inSecondBatch =
+  (fail: () => unknown): Pipe =>
+  (input) =>
+    rx.merge(unseeded(input), payments(input).pipe(rx.skip(1), rx.tap(fail), rx.ignoreElements()));
+
+describe.each(['development', 'production'] as const)('a machine in %s', (mode) => {
+  it.each<[string, Pipe]>([
+    ['writes other rows', unseeded],
+    ['throws', inSecondBatch(() => JSON.parse('') as never)],
+    ['starts a timer', inSecondBatch(() => setInterval(() => {}, 1000))],
+  ])('applies entries as a restarted one does, and refuses reads, if the second subscription %s', async (_, pipe) => {
+    const errors: unknown[] = [];
+    const open = () => {
+      const throughStore = command(z.null(), (): number | undefined => sumOf(machine.store.now()));
+      const machine: ReturnType<typeof createFsm> = createFsm({
+        mode,
+        tables: { users },
+        events,
+        projections: [totalsOf(pipe)],
+        commands: { ...commands, throughStore },
+        stateHash: true,
+        onError: (error) => void errors.push(error),
+      }) as never;
+      return machine;
+    };
+    using running = open();
+    let restarted = open();
+    const entries = [
+      ['pay', 3],
+      ['pay', 4],
+      ['pay', 5],
+      ['total', null],
+      ['throughStore', null],
+    ] as const;
+    const values: unknown[] = [];
+    for (const [i, [name, input]] of entries.entries()) {
+      const entry = { index: i + 1, term: 1, data: running.encode(name, input as never) };
+      const answer = running.apply(entry);
+      expect([answer.status, answer]).toEqual(['accepted', restarted.apply(entry)]);
+      values.push(Reflect.get(answer, 'value'));
+      using old = restarted;
+      restarted = open();
+      await restarted.restore(old.snapshot().persist());
+    }
+    using last = restarted;
+    expect([values.slice(3), running.store.stateHash()]).toEqual([[5, 5], last.store.stateHash()]);
+    expect(errorOf(() => sumOf(running.store.now()))).toMatchObject(refused);
+    expect(errors).toMatchObject([{ reason: 'HiddenState', offset: 2 }]);
+  });
+});
+
+it('the nodes of a cluster accept every command, and refuse reads until a release corrects the pipeline', async () => {
+  const { deploy, nodes, errors } = deployingCluster(['n1', 'n2', 'n3']);
+  const release = (pipe: Pipe, version: number) => ({
+    tables: { users },
+    events,
+    commands,
+    projections: [pipeline({ name: 'totals', version, sources: { users }, events, tables, pipe })],
+  });
+  const first = await deploy(release(unseeded, 1));
+  for (const sum of [3, 4, 5]) await first.run('pay', sum);
+  expect(await first.run('total', null)).toMatchObject({ value: 5 });
+  for (const node of nodes) await expect(node.read(sumOf)).rejects.toMatchObject(refused);
+  expect((await hashesOf(...nodes)).size).toBe(1);
+  expect(errors.map(({ node, reason }) => `${node} ${reason}`).sort()).toEqual(
+    ['n1', 'n2', 'n3'].map((id) => `${id} HiddenState`),
+  );
+
+  const second = await deploy({ ...release(keyed, 2), rebuild: 'online' });
+  await second.waitForRebuilds();
+  await second.run('pay', 1);
+  expect(await Promise.all(nodes.map((node) => node.read(sumOf)))).toEqual([13, 13, 13]);
+});
+
+it('the nodes of a cluster erase alike if only some have found the state', async () => {
+  const setup = testCluster({ hasFolders: true });
+  const join = command(z.string(), (tx, id) => void tx.users.put({ id, city: 'York' }));
+  // The scrub would find the state again after the restart.
+  const options = {
+    tables: { users },
+    events,
+    commands: { ...commands, join },
+    projections: [totalsOf(unseeded)],
+    scrub: false,
+  };
+  const [n1, n2, stopped] = await setup.openThree(options);
+  await n1.run('join', 'u1');
+  for (const sum of [3, 4]) await n1.run('pay', sum);
+  await expect(stopped.read(sumOf)).rejects.toMatchObject(refused);
+  await stopped.close();
+  const n3 = await setup.open('n3', options);
+  await n1.erase({ table: 'users', key: 'u1' } as never);
+  expect(await n3.run('total', null)).toMatchObject({ value: 4 });
+  expect((await hashesOf(n1, n2, n3)).size).toBe(1);
+});

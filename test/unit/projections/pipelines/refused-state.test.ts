@@ -1,0 +1,143 @@
+// What a store does once it has found state in the operators of a pipeline.
+import { createStore, type MemoirError } from 'memoir';
+import { count, groupBy } from 'memoir/folds';
+import { describe, expect, it } from 'vitest';
+
+import { errorOf } from '../../../support/assertions/thrown-errors.js';
+import { scrubbed } from '../../../support/projections/revenue.js';
+import {
+  events,
+  keyed,
+  onlyAt,
+  paymentStore,
+  restartSearch,
+  totalsOf,
+  unseeded,
+  users,
+} from '../../../support/stores/payment-pipelines.js';
+
+const failed = { code: 'ProjectionFailed', reason: 'HiddenState', projection: 'totals' };
+const refused = { code: 'ProjectionStale', reason: 'HiddenState' };
+const ones = (length: number) => Array.from({ length }, () => 1);
+
+describe.each(['development', 'production'] as const)('hidden state, in %s', (mode) => {
+  it('fails the transaction and each later one with input, and leaves the earlier rows readable', () => {
+    const { store, pay, errors } = paymentStore({ mode, projections: [totalsOf(unseeded)] });
+    pay('ada', 3);
+    for (const user of ['ada', 'ada', 'bob']) {
+      const error = errorOf(() => pay(user, 4));
+      expect(error).toMatchObject({ ...failed, offset: 2 });
+      expect(error.message).toMatch(/`durable: true`.*durable\.scan, durable\.pairwise/);
+    }
+    store.transact(() => {}, { meta: { note: 'no input' }, evenEmpty: true });
+    expect([store.head, store.now().totals.get('ada')?.sum, errors]).toEqual([2, 3, []]);
+  });
+
+  it('names the row only in the first error, which an erasure cannot reach', () => {
+    const { pay } = paymentStore({ mode, projections: [totalsOf(unseeded)] });
+    pay('Lovelace', 3);
+    const [first, second] = [1, 2].map(() => errorOf(() => pay('Lovelace', 4))) as [MemoirError, MemoirError];
+    expect([first.message.includes('Lovelace'), second.message.includes('Lovelace')]).toEqual([true, false]);
+    expect(second.cause).toBeUndefined();
+  });
+
+  /** A store that has committed the wrong total 4, and has then found the state. */
+  function withWrongRow() {
+    const totals = totalsOf(unseeded);
+    const bySum = groupBy({ name: 'bySum', of: totals.tables, by: 'sum', measures: { n: count() } });
+    const errors: unknown[] = [];
+    const onError = (error: unknown) => void errors.push(error);
+    const store = createStore({ mode, tables: { users }, events, projections: [totals, bySum], onError });
+    const pay = (sum: number) => store.transact((tx) => tx.emit('Paid', { user: 'ada', sum }));
+    pay(3);
+    restartSearch(store);
+    pay(4);
+    return { store, pay, errors, totals, find: () => expect(errorOf(() => pay(5))).toMatchObject(failed) };
+  }
+
+  it('makes each read of the pipeline and its readers throw, if a batch was not checked', async () => {
+    const { store, errors, find } = withWrongRow();
+    const live: unknown[] = [];
+    const push = (value: unknown) => void live.push(value);
+    store.live((db) => db.totals.get('ada')?.sum).subscribe({ next: push, error: push });
+    expect(store.now().totals.size).toBe(1);
+    find();
+    for (const table of ['totals', 'bySum'] as const) {
+      const reads = [
+        () => store.now()[table].size,
+        () => store.read((db) => db[table].size),
+        () => store.asOf(1)[table].size,
+        () => store.transact((tx) => tx[table].size),
+      ];
+      for (const read of reads) expect(errorOf(read)).toMatchObject({ ...refused, table, projection: table });
+    }
+    expect(errorOf(() => store.history('totals', 'ada'))).toMatchObject(refused);
+    await expect(store.transactAsync((tx) => Promise.resolve(tx.totals.size))).rejects.toMatchObject(refused);
+    expect([store.now().users.size, live, errors]).toMatchObject([0, [4, refused], [{ reason: 'HiddenState' }]]);
+  });
+
+  it('is refused in forks and in background projections too', async () => {
+    const { store, totals, find } = withWrongRow();
+    const sums = await store.project(groupBy({ name: 'sums', of: totals.tables, by: 'sum', measures: { n: count() } }));
+    find();
+    const fork = await store.fork();
+    expect([errorOf(() => sums.now().sums.size), errorOf(() => fork.now().totals.size)]).toMatchObject([
+      refused,
+      refused,
+    ]);
+  });
+
+  it('ends with a corrected pipeline, and not with a rebuild of the same one', async () => {
+    const { store, pay, totals, find } = withWrongRow();
+    find();
+    await store.rebuild(totals);
+    expect(errorOf(() => store.now().totals.size)).toMatchObject(refused);
+    await store.rebuild(totalsOf(keyed));
+    pay(5);
+    expect([...store.now().bySum.scan()]).toEqual([{ sum: 12, n: 1 }]);
+  });
+
+  it('does not prevent an erasure', async () => {
+    const { store, pay } = paymentStore({ mode, projections: [totalsOf(unseeded)] });
+    store.transact((tx) => tx.users.put({ id: 'u1', city: 'York' }));
+    pay('ada', 3);
+    restartSearch(store);
+    pay('ada', 4);
+    expect(errorOf(() => pay('ada', 5))).toMatchObject(failed);
+    await store.erase({ table: 'users', key: 'u1' });
+    expect(store.now().users.size).toBe(0);
+  });
+
+  it('is found by the scrub after a rebuild', async () => {
+    const { store, pay, errors } = paymentStore({ mode, projections: [totalsOf(keyed)] });
+    for (const sum of [3, 4]) pay('ada', sum);
+    await store.rebuild(totalsOf(unseeded));
+    expect(await scrubbed(store)).toMatchObject([{ state: 'different' }]);
+    expect([errorOf(() => store.now().totals.size), errors]).toMatchObject([refused, [{ reason: 'HiddenState' }]]);
+  });
+});
+
+describe('the transactions find state', () => {
+  function findsAt(mode: 'development' | 'production', input: number, ...batches: readonly number[]): boolean {
+    const { pay } = paymentStore({ mode, projections: [totalsOf(onlyAt(input))] });
+    try {
+      for (const length of batches) pay('ada', ...ones(length));
+      return false;
+    } catch (error) {
+      expect(error).toMatchObject(failed);
+      return true;
+    }
+  }
+
+  it('in every batch in development', () => {
+    expect(findsAt('development', 1201, 500, 500, 200, 1)).toBe(true);
+  });
+
+  it('in the first 1,000 inputs in production', () => {
+    expect([1000, 1001].map((input) => findsAt('production', input, 998, 1, 1, 1))).toEqual([true, false]);
+  });
+
+  it('in the second batch in production, however large the first one is', () => {
+    expect(findsAt('production', 1201, 1200, 1)).toBe(true);
+  });
+});
