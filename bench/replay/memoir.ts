@@ -86,7 +86,7 @@ export async function replayMemoir(dir: string, mode: Mode): Promise<Replayed> {
     db.activity.first(),
   ]);
   const begin = performance.now();
-  const built = await store.project(revenue, { catchUp: true });
+  const built = await store.project(revenue);
   built.read((db) => [db.revenue.first(), db.revenue.first('byNet')]);
   return { ms: performance.now() - begin, rows: built.read((db) => [...db.revenue.scan('byNet')]) };
 }

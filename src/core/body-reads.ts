@@ -10,6 +10,7 @@ import type { PinnedState, ViewFacade } from '../engine/views/view.js';
 import type { AnyChange } from '../log/batch.js';
 import { changesForCaller, historyForCaller } from '../log/batches/defensive-copies.js';
 import type { Log } from '../log/log.js';
+import type { Feed } from '../log/memory/feed.js';
 import { offsetOf, timeOfBound, type Bound, type Position } from '../log/position.js';
 import { NetChanges } from '../log/streams/net-changes.js';
 import type { Committer } from '../txn/commit/committer.js';
@@ -19,6 +20,7 @@ interface Parts {
   readonly settings: { readonly development: boolean };
   readonly engine: Engine;
   readonly log: Log;
+  readonly feed: Feed;
   readonly retention: Retention;
   readonly committer: Committer;
   readonly transactions: { readonly isOpen: boolean };
@@ -65,8 +67,11 @@ export class BodyReads {
    * Call in each method of the store that reads or writes rows, also outside a transaction.
    *
    * @param until where a read ends; default: the head. A read that ends earlier is not reported.
+   * @throws the `refusal` of the feed
    */
   noteCall(method: string, until?: Bound): void {
+    const { refusal } = this.#parts.feed;
+    if (refusal !== undefined) throw refusal;
     if (this.onCall === undefined) return;
     const { head, lastAt } = this.#parts.log;
     const offset = typeof until === 'number' ? until : (until as Position | undefined)?.offset;

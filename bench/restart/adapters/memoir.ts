@@ -133,7 +133,7 @@ export const memoir: Peer = {
       return totals.values();
     }
     async function build(): Promise<Iterable<Payment>> {
-      const built = await store.project(order.part === 'pipeline' ? asPipeline : asProjection, { catchUp: true });
+      const built = await store.project(order.part === 'pipeline' ? asPipeline : asProjection);
       return built.now().totals.scan();
     }
     const begin = performance.now();

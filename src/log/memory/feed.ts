@@ -25,6 +25,8 @@ export interface Listener {
 export class Feed {
   /** Set before `close` if the store closes because of a failure. Active change streams end with this error. */
   failure: MemoirError | undefined;
+  /** Set if a failure has left the rows incomplete. Reads and new streams throw it, and live queries end with it. */
+  refusal: MemoirError | undefined;
   readonly #log: Log;
   readonly #subscribers: Subscribers;
   readonly #onError: (error: unknown) => void;

@@ -14,7 +14,7 @@ export interface Parked {
   readonly change?: Change<Tables>;
 }
 
-/** Adds a parked batch. @throws `ProjectionFailed` if there are `parkedMax` already */
+/** Adds a parked batch. @throws its error if none may be parked; `ProjectionFailed` if `parkedMax` are already */
 export function withParked(
   parked: readonly Parked[],
   added: Parked,
@@ -22,6 +22,7 @@ export function withParked(
 ): readonly Parked[] {
   if (parked.length < parkedMax) return [...parked, added];
   const { error, offset } = added;
+  if (parkedMax === 0) throw error;
   const { projection } = error;
   throw new MemoirError(
     'ProjectionFailed',

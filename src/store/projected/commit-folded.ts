@@ -1,5 +1,10 @@
 import { approximateBytes } from '../../features/encoding/stored-batches.js';
+import type { Correction } from '../../features/erasure/refolding/follower-erasure.js';
 import type { AnyBatch, AnyChange } from '../../log/batch.js';
+import { parkedSequences } from '../../log/system-catalog/parked-batches.js';
+import type { MemoirError } from '../../platform/errors.js';
+import { withParked } from '../../projections/building/parked-batches.js';
+import type { StandaloneProjection } from '../../projections/building/standalone-projection.js';
 import { projectedBatch } from '../../projections/projected-batch.js';
 import type { ProjectedStart } from './projection-start.js';
 
@@ -24,6 +29,27 @@ export function commitFolded(
   withoutWrites(start, () => fold(take));
   metadata.apply(made!);
   committer.commit(made!, engine.version, approximateBytes(made!));
+}
+
+/** Commits a batch without folding it, and reports it. @throws if that would exceed `parkedMax` */
+export function commitParked(
+  start: ProjectedStart,
+  state: StandaloneProjection,
+  batch: AnyBatch,
+  error: MemoirError,
+  correction: Correction | undefined,
+): void {
+  const { policy, progress } = start;
+  progress.parked = withParked(progress.parked, { offset: batch.offset, error }, policy);
+  const sequences = () => ({ ...correction?.sequences?.(), ...parkedSequences([batch.offset]) });
+  commitFolded(start, batch, (take) => state.skip(batch, take, correction), sequences);
+  policy.onError(error);
+}
+
+/** Commits a batch without folding it, until an upstream projection has been built. */
+export function commitDeferred(start: ProjectedStart, state: StandaloneProjection, batch: AnyBatch): void {
+  start.progress.hasDeferred = true;
+  commitFolded(start, batch, (take) => state.skip(batch, take), undefined);
 }
 
 /** Runs `work` with transactions forbidden: folds must write neither to the projection's store nor to its source. */

@@ -17,3 +17,19 @@ export function withoutValues(entry: ParkedEntry, projection: string): ParkedEnt
   const error = new MemoirError('ProjectionFailed', message, { reason: 'HistoryErased', projection, offset });
   return { offset, error, hadChange: !isWholeBatch(entry) };
 }
+
+/** The entry of a batch that the projection had skipped before its snapshot was taken. */
+export function parkedBefore(projection: string, offset: number): Parked {
+  const message =
+    `${projection} could not fold batch ${offset} and skipped it before the snapshot was taken: to fold it, mend the ` +
+    'fold and follow without the snapshot';
+  return { offset, error: new MemoirError('ProjectionFailed', message, { projection, offset }) };
+}
+
+export function incompleteSnapshotError(projection: string, parked: readonly Parked[]): MemoirError {
+  const { offset } = parked[0]!;
+  const message =
+    `the snapshot of ${projection} lacks parked batches, from batch ${offset} on, and the log lacks the first ` +
+    `batches for a rebuild. To accept that, call \`project\` with a \`parkedMax\` of at least ${parked.length}`;
+  return new MemoirError('ProjectionFailed', message, { projection, offset });
+}

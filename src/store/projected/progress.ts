@@ -2,6 +2,7 @@ import { offsetOf, type Position } from '../../log/position.js';
 import { OffsetWaiters } from '../../log/streams/offset-waiters.js';
 import type { SourceProgress } from '../../log/streams/source-progress.js';
 import type { Abort } from '../../platform/async/abort.js';
+import { messageOf } from '../../platform/error-message.js';
 import { MemoirError } from '../../platform/errors.js';
 import type { Pacer } from '../../platform/scheduling/pacer.js';
 import type { FullParts } from '../full-parts.js';
@@ -12,8 +13,9 @@ import { Restart } from './restart.js';
 export class Progress implements SourceProgress {
   readonly restart = new Restart();
   parked: readonly ParkedEntry[] = [];
-  /** The error that stopped the projection. */
-  failure: MemoirError | undefined;
+  /** True if it has left out batches until an upstream projection is built: see `awaitsSource`. */
+  hasDeferred = false;
+  #failure: MemoirError | undefined;
   #source: FullParts;
   readonly #parts: FullParts;
   readonly #name: string;
@@ -26,6 +28,23 @@ export class Progress implements SourceProgress {
     this.#parts = parts;
     this.#waiters = new OffsetWaiters(parts.log, parts.feed);
     this.#unlist = this.#list();
+  }
+
+  /** The error that stopped the projection. */
+  get failure(): MemoirError | undefined {
+    return this.#failure;
+  }
+
+  /** Makes all reads and waits fail. Call it before the streams are closed, so that they end with an error. */
+  fail(cause: MemoirError): void {
+    if (this.#failure !== undefined) return;
+    const { feed } = this.#parts;
+    const message =
+      `the projection ${this.#name} has stopped, so its rows are incomplete. Correct the cause, and call \`project\` ` +
+      `again: ${messageOf(cause)}`;
+    const refusal = new MemoirError('StoreClosed', message, { reason: 'StoreFailed', projection: this.#name, cause });
+    this.#failure = cause;
+    feed.failure = feed.refusal = refusal;
   }
 
   get lag(): number {
@@ -75,19 +94,16 @@ export class Progress implements SourceProgress {
   }
 
   async waitFor(point: number | Position, options: { readonly signal?: Abort }): Promise<void> {
-    const { log, streams } = this.#parts;
+    const { log, streams, feed } = this.#parts;
     try {
+      if (feed.refusal !== undefined) throw feed.refusal;
       if (this.restart.isPending) await this.restart.ended(options.signal);
       const offset = offsetOf(log, point);
       if (log.head >= offset) return;
       streams.checkOpen();
       await this.#waiters.wait(offset, options.signal);
     } catch (error) {
-      const cause = this.failure;
-      if (cause === undefined || !(error instanceof MemoirError) || error.code !== 'StoreClosed') throw error;
-      const { offset } = error;
-      const fields = { reason: 'StoreFailed', cause, ...(offset !== undefined && { offset }) } as const;
-      throw new MemoirError('StoreClosed', `${this.#name} has stopped: ${cause.message}`, fields);
+      throw error instanceof MemoirError && error.code === 'StoreClosed' ? (feed.refusal ?? error) : error;
     }
   }
 
@@ -98,7 +114,7 @@ export class Progress implements SourceProgress {
   /** Measures a stopped projection against the store that has replaced its source. */
   moveTo(source: FullParts, failure: MemoirError | undefined): void {
     this.#unlist();
-    this.failure ??= failure;
+    if (failure !== undefined) this.fail(failure);
     this.#source = source;
     if (source.log.lineage !== this.#parts.log.lineage) this.restart.begin();
     this.#unlist = this.#list();

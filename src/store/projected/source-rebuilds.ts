@@ -6,7 +6,8 @@ import { isErasing, stampWithSources, whenNotErasing } from '../../features/eras
 import { forEachInSlices } from '../../features/erasure/storage/history.js';
 import type { AnyBatch } from '../../log/batch.js';
 import { projectionStatus, versionEntry } from '../../log/system-catalog/projection-versions.js';
-import { messageOf } from '../../platform/error-message.js';
+import { compactedError } from '../../log/position.js';
+import { isFoldError } from '../../projections/building/fold-retry.js';
 import { batchOfChanges, insertBatches, tablesForFollower } from '../../projections/building/standalone-projection.js';
 import type { Revision } from '../../projections/building/standalone-projection.js';
 import { replaceRows } from '../../projections/building/table-replacement.js';
@@ -39,30 +40,34 @@ export function awaitsSource({ source, older }: ProjectedStart, reader: Projecti
 
 /**
  * Builds a projection again up to a batch that rebuilds an upstream projection, and returns that batch's correction.
- * Returns undefined if the store was erased or restored meanwhile, or the projection has closed.
+ * Returns undefined if the store was erased or restored meanwhile, or the projection has closed; `'rebuild'` if a fold
+ * fails and the projection may park batches, which only a build of its own can do.
  */
 export async function correctionAfterRebuild(
   start: ProjectedStart,
   definition: ProjectionDefinition,
   batch: AnyBatch,
   { hasRefoldedSources }: FollowerErasures,
-): Promise<Correction | undefined> {
-  const { source, older, parts } = start;
+): Promise<Correction | 'rebuild' | undefined> {
+  const { source, older, parts, policy } = start;
   if (isErasing(source)) return whenNotErasing(source).then(() => undefined);
   const stamp = stampWithSources(source);
   // If an erasure has refolded the copies of the sources, replace them too: the batch's changes fit only stored rows.
   const replaced = [...definition.tables.keys(), ...(hasRefoldedSources ? definition.sources.keys() : [])];
+  const isObsolete = (): boolean => !stamp.isValid || source.retained.isErasing || !parts.streams.isOpen;
   let revision = NO_REVISION;
-  let failure: string | undefined;
   try {
-    if (!canBuild(source, older, definition)) failure = NO_FIRST_BATCHES;
-    else revision = await refold(start, definition, batch, replaced);
+    if (canBuild(source, older, definition)) revision = await refold(start, definition, batch, replaced);
+    else if (start.progress.hasDeferred) throw compactedError(source.retained, 1);
+    else
+      warnOfKeptReader(source.settings.warn, definition, rebuiltSource(source, definition, batch)!, NO_FIRST_BATCHES);
   } catch (error) {
-    failure = messageOf(error);
+    if (isObsolete()) return undefined;
+    if (policy.parkedMax > 0 && isFoldError(error)) return 'rebuild';
+    throw error;
   }
-  if (!stamp.isValid || source.retained.isErasing || !parts.streams.isOpen) return undefined;
-  if (failure !== undefined)
-    warnOfKeptReader(source.settings.warn, definition, rebuiltSource(source, definition, batch)!, failure);
+  if (isObsolete()) return undefined;
+  start.progress.hasDeferred = false;
   // The version marks the batch as a rebuild for the projections that follow this one.
   const sequences = Object.fromEntries([versionEntry(definition), ...upstreamEntries(source, definition)]);
   return { ...revision, sequences: () => sequences };

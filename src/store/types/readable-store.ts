@@ -30,7 +30,12 @@ export interface ProjectOptions {
    * or from the current rows, depending on its `from` option.
    *
    * If the snapshot predates an erasure, the projection is rebuilt. If that is impossible, a pipeline is refused with
-   * `ProjectionStale`, and folds resume with the warning `ErasureUndone`.
+   * `ProjectionStale`, and folds resume with the warning `ErasureUndone`. It is also rebuilt if the snapshot has more
+   * parked batches than `parkedMax`, or else refused with `ProjectionFailed`.
+   *
+   * A snapshot lacks the state of a pipeline's plain operators. So a pipeline with `from: 'rows'` is always rebuilt.
+   * For another one, a scrub folds the log again in the background, if it has all batches, and stops the projection if
+   * it finds such state. `project` waits for that in a log of at most 10,000 batches. `scrub: false` turns it off.
    *
    * After a restore or a crash, a snapshot is accepted if the log still has its last batch, with the same id and time.
    * If that batch has no id, as in a store in memory, or the snapshot is from version 0.6, it must have the store's
@@ -39,11 +44,6 @@ export interface ProjectOptions {
   readonly snapshot?: VerifiedSnapshot;
   /** Converts the rows of the projection's own tables in `snapshot`, like the store's option. Default: none. */
   readonly migrate?: Migrate<Tables>;
-  /**
-   * Makes `project` wait until the projection has reached the head that the store had at the call. If the projection
-   * stops before that, `project` rejects with its failure. Default: false, but `project` always waits for a pipeline.
-   */
-  readonly catchUp?: boolean;
   /** Batches folded per turn of the event loop. Default: 256. */
   readonly batches?: number;
   /**
@@ -62,7 +62,10 @@ export interface ProjectOptions {
    * time, up to a minute.
    */
   readonly retry?: { readonly times?: number; readonly firstMs?: number };
-  /** How many failing batches the projection may skip (park). One more failure stops it. Default: 1,000. */
+  /**
+   * How many failing batches the projection may skip (park). Its rows then lack them, and reads succeed. One more
+   * failure stops it. Default: 0.
+   */
   readonly parkedMax?: number;
 }
 
@@ -72,22 +75,24 @@ export interface ProjectOptions {
  * store that it follows. It is rebuilt if that store is restored, or if it has `from: 'rows'` and misses deleted
  * batches. To build a projection on its tables, call its own `project`.
  *
- * An asynchronous read at a Date waits for the batches up to that time, and fails with `StoreClosed` if the projection
- * has stopped before them. A read without an upper bound waits for all batches of the store. Synchronous reads show
- * only what is folded.
+ * An asynchronous read at a Date waits for the batches up to that time. A read without an upper bound waits for all
+ * batches of the store. Synchronous reads show only what is folded.
+ *
+ * Once an error has stopped it, all reads, waits, live queries and streams fail with `StoreClosed`. That error has the
+ * reason `StoreFailed`, and `failure` as its `cause`. Only views that were open already remain readable. If a node
+ * cannot build it for a new release, its waits and running streams get `failure` itself.
  */
 export interface ProjectedStore<S extends Tables> extends CheckableStore<S>, Disposable {
   /** The number of batches that the projection has not folded yet. */
   readonly lag: number;
   /**
-   * The batches that were skipped because a fold still failed after all retries. Snapshots record their offsets. An
-   * erasure in the projection's input removes each `change`, and the details of each `error`.
+   * The batches that were skipped because a fold still failed after all retries; at most `parkedMax`. Snapshots record
+   * their offsets. An erasure in the projection's input removes each `change`, and the details of each `error`.
    */
   readonly parked: readonly Parked[];
   /**
-   * The error that stopped the projection, for example because the store removed batches that it still needed;
-   * undefined if there is none. Until you close it, a stopped projection stays in the store's `stats`. It remains
-   * readable, but an erasure in the store empties it.
+   * The error that stopped the projection, for example that of a fold; undefined if there is none. Until you close
+   * it, a stopped projection stays in the store's `stats`. To continue, correct the cause and call `project` again.
    */
   readonly failure: MemoirError | undefined;
   /**
@@ -101,7 +106,7 @@ export interface ProjectedStore<S extends Tables> extends CheckableStore<S>, Dis
    *   `OffsetInFuture`; `StoreClosed` if the projection has stopped; `DefinitionInvalid` if `next` has other tables
    */
   replay(offset: number, next?: Projection): Promise<void>;
-  /** Stops following. The last state remains readable, and later erasures do not reach it. */
+  /** Stops following. The last state remains readable unless it has failed, and later erasures do not reach it. */
   close(): void;
 }
 
@@ -171,24 +176,23 @@ export interface ReadableStore<S extends Tables, E extends Events = NoEvents, Ti
    * An asynchronous read at a date waits for the batches up to that date. A read without an upper bound waits for all
    * batches, as does the marker `caughtUp`. Synchronous reads show only what is folded.
    *
-   * An erasure in its input removes the details of parked batches' errors. Once the projection has stopped, waits and
-   * streams fail, and live queries end. Its rows stay readable until the next erasure, and it stays in the metrics
-   * until you close it.
+   * An erasure in its input removes the details of parked batches' errors. Once the projection has stopped, its
+   * reads, waits, live queries and streams fail, and it stays in the metrics until you close it.
    *
    * To avoid the build at each start, save the result's `snapshot()`, and pass it as `snapshot`. This method also works
    * on read-only stores, so the projection can run in another process. A projection that starts from rows or a snapshot
    * has history only from then on.
    *
-   * A background projection stops when it has parked too many batches, or is built from the log and its unread batches
-   * are deleted; `hold: true` keeps them.
+   * A background projection stops when a fold fails, unless `parkedMax` lets it skip the batch, and when a pipeline
+   * keeps state in plain operators. It also stops if it is built from the log and its unread batches are deleted;
+   * `hold: true` keeps them.
    *
    * @param projection created by `projection` or `pipeline`; it may read and follow any of the store's tables
-   * @returns (a promise of) the projection as a read-only store. It may still be empty or behind the store, unless it
-   *   is a pipeline or you pass `catchUp: true`
+   * @returns (a promise of) the projection as a read-only store, once it has folded all batches from before the call
    * @throws (rejects) `DefinitionInvalid`; `OffsetCompacted` if batches that it is built from are gone;
    *   `ProjectionStale` for a snapshot of another version, `LineageChanged` for one of another log, `OffsetInFuture`
-   *   for one that is ahead; `WaitAborted` if the store is restored in the meantime; `ProjectionFailed` or
-   *   `ImpureFold` if it stops while the call waits
+   *   for one that is ahead; `WaitAborted` if the store is restored in the meantime; the error that stops it
+   *   while the call waits, such as `ProjectionFailed` or `ImpureFold`
    */
   project<O extends Tables, P extends Tables>(
     projection: Projection<O, P>,

@@ -104,7 +104,6 @@ export class Life {
       const bytes = this.#snapshots.get(this.#snapshotName(projection.name));
       const snapshot = bytes && (await readSnapshot(bytes, { codec: avro }));
       const follower = (await source.project(projection, {
-        catchUp: true,
         ...(snapshot && { snapshot }),
       })) as ProjectedStore<Tables>;
       this.#followers.set(projection.name, follower);

@@ -78,7 +78,7 @@ export function backgroundProjection(store: Store): Copy {
   let follower: unknown;
   return {
     async start() {
-      const started = await store.project(addresses, { catchUp: true });
+      const started = await store.project(addresses);
       follower = started;
       return () => started.close();
     },

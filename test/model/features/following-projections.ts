@@ -1,7 +1,7 @@
 // Projections that run at their own pace, by `store.project`.
 import { readAt, type MemoirError, type ProjectedStore } from '../../../src/entries/index.js';
 import { feature } from '../harness/feature.js';
-import { anyOf, expectMatch } from '../harness/match.js';
+import { anyOf, expectMatch, expectTrue } from '../harness/match.js';
 import { attemptAsync } from '../harness/outcome.js';
 import { step } from '../harness/part.js';
 import type { Tables } from '../harness/store-types.js';
@@ -21,7 +21,10 @@ export const followingProjections = feature({
           async run(name) {
             const running = followers.get(name);
             if (followers.delete(name)) return running!.close();
-            followers.set(name, (await world.reader.project(FOLDS[name].define(world.tables, 0) as never)) as never);
+            const { head } = world.reader;
+            const started = await world.reader.project(FOLDS[name].define(world.tables, 0) as never);
+            followers.set(name, started as never);
+            expectTrue('a projection has caught up when it starts', started.head >= head, started.head);
           },
         }),
       },

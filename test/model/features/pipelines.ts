@@ -1,5 +1,5 @@
-// RxJS pipelines: one of events in the store's transactions, and others of rows in the background. The scan keeps its
-// counts in operators, so it goes wrong unless memoir subscribes again in time.
+// RxJS pipelines: one of events in the store's transactions, and others of events and of rows in the background. The
+// scan keeps its counts in operators, so it goes wrong unless memoir subscribes again in time.
 import * as t from 'io-ts';
 import { groupBy, map, mergeMap, scan, type OperatorFunction } from 'rxjs';
 
@@ -12,7 +12,7 @@ import {
   type RowWrite,
   type SavedTable,
 } from '../../../src/entries/folds.js';
-import { readSnapshot, table, type ProjectedStore, type Table } from '../../../src/entries/index.js';
+import { readSnapshot, table, type MemoirError, type ProjectedStore, type Table } from '../../../src/entries/index.js';
 import { avro } from '../../../src/entries/avro.js';
 import { feature } from '../harness/feature.js';
 import { expectMatch, expectTrue } from '../harness/match.js';
@@ -110,11 +110,27 @@ function checkAmounts(db: Db, events: readonly Event[]): void {
   }
 }
 
+async function saveAndClose(projected: ProjectedStore<Tables>) {
+  const snapshot = await readSnapshot(await projected.snapshot().toBytes(), { codec: avro });
+  projected.close();
+  return { snapshot };
+}
+
+/** A pipeline of events cannot be built once the first batches are gone. */
+const isCompacted = ({ code }: MemoirError): boolean => code === 'OffsetCompacted';
+
+function unlessCompacted(error: MemoirError): undefined {
+  if (!isCompacted(error)) throw error;
+  return undefined;
+}
+
 export const pipelines = feature({
   name: 'pipelines',
   settings: (random) => ({ counter: random.pick(NAMES) }),
   start(world, tookEffect, { counter }) {
     const running = new Map<Name, ProjectedStore<Tables>>();
+    /** The pipeline of events in the background. Only this one resumes from its snapshot, with a scrub. */
+    let sums: ProjectedStore<Tables> | undefined;
     /** An erasure could not fold the events again, so that the sums may include erased amounts. */
     let isInexact = false;
     return {
@@ -123,6 +139,10 @@ export const pipelines = feature({
         if (!searched.includes('amounts')) return;
         expectTrue('a pipeline is searched although the log is complete', world.oldestCertain() > 1, searched);
         isInexact = true;
+      },
+      expectsError(given) {
+        const error = given as MemoirError;
+        return error.projection === 'amounts' && (isCompacted(error) || error.reason === 'ProjectionNotRetained');
       },
       checkView(db, offset) {
         if (!isInexact) world.unlessStale(offset, () => checkAmounts(db, world.model.events(offset)));
@@ -134,13 +154,27 @@ export const pipelines = feature({
           async run(name) {
             const old = running.get(name);
             old?.check({ report: true });
-            const options = old && { snapshot: await readSnapshot(await old.snapshot().toBytes(), { codec: avro }) };
-            old?.close();
+            const options = old && (await saveAndClose(old));
             running.set(name, (await world.reader.project(define(world.tables, name), options)) as never);
+          },
+        }),
+        'start or resume a pipeline of events': step({
+          weight: 1.5,
+          draw: () => undefined,
+          async run() {
+            const options = sums && (await saveAndClose(sums));
+            const started = world.reader.project(ofEvents(counter), { ...options, hold: true });
+            sums = (await started.catch(unlessCompacted)) as never;
           },
         }),
       },
       async check() {
+        if (sums !== undefined) await attemptAsync(() => sums!.waitFor(world.reader.head));
+        if (sums?.failure !== undefined) {
+          sums.close();
+          sums = unlessCompacted(sums.failure);
+        }
+        if (!isInexact) sums?.read((db) => checkAmounts(db, world.model.events(db.offset)));
         for (const projected of running.values()) {
           await attemptAsync(() => projected.waitFor(world.reader.head));
           expectMatch('the failure of a pipeline', projected.failure, undefined);
@@ -151,6 +185,8 @@ export const pipelines = feature({
       onClosing() {
         for (const projected of running.values()) projected.close();
         running.clear();
+        sums?.close();
+        sums = undefined;
       },
     };
   },

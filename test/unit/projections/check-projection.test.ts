@@ -121,7 +121,7 @@ describe('what check() cannot verify', () => {
   it('is a background projection with a parked batch', async () => {
     const { outside, sums } = setUp('log');
     using store = createStore({ tables: { orders }, onError: () => undefined });
-    const follower = await store.project(sums, { retry: { times: 0 } });
+    const follower = await store.project(sums, { retry: { times: 0 }, parkedMax: 1 });
     outside.key = 'wrong' as never;
     store.transact((tx) => tx.orders.insert({ id: 1, price: 5 }));
     await follower.waitFor(1);

@@ -96,7 +96,7 @@ describe('a projection of a projection', () => {
       },
     });
     await order(store, 'ada', 'bob', 'eve');
-    const first = await store.project(strict, { retry: { times: 0 } });
+    const first = await store.project(strict, { retry: { times: 0 }, parkedMax: 10 });
     await first.waitFor(3);
     expect(first.parked.map(({ offset }) => offset)).toEqual([2]);
     const second = await first.project(listed);

@@ -182,7 +182,7 @@ describe.each([{ mode: 'development' }, { mode: 'production' }] as const)('with 
       for (const filter of [{}, { tables: ['days'] }, { events: ['Lent'] }] as const)
         expectReadOnlyDates(await firstValueFrom(store.changes({ from: 1, ...filter })));
       const seen: unknown[] = [];
-      const follower = await store.project(recording(seen), { catchUp: true });
+      const follower = await store.project(recording(seen));
       expectReadOnlyDates(seen, follower.now().lent.first());
     }
     const seen: unknown[] = [];

@@ -37,7 +37,7 @@ export async function resumingProjection(
       present().close();
       stores.replace(next);
     } catch (error) {
-      if (closing.signal.aborted || isInterrupted(sources.current, error)) return close();
+      if (closing.signal.aborted || (!sources.failure && isInterrupted(sources.current, error))) return close();
       stores.end(error as MemoirError);
       updateStats();
       onError(error as MemoirError);
@@ -73,10 +73,9 @@ export async function resumingProjection(
  * source. Returns a function to call when the projection fails.
  */
 function keepInStats(sources: StoreSwitch, stores: StoreSwitch<Projected>, closing: AbortSignal): () => void {
-  let setup: StoreSetup | undefined;
-  const update = (): void => setup?.adoptStopped!(stores.current.store, stores.failure);
-  const stopWatching = sources.forEach(({ store, retired }) => {
-    if (retired === stores.current.retired) return;
+  let setup: StoreSetup;
+  const update = (): void => setup.adoptStopped(stores.current.store, stores.failure);
+  const stopWatching = sources.forEach(({ store }) => {
     setup = internalsOf(store)[SETUP]!();
     update();
   });

@@ -52,7 +52,7 @@ const settings = fc.record({
   /** Batches that the follower folds per turn of the event loop. */
   batches: fc.integer({ min: 1, max: 3 }),
   hold: fc.boolean(),
-  parkedMax: fc.constantFrom(2, 1000, 1000),
+  parkedMax: fc.constantFrom(0, 2, 1000, 1000),
 });
 type Settings = typeof settings extends fc.Arbitrary<infer A> ? A : never;
 
@@ -163,7 +163,7 @@ class Scenario {
       const { code, limit } = error as MemoirError;
       if (code === 'LineageChanged') expect(snapshot?.lineage).not.toBe(lineage);
       else if (code === 'OffsetCompacted') expect(floor).toBeGreaterThan((snapshot?.offset ?? 0) + 1);
-      else expect([code, limit, snapshot]).toEqual(['ProjectionFailed', parkedMax, undefined]);
+      else expect([code, limit ?? 0]).toEqual(['ProjectionFailed', parkedMax]);
     }
     this.#listen();
   }
@@ -191,7 +191,7 @@ class Scenario {
 
   async #save(): Promise<void> {
     const follower = this.#follower;
-    if (follower === undefined) return;
+    if (follower === undefined || follower.failure !== undefined) return;
     this.#missingInCheckpoint = this.#missing;
     // The snapshot has this state, whatever the follower does while it is encoded.
     const { head, lineage } = follower;
@@ -267,6 +267,12 @@ class Scenario {
     const follower = this.#follower;
     if (follower === undefined) return;
     const { lineage, floor, head, parked, failure } = follower;
+    if (failure !== undefined) {
+      expect(failure.code).toMatch(/^(OffsetCompacted|ProjectionFailed)$/u);
+      expect(() => follower.now()).toThrow(expect.objectContaining({ cause: failure }) as Error);
+      this.#follower = undefined;
+      return;
+    }
     const log = this.#logs.get(lineage)!;
     expect(parked.length).toBeLessThanOrEqual(this.#settings.parkedMax);
     for (const { error } of parked) expect(error.code).toBe('ProjectionFailed');
@@ -280,9 +286,6 @@ class Scenario {
     }
     const now = Object.entries(this.#actual(head));
     expect(this.#streamed).toEqual(new Map(now.map(([name, rows]) => [name, byKey(rows)])));
-    if (failure === undefined) return;
-    expect(failure.code).toMatch(/^(OffsetCompacted|ProjectionFailed)$/u);
-    this.#follower = undefined;
   }
 
   async end(): Promise<void> {

@@ -120,7 +120,7 @@ it('leaves a background projection with the rebuilt rows of its source', async (
   const { onFold, reached, release } = holdBuild();
   const store = await open(log, [wealth(), prices(2, { onFold })]);
   await reached;
-  using follower = await store.project(bids(), { catchUp: true });
+  using follower = await store.project(bids());
   await emit(store, 'Listed', 'vase', 'ada', 3);
   await emit(store, 'Bid', 'lamp', 'bob', 7);
   await follower.waitFor((await store.erase(BOB, ALLOWED)).offset);
@@ -137,7 +137,7 @@ it('keeps a refolded row of its source in the log of a background projection tha
   const store = await open(folder(), [wealth(), prices(), bids()]);
   await store.transact((tx) => tx.people.insert({ id: 'bob', n: 1 }));
   await emit(store, 'Listed', 'lamp', 'ada', 5);
-  using follower = await store.project(audit(), { catchUp: true });
+  using follower = await store.project(audit());
   await platform.pause();
   await platform.pause();
   // The projection pauses when the bid wakes it, and goes on after the erasure.

@@ -40,7 +40,7 @@ async function compare(batches: readonly (readonly Step[])[]): Promise<number> {
   const log = new MemoryMedium().plan();
   const store = await openStore({ events, log, keep: { batches: 1 }, retain: 'all', onError: () => {} });
   onTestFinished(() => store.close());
-  const options = { catchUp: true, hold: true, retry: { times: 0 } };
+  const options = { hold: true, retry: { times: 0 }, parkedMax: 1000 };
   const followed = await store.project(ranking, options);
   for (const steps of batches) await store.transact((tx) => steps.forEach((step) => tx.emit('Step', step)));
   await followed.waitFor(store.head);

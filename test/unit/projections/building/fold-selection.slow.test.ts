@@ -92,7 +92,7 @@ describe.each([
     const past = await readAt(store, 150, (db) => [...db.copies.scan('byText')]);
     expect(past).toEqual(expected.filter(({ offset }) => offset <= 150));
     expect(unused()).toBeLessThan(10);
-    const built = await store.project(copier, { catchUp: true });
+    const built = await store.project(copier);
     expect(built.read((db) => [...db.copies.scan('byText')])).toEqual(expected);
     expect(unused()).toBeLessThan(10);
   });

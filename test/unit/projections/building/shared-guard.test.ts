@@ -43,7 +43,7 @@ describe.each([
     const seen: unknown[] = [];
     const store = await filled(() => seen.push(Date));
     const impure = paid((cents) => [50, 51, 150].includes(cents) && Date.now());
-    const built = await store.project(impure, { catchUp: true });
+    const built = await store.project(impure, { parkedMax: 3 });
     expect(built.parked.map(({ offset }) => offset)).toEqual([50, 51, 150]);
     expect(built.now().paid.size).toBe(BATCHES - 3);
     expect(seen.map((one) => one === Date)).toEqual([true, true, true]);
@@ -69,7 +69,7 @@ describe.each([
       Object.defineProperty(process, 'uptime', original);
       clock.mockRestore();
     });
-    await store.project(paid(Number), { catchUp: true });
+    await store.project(paid(Number));
     expect(reads).toBeGreaterThan(0);
     expect(reads).toBeLessThan(BATCHES / 5);
   });

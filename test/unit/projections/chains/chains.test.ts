@@ -163,7 +163,7 @@ describe('a source whose rows the log does not reproduce', () => {
   it('is folded with its current definition if that has changed without its version', async () => {
     const { open, warnings } = await auction([prices()]);
     const store = await open([wealth(), prices(1, { factor: 2 })], { scrub: false });
-    const report = await store.project(bids(), { catchUp: true });
+    const report = await store.project(bids());
     expect(report.now().bids.get('lamp')?.n).toBe(64);
     await report.waitFor((await store.transact((tx) => tx.emit('Bid', offer(2)))).offset);
     // Later bids see the stored price.
@@ -224,11 +224,14 @@ describe('a background projection of a stored one', () => {
     expect(() => report.asOf(5).picky.size).toThrow(expect.objectContaining({ code: 'ProjectionStale' }));
   });
 
-  it('keeps its rows with a warning if it cannot fold the rows of the rebuilt source', async () => {
-    const { open, warnings } = await auction([prices()]);
+  it('stops if it cannot fold the rows of the rebuilt source, unless it may park batches', async () => {
+    const { open } = await auction([prices()]);
     const store = await open([prices()]);
-    const report = await store.project(picky(40), { catchUp: true });
-    await report.waitFor((await store.rebuild(prices(2))).offset);
-    expect([report.now().picky.get('lamp')?.n, warnings]).toEqual([20, ['ReaderNotRebuilt picky']]);
+    const strict = await store.project(picky(40));
+    const parking = await store.project(picky(40), { retry: { times: 0 }, parkedMax: 1 });
+    const { offset } = await store.rebuild(prices(2));
+    await expect(strict.waitFor(offset)).rejects.toMatchObject({ cause: { code: 'ProjectionFailed', offset: 4 } });
+    await parking.waitFor(offset);
+    expect(parking.parked).toMatchObject([{ offset: 4 }]);
   });
 });

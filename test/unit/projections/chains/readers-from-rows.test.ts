@@ -116,7 +116,7 @@ it('a kept reader is reported even if the rebuild changes neither the version no
   expect(kept()).toEqual(['ReaderNotRebuilt total']);
 });
 
-it('a background reader from rows is built from nothing, or folds the difference with a warning', async () => {
+it('a background reader from rows is built from nothing, and stops if that fails', async () => {
   const warnings: unknown[] = [];
   const store = createStore({ tables, projections: [wealth()], onError: (error) => warnings.push(error) });
   store.transact((tx) => tx.people.put({ id: 'ada', n: 5 }));
@@ -128,12 +128,12 @@ it('a background reader from rows is built from nothing, or folds the difference
     tables: { seen: amounts },
     on: { changes: { wealth: (tx, { key, kind }) => void tx.seen.put({ id: `${kind} ${key}`, n: 1 }) } },
   });
-  const [rebuilt, kept] = [await store.project(changes), await store.project(total({ refused: 10 }))];
+  const [rebuilt, failed] = [await store.project(changes), await store.project(total({ refused: 10 }))];
   const { offset } = await store.rebuild(wealth(2));
-  await Promise.all([rebuilt.waitFor(offset), kept.waitFor(offset)]);
+  await expect(failed.waitFor(offset)).rejects.toMatchObject({ reason: 'StoreFailed' });
+  await rebuilt.waitFor(offset);
   expect(Array.from(rebuilt.now().seen.scan(), ({ id }) => id)).toEqual(['insert ada', 'insert bob']);
-  expect(kept.now().total.get('all')?.n).toBe(10);
-  expect(warnings).toMatchObject([{ reason: 'ReaderNotRebuilt', projection: 'total' }]);
+  expect(warnings).toMatchObject([{ code: 'ProjectionFailed', projection: 'total' }]);
 });
 
 it('a `groupBy` counts each row once after a required field is added, rolled back and added again', async () => {

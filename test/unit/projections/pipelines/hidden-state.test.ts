@@ -21,23 +21,31 @@ function storeWith(...sums: readonly number[]) {
   return store;
 }
 
+/** `project` searches these inputs in production, so only `check()` finds state in the batches after them. */
+function storeAfterSearch(...sums: readonly number[]) {
+  const { store, pay } = paymentStore({ mode: 'production' });
+  for (const user of ['bob', 'cy']) pay(user, ...Array.from({ length: 500 }, () => 0));
+  for (const sum of sums) pay('ada', sum);
+  return store;
+}
+
 const hidden = { code: 'Defect', reason: 'HiddenState', projection: 'totals', offset: 2 };
 
 describe('check() of a pipeline', () => {
   it('names the first batch and row that a resume changes, even if the final rows agree', async () => {
     const { definition, subscriptions } = counted(unseeded);
-    const totals = await storeWith(1, -1, 5).project(definition);
-    expect(() => totals.check()).toThrow(expect.objectContaining({ ...hidden, key: ['ada'] }) as Error);
-    expect(() => totals.check()).toThrow('if it resumes before batch 2, totals "ada" differs in sum');
+    const totals = await storeAfterSearch(1, -1, 5).project(definition);
+    expect(() => totals.check()).toThrow(expect.objectContaining({ ...hidden, offset: 4, key: ['ada'] }) as Error);
+    expect(() => totals.check()).toThrow('if it resumes before batch 4, totals "ada" differs in sum');
     expect([totals.failure, subscriptions.open]).toEqual([undefined, 1]);
   });
 
   it('finds hidden state after an erasure', async () => {
-    const store = storeWith(1, 2);
+    const store = storeAfterSearch(1, 2);
     store.transact((tx) => tx.users.put({ id: 'u1', city: 'York' }));
     await store.erase({ table: 'users', key: 'u1' });
     const totals = await store.project(totalsOf(unseeded));
-    expect(() => totals.check()).toThrow(expect.objectContaining(hidden) as Error);
+    expect(() => totals.check()).toThrow(expect.objectContaining({ ...hidden, offset: 4 }) as Error);
   });
 });
 

@@ -36,9 +36,6 @@ import {
 } from '../../../support/stores/payment-pipelines.js';
 
 describe.each(['development', 'production'] as const)('a pipeline in %s', (mode) => {
-  /** In development, a second subscription gets each batch, too. */
-  const runs = mode === 'development' ? 2 : 1;
-
   it('infers its types, has caught up when it resolves, and shows each batch as a whole', async () => {
     const { store, pay } = paymentStore({ mode });
     for (let i = 0; i < 300; i++) pay('ada', 1, -1);
@@ -93,9 +90,10 @@ describe.each(['development', 'production'] as const)('a pipeline in %s', (mode)
       { type: 'Left', ...batch },
     ];
     const batches = [first, [{ kind: 'delete', offset: 2 }]];
-    expect(seen).toMatchObject(batches.flatMap((items) => (runs === 2 ? [...items, ...items] : items)));
+    // A second subscription gets the first batches, too.
+    expect(seen).toMatchObject(batches.flatMap((items) => [...items, ...items]));
     store.close();
-    expect(subscriptions).toEqual({ started: runs === 2 ? 3 : 1, open: 0 });
+    expect(subscriptions).toEqual({ started: 3, open: 0 });
   });
 
   it('reads its sources and its own writes, also by queries', async () => {
@@ -150,12 +148,8 @@ describe.each(['development', 'production'] as const)('a pipeline in %s', (mode)
     pay('ada', 1, 2);
     const snapshot = await readSnapshot(await (await store.project(totalsOf(pipe))).snapshot().toBytes());
     pay('ada', 4);
-    let writes = 0;
-    const resumed = await store.project(
-      totalsOf((input) => pipe(input).pipe(tap(() => writes++))),
-      { snapshot },
-    );
-    expect([resumed.now().totals.get('ada')?.sum, writes]).toEqual([7, runs]);
+    const resumed = await store.project(totalsOf(pipe), { snapshot });
+    expect([resumed.now().totals.get('ada')?.sum, resumed.floor]).toEqual([7, 2]);
     expect(() => resumed.check()).not.toThrow();
   });
 });
@@ -224,7 +218,7 @@ describe('a pipeline subscribes again', () => {
     await totals.waitFor(pay('bob', 1));
     expect(searched).toEqual(batches === 2 ? ['totals'] : []);
     expect(['Lovelace', 'bob'].map((user) => totals.now().totals.has(user))).toEqual([false, true]);
-    expect(subscriptions.open).toBe(1);
+    await expect.poll(() => subscriptions.open).toBe(1);
   });
 
   it('after a restore', async () => {
@@ -235,7 +229,7 @@ describe('a pipeline subscribes again', () => {
     const totals = await store.project(definition);
     await store.restore(empty);
     await totals.waitFor(pay('ada', 1));
-    expect([totals.now().totals.get('ada')?.sum, subscriptions]).toEqual([1, { started: 2, open: 1 }]);
+    expect([totals.now().totals.get('ada')?.sum, subscriptions]).toEqual([1, { started: 4, open: 1 }]);
   });
 
   it('for a replay', async () => {
@@ -267,7 +261,7 @@ describe('a pipeline subscribes again', () => {
       pipe: ({ changes, saved }) => changes.pipe(map(({ after }) => put(saved.copy, after!))),
     });
     const copied = await (await store.project(definition, { snapshot })).project(copy);
-    expect([copied.now().copy.get('ada')?.sum, subscriptions]).toEqual([3, { started: 2, open: 1 }]);
+    expect([copied.now().copy.get('ada')?.sum, subscriptions.open]).toEqual([3, 1]);
   });
 });
 
@@ -304,7 +298,7 @@ describe('a pipeline stops', () => {
     await expect(totals.waitFor(pay('ada', 1, 2))).rejects.toMatchObject({ code: 'StoreClosed' });
     expect(totals.failure?.message).toContain(message);
     expect(totals.failure).toMatchObject({ projection: 'totals', offset: 1 });
-    expect([totals.head, totals.now().totals.size, totals.parked, subscriptions.open]).toEqual([0, 0, [], 0]);
+    expect([totals.head, totals.stats().tables.totals.rows, totals.parked, subscriptions.open]).toEqual([0, 0, [], 0]);
     await expect(store.project(definition)).rejects.toThrow(message);
     expect(errors).toEqual([totals.failure]);
   });
@@ -328,7 +322,7 @@ describe('a pipeline stops', () => {
     outside.next(row);
     await expect(totals.waitFor(1)).rejects.toMatchObject({ code: 'StoreClosed' });
     expect(errors[0]?.message).toContain('stopped after batch 0: it called put outside a batch');
-    expect([totals.now().totals.size, outside.observed]).toEqual([0, false]);
+    expect([totals.stats().tables.totals.rows, outside.observed]).toEqual([0, false]);
   });
 
   it('at the result of a promise, also in production', async () => {

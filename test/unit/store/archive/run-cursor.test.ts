@@ -92,7 +92,7 @@ it.each(['development', 'production'])('replays of runs give folds what whole ba
 
   await readAt(store as never, store.head, (db) => db.out.count(), { projections: [definition] });
   expectReplay();
-  const built = await store.project(definition, { catchUp: true });
+  const built = await store.project(definition);
   expectReplay();
   built.check();
   expectReplay();
@@ -120,7 +120,7 @@ it('a replay gets every batch before a damaged one, and then fails', async () =>
   writeFileSync(join(folder.dir, name), bytes);
 
   const { calls, definition } = recorder();
-  await expect(store.project(definition, { catchUp: true })).rejects.toMatchObject({ code: 'Damaged' });
+  await expect(store.project(definition)).rejects.toMatchObject({ code: 'Damaged' });
   expect(calls).toStrictEqual(expected);
 });
 

@@ -1,9 +1,9 @@
-import { projection } from 'memoir';
+import { projection, readSnapshot } from 'memoir';
 import { describe, expect, it } from 'vitest';
 
 import { events, paymentStore, tables } from '../../../support/stores/payment-pipelines.js';
 
-const options = { catchUp: true, batches: 1 };
+const options = { batches: 1 };
 
 /** A store with ten batches, and a projection that calls `afterFold` outside each of its folds. */
 function setUp(afterFold: () => unknown = () => undefined) {
@@ -24,7 +24,7 @@ function setUp(afterFold: () => unknown = () => undefined) {
   return { ...made, last };
 }
 
-describe('project with catchUp', () => {
+describe('project', () => {
   it('waits for the head at the call, and not for later batches', async () => {
     const { store, pay, last } = setUp((): unknown => pay('bob', 1));
     const projected = await store.project(last, options);
@@ -33,10 +33,13 @@ describe('project with catchUp', () => {
     projected.close();
   });
 
-  it('is not the default', async () => {
-    const { store, last } = setUp();
-    expect((await store.project(last, { batches: 1 })).head).toBeLessThan(10);
-    store.close();
+  it('waits for the batches after a snapshot', async () => {
+    const { store, pay, last } = setUp();
+    using first = await store.project(last);
+    const snapshot = await readSnapshot(await first.snapshot().toBytes());
+    for (const sum of [11, 12, 13]) pay('ada', sum);
+    using resumed = await store.project(last, { ...options, snapshot });
+    expect(resumed.now().totals.get('ada')?.sum).toBe(13);
   });
 
   it('rejects if the store closes', async () => {
@@ -59,7 +62,7 @@ describe('project with catchUp', () => {
   it('rejects with the failure that stops the projection', async () => {
     const { store, pay, last, errors } = setUp();
     pay('ada', -1);
-    await expect(store.project(last, { ...options, retry: { times: 0 }, parkedMax: 0 })).rejects.toMatchObject({
+    await expect(store.project(last, { ...options, retry: { times: 0 } })).rejects.toMatchObject({
       code: 'ProjectionFailed',
     });
     expect(errors).toEqual([]);

@@ -3,6 +3,7 @@ import { inspect } from 'node:util';
 import { pipeline, put } from 'memoir/folds';
 import { projection, readAt, readSnapshot, timeline } from 'memoir';
 import { metrics } from 'memoir/metrics';
+import { queryOn } from 'memoir/query';
 import { filter, firstValueFrom, from, lastValueFrom, map, Subject, tap, type Observable } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 
@@ -44,13 +45,13 @@ const ADA = { table: 'users', key: 'ada' } as const;
 const day = (n: number): Date => new Date(Date.UTC(2020, 0, n));
 
 /** A projection at offset 2, and another one that follows it. */
-async function started(kind: keyof typeof KINDS, parkedMax = 0) {
+async function started(kind: keyof typeof KINDS, parkedMax?: number) {
   const { store, errors } = paymentStore();
   const pay = (user: string, n: number) => store.transact((tx) => tx.emit('Paid', { user, sum: 1 }), { at: day(n) });
   store.transact((tx) => tx.users.put({ id: 'ada', city: 'York' }), { at: day(1) });
   pay('ada', 2);
-  const retries = kind === 'fold' && { retry: { times: 0 }, parkedMax };
-  const report = await store.project(KINDS[kind], { batches: 1, catchUp: true, ...retries });
+  const retries = kind === 'fold' && { retry: { times: 0 }, ...(parkedMax && { parkedMax }) };
+  const report = await store.project(KINDS[kind], { batches: 1, ...retries });
   const inner = await report.project(copies);
   const stop = async (): Promise<void> => {
     pay('nobody', 10);
@@ -96,12 +97,62 @@ describe.each(['pipeline', 'fold'] as const)('a background %s', (kind) => {
     expect((await Promise.all(markers)).map(({ offset }) => offset)).toEqual([20, 20, 20, 20]);
   });
 
-  it('fails reads that need batches after its failure', async () => {
-    const { report, stop } = await started(kind);
+  it('fails all reads after its failure, and so does a projection that follows it', async () => {
+    const { report, inner, stop } = await started(kind);
+    using before = report.now();
     await stop();
-    await Promise.all(openEnded(report).map((read) => expect(read).rejects.toMatchObject(STOPPED)));
-    expect(await report.historyAsync('users', 'ada', { to: 2 })).toHaveLength(1);
-    expect(await report.firstWhereAsync((db) => db.totals.size)).toMatchObject({ offset: 2 });
+    const reads: readonly (() => unknown)[] = [
+      () => report.now(),
+      () => report.read((db) => db.totals.size),
+      () => report.asOf(1),
+      () => report.diff(1, 2),
+      () => report.history('users', 'ada', { to: 1 }),
+      () => report.batch(1),
+      () => report.lastBatch(),
+      () => report.steps({ from: 1, to: 1 }),
+      () => report.firstWhere(() => true),
+      () => report.snapshot(),
+      () => report.snapshotThenFollow(() => 0),
+      () => report.live(() => 0),
+      () => report.changes({ from: 1 }),
+      () => firstValueFrom(report.changes({ initial: true })),
+      () => report.follow(),
+      () => report.consume(() => {}, { policy: 'latest' }),
+      () => report.project(copies),
+      () => report.replay(1),
+      () => report.waitFor(1),
+      () => report.asOfAsync(1),
+      () => report.diffAsync(1, 2),
+      () => report.historyAsync('users', 'ada', { to: 2 }),
+      () => report.stepsAsync({ from: 1 }),
+      () => report.firstWhereAsync(() => true),
+      () => readAt(report, day(1), () => 0),
+      () => lastValueFrom(timeline(report, () => 0, { to: 1 })),
+      () => inner.now(),
+    ];
+    for (const read of reads) await expect(Promise.resolve().then(read), String(read)).rejects.toMatchObject(STOPPED);
+    expect(() => report.now()).toThrow(expect.objectContaining({ cause: report.failure }) as Error);
+    expect([report.failure, before.totals.size]).toMatchObject([{ code: 'ProjectionFailed', offset: 3 }, 1]);
+    expect(inspect(report)).toContain('head');
+  });
+
+  it('ends live queries, streams and waiting reads with its failure', async () => {
+    const { store, pay, report, errors } = await started(kind);
+    const live = report.live((db) => db.totals.size);
+    const streams: readonly Observable<unknown>[] = [
+      live,
+      report.live(queryOn(tables)('totals', {})),
+      report.changes(),
+      report.changes({ initial: true }).pipe(tap((message) => message.ack())),
+      from(report.follow()),
+      timeline(report, (db) => db.totals.size),
+    ];
+    const ends = streams.map((stream) => lastValueFrom(stream));
+    pay('nobody', 10);
+    const waits = [report.waitFor(store.head), report.asOfAsync(day(10)), ...openEnded(report)];
+    await Promise.all([...ends, ...waits].map((end) => expect(end).rejects.toMatchObject(STOPPED)));
+    await expect(firstValueFrom(live)).rejects.toMatchObject(STOPPED);
+    expect(errors).toEqual([report.failure]);
   });
 
   it('can be read to its own end after it is closed', async () => {
@@ -121,14 +172,9 @@ describe.each(['pipeline', 'fold'] as const)('a background %s', (kind) => {
     await Promise.all(reads.map((read) => expect(read).rejects.toMatchObject(STOPPED)));
   });
 
-  it('answers only for dates before its failure', async () => {
-    const { report, inner, stop } = await started(kind);
-    const points = lastValueFrom(timeline(report, (db) => db.totals.size)).catch((error: unknown) => error);
+  it('is skipped by check() after its failure', async () => {
+    const { report, stop } = await started(kind);
     await stop();
-    expect(await readAt(report, day(9), (db) => db.offset)).toBe(2);
-    await expect(report.asOfAsync(day(10))).rejects.toMatchObject(STOPPED);
-    await expect(inner.asOfAsync(day(10))).rejects.toMatchObject(STOPPED);
-    expect([await points, inner.failure]).toMatchObject([STOPPED, STOPPED]);
     expect(report.check({ report: true }).skipped).toMatchObject([{ name: 'totals', reason: 'Stale' }]);
   });
 
@@ -157,13 +203,16 @@ describe.each(['pipeline', 'fold'] as const)('a background %s', (kind) => {
     expect(notReached.join()).toMatch(/projection totals, until.*projection copies, until/);
     await expect(report.waitFor(offset)).rejects.toMatchObject(STOPPED);
     expect(errors).toContainEqual(expect.objectContaining({ code: 'ProjectionFailed', reason: 'HistoryErased' }));
-    expect([report.now().totals.size, report.asOf(1).users.size, inner.now().copies.size]).toEqual([0, 0, 0]);
+    expect([report.stats().tables.totals.rows, inner.stats().tables.copies.rows]).toEqual([0, 0]);
   });
 
   it('is emptied by an erasure after its failure', async () => {
     const { store, report, inner, stop } = await started(kind);
     await stop();
-    const sizes = () => [report.head, report.now().users.size, report.now().totals.size, inner.now().copies.size];
+    const sizes = () => {
+      const { users: copied, totals } = report.stats().tables;
+      return [report.head, copied.rows, totals.rows, inner.stats().tables.copies.rows];
+    };
     await store.erase(ADA, { dryRun: true });
     expect(sizes()).toEqual([2, 1, 1, 1]);
     await store.erase(ADA);
@@ -190,7 +239,7 @@ it.each(['rows', 'log'] as const)('parked entries of a fold from %s keep nothing
     tables,
     on: { changes: { users: (tx, { after }) => void (after && tx.totals.getOrThrow(after.city)) } },
   });
-  const report = await store.project(failing, { catchUp: true, retry: { times: 0 } });
+  const report = await store.project(failing, { retry: { times: 0 }, parkedMax: 10 });
   const parked = (): string => inspect(report.parked, { depth: null });
   expect(parked()).toContain('York');
   await report.waitFor((await store.erase(ADA)).offset);
@@ -223,8 +272,37 @@ it('a node lists a projection that an activation has stopped, also after the nex
     await expect.poll(() => node.store.stats().subscribers).toMatchObject([{ lag, isStopped: true }]);
     expect(report.lag).toBe(lag);
     await expect(report.asOfAsync(new Date('9999-01-01'))).rejects.toMatchObject(STOPPED);
+    expect(() => report.now()).toThrow(expect.objectContaining(STOPPED) as Error);
   }
   report.close();
   expect(node.store.stats().subscribers).toEqual([]);
+  node.close();
+});
+
+it.each(['a batch', 'an activation'])('on a node, a projection and its follower stop at %s', async (cause) => {
+  const node = fakeNode();
+  let isBroken = false;
+  const copy = projection({
+    name: 'copy',
+    from: 'rows',
+    sources: { notes: ofNode.notes },
+    tables,
+    on: {
+      changes: { notes: (tx, { key }) => void tx.totals.put({ user: key, sum: isBroken ? (key as never) : 1 }) },
+    },
+  });
+  node.run('note', 'a');
+  const report = await node.store.project(copy, { retry: { times: 0 } });
+  const inner = await report.project(copies);
+  const ends = [report.live(() => 0), inner.live(() => 0)].map((live) => lastValueFrom(live).catch(String));
+  isBroken = true;
+  if (cause === 'a batch') node.run('note', 'b');
+  else await node.activate();
+  for (const end of ends) expect(await end).toContain('copy cannot fold');
+  for (const one of [report, inner]) {
+    expect(() => one.now()).toThrow(expect.objectContaining(STOPPED) as Error);
+    await expect(one.waitFor(1)).rejects.toThrow('copy cannot fold');
+    one.close();
+  }
   node.close();
 });

@@ -24,7 +24,7 @@ const pay = (store: Ledger) => store.transact((tx) => tx.emit('Paid', { customer
 /** Cursors that hold history. */
 const cursors = (store: Ledger) => store.holders().filter(({ kind }) => kind === 'cursor');
 const tick = () => new Promise((resolve) => setImmediate(resolve));
-const noRetry: ProjectOptions = { retry: { times: 0 } };
+const noRetry: ProjectOptions = { retry: { times: 0 }, parkedMax: 10 };
 
 /** Totals whose `cents` come from `fold`. Batches for which it throws are parked. */
 const totalsBy = (fold: (id: string) => number, from: 'log' | 'rows' = 'log') =>
@@ -72,11 +72,12 @@ describe('a projection of a store with short retention', () => {
   it('holds the log until it has caught up', async () => {
     const store = make({ keep: { batches: 100 } });
     for (let n = 1; n <= 100; n++) pay(store);
-    const follower = await store.project(paid(), { batches: 10 });
+    const projecting = store.project(paid(), { batches: 10 });
     for (let n = 1; n <= 200; n++) {
       pay(store);
       if (n % 20 === 0) await tick();
     }
+    const follower = await projecting;
     await follower.waitFor(300);
     expect([follower.failure, follower.read(paid().read).cents]).toEqual([undefined, 300]);
     // After it has caught up, retention does not wait for it any more.
@@ -141,6 +142,7 @@ describe('a parked batch', () => {
         calls++;
         return id === 'o1' ? Date.now() : 1;
       }),
+      { parkedMax: 1 },
     );
     fill(store, 1, 2);
     await follower.waitFor(2);

@@ -12,7 +12,7 @@ const fill = (store: Ledger, from: number, to: number) => {
 };
 type Follower = Awaited<ReturnType<Ledger['project']>>;
 const snapshotOf = async (follower: Pick<Follower, 'snapshot'>) => readSnapshot(await follower.snapshot().toBytes());
-const noRetry: ProjectOptions = { retry: { times: 0 } };
+const noRetry: ProjectOptions = { retry: { times: 0 }, parkedMax: 10 };
 
 describe('the state hash of a projected store', () => {
   it('includes its initial rows, whether built from rows, the log or a snapshot', async () => {

@@ -20,7 +20,7 @@ const fill = (store: Ledger, from: number, to: number) => {
 };
 /** Cursors that hold history. */
 const cursors = (store: Ledger) => store.holders().filter(({ kind }) => kind === 'cursor');
-const quick = { retry: { times: 2, firstMs: 1 } };
+const quick = { retry: { times: 2, firstMs: 1 }, parkedMax: 10 };
 
 /** Copies each order. `fold` is called for each change, and makes it fail by throwing. */
 const copies = (fold: (id: string) => void, from: 'log' | 'rows' = 'rows') =>
@@ -98,7 +98,7 @@ describe('a projection built from rows', () => {
     fill(store, 1, 3);
     const follower = await store.project(
       copies((id) => void (id === 'o2' && Math.random())),
-      { retry: { times: 3, firstMs: 60_000 } },
+      { retry: { times: 3, firstMs: 60_000 }, parkedMax: 10 },
     );
     expect(follower.parked).toMatchObject([{ change: { key: 'o2' }, error: { code: 'ImpureFold' } }]);
     expect(errors.splice(0)).toHaveLength(1);
@@ -109,7 +109,7 @@ describe('a projection built from rows', () => {
     const store = make();
     fill(store, 1, 3);
     const bad = new Set(['o2']);
-    const projecting = store.project(failing(bad), { retry: { times: 1, firstMs: 20 } });
+    const projecting = store.project(failing(bad), { retry: { times: 1, firstMs: 20 }, parkedMax: 10 });
     await new Promise((resolve) => setTimeout(resolve, 5));
     store.transact((tx) => {
       tx.orders.update('o2', { cents: 20 });

@@ -12,7 +12,7 @@ type Ledger = ReturnType<typeof make>;
 const put = (store: Ledger, n: number, customer = `c${n % 3}`) =>
   store.transact((tx) => void tx.orders.put({ id: `o${n}`, customer, cents: n }));
 const tick = () => new Promise((resolve) => setImmediate(resolve));
-const quick = { retry: { times: 2, firstMs: 1 } };
+const quick = { retry: { times: 2, firstMs: 1 }, parkedMax: 10 };
 
 describe('a projected store', () => {
   it('has its own tables and those of the source, at its own offset', async () => {

@@ -42,11 +42,11 @@ describe.each([
     const { store, dir, pay } = await open();
     for (const sum of [1, 2]) await pay(sum);
     await pay(4, lastLabels);
-    const first = await save(await store.project(totals, { catchUp: true }));
+    const first = await save(await store.project(totals));
     // A projection that has folded nothing since its start passes the fingerprint on.
     const saved = await save(await store.project(totals, first));
     await pay(8);
-    return { dir, saved: { ...saved, catchUp: true } };
+    return { dir, saved: saved };
   }
 
   it.each([
@@ -65,7 +65,7 @@ describe.each([
     const saved = await save(await first.store.project(totals));
     await first.pay(1);
     const { store } = await open({}, first);
-    expect((await store.project(totals, { ...saved, catchUp: true })).now().totals.get('ada')?.sum).toBe(1);
+    expect((await store.project(totals, saved)).now().totals.get('ada')?.sum).toBe(1);
   });
 
   it('is refused if the restored log ends or diverges before its offset', async () => {
@@ -91,14 +91,14 @@ describe.each([
       store.transact((tx) => tx.emit('Paid', { user: id, sum: 1 }), { id });
       return store;
     };
-    const saved = await save(await create('a').project(totals, { catchUp: true }));
+    const saved = await save(await create('a').project(totals));
     await expect(create('b').project(totals, saved)).rejects.toMatchObject(REFUSED);
   });
 
   it('is converted once by the migration step that its refusal asks for', async () => {
     const { store, pay } = paymentStore();
     pay('ada', 3);
-    const saved = await save(await store.project(totals, { catchUp: true }));
+    const saved = await save(await store.project(totals));
     const steps = { 2: (old: { user: string; sum: number }) => ({ ...old, sum: old.sum * 10 }) };
     const migrated = { ...events, Paid: event(events.Paid, { migrate: steps }) };
     const next = createStore({ tables: { users }, events: migrated, ...(await save(store)), lineage: store.lineage });
@@ -113,7 +113,7 @@ describe.each([
   it("is recommended in a warning if retention will delete the log's first batches", async () => {
     const whole = await open();
     await whole.pay(1);
-    const saved = await save(await whole.store.project(totals, { catchUp: true }));
+    const saved = await save(await whole.store.project(totals));
     const { store, errors } = await open({ retain: { batches: 100 } }, whole);
     await store.project(totals, saved);
     expect([whole.errors, errors]).toEqual([[], []]);

@@ -21,7 +21,7 @@ it('refuses reads of a background projection until the stale projection that it 
   await pay([totals]);
   await pay([]);
   await using reader = await openStore({ ...options, projections: [totals], readOnly: true });
-  const report = await reader.project(bySum, { catchUp: true });
+  const report = await reader.project(bySum);
   expect(() => report.now().bySum.size).toThrow('table totals is not up to date at offset 2');
 
   await report.waitFor(await pay([totals]));

@@ -205,7 +205,6 @@ it('hides the old row, and needs no load, in a background projection', async () 
         changes: { users: (tx, { key, after }) => void (after ? tx.contacts.put(after) : tx.contacts.delete(key)) },
       },
     }),
-    { catchUp: true },
   );
   const copy = subscribe(contacts, { initial: true, tables: ['contacts'] });
   await copy.gets('reset contacts', 'rows u1,u2', 'loaded contacts');
