@@ -1,8 +1,9 @@
-// Makes the mirrored tables equal to the store, whatever they contain. The rows and events of the store stream into
-// temporary tables, and the database finds the differences. So memory does not grow with the data.
+// Makes the mirrored tables equal to the store, whatever they contain, except for the kept events. The store's rows and
+// events stream into temporary tables, and the database finds the differences. So memory does not grow with the data.
 
 import { platform, type Position } from '../../core/facade.js';
 import type { Session } from './databases/database.js';
+import type { KeptEvents } from './kept-events.js';
 import { eventValues, rowValues, type Row, type Target } from './layout/layout.js';
 import { quote } from './layout/names.js';
 import { LABEL, readBatches } from './read-batches.js';
@@ -44,12 +45,12 @@ export class Comparison {
     return { lineage, offset: head, at, lastErasure };
   }
 
-  /** Returns the first offset whose events the log still had. */
-  async stageEvents(last: Position): Promise<number> {
+  /** Returns the first offset whose events it has read. @param first the oldest batch of the log */
+  async stageEvents(last: Position, first: number): Promise<number> {
     const { store, layout, whenErased } = this.#settings;
     if (layout.events.size === 0) return 1;
     await whenErased();
-    const floor = Math.min(store.retainedFrom, last.offset + 1);
+    const floor = Math.min(first, last.offset + 1);
     for await (const batch of readBatches(store, floor, last)) {
       for (const [target, values] of eventValues(layout, batch)) await this.#writers.get(target)!.add(values);
       // Send a no-op query, to avoid PostgreSQL's idle transaction timeout, and to notice if the mirror was closed.
@@ -58,7 +59,7 @@ export class Comparison {
     return floor;
   }
 
-  async writeDifferences(): Promise<void> {
+  async writeDifferences(kept: KeptEvents): Promise<void> {
     const { database, query } = this.#session;
     for (const [target, writer] of this.#writers) {
       await writer.flush();
@@ -67,7 +68,8 @@ export class Comparison {
       const columns = columnList(target);
       const rowOf = (alias: string): string => target.columns.map(({ name }) => `${alias}.${quote(name)}`).join();
       const isEqual = `s._key = m._key and (${rowOf('s')}) ${database.same} (${rowOf('m')})`;
-      await query(`delete from ${table} as m where not exists (select 1 from ${stage} s where ${isEqual})`);
+      const isStaged = `exists (select 1 from ${stage} s where ${isEqual})`;
+      await query(`delete from ${table} as m where ${kept.replaceable(target)} and not ${isStaged}`);
       await platform.pause();
       // SQLite needs the `where` to parse the rest (https://sqlite.org/lang_upsert.html#parsing_ambiguity).
       const staged = `select ${columns} from ${stage} where true`;

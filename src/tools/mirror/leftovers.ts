@@ -1,7 +1,8 @@
-// Empties the tables and removes the columns that the layout does not use.
+// Empties the tables and removes the columns that the layout does not use. Kept events stay whole.
 
 import { MemoirError, show } from '../../core/facade.js';
 import { attempt, type Session } from './databases/database.js';
+import type { KeptEvents } from './kept-events.js';
 import type { Layout } from './layout/layout.js';
 import { quote } from './layout/names.js';
 import type { Made, MadeTable } from './stored-state.js';
@@ -11,10 +12,12 @@ export class Leftovers {
   readonly warnings: MemoirError[] = [];
   readonly #session: Session;
   readonly #layout: Layout;
+  readonly #kept: KeptEvents;
 
-  constructor(session: Session, layout: Layout) {
+  constructor(session: Session, layout: Layout, kept: KeptEvents) {
     this.#session = session;
     this.#layout = layout;
+    this.#kept = kept;
   }
 
   /** Returns the table as it is afterwards. */
@@ -22,11 +25,18 @@ export class Leftovers {
     const { database, query } = this.#session;
     const target = this.#layout.targets.find(({ name }) => name === table.name);
     if (target === undefined) {
-      await query(`delete from ${database.table(table.name)}`);
+      await query(`delete from ${database.table(table.name)} where ${this.#kept.replaceable(table)}`);
       return table;
     }
     const used = table.fields.filter((field) => target.fields.some(({ name }) => name === field.name));
     const others = table.fields.filter((field) => !used.includes(field));
+    if (await this.#kept.areIn(table)) {
+      for (const { name } of others)
+        await query(
+          `update ${database.table(table.name)} set ${quote(name)} = null where ${this.#kept.replaceable(table)}`,
+        );
+      return table;
+    }
     return { ...table, fields: [...used, ...(await this.#removeColumns(table, others))] };
   }
 

@@ -25,8 +25,11 @@ export interface MirrorOptions<S extends Tables, E extends EventSchemas = NoEven
   /** The event types to mirror, each into a table of its own. Default: none. */
   readonly events?: readonly (keyof E & string)[];
   /**
-   * Accepts that events leave the mirror when they leave the log. Needed if the store limits its history. A read-only
-   * store does not know the limits of its writer, so only its own options are checked. Default: false.
+   * Deletes events from the mirror when they leave the log. Needed if the store limits its history. A read-only store
+   * does not know the limits of its writer, so only its own options are checked. Default: false.
+   *
+   * Without it, the mirror keeps such events as they are. No migration or erasure reaches them any more, and if one
+   * should have, `onError` is told.
    */
   readonly expireEvents?: boolean;
   /** Tells apart several mirrors in one schema or SQLite file. Default: `default`. */
@@ -57,8 +60,8 @@ export interface Mirror extends AsyncDisposable {
   /** Why the last attempt to update the database has failed; undefined if it has succeeded. */
   readonly failure: MemoirError | undefined;
   /**
-   * Resolves when the database has all batches and erasures that the store had at the call, and no event that
-   * the log had dropped.
+   * Resolves when the database has all batches and erasures that the store had at the call, and with
+   * `expireEvents`, no event that the log had dropped.
    *
    * @throws (rejects) the error of an attempt that fails, after which the mirror goes on trying; `StoreClosed`
    */

@@ -38,6 +38,7 @@ export interface MirrorSettings extends Pick<StoreSetup, 'onError' | 'whenErased
   /** The name of the constraint by which the mirror recognises its tables. */
   readonly mark: string;
   readonly timeoutMs: number;
+  readonly expireEvents: boolean;
   /** Looks up a table or field in the store's schema history. Undefined if the store has none. */
   readonly trace: (target: Target, field?: string) => NameTrace | undefined;
 }
@@ -68,7 +69,7 @@ export function mirrorSettings(store: unknown, options: AnyOptions, opened?: Dat
   checkOptions('mirror', options, OPTIONS);
   // A running mirror continues when a cluster activates a release that has the requirement.
   if (opened === undefined) setup.checkEnvironment();
-  const { name = 'default', prefix = '', timeoutMs = 30_000, onError = setup.onError } = options;
+  const { name = 'default', prefix = '', expireEvents = false, timeoutMs = 30_000, onError = setup.onError } = options;
   checkName('name', name);
   if (prefix !== '') checkName('prefix', prefix);
   if (!Number.isInteger(timeoutMs) || timeoutMs < 1 || timeoutMs > TIMEOUT_MS_MAX)
@@ -80,7 +81,7 @@ export function mirrorSettings(store: unknown, options: AnyOptions, opened?: Dat
   const tables = chosen('tables', visible, options.tables);
   const events = chosen('events', setup.schema.events ?? [], options.events);
   if (tables.length + events.length === 0) throw invalid('give the names of `tables`, of `events`, or of both');
-  checkExpiry(options, events.length > 0 && !setup.retainsAll);
+  checkExpiry(expireEvents, events.length > 0 && !setup.retainsAll);
   const layout = layoutOf(tables, events, prefix);
   const mark = `memoir_mirror_${digestOfText(name)}`;
   const database = opened ?? databaseOf(options, timeoutMs);
@@ -104,16 +105,16 @@ export function mirrorSettings(store: unknown, options: AnyOptions, opened?: Dat
     trace,
   };
   const renew = (): MirrorSettings => mirrorSettings(store, options, database);
-  return { ...ofStore, isReplaced, renew, database, layout, name, mark, timeoutMs, onError, prefix };
+  return { ...ofStore, isReplaced, renew, database, layout, name, mark, timeoutMs, expireEvents, onError, prefix };
 }
 
-function checkExpiry({ expireEvents = false }: AnyOptions, losesEvents: boolean): void {
+function checkExpiry(expireEvents: boolean, losesEvents: boolean): void {
   if (typeof expireEvents !== 'boolean') throw invalid(`expireEvents must be true or false, got ${show(expireEvents)}`);
   if (expireEvents || !losesEvents) return;
   throw invalid(
-    'this store limits its history, and events that leave its log leave the mirror, too. To accept that, pass ' +
-      "`expireEvents: true`. For an archive, give the store `retain: 'all'` (in memory, `keep: 'all'`), or write a " +
-      'named consumer',
+    'this store limits its history, so its log can drop events before the mirror has them. To mirror only ' +
+      "those that the log has, pass `expireEvents: true`. For an archive, give the store `retain: 'all'` (in " +
+      'memory, no `keep`), or write a named consumer',
   );
 }
 

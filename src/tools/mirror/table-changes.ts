@@ -3,10 +3,11 @@
 // Invariants:
 // - Only tables with the mirror's mark are changed.
 // - Tables are altered in place and never dropped, so users' views, indexes and grants stay.
-// - A comparison follows and writes all values, so none has to be preserved.
+// - A comparison follows and writes all values, so only those of kept events have to be preserved.
 
 import { platform } from '../../core/facade.js';
 import type { Database, Relation, Session } from './databases/database.js';
+import type { KeptEvents } from './kept-events.js';
 import type { Column } from './layout/columns.js';
 import type { Target } from './layout/layout.js';
 import { quote, substitute } from './layout/names.js';
@@ -41,25 +42,26 @@ export class TableChanges {
   }
 
   /** Finds the tables of a mirror that has no stored state, and empties them: nothing says what they contain. */
-  async reclaim(): Promise<MadeTable[]> {
+  async reclaim(kept: KeptEvents): Promise<MadeTable[]> {
     const { database, query } = this.#session;
     const { layout, mark, prefix } = this.#settings;
     const tables: MadeTable[] = [];
     for (const name of await database.markedTables(query, mark)) {
-      await query(`delete from ${database.table(name)}`);
       const { columns } = (await this.#inspect(name))!;
+      const isEvent = columns.has('_offset');
+      await query(`delete from ${database.table(name)} where ${kept.replaceable({ isEvent })}`);
       const source = name.startsWith(prefix) ? name.slice(prefix.length) : name;
       const target = layout.targets.find((one) => isFormer({ name, source }, one));
       // Claim only the columns with a field's former name: others may be the user's.
       const aliases = new Set(target?.fields.flatMap((field) => field.aliases));
       const fields = [...aliases].map((alias) => ({ name: alias, source: alias }));
-      tables.push({ name, source, isEvent: columns.has('_offset'), fields });
+      tables.push({ name, source, isEvent, fields });
     }
     return tables;
   }
 
   /** Returns the tables that the mirror has afterwards, with the tables and columns that it does not use. */
-  async apply(before: readonly MadeTable[]): Promise<MadeTable[]> {
+  async apply(before: readonly MadeTable[], kept: KeptEvents): Promise<MadeTable[]> {
     const { database, query } = this.#session;
     const { layout, trace } = this.#settings;
     const wanted = layout.targets.map((target) => ({
@@ -83,7 +85,7 @@ export class TableChanges {
       const origin = wanted[i]!;
       const made = pairs.get(origin);
       if (made === undefined) await this.#create(target);
-      after.push({ ...origin, fields: await this.#changeColumns(target, made?.fields ?? []) });
+      after.push({ ...origin, fields: await this.#changeColumns(target, made?.fields ?? [], kept) });
     }
     return [...after, ...unused];
   }
@@ -101,7 +103,7 @@ export class TableChanges {
     await query(`create table ${database.table(target.name)} (${parts.join(', ')})`);
   }
 
-  async #changeColumns(target: Target, before: readonly Made[]): Promise<Made[]> {
+  async #changeColumns(target: Target, before: readonly Made[], kept: KeptEvents): Promise<Made[]> {
     const { database, query } = this.#session;
     const table = database.table(target.name);
     const rename: Rename = (from, to) => query(`alter table ${table} rename column ${quote(from)} to ${quote(to)}`);
@@ -116,7 +118,8 @@ export class TableChanges {
       const to = database.types[column.kind].sql;
       if (from === to) continue;
       if (from !== undefined) {
-        if (await database.changeType(query, { table, column: quote(name), from, to })) continue;
+        const change = { table, column: quote(name), from, to };
+        if (!(await kept.areIn(target)) && (await database.changeType(query, change))) continue;
         const field = fields.find((one) => one.name === name) ?? { name, source: name };
         unused.push(await this.#moveAside(field, rename));
       }

@@ -3,7 +3,8 @@
 // Invariants:
 // - The transaction takes the mirror's lock, reads the stored state, and writes rows and the new state together. What
 //   it writes follows from the stored state, so a crash, a lost answer or a second process repeats and skips nothing.
-// - After each commit, the tables show one state of the store, and the events that its log retains.
+// - After each commit, the tables show one state of the store, and the events that its log retains. Without
+//   `expireEvents`, they also keep the older events, untouched.
 // - Batches are applied only to the state before them. In any doubt, everything is compared.
 // - A process whose store lags does not take the mirror back.
 
@@ -13,6 +14,7 @@ import { digestOfText } from '../../web/protocol/definitions.js';
 import { applyBatches } from './apply-batches.js';
 import { Comparison } from './comparison.js';
 import type { Query, Session } from './databases/database.js';
+import { KeptEvents } from './kept-events.js';
 import { Leftovers } from './leftovers.js';
 import type { MirrorSettings } from './settings.js';
 import { readState, writeState, type MadeTable, type State } from './stored-state.js';
@@ -116,9 +118,9 @@ export class Updater {
 
   /** Deletes the events of the batches that the log has dropped. */
   async #expireEvents({ database, query }: Session, state: State): Promise<State> {
-    const { store, layout } = this.#settings;
+    const { store, layout, expireEvents } = this.#settings;
     const floor = Math.min(store.retainedFrom, state.offset + 1);
-    if (layout.events.size === 0 || floor <= state.floor) return state;
+    if (!expireEvents || layout.events.size === 0 || floor <= state.floor) return state;
     for (const { name } of layout.events.values())
       await query(`delete from ${database.table(name)} where _offset < ${database.parameter(0)}`, [floor]);
     return { ...state, floor };
@@ -131,16 +133,17 @@ export class Updater {
 
   async #compare(session: Session, before: State | undefined): Promise<Update> {
     const { layout } = this.#settings;
+    const kept = new KeptEvents(session, this.#settings);
     const changes = new TableChanges(session, this.#settings);
     // Read these first, so that a release that arrives meanwhile causes another comparison.
     const releases = this.#releases();
     const versions = this.#settings.versions();
-    const made = await changes.apply(before?.tables ?? (await changes.reclaim()));
+    const made = await changes.apply(before?.tables ?? (await changes.reclaim(kept)), kept);
     const comparison = new Comparison(session, this.#settings);
     const staged = await comparison.stageRows();
-    const floor = await comparison.stageEvents(staged);
-    await comparison.writeDifferences();
-    const leftovers = new Leftovers(session, layout);
+    const floor = await comparison.stageEvents(staged, kept.floor);
+    await comparison.writeDifferences(kept);
+    const leftovers = new Leftovers(session, layout, kept);
     const tables: MadeTable[] = [];
     for (const table of made) tables.push(await leftovers.prune(table));
 
@@ -155,7 +158,7 @@ export class Updater {
       tables,
       sortsDates: sortsDates(before),
     };
-    return { state, warnings: leftovers.warnings };
+    return { state, warnings: [...leftovers.warnings, ...(await kept.warnings(before, state))] };
   }
 }
 

@@ -1,8 +1,9 @@
 import { join } from 'node:path';
 
 import { describe, expect, it } from 'vitest';
+import * as z from 'zod';
 
-import { createStore, openStore } from '../../../../src/entries/index.js';
+import { createStore, openStore, readSnapshot } from '../../../../src/entries/index.js';
 import { fileLog } from '../../../../src/entries/log-file.js';
 import { postgresLog } from '../../../../src/entries/log-postgres.js';
 import { createDatabase } from '../../../support/databases/shared-postgres.js';
@@ -26,6 +27,71 @@ describe.each(['PostgreSQL', 'SQLite'])('a mirror in %s, as the log drops batche
     store.compact(3);
     await copy.sync();
     expect(await site.sql('select _offset, cents from "Paid"')).toEqual(['3|9']);
+  });
+
+  describe('without `expireEvents`', () => {
+    const KEEPING = { ...ALL, expireEvents: false };
+    const PAID = 'select _offset, cents from "Paid"';
+
+    /** The mirror has three events, of which the log has dropped the first two. */
+    async function compacted() {
+      const site = newSite();
+      const store = createStore(bank);
+      for (const id of ['ada', 'bob', 'cy']) store.transact(pay(id));
+      await site.once(store, KEEPING);
+      store.compact(3);
+      return { site, store };
+    }
+
+    it('keeps the events that the log drops', async () => {
+      const { site, store } = await compacted();
+      store.transact(pay('dee'));
+      await site.once(store, KEEPING);
+      expect(await site.sql(PAID)).toEqual(['1|1', '2|1', '3|1', '4|1']);
+      expect(site.errors).toEqual([]);
+      await site.once(store, ALL);
+      expect(await site.sql(PAID)).toEqual(['3|1', '4|1']);
+    });
+
+    it('keeps them when it compares the others, also without its stored state', async () => {
+      const { site, store } = await compacted();
+      await site.sql('update "Paid" set cents = 9');
+      await site.sql('delete from memoir_mirrors');
+      await site.once(store, KEEPING);
+      expect(await site.sql(PAID)).toEqual(['1|9', '2|9', '3|1']);
+    });
+
+    it('keeps them when their type is no longer mirrored', async () => {
+      const { site, store } = await compacted();
+      await site.once(store, { tables: ALL.tables, expireEvents: false });
+      expect(await site.sql(PAID)).toEqual(['1|1', '2|1']);
+    });
+
+    it('keeps their values when a field is removed', async () => {
+      const { site, store } = await compacted();
+      const snapshot = await readSnapshot(await store.snapshot().toBytes());
+      const events = { Paid: z.object({ by: z.string() }) };
+      const next = createStore({ ...bank, events, snapshot, lineage: store.lineage, onError() {} });
+      await site.once(next, KEEPING);
+      expect(await site.sql(PAID)).toEqual(['1|1', '2|1', '3|1']);
+    });
+
+    it('reports batches that were dropped before it had them', async () => {
+      const { site, store } = await compacted();
+      for (const id of ['dee', 'eve']) store.transact(pay(id));
+      store.compact(5);
+      await site.once(store, KEEPING);
+      expect(await site.sql('select _offset from "Paid"')).toEqual(['1', '2', '3', '5']);
+      expect(site.errors).toMatchObject([{ reason: 'MirrorFailed', message: expect.stringContaining('4 to 4') }]);
+    });
+
+    it('erases rows, and reports that the erasure cannot reach those events', async () => {
+      const { site, store } = await compacted();
+      await store.erase({ table: 'users', key: 'ada' });
+      await site.once(store, KEEPING);
+      expect(await site.sql('select id from users')).toEqual(['bob', 'cy']);
+      expect(site.errors).toMatchObject([{ message: expect.stringContaining('before batch 3 in "Paid"') }]);
+    });
   });
 
   it('copies events again that the log has again after it reopens', async () => {
