@@ -45,7 +45,9 @@ export async function openHost(place: Place, onError: (error: unknown) => void):
       close: () => node.close(),
     };
   }
-  const store = place.kind === 'memory' ? createStore(options) : await openStore({ ...options, log });
+  // Without `keep`, a store in memory would refuse writes once its log had filled the heap.
+  const keep = { batches: 5000, bytes: 2 ** 22 };
+  const store = place.kind === 'memory' ? createStore({ ...options, keep }) : await openStore({ ...options, log });
   return {
     store,
     run: async (name, input) =>

@@ -29,7 +29,7 @@ export async function openMemoir(mode: Mode, dir: string | undefined): Promise<D
   const options = { tables, mode };
   const durable = dir === undefined ? undefined : await openStore({ ...options, log: fileLog({ dir }) });
   // Its results are awaited, so a store in memory can have the same type.
-  const store = durable ?? (createStore(options) as unknown as DurableStore<Tables>);
+  const store = durable ?? (createStore({ ...options, keep: { batches: 100_000 } }) as unknown as DurableStore<Tables>);
   const transact = async (body: (tx: Transaction<Tables>) => number) => (await store.transact(body)).result;
   const insert = (rows: NamedRow[]) =>
     transact((tx) => rows.map(([name, row]) => tx[name].insert(row as never)).length);

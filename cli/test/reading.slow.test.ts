@@ -143,8 +143,8 @@ describe('a folder of an earlier release', () => {
       const dir = golden(`${release}/${name}`);
       const rows = valuesIn(await memoir('rows', dir, 'orders', '--json'));
       expect(rows.length).toBeGreaterThan(0);
-      expect(valuesIn(await memoir('log', dir, '--json')).length).toBeGreaterThan(0);
-      expect((await memoir('history', dir, 'parts', 'ü', '2')).code).toBe(0);
+      const [oldest] = valuesIn(await memoir('log', dir, '--json'));
+      expect((await memoir('history', dir, 'parts', 'ü', '2', '--from', String(oldest!['offset']))).code).toBe(0);
     }
   });
 

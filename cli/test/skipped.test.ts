@@ -39,11 +39,17 @@ it('names the batches that the log no longer has, and succeeds', async () => {
   for (const args of [
     ['log', dir],
     ['log', dir, '--last', '3'],
-    ['history', dir, 'stock', 'paris', '17'],
   ])
     expect(await memoir(...args)).toMatchObject({ code: 0, err: line });
   expect((await memoir('log', dir, '--last', '2')).err).toBe('');
   expect((await memoir('log', dir, '--from', '2')).code).not.toBe(0);
+});
+
+it('refuses the history of a row without its first batches, unless --from leaves them out', async () => {
+  const history = ['history', await shortened(), 'stock', 'paris', '17'];
+  for (const more of [[], ['--from', '3']])
+    expect(await memoir(...history, ...more)).toMatchObject({ code: 2, err: expect.stringContaining('--from 4') });
+  expect(await memoir(...history, '--from', '4')).toMatchObject({ code: 0 });
 });
 
 it('counts the stores whose first batches a plan could not try', async () => {

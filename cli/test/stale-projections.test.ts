@@ -46,10 +46,10 @@ it('refuses a projection diff that starts or ends during a rollback, but not one
   expect(valuesIn(await memoir('diff', dir, '2', '5', '--table', 'copies', '--json'))).toHaveLength(2);
 });
 
-it('warns that a history covers a rollback in which its projection had no rows', async () => {
+it('refuses a history that covers a rollback in which its projection had no rows', async () => {
   const dir = await logOf(WITH, {}, WITH);
-  const warned = { code: 0, err: expect.stringContaining('not up to date at offset 3') };
-  expect(await memoir('history', dir, 'copies', '3')).toMatchObject(warned);
+  expect(await memoir('history', dir, 'copies', '3')).toEqual(refusal('at offset 5 or later'));
+  expect(await memoir('history', dir, 'copies', '3', '--from', '6')).toMatchObject({ code: 0 });
   expect(await memoir('history', dir, 'orders', '3')).toMatchObject({ code: 0, err: '' });
 });
 
@@ -111,14 +111,13 @@ it('refuses the states from which an erasure has taken rows, also without the de
   expect(await memoir('rows', dir, 'totals')).toMatchObject({ code: 0, err: '' });
 });
 
-it('shows no deletion where an erasure has removed a version, also without the definitions', async () => {
+it('refuses a history from which an erasure has removed a version, also without the definitions', async () => {
   const dir = testFolder();
   const { tables, projections } = migrated;
   await using store = await openStore({ tables, projections, log: fileLog({ dir, fsync: 'never' }) });
   for (const id of [1, 2]) await store.transact((tx) => tx.orders.insert({ id, customer: 'lovelace', price: 5 }));
   await store.erase({ table: 'orders', key: 2 }, { allowIncomplete: true });
   const history = await memoir('history', dir, 'totals', 'lovelace', '--json');
-  expect(valuesIn(history).map((change) => change['kind'])).toEqual(['insert', 'insert']);
-  expect(history.err).toContain('an erasure has removed versions');
+  expect(history).toEqual(refusal('an erasure has removed versions'));
   expect(await memoir('diff', dir, '1', '2', '--table', 'totals')).toEqual(refusal('read it at offset 3 or later'));
 });

@@ -11,6 +11,7 @@ import { NO_OPTIONS, type AnyBody, type AnyTransactOptions } from '../txn/transa
 import type { Appended, Body, DryRun } from '../txn/transaction-types.js';
 import { ClockCheck } from './clock-check.js';
 import { CoreReader } from './core-reader.js';
+import { limitHistory } from './history-limit.js';
 import { memoryPast } from './past-reads.js';
 import type { CoreOptions } from './store-options.js';
 import { createStoreParts, type StoreParts, type StorePartsInit } from './store-parts.js';
@@ -20,6 +21,7 @@ import {
   coreSettings,
   refuseLog,
   tableDefinitions,
+  withWholeLog,
   type StoreSettings,
 } from './store-settings.js';
 import type { CoreStore } from './store-types.js';
@@ -37,7 +39,7 @@ export interface CoreStoreOptions<S extends Tables> extends CoreOptions<S> {
 const FULL_STORE = "import `createStore` from 'memoir'";
 
 /**
- * Creates a store in memory with tables, indexes, transactions, recent history, change streams and live queries.
+ * Creates a store in memory with tables, indexes, transactions, history, change streams and live queries.
  *
  * @returns the store, empty and at offset 0
  * @throws `DefinitionInvalid`, also for an option or a table that needs `createStore` of `memoir`
@@ -55,7 +57,7 @@ const FULL_STORE = "import `createStore` from 'memoir'";
 export function createStore<const S extends Tables>(options: CoreStoreOptions<S>): CoreStore<S> {
   refuseLog(options);
   checkOptionNames(options, [...CORE_OPTIONS, 'constraints'], `; for the options of the full store, ${FULL_STORE}`);
-  const core = coreSettings(options);
+  const core = withWholeLog(coreSettings(options), options.keep);
   const settings = { ...core, definitions: tableDefinitions(options.tables) };
   checkConstraints(settings.definitions, options.constraints);
   const log = new MemoryLog(settings.lineage, { head: 0, lastAt: -Infinity });
@@ -70,6 +72,7 @@ export function createStore<const S extends Tables>(options: CoreStoreOptions<S>
   };
   const parts = createStoreParts(init, (created) => {
     created.feed.add(new ClockCheck(created));
+    limitHistory(created);
     return created;
   });
   return new CoreMemoryStore<S>(parts);

@@ -2,18 +2,41 @@
 // range, it means the first batch at or after it; as the end, the last batch at or before it.
 
 import type { OffsetRange } from '../log/history/archive.js';
-import { offsetOf, timeOfBound, type Bound } from '../log/position.js';
+import { compactedError, offsetOf, timeOfBound, type Bound } from '../log/position.js';
 import type { RetainedLog } from '../log/history/retained-log.js';
 import type { Steps } from '../platform/async/steps.js';
+import { MemoirError } from '../platform/errors.js';
 import type { Pacer } from '../platform/scheduling/pacer.js';
 import type { ViewFactory } from '../engine/views/view-factory.js';
 import type { BodyReads } from './body-reads.js';
+import type { OutcomeRules } from './outcome-rules.js';
 
 interface Parts {
   readonly retained: RetainedLog;
   readonly views: ViewFactory;
   /** If set, the bounds of a read inside a body can select pending batches. */
   readonly bodyReads?: BodyReads;
+}
+
+interface StartParts extends Pick<Parts, 'retained'> {
+  readonly settings: { readonly rules: OutcomeRules };
+  readonly transactions: { readonly isRunning: boolean };
+}
+
+/** The first batch of a read without `from`. @throws `OffsetCompacted` unless the whole log can be read */
+export function defaultStart(
+  { retained, settings, transactions }: StartParts,
+  method: 'history' | 'steps' | 'firstWhere' | 'timeline',
+  pacer: Pacer,
+): number {
+  const floor = retained.floorFor(pacer);
+  if (floor === 1 || (settings.rules.version < 1 && transactions.isRunning)) return floor;
+  const error = compactedError(retained, 1, floor);
+  if (error.reason === 'AsyncReadNeeded') throw error;
+  // `firstWhere` begins with a state, which is the one before the oldest batch.
+  const from = (pacer.isSync ? 'store.floor' : 'store.retainedFrom') + (method === 'firstWhere' ? ' - 1' : '');
+  const message = `\`${method}\` needs the whole log, unless you pass \`{ from: ${from} }\`: ${error.message}`;
+  throw new MemoirError('OffsetCompacted', message, { requested: 1, floor, head: retained.head });
 }
 
 /** Resolves a bound that selects a state or ends a range. @throws `OffsetInvalid`, `OffsetCompacted` */

@@ -13,16 +13,19 @@ export interface CoreOptions<S extends Tables> extends Partial<Limits> {
   /** The tables by name, each created by `table`. */
   readonly tables: S;
   /**
-   * How much history the store keeps in memory. Default: the last 100,000 batches, or fewer after a restart or to fit
-   * the heap. `memoir/core` limits only their number.
+   * How much history the store keeps in memory. Default: `'all'` in `createStore` and forks; otherwise the last 100,000
+   * batches, or fewer after a restart or to fit the heap.
    *
-   * By default, all stores of a process share a budget in bytes. On a folder, the window shrinks to a sixteenth of the
-   * heap's limit, and older batches are read from the disk. In other stores, it shrinks when the heap is nearly full,
-   * with the warning `WindowReduced`. Older batches then leave the `undoStacks`; a stored log can read them
-   * asynchronously, and in memory they are gone. A reduced window grows again while half of the heap is free.
+   * A store in memory has the only copy of its batches. When the heap is nearly full, it warns, and then refuses writes
+   * with `HistoryFull`.
+   *
+   * The default windows of stored logs, state machines and replicas share a budget in bytes. On a folder, the window
+   * shrinks to a sixteenth of the heap's limit, and older batches are read from the disk. Others shrink when the heap
+   * is nearly full, with the warning `WindowReduced`. Older batches then leave the `undoStacks`, and only a stored log
+   * can read them, asynchronously. A reduced window grows again while half of the heap is free.
    *
    * The budget does not change what a log retains, what a reader holds, or how long ids are remembered. It does not
-   * apply if you set `keep`, to `memoir/core`, or to a bare machine with event streams outside `streamsAsState`.
+   * apply if you set `keep`, or to a bare machine with event streams outside `streamsAsState`.
    */
   readonly keep?: Keep;
   /**

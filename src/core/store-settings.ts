@@ -92,6 +92,11 @@ export function coreSettings(options: CoreOptions<Tables>, rules = CURRENT_RULES
   };
 }
 
+/** The settings of a store that has the only copy of its batches: without `keep`, it keeps them all. */
+export function withWholeLog<S extends Pick<StoreSettings, 'keep'>>(settings: S, given: Keep | undefined): S {
+  return given === undefined ? { ...settings, keep: 'all' } : settings;
+}
+
 /** Checks the tables and returns their definitions by name. @throws `DefinitionInvalid` */
 export function tableDefinitions(tables: Tables, mayBeEmpty = false): ReadonlyMap<string, TableDefinition> {
   if (typeof tables !== 'object' || (tables as unknown) === null)

@@ -105,8 +105,8 @@ export interface CoreReadableStore<S extends Tables, E extends Events = NoEvents
    * Returns the changes of one row, oldest first, each with its batch's time and metadata. For changes older than the
    * row versions in memory, a `fileLog` uses its index; other stores read every older batch.
    *
-   * @param range Default: from `floor` to the head, with the warning `HistoryIncomplete` if the row is older. With
-   *   `{ from: 1 }`, the result is complete or the call throws.
+   * @param range Default: from the first batch to the head. The result is complete, or the call throws: for only the
+   *   batches that the store still has, pass `{ from: store.floor }`.
    * @throws `OffsetCompacted`, `OffsetInFuture`, `LineageChanged`; `HistoryFull` if the result does not fit into the
    *   heap: read it in pages, with `from` and `to`
    *
@@ -228,8 +228,9 @@ export interface TransactMethods<S extends Tables, E extends Events, IsAsync ext
    * @param body reads and writes through `tx`, synchronously; if it throws, everything is rolled back, and the caller
    *   gets the error
    * @throws any error of the body; `Conflict` if `expect` does not hold; `NestedTransaction` inside another
-   *   transaction; `AsyncBody` if the body returns a promise; `HistoryFull` if readers pin more than `pinnedBytesMax`;
-   *   `MetaInvalid`; `StoreClosed`. With a durable log: `PendingFull` above `pendingBytesMax`; `LogRefused` if the
+   *   transaction; `AsyncBody` if the body returns a promise; `HistoryFull` if readers pin more than `pinnedBytesMax`,
+   *   or if the history of a store in memory would fill the heap; `MetaInvalid`; `StoreClosed`.
+   *   With a durable log: `PendingFull` above `pendingBytesMax`; `LogRefused` if the
    *   batch is certainly not in the log; `OutcomeUnknown`, with the transaction's `id`, if it may be; `Aborted` if an
    *   earlier transaction failed in one of these two ways, or a `restore` intervened. After a failed write to the log,
    *   the store is read-only until it is reopened.
@@ -270,8 +271,8 @@ export interface WriteMethods<S extends Tables, E extends Events> {
    * snapshots past the offset, commit a transaction and call `saveSnapshot()`, twice. A folder deletes only whole
    * files.
    *
-   * Any offset after the head removes all history. If it is also a time in milliseconds before the newest batch, the
-   * store warns with `TimeAsOffset`.
+   * @param before at most `head + 1`, which removes all history
+   * @throws `OffsetInFuture` for a larger number, such as a time; `OffsetInvalid`, `LineageChanged`
    */
   compact(before: number | Position): void;
 }

@@ -1,4 +1,5 @@
-import { offsetOf, TIME_MIN, type Position } from '../log/position.js';
+import { offsetOf, type Position } from '../log/position.js';
+import { MemoirError } from '../platform/errors.js';
 import type { AnyBody, AnyTransactOptions } from '../txn/transaction-runner.js';
 import type { StoreParts } from './store-parts.js';
 
@@ -21,17 +22,15 @@ export function together<A>({ streams, transactions, feed, retention }: StorePar
 }
 
 /** Implements `compact`. */
-export function compact({ retention, past, log, feed, settings }: StoreParts, before: number | Position): void {
+export function compact({ retention, past, log, feed }: StoreParts, before: number | Position): void {
   const offset = offsetOf(log, before);
-  // Only a warning: a correct program can pass such a number to remove everything.
-  if (offset > Math.max(TIME_MIN, log.head + 1) && offset < log.lastAt)
-    settings.warn(
-      'TimeAsOffset',
-      { requested: offset, head: log.head },
-      () =>
-        `compact(${offset}) removes all history, since a number is an offset, and the newest is ${log.head}. To keep ` +
-        'the batches after a time, pass `store.asOf(date).offset + 1`. To remove all, pass `store.head + 1`',
-    );
+  const { head } = log;
+  if (offset > head + 1) {
+    const message =
+      `compact takes an offset up to ${head + 1}, which removes all history, got ${offset}. To keep the batches ` +
+      'after a time, pass `store.asOf(date).offset + 1`';
+    throw new MemoirError('OffsetInFuture', message, { requested: offset, head });
+  }
   retention.releaseBefore(offset);
   // Do not trim during delivery. The batches are removed once every listener has received them.
   if (feed.draining) return;

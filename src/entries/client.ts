@@ -11,7 +11,7 @@ export type {
 export { growingList, type GrowingList, type ListSource } from '../web/client/growing-list.js';
 export { ServerError } from '../web/client/network/transport.js';
 export type { UniqueViolationData } from '../web/protocol/commands.js';
-export type { HistoryChange } from '../web/protocol/history.js';
+export type { HistoryChange, RowHistoryOptions } from '../web/protocol/history.js';
 export type { UndoResult } from '../web/protocol/undo.js';
 export type { Problem } from '../web/protocol/problem.js';
 export type { ProblemReason } from '../features/sessions/outcomes.js';

@@ -2,7 +2,7 @@ export { sessionTables, type SessionTables } from '../commands/session-tables.js
 export type { CommandOutcome, CommandsRequest, CommandsResponse, WireCommand } from '../web/protocol/commands.js';
 export type { ProblemReason, Refusal } from '../features/sessions/outcomes.js';
 export type { WireTable } from '../web/protocol/definitions.js';
-export type { HistoryChange, HistoryRequest, HistoryResponse } from '../web/protocol/history.js';
+export type { HistoryChange, HistoryRequest, HistoryResponse, RowHistoryOptions } from '../web/protocol/history.js';
 export type { Problem } from '../web/protocol/problem.js';
 export type {
   SyncError,

@@ -98,7 +98,7 @@ export function inFutureError(log: Bounds, requested: number, needed = requested
 }
 
 /** September 2001 in ms since 1970. A log that gets 10,000 batches per second needs three years for that offset. */
-export const TIME_MIN = 1e12;
+const TIME_MIN = 1e12;
 
 /** The hint for an offset after the head that has the size of `Date.now()`. */
 function timeHint(offset: number): string | undefined {

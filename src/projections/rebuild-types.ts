@@ -42,8 +42,8 @@ export interface Rebuilding {
    * are not folded yet count towards `pinnedBytesMax`. Afterwards, restoring an earlier snapshot fails with
    * `ProjectionStale`.
    *
-   * If a projection's options or inputs change, and any rebuild changes a row, its history begins at that rebuild: an
-   * earlier `from` throws `ProjectionStale`, and other calls of `history` and `diff` warn with `HistoryIncomplete`.
+   * If a projection's options or inputs change, and any rebuild changes a row, its history begins at that rebuild:
+   * `history` throws `ProjectionStale` for an earlier range, and `diff` warns with `HistoryIncomplete`.
    *
    * @param projection the new version: the same name and tables, with different folds and a different `version`
    * @returns a report of the rows that differ

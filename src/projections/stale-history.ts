@@ -1,4 +1,6 @@
-import { show, type MemoirError } from '../platform/errors.js';
+import { MemoirError, show } from '../platform/errors.js';
+import { ownerOf } from './past/refusals.js';
+import { refuseRemovedHistory } from './past/removed-versions.js';
 import type { ProjectionParts } from './projections-feature.js';
 import type { OffsetRange } from '../log/history/archive.js';
 import type { Steps } from '../platform/async/steps.js';
@@ -6,40 +8,31 @@ import type { Pacer } from '../platform/scheduling/pacer.js';
 import type { AnyRowChange } from '../engine/history/row-history.js';
 
 /**
- * Removes the changes from a row's history that date from when its projection was stale, if a rebuild had to correct
- * the row. Otherwise they may be right, so they stay, with a warning. It also warns of any time without rows.
+ * Refuses the history of a row for a range in which its projection was stale, had no rows, or lacks erased ones.
  *
- * @returns the changes without the wrong ones
- * @throws `ProjectionStale` instead of leaving out a part of an explicit range
+ * @param changes those that the log has for the row. They show rebuilds that no read has met yet.
+ * @throws `ProjectionStale`
  */
-export function* withoutStaleChanges(
+export function* refuseStaleHistory(
   parts: ProjectionParts,
   table: string,
-  { from, to, isExplicit }: OffsetRange & { readonly isExplicit: boolean },
-  changes: readonly AnyRowChange[],
+  { from, to }: OffsetRange,
+  changes: readonly Pick<AnyRowChange, 'offset' | 'meta' | 'kind'>[],
   pacer: Pacer,
-): Steps<readonly AnyRowChange[]> {
-  const projection = parts.projector?.definitions.find(({ tables }) => tables.has(table));
-  if (projection === undefined || from > to) return changes;
-  const states = new StaleStates(parts, projection.name, table, pacer);
-  const atEnd = yield* states.inspect(to);
-  // Do not throw for a range that ends at the head, which is stale only until the rebuild.
-  if (atEnd !== undefined && isExplicit && to < parts.log.head) throw atEnd;
-  let corrected: MemoirError | undefined;
-  for (let i = changes.length - 1; i >= 0 && corrected === undefined; i--) {
-    const { offset } = changes[i]!;
-    const mayBeRebuild = (i === 0 || states.known(offset - 1) !== undefined) && states.known(offset) === undefined;
-    if (mayBeRebuild && offset > from) corrected = yield* states.inspect(offset - 1);
-    if (pacer.isDue()) yield pacer.pause();
-  }
-  if (corrected !== undefined && isExplicit) throw corrected;
+): Steps<void> {
+  if (from > to) return;
+  refuseRemovedHistory(parts, table, { from, to }, changes);
+  const projection = ownerOf(parts.projector?.definitions ?? [], table);
+  if (projection === undefined) return;
+  const states = new StaleStates(parts, projection, table, pacer);
   // On a shared log, an old gap is known only once a state in it was inspected. A rebuild may be the end of one.
-  const beforeRebuilds = changes.flatMap(({ offset, meta }) => (meta['projection'] === undefined ? [] : offset - 1));
-  const suspects = [from, to, ...beforeRebuilds, ...parts.projectionPast.startsOfGaps(projection.name)];
-  const stale = corrected ?? (yield* states.firstRefusal(suspects.filter((one) => from <= one && one <= to)));
+  const beforeRebuilds = changes.flatMap(({ offset, meta }, i) => (i === 0 || 'projection' in meta ? offset - 1 : []));
+  const suspects = [from, to, ...beforeRebuilds, ...parts.projectionPast.startsOfGaps(projection)];
+  const stale = yield* states.firstRefusal(suspects.filter((one) => from <= one && one <= to));
   const doubt = stale ?? (yield* states.discontinuity(from - 1, to));
-  if (doubt !== undefined) warnOfMissingRows(parts, 'history', states, doubt);
-  return corrected === undefined ? changes : changes.filter(({ offset }) => states.known(offset) === undefined);
+  if (doubt === undefined) return;
+  const message = `the history of ${show(table)} is incomplete, so pass a later \`from\`: ${doubt.message}`;
+  throw new MemoirError('ProjectionStale', message, { table, projection, ...(stale && { offset: stale.offset! }) });
 }
 
 /** Only warns if a projection has no rows at either end of a diff, because the diff is right for the other tables. */
@@ -50,20 +43,11 @@ export function* warnOfStaleDiff(parts: ProjectionParts, from: number, to: numbe
       const states = new StaleStates(parts, name, table, pacer);
       const stale = (yield* states.firstRefusal([from, to])) ?? (yield* states.discontinuity(from, to));
       if (stale === undefined) continue;
-      warnOfMissingRows(parts, 'diff', states, stale);
+      const text = `\`diff\` may lack changes of ${show(table)}, or show outdated rows: ${stale.message}`;
+      parts.settings.warn('HistoryIncomplete', { path: 'diff', table, projection: name }, () => text);
       break;
     }
   }
-}
-
-function warnOfMissingRows(
-  { settings }: ProjectionParts,
-  method: 'history' | 'diff',
-  { table, projection }: { readonly table: string; readonly projection: string },
-  { message }: { readonly message: string },
-): void {
-  const text = `\`${method}\` may lack changes of ${show(table)}, or show outdated rows: ${message}`;
-  settings.warn('HistoryIncomplete', { path: method, table, projection }, () => text);
 }
 
 /** The states in which a release has left a projection's table out of date, each with the error that a view throws. */
@@ -92,15 +76,6 @@ class StaleStates {
       if (error !== undefined) return error;
     }
     return undefined;
-  }
-
-  /** Like `known`, but also reads the state's schema. A table that did not exist yet does not count as stale. */
-  *inspect(offset: number): Steps<MemoirError | undefined> {
-    const { archive } = this.parts.retained;
-    if (archive === undefined) return this.known(offset);
-    yield* archive.inspectState(offset, this.pacer);
-    const error = this.known(offset);
-    return error && (yield* archive.storedForm(this.table, offset, this.pacer)) !== 'absent' ? error : undefined;
   }
 
   /** Describes a batch between two states that follows a readable state, and may lack changes of the table. */

@@ -1,10 +1,10 @@
 import type { Events, NoEvents } from '../codecs/definitions/event-types.js';
 import type { Tables } from '../codecs/definitions/table-types.js';
-import { refuseLog } from '../core/store-settings.js';
+import { limitHistory } from '../core/history-limit.js';
+import { refuseLog, withWholeLog } from '../core/store-settings.js';
 import type { Projection, TablesOf } from '../projections/definition/projection-types.js';
 import { MemoryWriter } from './writers/memory-writer.js';
 import { memoryStore } from './compose-store.js';
-import { deletedEventsWarning } from '../features/memory-budget/deleted-events.js';
 import { MachineSetup } from '../features/state-machines/machine-setup.js';
 import { createMemoryParts } from './memory-parts.js';
 import { checkStoredReferences } from '../features/references/check-stored-references.js';
@@ -17,8 +17,8 @@ import type { NoTables, OptionalTables, StoreOptions } from './types/options.js'
 import type { Store } from './types/writable-store.js';
 
 /**
- * Creates a store in memory. Its transactions are synchronous, and `keep` says how much history it retains.
- * Without `keep`, it warns with `EventsDeleted` when it first deletes a batch that has events.
+ * Creates a store in memory. Its transactions are synchronous. It keeps its whole log, unless `keep` says otherwise.
+ * When the heap is nearly full, it warns, and then refuses writes with `HistoryFull` until you call `compact`.
  *
  * @param options the tables and other settings; see {@link StoreOptions}
  * @returns the store, empty and at offset 0 unless it starts from a `snapshot`
@@ -42,9 +42,12 @@ export function createStore<
   const P extends readonly Projection[] = readonly [],
 >(options: OptionalTables<StoreOptions<S, E>, S> & { readonly projections?: P }): Store<S & TablesOf<P>, E> {
   refuseLog(options);
-  const settings = resolveStoreOptions(options);
-  const parts = createMemoryParts(settings, settings.lineage, { beforeTruncating: (floor) => warnOfDeleted?.(floor) });
-  const warnOfDeleted = deletedEventsWarning(parts);
+  const resolved = resolveStoreOptions(options);
+  // The batches of a state machine are only a window of its consensus log.
+  const isOnlyCopy = resolved.machine === undefined;
+  const settings = isOnlyCopy ? withWholeLog(resolved, options.keep) : resolved;
+  const parts = createMemoryParts(settings);
+  if (isOnlyCopy) limitHistory(parts);
   const { references, onError, snapshot } = settings;
   parts.streamState.checkOption();
   const writer = new MemoryWriter(parts);

@@ -23,6 +23,8 @@ import type { ViewFacade } from '../engine/views/view.js';
 import type { ConsumerAdmin } from '../features/subscriptions/consumers/consumer-admin.js';
 import type { TableVersion } from '../features/subscriptions/positions/copy-validity.js';
 import type { VerifiedSnapshot } from '../features/snapshots/verified-snapshot.js';
+import type { AnyRowChange } from '../engine/history/row-history.js';
+import type { OffsetRange } from '../log/history/archive.js';
 import type { AnyBatch, ChangeKind } from '../log/batch.js';
 import type { CurrentSchema } from '../codecs/evolution/current-schema.js';
 import type { NameTrace } from '../codecs/schema-history/trace-name.js';
@@ -61,6 +63,8 @@ export interface PastReads {
   readonly foldStream: <S>(view: ViewFacade, fold: StreamFold<S>) => Steps<DeciderState<S>>;
   /** True if a logged deletion only marks versions that an erasure has removed. */
   isRemoval(table: string, change: { readonly kind: ChangeKind; readonly offset: number }): boolean;
+  /** @throws (rejects) `ProjectionStale` if `history` would refuse these changes of a row, which a scan has found */
+  checkHistory(table: string, range: OffsetRange, changes: readonly Omit<AnyRowChange, 'id'>[]): Promise<void>;
   timeline(query: (view: never) => unknown, options: TimelineOptions): Observable<TimelinePoint<unknown>>;
 }
 

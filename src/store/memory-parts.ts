@@ -10,7 +10,7 @@ import type { FullSettings } from './full-settings.js';
 import type { ReplacementState } from '../features/snapshots/read-state.js';
 
 /** Creates the parts of a store whose log is in memory, and loads its snapshot, if any. */
-export function createMemoryParts(settings: FullSettings, lineage = settings.lineage, logKind?: LogKind): FullParts {
+export function createMemoryParts(settings: FullSettings, lineage = settings.lineage): FullParts {
   const { definitions, snapshot, filterRows, stateHash } = settings;
   settings.releases?.start(snapshot === undefined ? [] : [snapshot.schema]);
   const engine = new Engine(definitions, filterRows);
@@ -20,7 +20,7 @@ export function createMemoryParts(settings: FullSettings, lineage = settings.lin
       : loadSnapshot(snapshot, engine, { current: currentSchema(settings), guards: settings.rules, stateHash });
   if (loaded !== undefined)
     adoptProjections(loaded, settings, { written: snapshot!.schema, current: currentSchema(settings) });
-  return memoryPartsWith(settings, lineage, engine, loaded, logKind);
+  return memoryPartsWith(settings, lineage, engine, loaded);
 }
 
 /** Creates the parts around a state that is already loaded. @param loaded undefined if the store starts empty */

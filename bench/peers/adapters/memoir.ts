@@ -34,6 +34,8 @@ function makeStore({ createStore, table, avro, mode }: Memoir, snapshot?: Verifi
     tables: { tasks },
     codec: avro,
     mode,
+    // A run writes millions of batches, and measures a store whose memory stays level.
+    keep: { batches: 100_000 },
     ...(snapshot !== undefined && { snapshot }),
   });
 }
@@ -42,8 +44,8 @@ type TaskStore = ReturnType<typeof makeStore>;
 type TaskView = ReturnType<TaskStore['now']>;
 
 /**
- * memoir with a strict codec, two unique keys, the log with the default `keep`, a subscriber of `changes` and a live
- * query.
+ * memoir with a strict codec, two unique keys, the last 100,000 batches of the log, a subscriber of `changes` and a
+ * live query.
  *
  * @param entry the path of a build, so that two builds can be compared
  */

@@ -6,6 +6,7 @@ import { Source } from '../data/source.js';
 import { LineWriter, printable, type Terminal } from '../output/terminal.js';
 
 interface Options extends DataOptions {
+  readonly from?: string;
   readonly json?: boolean;
 }
 
@@ -22,7 +23,8 @@ export async function runHistory(
   const key = table.bare ? tuple[0] : tuple;
   const json = new ChangeJson(source.schema);
   const lines = new LineWriter(terminal);
-  const history = await source.history(name, key);
+  const from = Math.max(1, await source.offsetFrom(options.from ?? '1'));
+  const history = await source.history(name, key, from);
   // A program that reads the text may depend on its columns.
   const shownMeta = terminal.columns === undefined ? ['actor'] : ['actor', 'command'];
   for (const { offset, at: time, meta, kind, before, after } of history) {
@@ -45,7 +47,7 @@ export async function runHistory(
     }
   }
   await lines.end();
-  const { floor, head } = source.summary;
+  const { head } = source.summary;
   if (history.length === 0)
-    terminal.warn(`memoir: no batch from ${floor} to ${head} changes ${name} ${parts.join(' ')}`);
+    terminal.warn(`memoir: no batch from ${from} to ${head} changes ${name} ${parts.join(' ')}`);
 }

@@ -57,7 +57,7 @@ async function firstOffset(source: Source, { from, last }: Options): Promise<num
   const { floor, head } = source.summary;
   if (last !== undefined) return Math.max(floor, head - last + 1);
   if (from === undefined) return floor;
-  return /^\d+$/.test(from) ? Number(from) : (await source.offsetAt(from)) + 1;
+  return await source.offsetFrom(from);
 }
 
 /** The batches to print, each with the changes to print. */

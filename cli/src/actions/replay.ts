@@ -62,8 +62,10 @@ async function offsetBefore(source: Source, point: string): Promise<number> {
 function forkOf(terminal: Terminal, store: FollowingStore<Tables>, { toPlan }: Program, at: number) {
   const { timers: _, ...definitions } = toPlan;
   const onError = (error: unknown) => terminal.warn(printable(`memoir: ${messageOf(error)}`));
-  // Nothing reads the past states of this fork.
-  return store.fork({ ...definitions, at, history: { batches: 1 }, onError });
+  // Nothing reads the past states of this fork, and only commands that read event streams need its older batches.
+  const { streamHeadBytes = 0, limitBytes } = store.stats().memory!;
+  const keep = streamHeadBytes > 0 ? 'all' : { batches: 100_000, bytes: Math.floor(limitBytes / 32) };
+  return store.fork({ keep, ...definitions, at, history: { batches: 1 }, onError });
 }
 
 function progressLine(terminal: Terminal): (progress: ReplayProgress) => void {

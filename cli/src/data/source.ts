@@ -8,14 +8,13 @@ import {
   type RowChange,
   type Tables,
 } from 'memoir';
-import { offsetAtTime, runSteps, settled, skippedBefore, workOnPast, type ReadRestrictions } from 'memoir/internal';
+import { offsetAtTime, runSteps, settled, workOnPast, type ReadRestrictions } from 'memoir/internal';
 import type { ReadableLog } from 'memoir/log';
 
 import { loadDefinitions, OWN_LIBRARY, type Definitions, type Library } from './definitions.js';
 import { EXIT, Failure } from '../failure.js';
 import { locate, type DataOptions } from './locate.js';
 import { definitionsToRead, type Contents, type ReadablePlan, type StoredLog } from './stored-log.js';
-import { warnOfSkipped } from '../output/log-facts.js';
 import { ReadProgress } from '../output/read-progress.js';
 import { parseSchema, type Row, type RowSchema, type StoreSchema, type TableSchema } from './schema.js';
 import { storedSchema } from './stored-schema.js';
@@ -141,23 +140,27 @@ export class Source {
     });
   }
 
-  /** All changes of a row, oldest first. */
-  async history(table: string, key: unknown): Promise<readonly RowChange<Row>[]> {
-    // With definitions, the store warns itself.
-    if (!this.#owners.has(table)) await this.#warnOfGap(table);
-    return this.reading(
-      async (store) => {
-        const from = store.retainedFrom;
-        warnOfSkipped(this.#terminal, skippedBefore(from));
-        const history = await store.historyAsync(table, key, { from }).catch((error: unknown) => {
-          if (!isStaleError(error)) throw error;
-          warnOfSkipped(this.#terminal, [{ message: `earlier changes, since ${error.message}` }]);
-          return store.historyAsync(table, key);
-        });
-        return history as readonly RowChange<Row>[];
-      },
-      [table],
-    );
+  /** All changes of a row from a batch on, oldest first. It fails unless the log has them all. */
+  async history(table: string, key: unknown, from: number): Promise<readonly RowChange<Row>[]> {
+    const { floor, head } = this.summary;
+    if (from < floor)
+      throw new Failure(
+        EXIT.usage,
+        `the log has deleted the batches before ${floor}: for the rest, add --from ${floor}`,
+      );
+    // With definitions, the store refuses a gap itself.
+    if (!this.#owners.has(table)) {
+      await this.findGaps([table], from, head);
+      const gap = this.#gaps.findLast((one) => one.table === table && one.to >= from && one.isGuess !== true);
+      if (gap !== undefined) throw staleError(gap, Math.max(gap.from, from));
+    }
+    const read = (store: FollowingStore<Tables>) => store.historyAsync(table, key, { from });
+    return (await this.reading(read, [table])) as readonly RowChange<Row>[];
+  }
+
+  /** The first batch of a range that begins at an offset or a time. */
+  async offsetFrom(point: string): Promise<number> {
+    return /^\d+$/.test(point) ? Number(point) : (await this.offsetAt(point)) + 1;
   }
 
   /**
@@ -227,13 +230,6 @@ export class Source {
       if (!this.schema.tables.some(({ name }) => name === projection)) this.#warnOnce(table, error);
     }
   };
-
-  async #warnOfGap(table: string): Promise<void> {
-    const { floor, head } = this.summary;
-    await this.findGaps([table], floor, head);
-    const gap = this.#gaps.find((one) => one.table === table && one.to >= floor && one.isGuess !== true);
-    if (gap !== undefined) this.#warnOnce(table, staleError(gap, Math.max(gap.from, floor)));
-  }
 
   #warnOnce(table: string, error: MemoirError): void {
     if (!this.#warnedOf.has(table)) this.#terminal.warn(printable(`memoir: ${error.message}`));

@@ -10,6 +10,7 @@ export function historyCommand(terminal: Terminal): Command {
     .argument('<data>', 'the data folder, or a PostgreSQL URL')
     .argument('<table>', 'the name of the table')
     .argument('<key...>', 'the primary key, each part as an argument')
+    .option('--from <offset|time>', 'begin with this batch, or with the first one after this time')
     .addOption(definitionsOption())
     .addOption(recordedOption())
     .addOption(jsonOption())

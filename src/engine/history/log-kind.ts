@@ -17,6 +17,4 @@ export interface LogKind extends StreamOrigins, Pick<OffsetHints, 'adviceFor'> {
   catchUp?(pacer: Pacer): Promise<void>;
   /** Answers `mayBeBehind` of views for a store that can see its source. Requires `catchUp`. */
   lacksBatches?(time: number): boolean;
-  /** Called with the new floor, before the batches below it are removed from memory. */
-  beforeTruncating?(floor: number): void;
 }

@@ -8,8 +8,6 @@ import type { PinnedState } from '../views/view.js';
 import type { AnyRowChange, RowRef } from './row-history.js';
 
 export interface HistoryQuery extends OffsetRange {
-  /** True if the caller has specified the start of the range. */
-  readonly isExplicit: boolean;
   readonly limit: ResultLimit | undefined;
 }
 

@@ -93,6 +93,8 @@ export class Retention {
   isLogReadable = false;
   /** Called before history is removed, so that pins with a limit of their own can be released. */
   readonly onTrim = new Set<() => void>();
+  /** Set for a store that has the only copy of its batches. @throws `HistoryFull` */
+  checkHeap: (() => void) | undefined;
 
   constructor(engine: Engine, log: Log, options: RetentionOptions) {
     this.#engine = engine;
@@ -129,6 +131,11 @@ export class Retention {
   /** The oldest batch that stays in memory without a reader. */
   get windowStart(): number {
     return Math.max(this.#oldestRetained, this.evictedBefore);
+  }
+
+  /** The estimated memory of the batches from `windowStart` on. */
+  get windowBytes(): number {
+    return this.versions.memoryFrom(this.windowStart);
   }
 
   /** The oldest batch that would be in memory if none had been evicted. */
@@ -260,7 +267,7 @@ export class Retention {
 
   /** Lets `trim` remove the batches before an offset, even if `keep` retains them. */
   releaseBefore(offset: number): void {
-    this.compactedBefore = Math.max(this.compactedBefore, Math.min(offset, this.#log.head + 1));
+    this.compactedBefore = Math.max(this.compactedBefore, offset);
     this.#oldestRetained = Math.max(this.#oldestRetained, this.compactedBefore);
   }
 
@@ -269,8 +276,9 @@ export class Retention {
     return this.pinnedBytes > this.#pinnedBytesMax;
   }
 
-  /** @throws `HistoryFull` */
-  checkPinLimit(): void {
+  /** Call before a write. @throws `HistoryFull` */
+  checkRoom(): void {
+    this.checkHeap?.();
     if (!this.isFull) return;
     const { pinnedBytes } = this;
     const { kind, label, offset } = this.#oldestPin!;
@@ -334,7 +342,6 @@ export class Retention {
     this.#untrimmedBytes = 0;
     const floor = Math.min(this.#oldestNeededBatch, log.floor + slice);
     if (floor > log.floor) {
-      this.#logKind.beforeTruncating?.(floor);
       log.truncateBefore(floor);
       this.times.trim();
     }

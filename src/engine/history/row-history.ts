@@ -73,14 +73,6 @@ export function* historyOf(
   return older.concat(newer);
 }
 
-/** Whether the row versions in memory show that a row exists after a batch. */
-export function isKnownAt({ retention }: RowHistoryParts, { table, key }: RowRef, offset: number): boolean {
-  const slot = table.slotOf(key);
-  if (slot < 0 || offset < Math.max(retention.oldestInMemory, retention.oldestState)) return false;
-  const newest = retention.versions.at(offset);
-  return table.versionsOf(slot).findLast(([version]) => version <= newest)?.[1] !== undefined;
-}
-
 /** Finds a row's changes in a range of offsets, using its in-memory versions instead of scanning batches. */
 function changesInRows(
   table: TableState,

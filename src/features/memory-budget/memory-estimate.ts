@@ -105,11 +105,6 @@ export function historyBytes({ log, retention }: EstimatedParts): number {
   return retention.versions.memoryFrom(Math.min(log.floor, retention.oldestInMemory + 1));
 }
 
-/** Like `historyBytes`, without the history that only readers hold. */
-export function windowBytes({ retention }: EstimatedParts): number {
-  return retention.versions.memoryFrom(retention.windowStart);
-}
-
 /** The memory of a table's current rows and indexes. */
 export function tableBytes(table: TableState): number {
   const indexBytes = table.indexes.reduce((sum, { bytes }) => sum + INDEX_BYTES + bytes, 0);

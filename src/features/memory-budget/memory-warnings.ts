@@ -1,6 +1,6 @@
 import { show } from '../../platform/errors.js';
-import { heap, HEAP_SHARE } from '../../platform/runtime/heap.js';
-import { memoryStats, rowBytes, tableBytes, totalBytes, windowBytes } from './memory-estimate.js';
+import { heap, HEAP_SHARE, mebibytes } from '../../platform/runtime/heap.js';
+import { memoryStats, rowBytes, tableBytes, totalBytes } from './memory-estimate.js';
 import { windowKind, type BudgetParts } from './store-window.js';
 import { heapSetting } from '../../platform/runtime/heap-limits.js';
 
@@ -8,8 +8,6 @@ import { heapSetting } from '../../platform/runtime/heap-limits.js';
 const ADVISED_SHARE = 0.6;
 
 const TABLES_MAX = 3;
-
-const mebibytes = (bytes: number): string => `${Math.round(bytes / 2 ** 20)} MiB`;
 
 export function warnOfReducedWindow({ settings, log, retention, retained }: BudgetParts): void {
   const { windowStart: floor } = retention;
@@ -103,7 +101,7 @@ function limitAdvice({ engine }: BudgetParts, factor: number): string {
 function heldHistory(store: BudgetParts): string | undefined {
   const { retention, settings, log } = store;
   const much = HEAP_SHARE * heap.limit;
-  const own = windowBytes(store);
+  const own = retention.windowBytes;
   // Ignore followers that are behind the window: they read a complete log from the disk, and hold no memory.
   const holder = retention
     .holders()
@@ -112,6 +110,8 @@ function heldHistory(store: BudgetParts): string | undefined {
   if (holder !== undefined && held - own > much)
     return `The ${holder.kind} ${show(holder.label)} holds ${mebibytes(held)} of history.`;
   if (windowKind(store) !== 'fixed' || own <= much) return undefined;
-  const advice = settings.hasDefaultKeep ? 'which commands may read: use `streamsAsState`' : 'as `keep` asks';
+  const byDefault =
+    settings.keep === 'all' ? 'since it has no `keep`' : 'which commands may read: use `streamsAsState`';
+  const advice = settings.hasDefaultKeep ? byDefault : 'as `keep` asks';
   return `Its history takes up to ${mebibytes(own)}, ${advice}.`;
 }

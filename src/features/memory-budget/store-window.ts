@@ -19,7 +19,7 @@ export type BudgetParts = PastStateParts & {
 export type WindowKind = 'cache' | 'history' | 'fixed';
 
 export function windowKind(parts: BudgetParts): WindowKind {
-  if (!parts.settings.hasDefaultKeep) return 'fixed';
+  if (!parts.settings.hasDefaultKeep || parts.settings.keep === 'all') return 'fixed';
   if (parts.retention.isLogReadable) return 'cache';
   return isReadByCommands(parts) ? 'fixed' : 'history';
 }

@@ -1,6 +1,6 @@
 import { settlesWithin } from '../../platform/async/settles-within.js';
 import { isTooMuchForHeap } from '../../platform/runtime/heap.js';
-import { historyBytes, windowBytes, type EstimatedParts } from './memory-estimate.js';
+import { historyBytes, type EstimatedParts } from './memory-estimate.js';
 
 /** The longest write stall, in ms. It is bounded because the awaited work may itself wait for a transaction. */
 const STALL_MS_MAX = 1000;
@@ -12,6 +12,6 @@ const STALL_MS_MAX = 1000;
  * @param whenDone returns a promise that settles when the work ends
  */
 export function writeStall(parts: EstimatedParts, whenDone: () => Promise<unknown>): Promise<unknown> | undefined {
-  const held = historyBytes(parts) - windowBytes(parts);
+  const held = historyBytes(parts) - parts.retention.windowBytes;
   return isTooMuchForHeap(held) ? settlesWithin(STALL_MS_MAX, whenDone()) : undefined;
 }

@@ -1,5 +1,4 @@
-import { warnOfMissingHistory } from '../../core/past-reads.js';
-import { offsetUntil } from '../../core/read-bounds.js';
+import { defaultStart, offsetUntil } from '../../core/read-bounds.js';
 import type { AnyBatch } from '../../log/batch.js';
 import { batchForCaller } from '../../log/batches/defensive-copies.js';
 import type { Bound } from '../../log/position.js';
@@ -27,10 +26,10 @@ export function* firstWhere(
 ): Steps<AnyFirstState | undefined> {
   const { retained, engine, settings, bodyReads } = parts;
   const pending = bodyReads.visible();
-  const from = start === undefined ? retained.floorFor(pacer) - 1 : yield* offsetUntil(parts, start, pacer);
+  const from =
+    start === undefined ? defaultStart(parts, 'firstWhere', pacer) - 1 : yield* offsetUntil(parts, start, pacer);
   const startsInPending = pending.some(({ batch }) => batch.offset === from);
   if (!startsInPending) retained.checkState(from, pacer);
-  if (start === undefined) warnOfMissingHistory(parts, 'firstWhere', pacer);
   checkCondition(condition);
   const found = startsInPending ? undefined : yield* firstCommitted(parts, condition, from, pacer);
   if (found !== undefined) return found;

@@ -5,8 +5,8 @@ import { ResultLimit } from '../../log/history/result-limit.js';
 import type { Steps } from '../../platform/async/steps.js';
 import type { Pacer } from '../../platform/scheduling/pacer.js';
 import type { CheckTable } from '../../projections/past/refusals.js';
-import { diffWithoutRemovals, historyWithoutRemovals } from '../../projections/past/removed-versions.js';
-import { warnOfStaleDiff, withoutStaleChanges } from '../../projections/stale-history.js';
+import { diffWithoutRemovals } from '../../projections/past/removed-versions.js';
+import { refuseStaleHistory, warnOfStaleDiff } from '../../projections/stale-history.js';
 import { checkSingleRow, migratedDiff } from './migrated-changes.js';
 import type { PastStateParts } from './past-states-feature.js';
 import { recomputedHistory } from './recomputed/recomputed-changes.js';
@@ -93,6 +93,6 @@ function* pastHistory(parts: PastStateParts, row: RowRef, query: HistoryQuery, p
   const range = { ...query, from: Math.max(from, boundary + 1) };
   const changes = yield* historyOf(parts, row, range, pacer);
   yield* checkSingleRow(parts, row, range.from, changes, pacer);
-  const current = yield* withoutStaleChanges(parts, row.table.name, range, changes, pacer);
-  return older.concat(historyWithoutRemovals(parts, row.table.name, range, current));
+  yield* refuseStaleHistory(parts, row.table.name, range, changes, pacer);
+  return older.concat(changes);
 }

@@ -8,7 +8,7 @@ import type { HistoryRange, RowChange } from '../../core/store-types.js';
 
 /** The batches to step through. If `from` is after `to`, they come newest first. */
 export interface StepsRange<Time = never> {
-  /** The offset of the first batch. Default: `floor`, with the warning `HistoryIncomplete` if that is above 1. */
+  /** The offset of the first batch. Default: 1, which throws `OffsetCompacted` if that batch is gone. */
   readonly from?: number | Time | Position;
   /** The offset of the last batch, inclusive. Default: the head at the time of the call. */
   readonly to?: number | Time | Position;
@@ -75,8 +75,8 @@ export interface PastMethods<S extends Tables, E extends Events, Time = never> {
    * every batch from `from` on, but re-evaluates the condition only after batches that changed data the condition read.
    *
    * @param condition a query that reads only the view passed to it; any truthy result counts as true
-   * @param options `from`: the first state to search. Default: the state before `floor`, with the warning
-   *   `HistoryIncomplete` if that is not the empty state
+   * @param options `from`: the first state to search. Default: the empty state before the first batch. To search only
+   *   what the store still has, pass `store.floor - 1`.
    * @returns the offset and its batch; undefined if the condition is false in every state up to the head
    * @throws `OffsetCompacted`, `OffsetInFuture`, `LineageChanged`, `LazyResult`, `UntrackedRead`
    */

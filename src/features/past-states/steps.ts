@@ -1,6 +1,5 @@
 import { copyGraph } from '../../codecs/values/copy-graph.js';
-import { warnOfMissingHistory } from '../../core/past-reads.js';
-import { datedRange } from '../../core/read-bounds.js';
+import { datedRange, defaultStart } from '../../core/read-bounds.js';
 import type { OffsetRange } from '../../log/history/archive.js';
 import type { AnyBatch } from '../../log/batch.js';
 import { batchForCaller } from '../../log/batches/defensive-copies.js';
@@ -90,15 +89,14 @@ export function stepsInSlices(
 function* offsetsOf(parts: PastStateParts, range: AnyStepsRange, pacer: Pacer): Steps<OffsetRange | undefined> {
   const { retained } = parts;
   const { head } = parts.bodyReads;
-  if (range.from instanceof Date || range.to instanceof Date) {
+  const start = range.from ?? defaultStart(parts, 'steps', pacer);
+  if (start instanceof Date || range.to instanceof Date) {
     const dated = yield* datedRange(parts, range, pacer);
-    if (range.from === undefined) warnOfMissingHistory(parts, 'steps', pacer);
     return dated && (yield* offsetsOf(parts, dated, pacer));
   }
   // As in `changes`, offset 0 means the first batch.
   const to = Math.max(1, offsetOf(retained, range.to ?? head));
-  const from = Math.max(1, offsetOf(retained, range.from ?? retained.floorFor(pacer)));
-  if (range.from === undefined) warnOfMissingHistory(parts, 'steps', pacer);
+  const from = Math.max(1, offsetOf(retained, start));
   // There is nothing after the head yet, and no batch at the head of a store that was started from a snapshot.
   if (from === head + 1 || (from === head && retained.retainedFrom > head)) return undefined;
   for (const offset of [from, to]) if (offset <= retained.head || offset > head) retained.checkBatch(offset, pacer);

@@ -18,7 +18,6 @@ const ADVICE = {
   'past state': 'read single rows with `readAt` or `history`, or a more recent state',
   'range of batches': 'choose a shorter range with `from` and `to`',
   stream: 'read its events batch by batch with `changes({ from })`',
-  replay: 'replay a shorter range, or limit the batches in memory with the option `keep` of `fork`',
   erasure: 'erase fewer fields at a time',
 };
 

@@ -7,6 +7,7 @@ import { show } from '../../platform/errors.js';
  */
 export type Keep = 'all' | { readonly batches?: number; readonly ageMs?: number; readonly bytes?: number };
 
+/** The default window of a store whose batches come from elsewhere, or are stored there. Other stores keep all. */
 export const DEFAULT_KEEP = { batches: 100_000 } as const;
 
 const LIMITS = ['batches', 'ageMs', 'bytes'] as const;

@@ -66,6 +66,11 @@ class Heap {
     return fromNode((node) => this.#read(node)) ?? { used: 0 };
   }
 
+  /** Forces a full collection, whose result the next `read` has. */
+  collect(): void {
+    fromNode((node) => this.#collectAbove(node, 0));
+  }
+
   /** False if the live data and this many more bytes fill the heap. Close to the limit, it collects the garbage. */
   hasRoomFor(bytes: number): boolean {
     const usedMax = FULL_WITH_GARBAGE * this.limit - bytes;
@@ -143,7 +148,11 @@ class Heap {
 }
 
 /** The heap of this thread. */
-export const heap: Pick<Heap, 'limit' | 'read' | 'hasRoomFor'> = /* @__PURE__ */ new Heap();
+export const heap: Pick<Heap, 'limit' | 'read' | 'collect' | 'hasRoomFor'> = /* @__PURE__ */ new Heap();
+
+export function mebibytes(bytes: number): string {
+  return `${Math.round(bytes / 2 ** 20)} MiB`;
+}
 
 /** The limit of the heap; undefined if the runtime does not report it. */
 export function knownHeapLimit(): number | undefined {

@@ -1,10 +1,11 @@
 // Where an erasure has removed versions of a projection's rows, the log has no rows, so its changes look like deletions
-// and inserts. Row histories and diffs leave out those that never happened, and warn. See ADR 112.
+// and inserts. Row histories are refused there. Diffs leave out the changes that never happened, and warn.
+// See ADR 112.
 
 import type { AnyRowChange } from '../../engine/history/row-history.js';
 import type { AnyChange } from '../../log/batch.js';
 import type { OffsetRange } from '../../log/history/archive.js';
-import { show } from '../../platform/errors.js';
+import { MemoirError, show } from '../../platform/errors.js';
 import type { ProjectionParts } from '../projections-feature.js';
 import { ownerOf } from './refusals.js';
 
@@ -20,18 +21,20 @@ export function isRemoval(
   return [table, ...aliases].some((name) => projectionPast.incomplete.hasRemovals(name, offset));
 }
 
-export function historyWithoutRemovals(
+/** @throws `ProjectionStale` if an erasure has removed versions of the table's rows from the range */
+export function refuseRemovedHistory(
   parts: ProjectionParts,
   table: string,
-  range: OffsetRange,
-  changes: readonly AnyRowChange[],
-): readonly AnyRowChange[] {
-  const real = changes.filter((change) => !isRemoval(parts, table, change));
+  { from, to }: OffsetRange,
+  changes: readonly Pick<AnyRowChange, 'kind' | 'offset'>[],
+): void {
   const projection = ownerOf(parts.settings.projections, table);
-  const isIncomplete =
-    projection !== undefined && parts.projectionPast.incomplete.has(projection, range.from - 1, range.to);
-  if (isIncomplete || real.length < changes.length) warn(parts, 'history', table, projection);
-  return real;
+  const isIncomplete = projection !== undefined && parts.projectionPast.incomplete.has(projection, from - 1, to);
+  if (!isIncomplete && !changes.some((change) => isRemoval(parts, table, change))) return;
+  const message =
+    `the history of ${show(table)} is incomplete in this range, because an erasure has removed versions of its rows: ` +
+    'pass `{ from: store.lastErasure + 1 }`';
+  throw new MemoirError('ProjectionStale', message, { table, ...(projection !== undefined && { projection }) });
 }
 
 /** Leaves out the rows that an incomplete end of a diff lacks, since they may have existed there. */
@@ -48,16 +51,10 @@ export function diffWithoutRemovals(
     if (!atStart && !atEnd) continue;
     const isDoubtful = { insert: atStart, update: false, delete: atEnd };
     certain = certain.filter(({ table, kind }) => !(tables.has(table) && isDoubtful[kind]));
-    for (const table of tables.keys()) warn(parts, 'diff', table, name);
+    for (const table of tables.keys()) {
+      const text = `\`diff\` may lack changes of ${show(table)}, because an erasure has removed versions of its rows`;
+      parts.settings.warn('HistoryIncomplete', { path: 'diff', table, projection: name }, () => text);
+    }
   }
   return certain;
-}
-
-function warn({ settings }: ProjectionParts, method: 'history' | 'diff', table: string, projection?: string): void {
-  const text = `\`${method}\` may lack changes of ${show(table)}, because an erasure has removed versions of its rows`;
-  settings.warn(
-    'HistoryIncomplete',
-    { path: method, table, ...(projection !== undefined && { projection }) },
-    () => text,
-  );
 }

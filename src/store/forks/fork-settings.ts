@@ -4,7 +4,6 @@ import { CURRENT_RULES, type OutcomeRules } from '../../core/outcome-rules.js';
 import { SkippedEvents } from '../../features/encoding/skipped-events.js';
 import { DROP_UNDEFINED, MACHINE, type MachineSettings } from '../../features/state-machines/machine-settings.js';
 import { lineageOfCopy } from '../../log/lineage.js';
-import { DEFAULT_KEEP } from '../../log/retention/retention-options.js';
 import { invalidDefinition as invalid, MemoirError } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
 import type { Warn } from '../../platform/warnings.js';
@@ -28,7 +27,7 @@ export function forkSettings(parent: FullParts, given: GivenOptions, clock: () =
     ...inheritedOptions(settings, given.tables !== undefined),
     lineage: lineageOfCopy(platform.lineage()),
     importing: false,
-    keep: keepsAll(parent) ? 'all' : DEFAULT_KEEP,
+    keep: 'all',
     ...Object.fromEntries(Object.entries<unknown>(given).filter(([, value]) => value !== undefined)),
     clock,
     clockJumpMax: Infinity,
@@ -50,11 +49,6 @@ export function forkSettings(parent: FullParts, given: GivenOptions, clock: () =
   const releases = settings.releases?.fork();
   releases?.adopt(settings.releases!);
   return { ...own, skippedEvents, definitions, projections, releases };
-}
-
-/** Whether the fork must keep all batches, so that its transactions can read whole streams as the parent's can. */
-function keepsAll({ settings, metadata, retained }: FullParts): boolean {
-  return settings.keep === 'all' || (metadata.streams.size > 0 && retained.archive?.retainsAll() === true);
 }
 
 function checkGiven(given: GivenOptions): void {

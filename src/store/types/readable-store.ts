@@ -48,8 +48,8 @@ export interface ProjectOptions {
   readonly batches?: number;
   /**
    * How much history the projection keeps. A build from the log computes that history, back to the store's `floor`,
-   * unless a projection that it reads was rebuilt or erased. Default: as much as the store, but if the log has outgrown
-   * the store's `keep`, only from the end of the build on.
+   * unless a projection that it reads was rebuilt or erased. Default: the store's `keep`, or else a window of 100,000
+   * batches; if the log has outgrown the store's `keep`, only from the end of the build on.
    */
   readonly keep?: Keep;
   /**

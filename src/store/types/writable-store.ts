@@ -105,7 +105,7 @@ export interface DurableStore<S extends Tables, E extends Events = NoEvents>
   /**
    * Finds the first state in which a condition is true, as on any `ReadableStore`. With `from: 'log'`, it
    * returns a promise and searches the whole stored log from its first batch, including batches that are not in memory.
-   * If the log has already removed batches, the search begins at `floor`.
+   * It rejects with `OffsetCompacted` if the log has removed batches: use `firstWhereAsync` with `from`.
    */
   firstWhere(
     condition: (view: View<S>) => unknown,

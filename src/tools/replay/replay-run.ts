@@ -1,5 +1,5 @@
 import type { Tables } from '../../codecs/definitions/table-types.js';
-import { cloneData, sizeOf } from '../../codecs/values/plain-data.js';
+import { cloneData } from '../../codecs/values/plain-data.js';
 import { readFork } from '../../features/merge/fork-changes.js';
 import { byKind, warningsOf } from '../../features/merge/replay-warnings.js';
 import type { AnyChange } from '../../log/batch.js';
@@ -14,7 +14,6 @@ import { findOverwrites } from './report/overwrites.js';
 import { Tally } from './report/tally.js';
 import { isProjectionTable, programChanges } from './running/program-changes.js';
 import type { ReplayTarget } from './running/replay-target.js';
-import { ResultLimit } from '../../log/history/result-limit.js';
 
 /** One call of `replay`: repeats the batches of the range in time slices, and makes the report. */
 export class ReplayRun {
@@ -45,13 +44,10 @@ export class ReplayRun {
     const tellProgress = () => onProgress?.({ from, to, offset: link.base, counts: this.#tally.counts });
     const pacer = new TimeSlice(platform, { check: tellProgress });
     const batches = link.parentBatches(pacer);
-    // Only a fork that keeps all batches needs a limit: the memory budget shrinks the windows of other forks.
-    const limit = this.#target.parts.settings.keep === 'all' ? new ResultLimit('replay') : undefined;
     for (let offset = from; offset <= to; offset++) {
       if (pacer.isDue()) yield pacer.pause();
       this.#check();
       const batch = yield* batches.at(offset);
-      limit?.add(sizeOf(batch));
       const repeated = yield* this.#step.repeat(batch);
       const { command, difference } = repeated;
       this.#tally.addOverwrites(findOverwrites(this.#target, this.#step.comparison, batch, repeated));

@@ -3,7 +3,7 @@ import type { Observable } from 'rxjs';
 import type { KeyOf, Position, RowOf, Tables, View } from '../../core/facade.js';
 import type { AnswerOf, InputOf } from '../../commands/command-types.js';
 import type { User } from '../../features/sessions/caller.js';
-import type { HistoryChange } from '../protocol/history.js';
+import type { HistoryChange, RowHistoryOptions } from '../protocol/history.js';
 import type { Problem } from '../protocol/problem.js';
 import type { UndoResult } from '../protocol/undo.js';
 import type { Query, QueryPage } from '../../query/facade.js';
@@ -178,13 +178,12 @@ export interface Client<S extends Tables, C> extends Disposable {
   /**
    * Emits the changes of a row, and again whenever the server has changed it. They are not stored for use offline.
    * Changes that cancel each other out within one update show with the next change.
-   *
-   * @param options `limit`: only this number of the newest changes
+   * It fails with a `ServerError` if the server no longer has all the batches that it needs, unless `from` is set.
    */
   history<N extends keyof S & string>(
     table: N,
     key: KeyOf<S[N]>,
-    options?: { readonly limit?: number },
+    options?: RowHistoryOptions,
   ): Observable<SyncedHistory<RowOf<S[N]>>>;
   /**
    * Runs a command optimistically on the client, and queues it for the server. The server runs the queued commands in

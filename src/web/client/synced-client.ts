@@ -14,6 +14,7 @@ import { queryOn, type Query, type UntypedQueryBuilder } from '../../query/facad
 import { isUndo, REDO, UNDO } from '../protocol/undo.js';
 import { checkQuery } from './check-options.js';
 import { ClientCommands } from './queue/client-commands.js';
+import type { RowHistoryOptions } from '../protocol/history.js';
 import { ClientDefinitions } from './network/client-definitions.js';
 import type { ClientStatus, ConnectOptions, ServerQueryOptions, Synced, SyncedHistory } from './client-types.js';
 import { CommandQueue } from './queue/command-queue.js';
@@ -126,7 +127,7 @@ export class SyncedClient {
     return options.page === true ? page : page.rows;
   }
 
-  history(table: string, given: unknown, options: { limit?: number } = {}): Observable<SyncedHistory<unknown>> {
+  history(table: string, given: unknown, options: RowHistoryOptions = {}): Observable<SyncedHistory<unknown>> {
     const key = Array.isArray(given) ? (given as unknown[]) : [given];
     const fields = Object.hasOwn(this.#tables, table) ? this.#tables[table]!.primaryKey : [];
     const row = this.#query(table, { where: Object.fromEntries(fields.map((field, i) => [field, key[i]])) }) as Query;
@@ -141,7 +142,7 @@ export class SyncedClient {
       statuses: this.statusChanges(),
       version: () => [replica.local.serverRow({ table, key }), this.peek(row).isLoading, replica.state!.revokedAt],
       epoch: () => [replica.wholeStates, replica.state!.lastErasure],
-      read: (signal) => this.#reads.history({ table, key, limit: options.limit }, signal),
+      read: (signal) => this.#reads.history({ table, key, from: options.from, limit: options.limit }, signal),
       onError: this.#onError,
     });
   }

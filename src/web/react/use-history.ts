@@ -1,6 +1,7 @@
 import { useMemo, useSyncExternalStore } from 'react';
 import { filter, tap } from 'rxjs';
 
+import type { RowHistoryOptions } from '../protocol/history.js';
 import type { Client, SyncedHistory } from '../client/client-types.js';
 import type { KeyOf, RowOf, Tables } from '../../core/facade.js';
 import { idOfAll } from '../../query/facade.js';
@@ -16,6 +17,7 @@ const SKIPPED: SyncedHistory<never> = { ...LOADING, isLoading: false };
  * `{ value, isLoading, hasMore }`, with the oldest change first. If the key is undefined, it subscribes to nothing.
  *
  * @param options `limit`: only this number of the newest changes. While another limit loads, the changes stay.
+ *   `from: 'oldest'` accepts a log that has deleted its first batches.
  * @throws a `ServerError` if the server refuses the request, for an error boundary
  *
  * @example
@@ -30,7 +32,7 @@ export function useHistory<S extends Tables, C, N extends keyof S & string>(
   client: Client<S, C>,
   table: N,
   key: KeyOf<S[N]> | undefined,
-  options: { readonly limit?: number } = {},
+  options: RowHistoryOptions = {},
 ): SyncedHistory<RowOf<S[N]>> {
   type Result = SyncedHistory<RowOf<S[N]>>;
   const first: Result = key === undefined ? SKIPPED : LOADING;
@@ -46,6 +48,6 @@ export function useHistory<S extends Tables, C, N extends keyof S & string>(
         tap((result) => (row.result = result)),
       );
     return new ResultSnapshots({ ...source, isSynced: true, live }, rowReuser());
-  }, [row, options.limit]);
+  }, [row, options.from, options.limit]);
   return useSyncExternalStore(snapshots.subscribe, snapshots.get, () => first);
 }

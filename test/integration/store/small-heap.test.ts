@@ -21,7 +21,8 @@ async function run(scenario: string) {
 }
 
 it.each([
-  ['saves without a pause', expect.arrayContaining(['WindowReduced'])],
+  ['saves without a pause', ['HeapNearlyFull', 'HistoryFull', 'no batch lost', 'recovered']],
+  ['saves to memoir/core', ['HeapNearlyFull', 'HistoryFull', 'no batch lost', 'recovered']],
   ['puts of the same text', []],
   ['stores that are never closed', expect.any(Array)],
   ['a growing table', ['HeapNearlyFull']],

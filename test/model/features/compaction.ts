@@ -2,7 +2,8 @@
 import { idle } from '../../support/async/background-work.js';
 import { feature } from '../harness/feature.js';
 import { ON_A_LOG, WRITABLE } from '../harness/kinds.js';
-import { expectTrue } from '../harness/match.js';
+import { expectMatch, expectTrue } from '../harness/match.js';
+import { attempt } from '../harness/outcome.js';
 import { step } from '../harness/part.js';
 
 export const compaction = feature({
@@ -28,6 +29,8 @@ export const compaction = feature({
           draw: (random) => random.below(6),
           run(back) {
             const before = Math.max(1, model.head - back);
+            const beyond = attempt(() => world.writer.compact(world.writer.head + 2));
+            expectMatch('compacting beyond the next offset', beyond.code, 'OffsetInFuture');
             world.writer.compact(before);
             model.keptFrom = Math.max(model.keptFrom, before);
           },

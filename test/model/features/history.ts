@@ -14,6 +14,7 @@ function pastOf(store: Store, isAsync: boolean, oldestRetained: number) {
   const range = { from: oldest };
   return {
     oldest,
+    whole: (table: string, key: string) => (isAsync ? store.historyAsync(table, key) : store.history(table, key)),
     isFirst: !isAsync || oldest === store.retainedFrom,
     asOf: (offset: number) => (isAsync ? store.asOfAsync(offset) : store.asOf(offset)),
     steps: () => (isAsync ? store.stepsAsync(range) : store.steps(range)),
@@ -66,10 +67,12 @@ export const history = feature({
           expectMatch('a diff', found, difference(model.stateAt(from), model.last.state));
         }
       },
-      async history({ oldest, history: historyOf }: Past): Promise<void> {
+      async history({ oldest, isFirst, whole, history: historyOf }: Past): Promise<void> {
         const changes = offsetsFrom(oldest).flatMap((offset) =>
           difference(model.stateAt(offset - 1), model.stateAt(offset)).map((change) => ({ ...change, offset })),
         );
+        const { code } = await attemptAsync(() => whole('people', 'anna'));
+        if (isFirst) expectMatch('a history without `from`', code, oldest > 1 ? 'OffsetCompacted' : undefined);
         for (const [table, keys] of Object.entries(KEYS))
           for (const key of keys) {
             const found = world

@@ -19,7 +19,6 @@ export const CASES = [
   'recorded: rows of another fold',
   'recorded: a refusal before a release',
   'recorded: a refusal of a lost state',
-  'recorded: a real deletion in a lost state',
   'recorded: an undeployed projection',
   'recomputed: by default',
   'recomputed: rows that were never recorded',

@@ -142,12 +142,18 @@ export class PastCheck {
 
   /** Each version must be the recorded one, so no deletion may appear that never happened. */
   async #checkRecordedHistory(table: string, key: string): Promise<void> {
-    const { store, model, release, reach } = this.#parts;
-    for (const { offset, after } of await store.historyAsync(table, key)) {
+    const { store, model, release } = this.#parts;
+    // A range that has a stale or an incomplete state is refused, so this reads the longest that has none.
+    let changes: Awaited<ReturnType<typeof store.historyAsync>> | undefined;
+    for (let from = 1; changes === undefined; from++)
+      changes = await store.historyAsync(table, key, { from }).catch((error: MemoirError) => {
+        expect(error.code).toBe('ProjectionStale');
+        return undefined;
+      });
+    for (const { offset, after } of changes) {
       const rows = model.recordedRows(table, offset, release);
       if (rows === undefined) continue;
       expect(after, `the recorded version of ${table} ${key} at ${offset}`).toEqual(rowWith(rows, key));
-      reach('recorded: a real deletion in a lost state', after === undefined && model.isLost(table, offset));
     }
   }
 

@@ -3,6 +3,7 @@ import * as t from 'io-ts';
 import * as z from 'zod';
 
 import { tables as starterTables } from '../../../cli/starter/schema.js';
+import { createStore as createCoreStore, type CoreStore } from '../../../src/entries/core.js';
 import { createStore, openStore, table, type DurableStore, type MemoirError } from '../../../src/entries/index.js';
 import { fileLog } from '../../../src/entries/log-file.js';
 
@@ -28,11 +29,24 @@ async function putShared(store: DurableStore<typeof tables>, count: number, char
   for (let id = 0; id < count; id++) await store.transact((tx) => tx.docs.put({ ...shared, id }));
 }
 
+/** Writes until the store refuses, three times over, and compacts it each time. */
+function fillAndCompact(store: Pick<CoreStore<typeof tables>, 'transact' | 'compact' | 'floor' | 'head'>): void {
+  for (let round = 0; round < 3; round++) {
+    const first = store.head + 1;
+    try {
+      for (;;) store.transact((tx) => tx.docs.put(doc(1, store.head)));
+    } catch (error) {
+      reasons.add((error as MemoirError).code);
+    }
+    reasons.add(store.floor === first ? 'no batch lost' : 'batches lost');
+    if (round > 0) reasons.add(store.head - first > 500 ? 'recovered' : 'refused early');
+    store.compact(store.head + 1);
+  }
+}
+
 const scenarios: Record<string, () => unknown> = {
-  'saves without a pause'() {
-    const store = createStore(options);
-    for (let i = 0; i < 6000; i++) store.transact((tx) => tx.docs.put(doc(1, i)));
-  },
+  'saves without a pause': () => fillAndCompact(createStore(options)),
+  'saves to memoir/core': () => fillAndCompact(createCoreStore(options)),
   async 'puts of the same text'() {
     const store = createStore(options);
     for (let views = 0; views < 8000; views++) {

@@ -22,13 +22,17 @@ export function useSmallHeap() {
   const limit = vi.spyOn(heap, 'limit', 'get').mockReturnValue(LIMIT);
   const read = vi.spyOn(heap, 'read').mockImplementation(() => reading);
   const room = vi.spyOn(heap, 'hasRoomFor').mockImplementation(() => reading.used < LIMIT);
+  const collect = vi.spyOn(heap, 'collect').mockReturnValue();
   onTestFinished(() => {
+    collect.mockRestore();
     Object.assign(shared, usual);
     limit.mockRestore();
     read.mockRestore();
     room.mockRestore();
   });
   return {
+    /** The full collections that memoir forces. */
+    collect,
     fill: () => void (reading = { used: 0.8 * LIMIT, nearlyFull: { live: 0.8 * LIMIT } }),
     /** Leaves no room for a read of the past. */
     exhaust: () => void (reading = { used: LIMIT, nearlyFull: { live: LIMIT } }),

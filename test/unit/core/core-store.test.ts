@@ -69,15 +69,12 @@ it('frees the past states outside `keep` or before `compact`, and stays readable
   expect(() => store.transact(() => {})).toThrow(expect.objectContaining({ code: 'StoreClosed' }));
 });
 
-it('warns if compact gets an earlier time in milliseconds, and removes all history as for any later offset', () => {
-  const now = 1_800_000_000_000;
-  const outcomes = [now - 1, now, Number.MAX_SAFE_INTEGER, 1000].map((before) => {
-    const warnings: unknown[] = [];
-    const store = createStore({ tables: { queues }, clock: () => now, onError: (warning) => warnings.push(warning) });
-    store.transact((tx) => tx.queues.insert({ name: 'a' }));
-    store.compact(before);
-    store.transact((tx) => tx.queues.insert({ name: 'b' }));
-    return [store.floor, ...warnings];
-  });
-  expect(outcomes).toMatchObject([[2, { reason: 'TimeAsOffset' }], [2], [2], [2]]);
+it('refuses to compact beyond the next offset, as for a time, and removes nothing', () => {
+  const store = createStore({ tables: { queues } });
+  store.transact((tx) => tx.queues.insert({ name: 'a' }));
+  for (const before of [3, Date.now(), { lineage: store.lineage, offset: 3 }])
+    expect(() => store.compact(before)).toThrow(expect.objectContaining({ code: 'OffsetInFuture', head: 1 }));
+  expect(store.floor).toBe(1);
+  store.compact(2);
+  expect(store.floor).toBe(2);
 });

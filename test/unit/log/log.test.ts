@@ -315,7 +315,7 @@ describe('compact', () => {
     store.compact(2);
     store.compact({ lineage: 'here', offset: 7 });
     expect(store.floor).toBe(7);
-    store.compact(1000);
+    store.compact(11);
     expect([store.floor, store.head, put('a', 11)]).toEqual([11, 10, 11]);
     store.check();
   });

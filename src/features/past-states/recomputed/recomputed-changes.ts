@@ -7,7 +7,7 @@ import type { AnyBatch, AnyChange } from '../../../log/batch.js';
 import type { BatchReader } from '../../../log/history/archive.js';
 import type { Abort } from '../../../platform/async/abort.js';
 import type { Steps } from '../../../platform/async/steps.js';
-import { MemoirError, show } from '../../../platform/errors.js';
+import { show, type MemoirError } from '../../../platform/errors.js';
 import type { Pacer } from '../../../platform/scheduling/pacer.js';
 import type { PastStateParts } from '../past-states-feature.js';
 import { SlicedRead } from '../sliced-read.js';
@@ -57,12 +57,12 @@ function withChangesOf(tables: readonly string[], from: AnyBatch, batch: AnyBatc
 /**
  * The changes of a row in batches up to the boundary of its table.
  *
- * @throws `ProjectionStale` if they cannot be recomputed, unless the caller has left the start of the range open
+ * @throws `ProjectionStale` if they cannot be recomputed
  */
 export function* recomputedHistory(
   parts: PastStateParts,
   { table, key }: RowRef,
-  { from, to, isExplicit, limit }: HistoryQuery,
+  { from, to, limit }: HistoryQuery,
   pacer: Pacer,
 ): Steps<readonly AnyRowChange[]> {
   const recomputed = new RecomputedTables(parts, pacer);
@@ -78,10 +78,6 @@ export function* recomputedHistory(
       limit?.add(sizeOf(change.after) + sizeOf(batch.meta));
     }
     return found;
-  } catch (error) {
-    if (isExplicit || !(error instanceof MemoirError) || error.reason !== 'NotRecomputable') throw error;
-    warnOfRefusal(parts, 'history', table.name, error);
-    return [];
   } finally {
     recomputed.close();
   }
@@ -109,7 +105,10 @@ export class RecomputedBatches implements BatchReader {
 
   /** Removes the changes of the tables that were refused, with a warning. */
   withoutRefused(changes: readonly AnyChange[]): readonly AnyChange[] {
-    for (const [table, error] of this.#refused) warnOfRefusal(this.#parts, 'diff', table, error);
+    for (const [table, { projection, message }] of this.#refused) {
+      const text = `\`diff\` leaves out changes of ${show(table)}: ${message}`;
+      this.#parts.settings.warn('HistoryIncomplete', { path: 'diff', table, projection: projection! }, () => text);
+    }
     return this.#refused.size === 0 ? changes : changes.filter(({ table }) => !this.#refused.has(table));
   }
 
@@ -123,9 +122,4 @@ export class RecomputedBatches implements BatchReader {
       this.#tables = this.#tables.filter((other) => other !== table);
     });
   }
-}
-
-function warnOfRefusal(parts: PastStateParts, path: 'history' | 'diff', table: string, error: MemoirError): void {
-  const message = `\`${path}\` leaves out changes of ${show(table)}: ${error.message}`;
-  parts.settings.warn('HistoryIncomplete', { path, table, projection: error.projection! }, () => message);
 }

@@ -3,8 +3,8 @@ import type { Position } from '../../../log/position.js';
 /** The options of `timeline`. An offset means the state after its batch, and a Date the state at that time. */
 export interface TimelineOptions {
   /**
-   * The first state. Default: that after the oldest retained batch, with the warning `HistoryIncomplete` if that is not
-   * the first one.
+   * The first state. Default: that after the first batch. If the log no longer has that batch, the timeline fails with
+   * `OffsetCompacted`: pass `store.retainedFrom`.
    */
   readonly from?: number | Date | Position;
   /** The last state. A Date in the future means now. Default: the timeline goes on with new batches. */

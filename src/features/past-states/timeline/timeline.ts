@@ -1,8 +1,7 @@
 import type { Observable } from 'rxjs';
 
 import { equalPlain } from '../../../codecs/values/equality.js';
-import { warnOfMissingHistory } from '../../../core/past-reads.js';
-import { offsetUntil } from '../../../core/read-bounds.js';
+import { defaultStart, offsetUntil } from '../../../core/read-bounds.js';
 import type { HistoryStamp } from '../../../log/history/history-stamp.js';
 import { lineageChangedError } from '../../../log/position.js';
 import { GuardedObservable } from '../../../log/streams/guarded-observable.js';
@@ -120,11 +119,10 @@ class Timeline {
   /** Sets the end. Returns the start; undefined if it is in the future. */
   *#findBounds({ from, to }: Bounds): Steps<Moment | undefined> {
     const { retained } = this.#parts;
-    const oldest = Math.min(retained.retainedFrom, retained.head);
     // Also use the real time, because the clock of a fork or a state machine stands still.
     const now = Math.max(this.#now(), platform.clock());
-    if (from === undefined) warnOfMissingHistory(this.#parts, 'timeline', this.#read.pacer);
-    const start = yield* this.#momentAt(from ?? oldest);
+    const first = from ?? Math.min(defaultStart(this.#parts, 'timeline', this.#read.pacer), retained.head);
+    const start = yield* this.#momentAt(first);
     if (to === undefined) return start;
     const end = yield* this.#momentAt(to);
     this.#end = { offset: end.offset, at: Math.min(end.at, now) };

@@ -50,8 +50,17 @@ export const rowAnswer: Answer<'row'> = async (inspected, parameters) => {
 
 /** The readable history of a row. If a release has changed its projection, the history begins at the rebuild. */
 async function readableHistory(source: Source, table: string, key: unknown): Promise<readonly AnyRowChange[]> {
-  const whole = await source.historyAsync(table, key, { from: source.retainedFrom }).catch(ignoreStale);
-  return whole ?? (await source.historyAsync(table, key, {}));
+  const read = (from: number) => source.historyAsync(table, key, { from }).catch(ignoreStale);
+  let refused = source.retainedFrom;
+  let changes = await read(refused);
+  if (changes !== undefined) return changes;
+  for (let accepted = source.head + 1; accepted - refused > 1;) {
+    const middle = Math.floor((refused + accepted) / 2);
+    const later = await read(middle);
+    if (later === undefined) refused = middle;
+    else [accepted, changes] = [middle, later];
+  }
+  return changes ?? [];
 }
 
 /**

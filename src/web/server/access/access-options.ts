@@ -47,7 +47,7 @@ export interface AccessRule<S extends Tables, N extends keyof S, U extends User 
    * - A read folds the projections that it or its rules use. That counts towards `memoryPerUser`, and stops when the
    *   request ends. Long folds run one at a time, while other requests continue. Grant `past` only to users who may
    *   cause that work.
-   * - What cannot be recomputed gives 410 with the code `ProjectionStale`. A history without `from` begins after it.
+   * - What cannot be recomputed gives 410 with the code `ProjectionStale`. A history from `'oldest'` begins after it.
    * - `changes` sends recorded changes, so it answers 410 if a rule tests the projection's rows, directly or through a
    *   relation. `read: true` and `read: false` test none. An open stream ends with that error when the projection is
    *   rebuilt, also by an erasure.

@@ -182,6 +182,8 @@ export class LaterChanges {
       key,
       from: Math.max(from, boundary + 1),
       to,
+      // As the scan of `ofAll` does.
+      acceptsStale: true,
     });
     for (let changes; (changes = yield* versions.older()) !== undefined;) {
       for (const change of changes) {

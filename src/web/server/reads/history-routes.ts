@@ -50,22 +50,25 @@ async function answerGet(parts: ReadParts, context: RequestContext): Promise<Rep
     parts.policy.noteRefused(name);
     throw new ProblemError(404, { code: 'OptionInvalid', reason: 'NotFound', detail: `there is no table ${name}` });
   }
-  const [from, to] = ['from', 'to'].map((bound) => readPosition(query.get(bound), bound));
+  const from = query.get('from') === 'oldest' ? 'oldest' : readPosition(query.get('from'), 'from');
+  const to = readPosition(query.get('to'), 'to');
   const key = readKey(parseKey(query.get('key')), table);
   const history = new VisibleHistory(parts, context, { table: name, key, from, to });
-  if (from !== undefined) await reach(parts, context, stateBefore(from), 'from');
+  if (from !== undefined && from !== 'oldest') await reach(parts, context, stateBefore(from), 'from');
   if (to !== undefined) await reach(parts, context, to, 'to');
   return await history.reply();
 }
 
 async function answerPost(parts: ReadParts, context: RequestContext): Promise<Reply> {
-  const body = fieldsOf(await context.json(), '', ['table', 'key', 'limit', 'user', 'definitions']);
+  const body = fieldsOf(await context.json(), '', ['table', 'key', 'from', 'limit', 'user', 'definitions']);
   context.checkUser(body.user);
   const limit = readLimit(body.limit);
+  const { from } = body;
+  if (from !== undefined && from !== 'oldest') throw badRequest('from', 'must be "oldest", or left out');
   const client = ClientTables.read(body.definitions, parts);
   const members = (position: Position, hasMore: boolean) =>
     ({ position, hasMore, versions: client?.versions }) satisfies Omit<HistoryResponse, 'changes'>;
-  return await new VisibleHistory(parts, context, { ...readRow(body, client, parts), limit, members }).reply();
+  return await new VisibleHistory(parts, context, { ...readRow(body, client, parts), from, limit, members }).reply();
 }
 
 function readRow(
@@ -113,7 +116,7 @@ function describeGet(parts: ReadParts, schemas: Schemas): JsonObject {
     parameters: [
       { name: 'table', in: 'path', required: true, schema: tableNameSchema(parts.policy) },
       { name: 'key', in: 'query', required: true, description: key, schema: TEXT },
-      positionParameter('from', 'The first batch.'),
+      positionParameter('from', 'The first batch, or "oldest" for the oldest that can be read. Default: batch 1.'),
       positionParameter('to', 'The last batch.'),
     ],
     responses: { 200: { description: 'The changes that the user may see.', content: jsonOf(answer) } },
@@ -124,6 +127,7 @@ function describePost(parts: ReadParts, schemas: Schemas): JsonObject {
   const request = {
     table: tableNameSchema(parts.policy),
     key: { description: 'The primary key: 17, "a" or ["a",17].' },
+    from: { enum: ['oldest'], description: 'Accepts a history whose first batches cannot be read any more.' },
     limit: { type: 'integer', minimum: 1, description: 'Only this number of the newest changes.' },
     user: { type: ['string', 'number'], description: 'The id of the user who must be logged in.' },
     definitions: DEFINITIONS,

@@ -1,5 +1,6 @@
 import { MemoirError, platform, settled, sizeOf, startTimer, type Steps } from '../../../core/facade.js';
-import { isNotRecomputable } from '../http/problems.js';
+import { internalsOf, PAST } from '../../../store/facade.js';
+import { ProblemError, problemOf } from '../http/problems.js';
 import type { Charge } from '../resources/memory-account.js';
 import type { Requester } from '../resources/state-reader.js';
 import type { ServerParts } from '../route.js';
@@ -11,9 +12,10 @@ export interface RowRange {
   readonly table: string;
   /** The primary key, in the form that the store's methods accept. */
   readonly key: unknown;
-  /** Undefined for the oldest batch that is retained. */
-  readonly from: number | undefined;
+  readonly from: number;
   readonly to: number;
+  /** True to get what the log has recorded, also where the table's projection was stale. */
+  readonly acceptsStale?: boolean;
 }
 
 /** The minimum and maximum window length in batches, and the maximum factor between consecutive windows. */
@@ -70,12 +72,18 @@ export class RowVersions {
     this.#length = this.#lengthMin = Math.min(WINDOW_MIN, Math.ceil(HELD_BYTES_MAX / changeBytes));
   }
 
-  /** The changes in the next older window, oldest first; undefined at the end. They are charged until the next call. */
+  /**
+   * The changes in the next older window, oldest first; undefined at the end. They are charged until the next call.
+   *
+   * @throws an error for which `isUnreadable` is true, once it has returned all later changes
+   */
   *older(): Steps<readonly StoredChange[] | undefined> {
     for (;;) {
       this.#clear();
-      const oldest = Math.max(this.#range.from ?? this.#parts.store.retainedFrom, this.#last + 1 - this.#length);
-      if (oldest > this.#last) return undefined;
+      const { retainedFrom } = this.#parts.store;
+      if (this.#last < this.#range.from) return undefined;
+      if (this.#last < retainedFrom) throw incompleteError('OffsetCompacted', retainedFrom);
+      const oldest = Math.max(this.#range.from, retainedFrom, this.#last + 1 - this.#length);
       if (this.#last <= this.#boundary) return yield* this.#recomputedWindow(oldest);
       const first = Math.max(oldest, this.#boundary + 1);
       const start = platform.elapsed();
@@ -98,7 +106,7 @@ export class RowVersions {
   }
 
   /** Each such window may fold from the first batch again. So only memory limits their length, and not time. */
-  *#recomputedWindow(first: number): Steps<readonly StoredChange[] | undefined> {
+  *#recomputedWindow(first: number): Steps<readonly StoredChange[]> {
     try {
       const changes = yield* this.#scan(first);
       const reached = this.#isCut ? changes[0]!.offset : first;
@@ -107,9 +115,7 @@ export class RowVersions {
       this.#last = reached - 1;
       return changes;
     } catch (error) {
-      if (this.#range.from !== undefined) throw error;
       if (isOvertaken(error, this.#parts, first)) return [];
-      if (isNotRecomputable(error)) return undefined;
       throw error;
     }
   }
@@ -127,20 +133,28 @@ export class RowVersions {
   /** Undefined if another window must be tried. */
   *#tryWindow(first: number): Steps<readonly StoredChange[] | undefined> {
     try {
-      if ((this.#isBusy ??= yield* this.#hasManyVersions())) return yield* this.#scan(first);
+      if ((this.#isBusy ??= yield* this.#hasManyVersions())) return yield* this.#checkedScan(first);
       const changes = yield* this.#lookUp(first);
-      if (changes !== undefined || this.#length <= WINDOW_MIN) return changes ?? (yield* this.#scan(first));
+      if (changes !== undefined || this.#length <= WINDOW_MIN) return changes ?? (yield* this.#checkedScan(first));
       this.#scaleWindow(1 / GROWTH);
       return undefined;
     } catch (error) {
-      if (this.#range.from === undefined && isOvertaken(error, this.#parts, first)) return undefined;
-      const { table, from } = this.#range;
-      if (from !== undefined || !(error instanceof MemoirError) || error.code !== 'ProjectionStale') throw error;
-      // Without `from`, fall back to scanning the log, which works even for a projection that a release has changed.
-      const message = `a served history may lack changes, or show outdated rows: ${error.message}`;
-      this.#parts.warn('HistoryIncomplete', { path: 'history', table }, () => message);
-      return yield* this.#scan(first);
+      if (isOvertaken(error, this.#parts, first)) return undefined;
+      if (!(error instanceof MemoirError) || error.code !== 'ProjectionStale') throw error;
+      if (this.#range.acceptsStale === true) return yield* this.#scan(first);
+      if (first === this.#last) throw incompleteError('ProjectionStale', first + 1);
+      // The later half may be complete, and enough for the reader.
+      this.#length = Math.floor((this.#last + 1 - first) / 2);
+      return undefined;
     }
+  }
+
+  *#checkedScan(first: number): Steps<readonly StoredChange[]> {
+    const { table, acceptsStale = false } = this.#range;
+    const changes = yield* this.#scan(first);
+    const past = acceptsStale ? undefined : internalsOf(this.#parts.store)[PAST]?.();
+    if (past !== undefined) yield* settled(past.checkHistory(table, { from: first, to: this.#last }, changes));
+    return changes;
   }
 
   *#hasManyVersions(): Steps<boolean> {
@@ -199,7 +213,18 @@ export class RowVersions {
   }
 }
 
+/** @param first the oldest batch that can be read */
+function incompleteError(code: 'OffsetCompacted' | 'ProjectionStale', first: number): ProblemError {
+  const detail = `the history before batch ${first} cannot be read: for the rest, pass "oldest" as from`;
+  return new ProblemError(410, { code, detail, path: 'from' });
+}
+
+/** True if a read has failed because the store no longer has a part of the past. */
+export function isUnreadable(error: unknown): boolean {
+  return problemOf(error).status === 410;
+}
+
 /** True if a read has failed because retention has removed the batch at an offset meanwhile. */
-export function isOvertaken(error: unknown, { store }: ServerParts, offset: number): boolean {
+function isOvertaken(error: unknown, { store }: ServerParts, offset: number): boolean {
   return error instanceof MemoirError && error.code === 'OffsetCompacted' && offset < store.retainedFrom;
 }

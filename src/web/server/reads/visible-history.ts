@@ -6,14 +6,14 @@ import type { Row } from '../access/policy.js';
 import { Rights } from '../access/rights.js';
 import type { Reply } from '../http/exchange.js';
 import { outputReply } from '../http/output-reply.js';
-import { isNotRecomputable, limitExceeded } from '../http/problems.js';
+import { limitExceeded } from '../http/problems.js';
 import type { TableTranslation } from '../releases/table-translation.js';
 import type { RequestContext } from '../request-context.js';
 import type { Charge } from '../resources/memory-account.js';
 import { Output } from '../resources/output.js';
 import { checkedOffset, stateBefore, untimedMeter } from './log-reads.js';
 import { positionOf, type ReadParts } from './read-parts.js';
-import { isOvertaken, RowVersions } from './row-versions.js';
+import { isUnreadable, RowVersions } from './row-versions.js';
 import type { StoredChange } from './scan-changes.js';
 import { visibleMeta } from './visible-meta.js';
 
@@ -28,12 +28,19 @@ export interface AskedRow {
 }
 
 export interface HistoryRequest extends AskedRow {
-  readonly from?: number | Position | undefined;
+  /** `'oldest'` begins with the oldest batch that can be read. Default: the first batch. */
+  readonly from?: number | Position | 'oldest' | undefined;
   readonly to?: number | Position | undefined;
   /** The maximum number of changes. The newest are returned. */
   readonly limit?: number | undefined;
   /** Returns the members of the answer besides `changes`. */
   readonly members?: (position: Position, hasMore: boolean) => object;
+}
+
+interface VisibleWindow {
+  readonly found: (readonly [StoredChange, VisibleChange])[];
+  /** Why the changes before those cannot be read. */
+  readonly unreadable: Error | undefined;
 }
 
 /** The history of a row, as the user of one request may see it. */
@@ -62,14 +69,16 @@ export class VisibleHistory {
   }
 
   *#answer(present: View<Tables>): Steps<Output> {
-    const { table, limit = Infinity, members } = this.#request;
+    const { table, limit = Infinity, members, to } = this.#request;
     this.#rights.checkProjections([table], present);
     this.#charge.resize(0);
     using charge = this.#context.charge();
     using past = new PastRights(this.#parts, this.#context, this.#rights);
     const texts: string[] = [];
     past.judgeBy(present, untimedMeter(this.#parts, charge));
-    const hasMore = yield* this.#findNewest(texts, limit, past, positionOf(present));
+    const { lineage, offset } = positionOf(present);
+    const last = Math.min(checkedOffset(this.#parts.store, to ?? offset, 'to'), offset);
+    const hasMore = yield* this.#findReadable(texts, limit, past, { lineage, offset: last });
     const output = new Output(this.#charge);
     const frame = JSON.stringify({ ...members?.(positionOf(present), hasMore), changes: [] });
     output.write(frame.slice(0, -']}'.length));
@@ -82,18 +91,29 @@ export class VisibleHistory {
     return output;
   }
 
-  /** Adds the JSON of the visible changes to a list, newest first. True if the limit leaves out older ones. */
+  /** Like `findNewest`, but with `from: 'oldest'` it ends where the past cannot be read. */
+  *#findReadable(texts: string[], limit: number, past: PastRights, position: Position): Steps<boolean> {
+    try {
+      return yield* this.#findNewest(texts, limit, past, position);
+    } catch (error) {
+      if (this.#request.from === 'oldest' && isUnreadable(error)) return false;
+      throw error;
+    }
+  }
+
+  /** Lists the JSON of the visible changes up to a position, newest first. True if the limit leaves out older ones. */
   *#findNewest(texts: string[], limit: number, past: PastRights, { lineage, offset }: Position): Steps<boolean> {
     const { store, scheduler, limits } = this.#parts;
-    const { table, key, from, to = offset } = this.#request;
+    const { table, key, from } = this.#request;
     using versions = new RowVersions(this.#parts, this.#context, {
       table,
       key,
-      from: from === undefined ? undefined : checkedOffset(store, stateBefore(from), 'from') + 1,
-      to: Math.min(checkedOffset(store, to, 'to'), offset),
+      from: from === undefined || from === 'oldest' ? 1 : checkedOffset(store, stateBefore(from), 'from') + 1,
+      to: offset,
     });
     for (let window; (window = yield* versions.older()) !== undefined;) {
-      for (const [stored, visible] of (yield* this.#visibleIn(window, past)).reverse()) {
+      const { found, unreadable } = yield* this.#visibleIn(window, past);
+      for (const [stored, visible] of found.reverse()) {
         if (scheduler.isDue()) yield;
         const change = this.#present(stored, visible, lineage);
         if (change === undefined) continue;
@@ -102,13 +122,15 @@ export class VisibleHistory {
         if (texts.push(text) > limits.rowsPerQuery) throw limitExceeded(limits, 'rowsPerQuery');
         this.#charge.add(text.length);
       }
+      if (unreadable !== undefined) throw unreadable;
     }
     return false;
   }
 
   /** The visible changes in a window. Checks the oldest first, so that the rules read the later batches only once. */
-  *#visibleIn(window: readonly StoredChange[], past: PastRights): Steps<(readonly [StoredChange, VisibleChange])[]> {
-    const { table, from } = this.#request;
+  *#visibleIn(window: readonly StoredChange[], past: PastRights): Steps<VisibleWindow> {
+    const { table } = this.#request;
+    let unreadable: Error | undefined;
     const found: (readonly [StoredChange, VisibleChange])[] = [];
     for (const stored of window) {
       if (this.#parts.scheduler.isDue()) yield;
@@ -116,13 +138,13 @@ export class VisibleHistory {
         const visible = yield* past.changeOf(table, stored, stored.offset);
         if (visible !== undefined) found.push([stored, visible]);
       } catch (error) {
-        const isGone = isOvertaken(error, this.#parts, stored.offset) || isNotRecomputable(error);
-        if (from !== undefined || !isGone) throw error;
-        // Retention has removed this change, or its rule cannot be recomputed. Drop the older ones, too.
+        if (!isUnreadable(error)) throw error;
+        // Retention has removed this change, or its rule cannot be recomputed. The later ones may reach the limit.
+        unreadable = error as Error;
         found.length = 0;
       }
     }
-    return found;
+    return { found, unreadable };
   }
 
   /** Undefined if only fields that the client lacks have changed. */

@@ -55,15 +55,17 @@ describe('store.history', () => {
     expect(store.history('items', 'a').map(({ offset }) => offset)).toEqual([1]);
   });
 
-  it('starts at the oldest batch, whose change includes the row before it', () => {
-    const { store, put } = open({ keep: { batches: 2 }, onError: () => undefined });
+  it('can start at the oldest batch, whose change includes the row before it', () => {
+    const { store, put } = open({ keep: { batches: 2 } });
     for (let n = 1; n <= 5; n++) put('a', n);
-    expect(store.history('items', 'a').map(({ offset, before, after }) => [offset, before?.n, after?.n])).toEqual([
+    expect(
+      store.history('items', 'a', { from: 4 }).map(({ offset, before, after }) => [offset, before?.n, after?.n]),
+    ).toEqual([
       [4, 3, 4],
       [5, 4, 5],
     ]);
     store.compact(6);
-    expect(store.history('items', 'a')).toEqual([]);
+    expect(store.history('items', 'a', { from: 6 })).toEqual([]);
   });
 
   it.each<[string, unknown]>([

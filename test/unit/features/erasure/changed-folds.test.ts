@@ -48,13 +48,24 @@ type Change = { readonly kind: string; readonly after?: { readonly cents: number
 const shown = (changes: readonly Change[]): string =>
   changes.map(({ kind, after }) => `${kind} ${after?.cents ?? ''}`.trim()).join(', ');
 
+interface Logged {
+  readonly changes: readonly (Change & { readonly table: string; readonly key: unknown })[];
+}
+
+/** The changes of Sam's balance in the batches. A removed version looks like a deletion there. */
+function logged(store: { readonly head: number; batch(offset: number): unknown }): readonly Change[] {
+  const changes = Array.from({ length: store.head }, (_, i) => (store.batch(i + 1) as Logged).changes).flat();
+  return changes.filter(({ table: name, key }) => name === 'balances' && key === 'sam');
+}
+
 describe('an erasure after a fold has changed', () => {
-  it('keeps the versions that equal the new fold, and warns a reader of the others', async () => {
-    const { store, erase, warnings } = await ledger([1, -2, -3]);
+  it('refuses a history that lacks versions, but not one after them', async () => {
+    const { store, erase } = await ledger([1, -2, -3]);
     await erase();
-    expect([shown(store.history('balances', 'sam', { from: 7 })), await warnings()]).toEqual(['update 7', []]);
-    expect(shown(store.history('balances', 'sam', { from: 1 }))).toBe('insert 1, insert -3, update 7');
-    expect(await warnings()).toEqual(['history']);
+    expect(shown(store.history('balances', 'sam', { from: 7 }))).toBe('update 7');
+    expect(shown(store.history('balances', 'sam', { to: 3 }))).toBe('insert 1');
+    expect(() => store.history('balances', 'sam')).toThrow(expect.objectContaining({ code: 'ProjectionStale' }));
+    expect(store.history('balances', 'sam', { from: store.lastErasure + 1 })).toEqual([]);
   });
 
   it('refuses exactly the states that its dry run and its receipt name', async () => {
@@ -81,7 +92,7 @@ describe('an erasure after a fold has changed', () => {
     for (const cents of [0, 2, -3]) post('sam', cents);
     await store.rebuild(balances(2));
     await erase();
-    expect(shown(store.history('balances', 'sam'))).toBe('insert 7, delete, insert 2, insert -3');
+    expect(shown(logged(store))).toBe('insert 7, delete, insert 2, delete, insert -3');
   });
 
   it('leaves the rows that an end of a diff lacks out of it, and warns', async () => {
@@ -97,10 +108,10 @@ describe('an erasure after a fold has changed', () => {
     const { store, erase } = await ledger([-1, 2, 3, ...Array.from({ length: 200 }, (_, i) => (i % 2 === 0 ? -1 : 2))]);
     const { versions, states } = (await erase()).lostHistory[0]!;
     expect([versions, states.length, states[0], states.at(-1)?.to]).toEqual([101, 64, { from: 3, to: 3 }, 204]);
-    expect(store.history('balances', 'sam')).toHaveLength(103);
+    expect(logged(store).filter(({ kind }) => kind !== 'delete')).toHaveLength(103);
   });
 
-  it('serves no deletion that never happened', async () => {
+  it('serves only the history after the removed versions, and only if the client asks for that', async () => {
     const { store, erase } = await ledger([1, -2]);
     await erase();
     const handler = serve(store, {
@@ -108,8 +119,9 @@ describe('an erasure after a fold has changed', () => {
       access: { balances: { read: () => true, past: true } },
     });
     onTestFinished(() => handler.close());
-    const response = await handler(new Request('http://localhost/tables/balances/history?key=sam'));
-    expect(shown(((await response.json()) as { changes: Change[] }).changes)).toBe('insert 1, insert -2, update 7');
+    const get = (more = '') => handler(new Request(`http://localhost/tables/balances/history?key=sam${more}`));
+    expect(await (await get()).json()).toMatchObject({ status: 410, code: 'ProjectionStale' });
+    expect(shown(((await (await get('&from=oldest')).json()) as { changes: Change[] }).changes)).toBe('update 7');
   });
 
   it('leaves a replica and a background projection with the same versions', async () => {
@@ -120,7 +132,7 @@ describe('an erasure after a fold has changed', () => {
     await replica.store.waitFor(store.head);
     const { offset } = await erase();
     await Promise.all([replica.store.waitFor(offset), follower.waitFor(offset)]);
-    expect(replica.store.history('balances', 'sam')).toEqual(store.history('balances', 'sam'));
+    expect(logged(replica.store)).toEqual(logged(store));
     expect(() => replica.store.asOf(4).balances).toThrow('incomplete');
     expect(follower.asOf(offset - 1).balances.get('sam')?.cents).toBe(7);
   });

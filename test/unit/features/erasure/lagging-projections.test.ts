@@ -2,7 +2,7 @@ import * as t from 'io-ts';
 import { expect, it } from 'vitest';
 
 import { count, groupBy, sum } from '../../../../src/entries/folds.js';
-import { createStore, readAt, table, type MemoirError } from '../../../../src/entries/index.js';
+import { createStore, readAt, table } from '../../../../src/entries/index.js';
 
 const people = table(t.strict({ id: t.string, city: t.string }), { primaryKey: 'id' });
 const cities = groupBy({ name: 'cities', of: { people }, by: 'city', measures: { n: count() } });
@@ -14,9 +14,7 @@ const totals = groupBy({
 });
 
 it('a background projection that lags behind an erasure refuses the states that its source has lost', async () => {
-  const warnings: unknown[] = [];
-  const onError = (warning: unknown) => warnings.push((warning as MemoirError).reason);
-  using store = createStore({ tables: { people }, projections: [cities], keep: 'all', onError });
+  using store = createStore({ tables: { people }, projections: [cities] });
   const follower = await store.project(totals, { batches: 1, hold: true, keep: 'all' });
   const put = (id: string, city: string) => store.transact((tx) => tx.people.put({ id, city })).offset;
   // The projection folds one of these in each turn of the event loop.
@@ -30,6 +28,5 @@ it('a background projection that lags behind an erasure refuses the states that 
   const inYork = (at: number) => readAt(follower, at, (db) => db.totals.get('York')?.people);
   expect([await inYork(before), await inYork(offset)]).toEqual([1, 2]);
   for (const at of lost) await expect(inYork(at)).rejects.toMatchObject({ code: 'ProjectionStale' });
-  expect(follower.history('totals', 'York').map(({ after }) => after?.people)).toEqual([1, 2]);
-  await expect.poll(() => warnings).toEqual(['HistoryIncomplete']);
+  expect(() => follower.history('totals', 'York')).toThrow('an erasure has removed versions');
 });

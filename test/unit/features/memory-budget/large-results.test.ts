@@ -90,14 +90,13 @@ it('sizes a diff by the rows it keeps, not the batches it has read, when compari
 it('refuses a replay onto a fork that keeps all batches, if they do not fit', async () => {
   const heap = useSmallHeap();
   const store = await openDocs(join(folder, 'replay'));
-  await save(store, 3);
+  await save(store, 40);
   const commands = { remove: commandOn(tables)(t.number, (tx, id) => void tx.docs.delete(id)) };
-  using whole = await store.fork({ at: 0, keep: 'all' });
-  using windowed = await store.fork({ at: 0, keep: { batches: 10 } });
-  heap.exhaust();
-  await expect(replay(store, { onto: whole, commands })).rejects.toThrow('this replay does not fit');
+  using whole = await store.fork({ at: 0, onError() {} });
+  using windowed = await store.fork({ at: 0, keep: { batches: 5 }, onError() {} });
   heap.fill();
-  expect(await replay(store, { onto: windowed, commands })).toMatchObject({ to: 3 });
+  await expect(replay(store, { onto: whole, commands })).rejects.toMatchObject({ code: 'HistoryFull', path: 'keep' });
+  expect(await replay(store, { onto: windowed, commands })).toMatchObject({ to: 40 });
 });
 
 it('returns a small diff of many batches in a full heap', async () => {

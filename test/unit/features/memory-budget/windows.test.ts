@@ -5,7 +5,7 @@ import { describe, expect, it } from 'vitest';
 
 import { commandOn } from '../../../../src/entries/commands.js';
 import { createFsm } from '../../../../src/entries/fsm.js';
-import { createStore, openStore, undoStacks } from '../../../../src/entries/index.js';
+import { createStore, openReplica, openStore, undoStacks } from '../../../../src/entries/index.js';
 import { sharedLog } from '../../../../src/entries/log-shared.js';
 import { collectWarnings } from '../../../support/assertions/warnings.js';
 import { suiteFolder } from '../../../support/folders/temporary-folders.js';
@@ -57,26 +57,33 @@ describe('the default window on a folder', () => {
   });
 });
 
+function openShared(options: object) {
+  const log = sharedLog(() => Promise.resolve(new BlockMedium().open()), { name: 'docs' });
+  return openStore({ tables, log, retain: 'all', ...options });
+}
+
 describe('other windows', () => {
   it('shrink only when the heap is nearly full, warn once, and grow again', async () => {
     const heap = useSmallHeap();
     const { onError, warnings } = collectWarnings();
-    const store = createStore({ tables, onError });
-    await save(store, 40);
-    expect(store.floor).toBe(1);
+    const source = createStore({ tables, keep: { batches: 1 } });
+    using replica = openReplica({ tables, onError });
+    source.changes().subscribe((batch) => replica.apply(batch));
+    await save(source, 40);
+    expect(replica.store.floor).toBe(1);
     heap.fill();
-    await save(store, 40);
-    expect(store.floor).toBe(71);
+    await save(source, 40);
+    expect(replica.store.floor).toBe(71);
     heap.free();
-    await save(store, 40);
-    expect(store.floor).toBe(71);
+    await save(source, 40);
+    expect(replica.store.floor).toBe(71);
     expect(await warnings()).toMatchObject([{ reason: 'WindowReduced', isWarning: true }]);
   });
 
   it('keep what a follower holds, which the warning names', async () => {
     const heap = useSmallHeap();
     const { onError, warnings } = collectWarnings();
-    const store = createStore({ tables, onError, pinnedBytesMax: 1 });
+    await using store = await openShared({ onError, pinnedBytesMax: 1 });
     const follower = store.follow({ from: 1, hold: true, label: 'search' });
     await save(store, 40);
     heap.fill();
@@ -86,20 +93,20 @@ describe('other windows', () => {
     await follower.return?.();
   });
 
-  it('count `meta` toward their size, and detect an id reused with another input after they shrink', () => {
+  it('count `meta` toward their size, and detect an id reused with another input after they shrink', async () => {
     useSmallHeap().fill();
-    const store = createStore({ tables, onError() {} });
+    await using store = await openShared({ onError() {} });
     const write = (id: string, input: number) =>
       store.transact(() => {}, { id, input, meta: doc(0, 0), evenEmpty: true });
-    for (let i = 0; i < 40; i++) write(`request ${i}`, 1);
+    for (let i = 0; i < 40; i++) await write(`request ${i}`, 1);
     expect(store.floor).toBe(31);
-    expect(write('request 0', 1)).toMatchObject({ offset: 1, repeated: true });
-    expect(() => write('request 0', 2)).toThrow('had another input');
+    expect(await write('request 0', 1)).toMatchObject({ offset: 1, repeated: true });
+    await expect(write('request 0', 2)).rejects.toThrow('had another input');
   });
 
   it('stay whole with an explicit keep', async () => {
     useSmallHeap().fill();
-    const store = createStore({ tables, keep: { batches: 100_000 }, onError() {} });
+    await using store = await openShared({ keep: { batches: 100_000 }, onError() {} });
     await save(store, 40);
     expect(store.floor).toBe(1);
   });
@@ -135,7 +142,7 @@ describe('a state that fills the heap', () => {
   it('causes a warning that suggests a byte limit, and deleting rows frees the memory', async () => {
     const heap = useSmallHeap();
     const { onError, warnings } = collectWarnings();
-    const store = createStore({ tables, onError });
+    const store = createStore({ tables, onError, keep: { batches: 5 } });
     await save(store, 130, 130);
     heap.fill();
     await save(store, 1);

@@ -117,27 +117,26 @@ describe.each(LOGS)('the recorded past of a projection, in %s', (_, newLog, opti
     return { store, counts, warnings };
   }
 
-  it('is refused for offsets before the projection changed, except for rows created since', async () => {
+  it('is refused for offsets before the projection changed', async () => {
     const { store, counts } = await afterRelease([counted]);
     const points = timeline(store, (db) => db.totals.size, { from: 1, to: store.head });
-    const reads = [counts('a', { from: 1 }), counts('a', { from: 1, to: 2 }), lastValueFrom(points)];
+    const reads = [counts('a', { from: 1 }), counts('a', { from: 1, to: 2 }), counts('b'), lastValueFrom(points)];
     expect(await Promise.all(reads.map(orCode))).toEqual(reads.map(() => 'ProjectionStale'));
-    expect(await counts('b', { from: 1 })).toEqual([1]);
   });
 
-  it('begins at the rebuild, with a warning if the requested range starts earlier', async () => {
+  it('begins at the rebuild: an earlier history is refused, and an earlier diff warns', async () => {
     const { store, counts, warnings } = await afterRelease([counted]);
     await store.diffAsync(4, 6);
     expect([await counts('a', { from: 4 }), warnings]).toEqual([[3, 4], []]);
-    expect(await counts('a')).toEqual([3, 4]);
+    expect(await orCode(counts('a'))).toBe('ProjectionStale');
     await store.diffAsync(1, 6);
-    expect(warnings).toMatchObject(['history', 'diff'].map((path) => ({ reason: 'HistoryIncomplete', path })));
+    expect(warnings).toMatchObject([{ reason: 'HistoryIncomplete', path: 'diff' }]);
   });
 
-  it('begins at the build of an added projection, with a warning', async () => {
-    const { counts, warnings } = await afterRelease([]);
-    expect(await counts('a', { from: 1 })).toEqual([3, 4]);
-    expect(warnings).toMatchObject([{ reason: 'HistoryIncomplete', path: 'history' }]);
+  it('begins at the build of an added projection', async () => {
+    const { counts } = await afterRelease([]);
+    expect(await orCode(counts('a'))).toBe('ProjectionStale');
+    expect(await counts('a', { from: 4 })).toEqual([3, 4]);
   });
 
   it('is exact or refused after a change that was rolled back', async () => {

@@ -32,18 +32,19 @@ describe("firstWhere with from: 'log'", () => {
     expect(await reaches(19)).toMatchObject({ offset: 19, batch: { offset: 19 } });
     expect(await reaches(20)).toBeUndefined();
     expect(await store.firstWhere((db) => db.items.size === 0, { from: 'log' })).toEqual({ offset: 0 });
-    expect(store.firstWhere((db) => db.items.size === 2)).toEqual({ offset: 17 });
+    expect(store.firstWhere((db) => db.items.size === 2, { from: 17 })).toEqual({ offset: 17 });
     expect(store.holders()).toEqual([]);
     await store.close();
   });
 
-  it('searches what is left where the log has removed its first batches', async () => {
+  it('is refused where the log has removed its first batches', async () => {
     const { medium, store } = await open({ retain: WINDOW.keep });
     await store.saveSnapshot();
     await store.transact((tx) => tx.items.put({ id: 'i1', n: 21 }));
     await store.saveSnapshot();
     expect(medium.floor).toBeGreaterThan(1);
-    expect(await store.firstWhere((db) => db.items.size === 2, { from: 'log' })).toEqual({ offset: medium.floor - 1 });
+    const search = store.firstWhere((db) => db.items.size === 2, { from: 'log' });
+    await expect(search).rejects.toMatchObject({ code: 'OffsetCompacted', floor: medium.floor });
     await store.close();
   });
 

@@ -26,10 +26,10 @@ describe('store.firstWhere', () => {
   });
 
   it('returns no batch if the condition holds in the first state that is searched', () => {
-    const store = open({}, { keep: { batches: 5 }, onError: () => undefined });
+    const store = open({}, { keep: { batches: 5 } });
     expect(store.firstWhere((db) => db.items.size === 0)).toEqual({ offset: 0, batch: undefined });
     fill(store, 20);
-    expect(store.firstWhere((db) => db.items.has('i1'))).toEqual({ offset: 15, batch: undefined });
+    expect(store.firstWhere((db) => db.items.has('i1'), { from: 15 })).toEqual({ offset: 15, batch: undefined });
     expect(store.firstWhere((db) => db.items.has('i1'), { from: 17 })).toEqual({ offset: 17, batch: undefined });
   });
 
@@ -52,12 +52,13 @@ describe('store.firstWhere', () => {
   });
 
   it('refuses conditions that it cannot rely on, and offsets that cannot be read', () => {
-    const store = open({}, { keep: { batches: 3 }, onError: () => undefined });
+    const store = open({}, {});
     fill(store, 10);
     expect(errorOf(() => store.firstWhere(() => store.now().items.size > 3)).code).toBe('UntrackedRead');
     expect(errorOf(() => store.firstWhere((db) => db.items.scan())).code).toBe('LazyResult');
     expect(errorOf(() => store.firstWhere(() => Promise.resolve(true))).code).toBe('LazyResult');
     expect(errorOf(() => store.firstWhere('items' as never)).code).toBe('OptionInvalid');
+    store.compact(8);
     const always = (db: Db) => db.items.size > 0;
     expect(errorOf(() => store.firstWhere(always, { since: 9 } as never)).code).toBe('OptionInvalid');
     expect(errorOf(() => store.firstWhere(always, { from: 6 }))).toMatchObject({ code: 'OffsetCompacted', floor: 8 });

@@ -129,7 +129,7 @@ describe.each([
   it.each<[Release[], number]>([
     [['noProjection'], 3],
     [['first', 'noProjection'], 8],
-  ])('warns that `diff` and `history` cover a time without rows, after %j', async (releases, withoutRows) => {
+  ])('refuses `history`, and warns in `diff`, for a time without rows, after %j', async (releases, withoutRows) => {
     const log = newLog();
     await (await deploy(log, releases, new TestRandom(1), () => 0)).store.close();
     const warnings: unknown[] = [];
@@ -139,11 +139,11 @@ describe.each([
     await store.historyAsync('items', 0);
     expect(warnings).toEqual([]);
     await store.diffAsync(withoutRows, store.head);
-    await store.historyAsync('copy', 0);
-    expect(warnings).toMatchObject(['diff', 'history'].map((path) => ({ reason: 'HistoryIncomplete', path })));
+    expect(warnings).toMatchObject([{ reason: 'HistoryIncomplete', path: 'diff' }]);
+    await expect(store.historyAsync('copy', 0)).rejects.toMatchObject({ code: 'ProjectionStale' });
   });
 
-  it('warns that `diff` and `history` may lack changes across a rebuild that ignored the earlier rows', async () => {
+  it('refuses `history`, and warns in `diff`, across a rebuild that ignored the earlier rows', async () => {
     const log = newLog();
     await (await deploy(log, ['first', 'newField'], new TestRandom(1), () => 1)).store.close();
     const warnings: unknown[] = [];
@@ -152,8 +152,8 @@ describe.each([
     await store.historyAsync('copy', 0, { from: 1, to: 5 });
     expect(warnings).toEqual([]);
     await store.diffAsync(5, 6);
-    await store.historyAsync('copy', 0);
-    expect(warnings).toMatchObject(['diff', 'history'].map((path) => ({ reason: 'HistoryIncomplete', path })));
+    expect(warnings).toMatchObject([{ reason: 'HistoryIncomplete', path: 'diff' }]);
+    await expect(store.historyAsync('copy', 0)).rejects.toMatchObject({ code: 'ProjectionStale' });
   });
 });
 

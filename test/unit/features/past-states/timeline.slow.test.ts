@@ -130,11 +130,11 @@ describe('timeline', () => {
     ]);
   });
 
-  it('warns if `from` is omitted and the first batches have been compacted', async () => {
-    const { store, errors } = await openShop('folder', 100);
+  it('fails if `from` is omitted and the first batches have been compacted', async () => {
+    const { store } = await openShop('folder', 100);
     store.compact(50);
-    expect((await all(timeline(store, size, { to: 100 })))[0]?.offset).toBe(50);
-    await eventually(() => expect(errors).toMatchObject([{ reason: 'HistoryIncomplete', path: 'timeline' }]));
+    expect((await all(timeline(store, size, { from: 50, to: 100 })))[0]?.offset).toBe(50);
+    await expect(all(timeline(store, size, { to: 100 }))).rejects.toMatchObject({ code: 'OffsetCompacted' });
     await expect(all(timeline(store, size, { from: 10, to: 100 }))).rejects.toMatchObject({ code: 'OffsetCompacted' });
   });
 

@@ -115,7 +115,7 @@ describe('reads in time slices', () => {
     await store.restore(await other.snapshot().toBytes());
     await fill(store, 100);
     await expect(steps.next()).rejects.toMatchObject({ code: 'LineageChanged' });
-    expect([store.floor, store.history('accounts', 3).length]).toEqual([21, 8]);
+    expect([store.floor, store.history('accounts', 3, { from: 21 }).length]).toEqual([21, 8]);
   });
 
   it('go on without the values that an erasure removes meanwhile', async () => {

@@ -129,9 +129,10 @@ describe('after another process has removed the oldest batches', () => {
     return second;
   }
 
-  it.each([false, true])('reads begin with those that are left, with readOnly: %s', async (readOnly) => {
-    const store = await behind({ readOnly, onError: () => undefined });
-    expect([(await store.historyAsync('people', 'ada-id')).length, store.retainedFrom]).toEqual([8, 13]);
+  it.each([false, true])('a whole history is refused, and the rest is read, with readOnly: %s', async (readOnly) => {
+    const store = await behind({ readOnly });
+    await expect(store.historyAsync('people', 'ada-id')).rejects.toMatchObject({ code: 'OffsetCompacted', floor: 13 });
+    expect(await store.historyAsync('people', 'ada-id', { from: store.retainedFrom })).toHaveLength(8);
   });
 
   it('a batch that is left can be read', async () => {

@@ -1,4 +1,4 @@
-import { map } from 'rxjs';
+import { lastValueFrom, map } from 'rxjs';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 
 import { connect, growingList, type HistoryChange, type Synced } from '../../../../src/entries/client.js';
@@ -105,6 +105,15 @@ describe('the history of a row', () => {
     await expect.poll(kinds(seen)).toEqual(['insert 0', 'update 1', 'update 5', 'update 1']);
     store.transact((tx) => tx.tickets.update('t1', { team: 'private' }));
     await expect.poll(kinds(seen)).toEqual([]);
+  });
+
+  it('fails if the server has deleted a part, unless it asks for the oldest changes that are left', async () => {
+    const { store, clientOf } = servedDesk();
+    store.compact(store.transact((tx) => tx.tickets.update('t1', { votes: 1 })).offset);
+    const client = clientOf();
+    const whole = lastValueFrom(client.history('tickets', 't1'));
+    await expect(whole).rejects.toMatchObject({ problem: { status: 410, code: 'OffsetCompacted' } });
+    await expect.poll(kinds(watch(client.history('tickets', 't1', { from: 'oldest' })))).toEqual(['update 1']);
   });
 
   it('has the newest changes without hidden fields, and is not refetched when other rows change', async () => {

@@ -243,7 +243,8 @@ it('removes the runs of blocks that are no longer retained', async () => {
   await pay(store, 'busy', 200);
   await store.saveSnapshot();
   await medium.indexed();
-  expect([medium.runs()[0]![0] > 1, await historyOf(store, 'rare')]).toEqual([true, [150]]);
+  expect(medium.runs()[0]![0]).toBeGreaterThan(1);
+  expect(await historyOf(store, 'rare', { from: store.retainedFrom })).toEqual([150]);
 });
 
 it('removes the index with a restore', async () => {

@@ -79,7 +79,7 @@ it('stops a fold when its request ends', async () => {
   expect(folds.count).toBeLessThan(BATCHES);
 });
 
-it('answers 410 for what cannot be recomputed, and begins a history without from after it', async () => {
+it('answers 410 for what cannot be recomputed, and begins the oldest history after it', async () => {
   const { store, ask, read } = await servedCopies();
   await store.saveSnapshot();
   store.compact(10);
@@ -87,5 +87,8 @@ it('answers 410 for what cannot be recomputed, and begins a history without from
   const gone = { status: 410, code: 'ProjectionStale' };
   expect(await ask({ from: 'copies' }, BATCHES)).toMatchObject({ ...gone, path: 'at' });
   expect(await read(`tables/copies/history?key=1&from=${BATCHES}`)).toMatchObject({ ...gone, path: 'from' });
-  expect((await read('tables/copies/history?key=1')).changes).toMatchObject([{ position: { offset: store.head } }]);
+  expect(await read('tables/copies/history?key=1')).toMatchObject(gone);
+  expect((await read('tables/copies/history?key=1&from=oldest')).changes).toMatchObject([
+    { position: { offset: store.head } },
+  ]);
 });

@@ -43,7 +43,22 @@ describe('POST history', () => {
     expect(offsetsOf(await ask(handler, { ...TICKET, limit: 1 }))).toEqual([[6], true]);
     expect(Math.min(...read.mock.calls.map(([, , range]) => range!.from as number))).toBe(5);
     store.compact(4);
-    expect(offsetsOf(await ask(handler, { ...TICKET, limit: 4 }))).toEqual([[4, 5, 6], false]);
+    expect(offsetsOf(await ask(handler, { ...TICKET, from: 'oldest', limit: 4 }))).toEqual([[4, 5, 6], false]);
+  });
+
+  it('is refused if it needs deleted batches, unless it asks for the oldest that are left', async () => {
+    const { store, handler, as } = servedDesk();
+    for (let i = 0; i < 4; i++) store.transact((tx) => tx.tickets.update(1, { title: `${i}` }));
+    store.compact(4);
+    const gone = { status: 410, code: 'OffsetCompacted' };
+    for (const more of [{}, { limit: 2 }, { key: 3 }, { key: 99 }])
+      expect(await ask(handler, { ...TICKET, ...more })).toMatchObject(gone);
+    expect(offsetsOf(await ask(handler, { ...TICKET, limit: 1 }))).toEqual([[5], true]);
+    expect(offsetsOf(await ask(handler, { ...TICKET, from: 'oldest' }))).toEqual([[4, 5], false]);
+    expect(await ask(handler, { ...TICKET, from: 4 })).toMatchObject({ status: 400, path: 'from' });
+    expect(await jsonOf(await as('ada').get('tables/tickets/history?key=1'))).toMatchObject(gone);
+    for (const from of [4, 'oldest'])
+      expect((await as('ada').read(`tables/tickets/history?key=1&from=${from}`)).changes).toHaveLength(2);
   });
 
   it('scans for the changes of a row that has many, and refuses an answer that takes too much memory', async () => {
