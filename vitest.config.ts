@@ -30,6 +30,7 @@ const isolated = [
   'test/unit/features/subscriptions/delivery/acknowledgements.slow.test.ts',
   'test/unit/fsm/host/host.slow.test.ts',
   'test/unit/fsm/watch.slow.test.ts',
+  'test/unit/core/history-limit.slow.test.ts', // all stores of a process share the room
   'test/unit/platform/async/settles-within.slow.test.ts',
   'test/unit/platform/runtime/stack-guard.slow.test.ts',
   'test/unit/store/projected/projected-store-rows.slow.test.ts',

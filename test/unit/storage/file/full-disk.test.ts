@@ -34,7 +34,7 @@ describe('a full disk', () => {
       await store.saveSnapshot();
       await store.saveSnapshot();
       await store.close();
-      const again = await openStore({ tables, log });
+      const again = await openStore({ tables, log, retain: 'all' });
       expect([again.head, again.now().notes.size]).toEqual([21, 7]);
       await again.close();
     },

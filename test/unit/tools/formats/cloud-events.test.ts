@@ -13,7 +13,9 @@ function shop() {
   const store = createStore({
     tables: { people: table(t.strict({ id: t.string }), { primaryKey: 'id' }) },
     events: {
-      Called: defineEvent(t.strict({ who: t.string }), { personal: [] }),
+      Called: defineEvent(t.strict({ who: t.string }), {
+        personal: { table: 'people', key: 'who', fields: { who: 'erased' } },
+      }),
       Paid: defineEvent(t.strict({ cents: t.bigint, at: date }), { personal: [] }),
     },
     clock: () => 5000,

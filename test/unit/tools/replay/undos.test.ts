@@ -9,7 +9,7 @@ import { allowWarnings } from '../../../support/assertions/warnings.js';
 
 allowWarnings('ErasureIncomplete');
 
-const UNDOABLE = { canUndo: () => true };
+const UNDOABLE = { allow: true, canUndo: () => true } as const;
 
 /** A payment changes one account, and in the mended release a second one, too. */
 function release(isMended: boolean) {

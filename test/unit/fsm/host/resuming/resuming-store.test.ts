@@ -20,13 +20,14 @@ it('continues streams that were reading old batches from a folder when it was op
       log: fileLog({ dir }),
       keep: { batches: 2 },
       retain: 'all',
+      environment: 'test',
       onError: (error) => errors.push(error),
     });
     return { store, retiring, generation: { store, retired: retiring.signal } as unknown as Generation };
   };
   const first = await open();
   await Promise.all(Array.from({ length: 30 }, (_, id) => first.store.transact((tx) => tx.tasks.insert({ id }))));
-  await eventually(() => expect(first.store.floor).toBeGreaterThan(20));
+  await eventually(() => expect(first.store.stats().log.batches).toBe(2));
   const stores = new StoreSwitch(first.generation);
   const store = resumingStore(stores, {}) as unknown as CheckableStore<typeof tables>;
 
