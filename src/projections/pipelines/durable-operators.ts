@@ -40,10 +40,12 @@ export function durableOperators(run: DurableRun): DurableOperators {
     scan<A, S>(name: string, accumulator: Accumulator<S, A>, ...rest: [seed: S, options?: DurableOptions<A>]) {
       const [seed, options] = rest;
       const { per } = checked(name, options, ['per']);
-      if (run.rules.version === 0) return step(name, sortedScanStep(accumulator, seed), per);
       const refuseScan = (problem: string): never => refuse(run, name, problem);
-      if ((rest as unknown[]).length === 0) refuseScan('needs a seed, as its third argument');
-      return step(name, scanStep(accumulator, seed, refuseScan), per);
+      if (run.rules.version >= 1 && (rest as unknown[]).length === 0) refuseScan('needs a seed, as its third argument');
+      const [sorted, ordered] = [sortedScanStep(accumulator, seed), scanStep(accumulator, seed, refuseScan)];
+      // A machine can switch its rules while a subscription lasts.
+      const next: typeof ordered = (state, input) => (run.rules.version === 0 ? sorted : ordered)(state, input);
+      return step(name, next, per);
     },
 
     pairwise: <A>(name: string, options?: DurableOptions<A>) =>

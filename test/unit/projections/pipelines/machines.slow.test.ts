@@ -1,6 +1,6 @@
 // Nodes have different second subscriptions, so hidden state must change the outcome of no entry.
 import { commandOn } from 'memoir/commands';
-import { pipeline } from 'memoir/folds';
+import { pipeline, put } from 'memoir/folds';
 import { createFsm } from 'memoir/fsm';
 import * as rx from 'rxjs';
 import { describe, expect, it } from 'vitest';
@@ -76,6 +76,28 @@ describe.each(['development', 'production'] as const)('a machine in %s', (mode) 
     expect(errorOf(() => sumOf(running.store.now()))).toMatchObject(refused);
     expect(errors).toMatchObject([{ reason: 'HiddenState', offset: 2 }]);
   });
+});
+
+it('finds no hidden state in a `durable.scan` that runs through the switch of the rules', () => {
+  const totals = pipeline({
+    name: 'totals',
+    events,
+    tables,
+    durable: true,
+    pipe: (input) =>
+      input.events.pipe(
+        rx.map(({ data }) => JSON.stringify(data)),
+        input.durable.scan('seen', (seen, text) => ({ ...seen, [text]: true }), {}),
+        rx.map((seen) => put(input.saved.totals, { user: 'ada', sum: Object.keys(seen).length })),
+      ),
+  });
+  using machine = createFsm({ tables: { users }, events, projections: [totals], commands: { pay: commands.pay } });
+  const apply = (data: Uint8Array) => machine.apply({ index: machine.appliedIndex + 1, term: 1, data });
+  apply(machine.encode('pay', 9).with(0, 1)); // in the format of 0.12
+  apply(machine.encode('pay', 8));
+  for (const data of machine.setupEntries({ upgrade: true })) apply(data);
+  for (const sum of [7, 7]) apply(machine.encode('pay', sum));
+  expect(sumOf(machine.store.now())).toBe(3);
 });
 
 it('the nodes of a cluster accept every command, and refuse reads until a release corrects the pipeline', async () => {
