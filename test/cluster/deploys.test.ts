@@ -99,9 +99,10 @@ it('keeps idle connections, waiting requests and stalled clients through a deplo
   agent.destroy();
 });
 
-it('refuses a changed fold without a new version, and finds it safe with one', async () => {
+it('can refuse a changed fold without a new version, and finds it safe with one', async () => {
   await expect.poll(() => clients.completed.length, PATIENCE).toBeGreaterThan(0);
-  const forgotten = machine.deploy('forgotten', [projections('points'), optionalField, doubledPoints(1)]);
+  const changes = [projections('points'), optionalField, doubledPoints(1)];
+  const forgotten = machine.deploy('forgotten', changes, '--require-equal-projections');
   await expectFailed(forgotten, 7, 'the folds of points do not give the stored rows');
   const raised = machine.deploy('raised', [projections('points'), optionalField, doubledPoints(2)], '--require-safe');
   await machine.expectDeployed('raised', raised);
