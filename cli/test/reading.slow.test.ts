@@ -143,7 +143,7 @@ describe('a folder of an earlier release', () => {
       const dir = golden(`${release}/${name}`);
       const rows = valuesIn(await memoir('rows', dir, 'orders', '--json'));
       expect(rows.length).toBeGreaterThan(0);
-      const [oldest] = valuesIn(await memoir('log', dir, '--json'));
+      const [oldest] = valuesIn(await memoir('log', dir, '--last', '1000000', '--json'));
       expect((await memoir('history', dir, 'parts', 'ü', '2', '--from', String(oldest!['offset']))).code).toBe(0);
     }
   });

@@ -36,20 +36,26 @@ it('names the batches that the log no longer has, and succeeds', async () => {
     const ended = await memoir(...args, '--json');
     expect([ended.code, ended.err, valuesIn(ended)]).toMatchObject([0, line, [{ skipped }]]);
   }
-  for (const args of [
-    ['log', dir],
-    ['log', dir, '--last', '3'],
-  ])
-    expect(await memoir(...args)).toMatchObject({ code: 0, err: line });
+  expect(await memoir('log', dir, '--last', '3')).toMatchObject({ code: 0, err: line });
   expect((await memoir('log', dir, '--last', '2')).err).toBe('');
-  expect((await memoir('log', dir, '--from', '2')).code).not.toBe(0);
 });
 
-it('refuses the history of a row without its first batches, unless --from leaves them out', async () => {
-  const history = ['history', await shortened(), 'stock', 'paris', '17'];
-  for (const more of [[], ['--from', '3']])
-    expect(await memoir(...history, ...more)).toMatchObject({ code: 2, err: expect.stringContaining('--from 4') });
-  expect(await memoir(...history, '--from', '4')).toMatchObject({ code: 0 });
+it.each([['history', 'stock', 'paris', '17'], ['log'], ['log', '--format', 'debezium']])(
+  'refuses %s without the first batches, unless --from leaves them out',
+  async (command, ...args) => {
+    const read = [command, await shortened(), ...args];
+    const refusal = { code: 2, out: '', err: expect.stringContaining('--from 4') };
+    for (const more of [[], ['--from', '3'], ['--from', '2001-01-01']])
+      expect(await memoir(...read, ...more)).toMatchObject(refusal);
+    expect(await memoir(...read, '--from', '4')).toMatchObject({ code: 0, err: '' });
+  },
+);
+
+it('refuses a series without the first batches, unless --from leaves them out', async () => {
+  const series = ['sql', await shortened(), 'select count(*) from stock', '--every', '1d'];
+  expect(await memoir(...series)).toMatchObject({ code: 2, out: '', err: expect.stringContaining('--from 4') });
+  expect((await memoir(...series, '--from', '2001-01-01')).code).not.toBe(0);
+  expect((await memoir(...series, '--from', '4')).code).toBe(0);
 });
 
 it('counts the stores whose first batches a plan could not try', async () => {

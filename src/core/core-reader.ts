@@ -16,9 +16,9 @@ import { tableSizes } from '../engine/views/table-reader.js';
 import type { View } from '../engine/views/view-types.js';
 import type { ViewFacade } from '../engine/views/view.js';
 import { findBatch } from '../txn/metadata/find-batch.js';
-import { readDiff, readRowHistory } from './past-reads.js';
+import { changesIn, readDiff, readRowHistory, tablesOfDiff } from './past-reads.js';
 import type { StoreParts } from './store-parts.js';
-import type { CoreReadableStore, HistoryRange, RowChange } from './store-types.js';
+import type { DiffOptions, CoreReadableStore, HistoryRange, RowChange } from './store-types.js';
 
 /**
  * The methods that every store has. Each checks its arguments and calls the part that does the work. The parts do not
@@ -70,12 +70,16 @@ export abstract class CoreReader<S extends Tables, E extends Events> implements 
     return bodyReads.seesPending() ? bodyReads.read(untyped) : views.read(untyped);
   }
 
-  diff(from: Bound, to: Bound): readonly Change<S>[] {
+  diff(from: Bound, to: Bound, options: DiffOptions = {}): readonly Change<S>[] {
     this.#parts.liveQueries.refuseUntrackedRead();
+    checkOptions('diff', options, ['tables']);
+    const tables = tablesOfDiff(this.#parts, options);
     const { bodyReads } = this.#parts;
     for (const end of [from, to]) bodyReads.noteCall('diff', end);
-    const committed = (first: Bound, last: Bound) => runStepsNow(readDiff(this.#parts, first, last, SYNC));
-    const changes = bodyReads.seesPending() ? bodyReads.diff(from, to, committed) : committed(from, to);
+    const committed = (first: Bound, last: Bound) => runStepsNow(readDiff(this.#parts, first, last, tables, SYNC));
+    const changes = bodyReads.seesPending()
+      ? changesIn(tables, bodyReads.diff(from, to, committed))
+      : committed(from, to);
     return changes as readonly Change<S>[];
   }
 

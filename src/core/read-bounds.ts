@@ -23,14 +23,20 @@ interface StartParts extends Pick<Parts, 'retained'> {
   readonly transactions: { readonly isRunning: boolean };
 }
 
+/** True inside a command under the rules of version 0, where an incomplete history is returned instead of refused. */
+export function allowsIncomplete({ settings, transactions }: Omit<StartParts, 'retained'>): boolean {
+  return settings.rules.version < 1 && transactions.isRunning;
+}
+
 /** The first batch of a read without `from`. @throws `OffsetCompacted` unless the whole log can be read */
 export function defaultStart(
-  { retained, settings, transactions }: StartParts,
+  parts: StartParts,
   method: 'history' | 'steps' | 'firstWhere' | 'timeline',
   pacer: Pacer,
 ): number {
+  const { retained } = parts;
   const floor = retained.floorFor(pacer);
-  if (floor === 1 || (settings.rules.version < 1 && transactions.isRunning)) return floor;
+  if (floor === 1 || allowsIncomplete(parts)) return floor;
   const error = compactedError(retained, 1, floor);
   if (error.reason === 'AsyncReadNeeded') throw error;
   // `firstWhere` begins with a state, which is the one before the oldest batch.

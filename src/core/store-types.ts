@@ -21,9 +21,15 @@ export interface RowChange<R> {
   readonly after: R | undefined;
 }
 
+/** Options of `diff` and `diffAsync`. */
+export interface DiffOptions<N extends string = string> {
+  /** The tables to compare. Default: all, with those of projections. */
+  readonly tables?: readonly N[];
+}
+
 /** The batches in which `history` looks for changes. */
 export interface HistoryRange<Time = never> {
-  /** The first batch; for a Date, the first at or after it. Default: `floor`; for `historyAsync`, `retainedFrom`. */
+  /** The first batch; for a Date, the first at or after it. Default: 1. */
   readonly from?: number | Time | Position;
   /** The last batch, inclusive; for a Date, the last at or before it. Default: the head. */
   readonly to?: number | Time | Position;
@@ -98,9 +104,14 @@ export interface CoreReadableStore<S extends Tables, E extends Events = NoEvents
    * Returns the net change of each row between the states at two offsets or times. `from` may be later than `to`.
    *
    * @throws `OffsetCompacted`, `OffsetInFuture`, `LineageChanged`, `OffsetInvalid`; `HistoryFull` if the result does
-   *   not fit into the heap
+   *   not fit into the heap; `ProjectionStale` if a projection's table is not known in both states: leave it out of
+   *   `tables`
    */
-  diff(from: number | Time | Position, to: number | Time | Position): readonly Change<S>[];
+  diff(
+    from: number | Time | Position,
+    to: number | Time | Position,
+    options?: DiffOptions<keyof S & string>,
+  ): readonly Change<S>[];
   /**
    * Returns the changes of one row, oldest first, each with its batch's time and metadata. For changes older than the
    * row versions in memory, a `fileLog` uses its index; other stores read every older batch.

@@ -40,5 +40,12 @@ export type { Expectation, QueryExpectation } from '../txn/expectation.js';
 export type { Appended, DryRun, Repeated, Transaction, TransactOptions, Unchanged } from '../txn/transaction-types.js';
 export { createStore, type CoreStoreOptions } from '../core/core-store.js';
 export type { Strict } from '../core/store-options.js';
-export type { CoreReadableStore, CoreStore, HistoryRange, RowChange, ViewOf } from '../core/store-types.js';
+export type {
+  CoreReadableStore,
+  CoreStore,
+  DiffOptions,
+  HistoryRange,
+  RowChange,
+  ViewOf,
+} from '../core/store-types.js';
 export type { FollowOptions, StreamOptions, WithMarkers } from '../core/stream-options.js';

@@ -43,7 +43,7 @@ export interface Rebuilding {
    * `ProjectionStale`.
    *
    * If a projection's options or inputs change, and any rebuild changes a row, its history begins at that rebuild:
-   * `history` throws `ProjectionStale` for an earlier range, and `diff` warns with `HistoryIncomplete`.
+   * `history` and `diff` throw `ProjectionStale` for an earlier range.
    *
    * @param projection the new version: the same name and tables, with different folds and a different `version`
    * @returns a report of the rows that differ

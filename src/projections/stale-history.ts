@@ -5,6 +5,7 @@ import type { ProjectionParts } from './projections-feature.js';
 import type { OffsetRange } from '../log/history/archive.js';
 import type { Steps } from '../platform/async/steps.js';
 import type { Pacer } from '../platform/scheduling/pacer.js';
+import type { DiffQuery } from '../engine/history/past-source.js';
 import type { AnyRowChange } from '../engine/history/row-history.js';
 
 /**
@@ -35,23 +36,47 @@ export function* refuseStaleHistory(
   throw new MemoirError('ProjectionStale', message, { table, projection, ...(stale && { offset: stale.offset! }) });
 }
 
-/** Only warns if a projection has no rows at either end of a diff, because the diff is right for the other tables. */
-export function* warnOfStaleDiff(parts: ProjectionParts, from: number, to: number, pacer: Pacer): Steps<void> {
-  if (from === to || parts.settings.projectionPast === 'recomputed') return;
-  for (const { name, tables } of parts.settings.projections) {
-    for (const table of tables.keys()) {
-      const states = new StaleStates(parts, name, table, pacer);
-      const stale = (yield* states.firstRefusal([from, to])) ?? (yield* states.discontinuity(from, to));
-      if (stale === undefined) continue;
-      const text = `\`diff\` may lack changes of ${show(table)}, or show outdated rows: ${stale.message}`;
-      parts.settings.warn('HistoryIncomplete', { path: 'diff', table, projection: name }, () => text);
-      break;
+/**
+ * Refuses a diff of a projection's table that was stale, had no rows, or lacks erased ones in one of the two states.
+ *
+ * @throws `ProjectionStale`
+ */
+export function* refuseStaleDiff(parts: ProjectionParts, { from, to, tables }: DiffQuery, pacer: Pacer): Steps<void> {
+  const { settings, projectionPast } = parts;
+  // A recomputed past has no such states.
+  if (from === to || settings.projectionPast === 'recomputed') return;
+  for (const { name: projection, tables: own } of settings.projections) {
+    for (const table of own.keys()) {
+      if (tables?.has(table) === false) continue;
+      const offset = [from, to].find((end) => projectionPast.incomplete.has(projection, end));
+      if (offset !== undefined) {
+        const message = `an erasure has removed versions of its rows at offset ${offset}`;
+        throw incompleteDiffError(table, projection, { message, offset });
+      }
+      const states = new StaleStates(parts, projection, table, pacer);
+      const doubt = (yield* states.firstRefusal([from, to])) ?? (yield* states.discontinuity(from, to));
+      if (doubt !== undefined) throw incompleteDiffError(table, projection, doubt);
     }
   }
 }
 
+export function incompleteDiffError(
+  table: string,
+  projection: string,
+  { message, code = 'ProjectionStale', reason, offset }: Pick<MemoirError, 'message'> & Partial<MemoirError>,
+): MemoirError {
+  const text = `the diff of ${show(table)} is incomplete, so pass \`{ tables }\` without it, or compare later states`;
+  const fields = {
+    table,
+    projection,
+    ...(reason !== undefined && { reason }),
+    ...(offset !== undefined && { offset }),
+  };
+  return new MemoirError(code, `${text}: ${message}`, fields);
+}
+
 /** The states in which a release has left a projection's table out of date, each with the error that a view throws. */
-class StaleStates {
+export class StaleStates {
   constructor(
     readonly parts: ProjectionParts,
     readonly projection: string,

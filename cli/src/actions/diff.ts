@@ -75,8 +75,7 @@ async function recomputedDifferences(
   to: number,
 ): Promise<readonly AnyChange[]> {
   if (tables.length === 0) return [];
-  const changes = await source.reading((store) => store.diffAsync(from, to), tables);
-  return (changes as readonly AnyChange[]).filter(({ table }) => tables.includes(table));
+  return (await source.reading((store) => store.diffAsync(from, to, { tables }), tables)) as readonly AnyChange[];
 }
 
 /** The net changes of the tables that are not recomputed, from one state to another, which may be older. */

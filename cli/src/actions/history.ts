@@ -23,7 +23,7 @@ export async function runHistory(
   const key = table.bare ? tuple[0] : tuple;
   const json = new ChangeJson(source.schema);
   const lines = new LineWriter(terminal);
-  const from = Math.max(1, await source.offsetFrom(options.from ?? '1'));
+  const from = Math.max(1, await source.offsetFrom(options.from));
   const history = await source.history(name, key, from);
   // A program that reads the text may depend on its columns.
   const shownMeta = terminal.columns === undefined ? ['actor'] : ['actor', 'command'];

@@ -28,8 +28,7 @@ export async function runLog(terminal: Terminal, data: string, options: Options)
   const linesOf = formatter(terminal, source, options);
   const lines = new LineWriter(terminal);
   const { follow = false } = options;
-  if (beginsBeforeLog(source, options)) warnOfSkipped(terminal, skippedBefore(source.summary.floor));
-  for await (const { batch, changes } of selected(source, options, await firstOffset(source, options))) {
+  for await (const { batch, changes } of selected(source, options, await firstOffset(terminal, source, options))) {
     for (const line of linesOf(batch, changes)) await lines.line(line);
     if (follow) await lines.end();
   }
@@ -48,16 +47,12 @@ function formatter(
   return (batch, changes) => [JSON.stringify(values.batch(batch, changes))];
 }
 
-/** A `--from` before the oldest batch is refused. */
-function beginsBeforeLog({ summary }: Source, { from, last }: Options): boolean {
-  return last === undefined ? from === undefined : summary.head - last + 1 < summary.floor;
-}
-
-async function firstOffset(source: Source, { from, last }: Options): Promise<number> {
+/** `--last` asks for at most so many batches, so it is not refused if the log has fewer. */
+async function firstOffset(terminal: Terminal, source: Source, { from, last }: Options): Promise<number> {
+  if (last === undefined) return await source.offsetFrom(from);
   const { floor, head } = source.summary;
-  if (last !== undefined) return Math.max(floor, head - last + 1);
-  if (from === undefined) return floor;
-  return await source.offsetFrom(from);
+  if (head - last + 1 < floor) warnOfSkipped(terminal, skippedBefore(floor));
+  return Math.max(floor, head - last + 1);
 }
 
 /** The batches to print, each with the changes to print. */

@@ -1,9 +1,8 @@
 import { Readable } from 'node:stream';
 
 import { timeline, type FollowingStore, type Tables, type TimelineOptions, type TimelinePoint } from 'memoir';
-import { skippedBefore } from 'memoir/internal';
 
-import { parseTime, type Source } from '../data/source.js';
+import { deletedFailure, parseTime, type Source } from '../data/source.js';
 import { isStaleError } from '../data/stale-tables.js';
 import { EXIT, Failure } from '../failure.js';
 import { warnOfSkipped } from '../output/log-facts.js';
@@ -49,8 +48,8 @@ export async function printSeries(
   await source.findGaps(prepared.tables, first, Infinity);
   const query = (view: object) => orRefusal(() => [...prepared.rows(view, maxSteps)]);
   await source.reading(async (store) => {
-    if (from === undefined) warnOfSkipped(terminal, skippedBefore(store.retainedFrom));
     const start = given ?? Math.min(store.retainedFrom, store.head);
+    if (given === undefined && store.retainedFrom > 1) throw deletedFailure(store.retainedFrom, Number(start));
     const points = pointsOf(store, query, { from: start, to: end, every, ...(timeZone !== undefined && { timeZone }) });
     const shown = upToDate(terminal, source, prepared.tables, points);
     if (json === true) await printJson(terminal, prepared, shown);

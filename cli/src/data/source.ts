@@ -140,14 +140,9 @@ export class Source {
     });
   }
 
-  /** All changes of a row from a batch on, oldest first. It fails unless the log has them all. */
+  /** All changes of a row from a retained batch on, oldest first. It fails unless the log has them all. */
   async history(table: string, key: unknown, from: number): Promise<readonly RowChange<Row>[]> {
-    const { floor, head } = this.summary;
-    if (from < floor)
-      throw new Failure(
-        EXIT.usage,
-        `the log has deleted the batches before ${floor}: for the rest, add --from ${floor}`,
-      );
+    const { head } = this.summary;
     // With definitions, the store refuses a gap itself.
     if (!this.#owners.has(table)) {
       await this.findGaps([table], from, head);
@@ -158,9 +153,14 @@ export class Source {
     return (await this.reading(read, [table])) as readonly RowChange<Row>[];
   }
 
-  /** The first batch of a range that begins at an offset or a time. */
-  async offsetFrom(point: string): Promise<number> {
-    return /^\d+$/.test(point) ? Number(point) : (await this.offsetAt(point)) + 1;
+  /** The first batch of a range that begins at an offset or a time; by default, 1. It fails unless the log has it. */
+  async offsetFrom(point = '1'): Promise<number> {
+    const { floor } = this.summary;
+    const isOffset = /^\d+$/.test(point);
+    const from = isOffset ? Number(point) : (await this.offsetAt(point)) + 1;
+    // If the oldest batch is later than a time, deleted ones may have been, too.
+    if (floor > 1 && (isOffset ? from < floor : from <= floor)) throw deletedFailure(floor);
+    return from;
   }
 
   /**
@@ -319,6 +319,11 @@ export class Source {
     const { bytes } = new ReadProgress(this.#terminal, `reading ${this.stored.label}`, this.summary.bytes);
     return this.stored.toRead(this.#library, hasProgress ? bytes : undefined);
   }
+}
+
+/** @param first where the rest begins */
+export function deletedFailure(floor: number, first = floor): Failure {
+  return new Failure(EXIT.usage, `the log has deleted the batches before ${floor}: for the rest, add --from ${first}`);
 }
 
 type TableCheck = NonNullable<ReadRestrictions['checkTable']>;

@@ -19,7 +19,7 @@ export function sqlCommand(terminal: Terminal): Command {
         .argParser(parseInterval)
         .conflicts('at'),
     )
-    .option('--from <offset|time>', 'with --every: where the series begins (default: the oldest batch)')
+    .option('--from <offset|time>', 'with --every: where the series begins (default: the first batch)')
     .option('--to <offset|time>', 'with --every: where it ends (default: now)')
     .option('--time-zone <zone>', 'with --every: the zone of the intervals, --from and --to (default: UTC)', parseZone)
     .addOption(countOption('--max-steps <steps>', 'the limit of work, about one step for each row that is read'))

@@ -8,7 +8,15 @@ import type { PinnedState } from '../views/view.js';
 import type { AnyRowChange, RowRef } from './row-history.js';
 
 export interface HistoryQuery extends OffsetRange {
+  /** True if the caller has specified the start of the range. Only the rules of version 0 depend on it. */
+  readonly isExplicit: boolean;
   readonly limit: ResultLimit | undefined;
+}
+
+/** The offsets of two states. `from` may be the later one. */
+export interface DiffQuery extends OffsetRange {
+  /** Undefined for all tables. The result may have wrong changes of the others, which the caller must remove. */
+  readonly tables: ReadonlySet<string> | undefined;
 }
 
 /** How a store reads its past: `memoryPast` in `memoir/core`, which omits the optional methods, else `FullPast`. */
@@ -20,7 +28,7 @@ export interface PastSource extends StreamPast {
   /** Creates a new view's `checkTable`, which throws if a table is not up to date at an offset. */
   tableCheck?(): (table: string, offset: number) => void;
   history(row: RowRef, query: HistoryQuery, pacer: Pacer): Steps<readonly AnyRowChange[]>;
-  diff(from: number, to: number, pacer: Pacer): Steps<readonly AnyChange[]>;
+  diff(query: DiffQuery, pacer: Pacer): Steps<readonly AnyChange[]>;
   resultLimit?(kind: 'history' | 'diff'): ResultLimit;
   /** Drops what was derived from history that has been removed between transactions. */
   trim?(): void;

@@ -97,8 +97,8 @@ export interface ErasureReceipt {
    * What the `refolded` projections lose of their recorded past. A row version goes if it differs from today's fold of
    * the erased log, since it may hold erased data. After a fold has changed, that includes other people's rows.
    *
-   * It does not affect `isComplete`. Reading such a state as recorded throws `ProjectionStale`, `history` and `diff`
-   * warn of the gap, and change streams have a deletion where it begins.
+   * It does not affect `isComplete`. Reading such a state as recorded throws `ProjectionStale`, also in `history` and
+   * `diff`. Change streams have a deletion where the gap begins.
    */
   readonly lostHistory: readonly {
     readonly projection: string;

@@ -1,12 +1,13 @@
-import type { HistoryQuery, PastSource } from '../../engine/history/past-source.js';
+import { allowsIncomplete } from '../../core/read-bounds.js';
+import type { DiffQuery, HistoryQuery, PastSource } from '../../engine/history/past-source.js';
 import { historyOf, type RowRef } from '../../engine/history/row-history.js';
 import type { AnyBatch } from '../../log/batch.js';
 import { ResultLimit } from '../../log/history/result-limit.js';
 import type { Steps } from '../../platform/async/steps.js';
 import type { Pacer } from '../../platform/scheduling/pacer.js';
 import type { CheckTable } from '../../projections/past/refusals.js';
-import { diffWithoutRemovals } from '../../projections/past/removed-versions.js';
-import { refuseStaleHistory, warnOfStaleDiff } from '../../projections/stale-history.js';
+import { certainDiff, certainHistory } from '../../projections/past/earlier-reads.js';
+import { refuseStaleDiff, refuseStaleHistory } from '../../projections/stale-history.js';
 import { checkSingleRow, migratedDiff } from './migrated-changes.js';
 import type { PastStateParts } from './past-states-feature.js';
 import { recomputedHistory } from './recomputed/recomputed-changes.js';
@@ -55,15 +56,17 @@ export class FullPast implements PastSource {
     return changes;
   }
 
-  *diff(from: number, to: number, pacer: Pacer) {
+  *diff(query: DiffQuery, pacer: Pacer) {
     const parts = this.#parts();
-    yield* warnOfStaleDiff(parts, from, to, pacer);
-    const changes = diffWithoutRemovals(parts, [from, to], yield* migratedDiff(parts, from, to, pacer));
+    const { from, to, tables = parts.engine.tables } = query;
+    const isLenient = allowsIncomplete(parts);
+    if (!isLenient) yield* refuseStaleDiff(parts, query, pacer);
+    const changes = yield* migratedDiff(parts, query, pacer);
     const warn = this.#warnOfSplit;
     // Also a table without changes, since a change of only the moved fields is missing.
     if (warn !== undefined && from !== to)
-      for (const table of parts.engine.tables.keys()) for (const end of [from, to]) warn(table, end);
-    return changes;
+      for (const table of tables.keys()) for (const end of [from, to]) warn(table, end);
+    return isLenient ? certainDiff(parts, [from, to], changes) : changes;
   }
 
   resultLimit(kind: 'history' | 'diff'): ResultLimit {
@@ -93,6 +96,7 @@ function* pastHistory(parts: PastStateParts, row: RowRef, query: HistoryQuery, p
   const range = { ...query, from: Math.max(from, boundary + 1) };
   const changes = yield* historyOf(parts, row, range, pacer);
   yield* checkSingleRow(parts, row, range.from, changes, pacer);
+  if (allowsIncomplete(parts)) return older.concat(yield* certainHistory(parts, row.table.name, range, changes, pacer));
   yield* refuseStaleHistory(parts, row.table.name, range, changes, pacer);
   return older.concat(changes);
 }

@@ -1,5 +1,7 @@
 import type { Row } from '../../codecs/definitions/index-definition.js';
 import { sizeOf } from '../../codecs/values/plain-data.js';
+import { changesIn } from '../../core/past-reads.js';
+import type { DiffQuery } from '../../engine/history/past-source.js';
 import { PartialState } from './partial/partial-state.js';
 import { mayShareKeys, PastChanges, reverted, rowsAfter, sharedKeyError } from './partial/shared-keys.js';
 import type { PastStateParts } from './past-states-feature.js';
@@ -37,16 +39,12 @@ export function* checkSingleRow(
  *
  * @throws `SchemaIncompatible` if rows share a key at `from` or `to`
  */
-export function* migratedDiff(
-  parts: PastStateParts,
-  from: number,
-  to: number,
-  pacer: Pacer,
-): Steps<readonly AnyChange[]> {
-  if (from > to) return reverted(yield* migratedDiff(parts, to, from, pacer));
-  const batches = new RecomputedBatches(parts, from, pacer);
+export function* migratedDiff(parts: PastStateParts, query: DiffQuery, pacer: Pacer): Steps<readonly AnyChange[]> {
+  const { from, to } = query;
+  if (from > to) return reverted(yield* migratedDiff(parts, { ...query, from: to, to: from }, pacer));
+  const batches = new RecomputedBatches(parts, query, pacer);
   try {
-    return batches.withoutRefused(yield* netChanges(parts, batches, { from, to }, pacer));
+    return batches.withoutRefused(yield* netChanges(parts, batches, query, pacer));
   } finally {
     batches.close();
   }
@@ -55,19 +53,20 @@ export function* migratedDiff(
 function* netChanges(
   parts: PastStateParts,
   batches: BatchReader,
-  { from, to }: OffsetRange,
+  { from, to, tables }: DiffQuery,
   pacer: Pacer,
 ): Steps<readonly AnyChange[]> {
   const { engine, projectionPast } = parts;
   const ambiguous = new Set<string>();
-  for (const table of engine.tables.values())
-    if (!projectionPast.boundaries.has(table.name) && (yield* isAmbiguous(parts, table, from + 1, pacer)))
-      ambiguous.add(table.name);
+  for (const table of engine.tables.values()) {
+    if (tables?.has(table.name) === false || projectionPast.boundaries.has(table.name)) continue;
+    if (yield* isAmbiguous(parts, table, from + 1, pacer)) ambiguous.add(table.name);
+  }
   const net = new NetChanges();
   const migrated = new PastChanges(engine);
   const limit = new ResultLimit('diff');
   for (let offset = from + 1; offset <= to; offset++) {
-    const { changes } = yield* batches.at(offset);
+    const changes = changesIn(tables, (yield* batches.at(offset)).changes);
     net.add(changes);
     limit.merge(changes, net.byRow);
     if (ambiguous.size === 0) continue;

@@ -4,7 +4,7 @@ import type { Batch, Change } from '../../log/batch.js';
 import type { Position } from '../../log/position.js';
 import type { Abort } from '../../platform/async/abort.js';
 import type { View } from '../../engine/views/view-types.js';
-import type { HistoryRange, RowChange } from '../../core/store-types.js';
+import type { DiffOptions, HistoryRange, RowChange } from '../../core/store-types.js';
 
 /** The batches to step through. If `from` is after `to`, they come newest first. */
 export interface StepsRange<Time = never> {
@@ -56,7 +56,7 @@ export interface PastMethods<S extends Tables, E extends Events, Time = never> {
   diffAsync(
     from: number | Time | Position,
     to: number | Time | Position,
-    options?: ReadOptions,
+    options?: DiffOptions<keyof S & string> & ReadOptions,
   ): Promise<readonly Change<S>[]>;
   /**
    * Iterates over batches, each with a view of the state after it: `for (const { batch, view } of store.steps())`. The

@@ -1,9 +1,7 @@
 // Where an erasure has removed versions of a projection's rows, the log has no rows, so its changes look like deletions
-// and inserts. Row histories are refused there. Diffs leave out the changes that never happened, and warn.
-// See ADR 112.
+// and inserts. Row histories are refused there. See ADR 112.
 
 import type { AnyRowChange } from '../../engine/history/row-history.js';
-import type { AnyChange } from '../../log/batch.js';
 import type { OffsetRange } from '../../log/history/archive.js';
 import { MemoirError, show } from '../../platform/errors.js';
 import type { ProjectionParts } from '../projections-feature.js';
@@ -35,26 +33,4 @@ export function refuseRemovedHistory(
     `the history of ${show(table)} is incomplete in this range, because an erasure has removed versions of its rows: ` +
     'pass `{ from: store.lastErasure + 1 }`';
   throw new MemoirError('ProjectionStale', message, { table, ...(projection !== undefined && { projection }) });
-}
-
-/** Leaves out the rows that an incomplete end of a diff lacks, since they may have existed there. */
-export function diffWithoutRemovals(
-  parts: ProjectionParts,
-  ends: readonly [from: number, to: number],
-  changes: readonly AnyChange[],
-): readonly AnyChange[] {
-  // A recomputed past has no incomplete states.
-  if (ends[0] === ends[1] || parts.settings.projectionPast === 'recomputed') return changes;
-  let certain = changes;
-  for (const { name, tables } of parts.settings.projections) {
-    const [atStart, atEnd] = ends.map((offset) => parts.projectionPast.incomplete.has(name, offset));
-    if (!atStart && !atEnd) continue;
-    const isDoubtful = { insert: atStart, update: false, delete: atEnd };
-    certain = certain.filter(({ table, kind }) => !(tables.has(table) && isDoubtful[kind]));
-    for (const table of tables.keys()) {
-      const text = `\`diff\` may lack changes of ${show(table)}, because an erasure has removed versions of its rows`;
-      parts.settings.warn('HistoryIncomplete', { path: 'diff', table, projection: name }, () => text);
-    }
-  }
-  return certain;
 }

@@ -1,6 +1,6 @@
-import type { MemoirError } from '../../../src/entries/index.js';
+import type { DiffOptions } from '../../../src/entries/index.js';
 import { feature } from '../harness/feature.js';
-import { expectMatch } from '../harness/match.js';
+import { expectMatch, expectTrue } from '../harness/match.js';
 import { difference } from '../harness/model.js';
 import { attempt, attemptAsync, until } from '../harness/outcome.js';
 import { step } from '../harness/part.js';
@@ -18,7 +18,8 @@ function pastOf(store: Store, isAsync: boolean, oldestRetained: number) {
     isFirst: !isAsync || oldest === store.retainedFrom,
     asOf: (offset: number) => (isAsync ? store.asOfAsync(offset) : store.asOf(offset)),
     steps: () => (isAsync ? store.stepsAsync(range) : store.steps(range)),
-    diff: (from: number, to: number) => (isAsync ? store.diffAsync(from, to) : store.diff(from, to)),
+    diff: (from: number, to: number, options: DiffOptions) =>
+      isAsync ? store.diffAsync(from, to, options) : store.diff(from, to, options),
     history: (table: string, key: string) =>
       isAsync ? store.historyAsync(table, key, range) : store.history(table, key, range),
   };
@@ -26,11 +27,13 @@ function pastOf(store: Store, isAsync: boolean, oldestRetained: number) {
 
 type Past = ReturnType<typeof pastOf>;
 
-/** The warning that a diff begins or ends in a state from before a projection was redefined, or erased from. */
-export function isStaleDiff({ redefinitions, model }: World, error: unknown): boolean {
-  const { reason, path, projection } = error as MemoirError;
-  const mayBeStale = redefinitions > 0 || model.entries.some(({ erased }) => erased !== undefined);
-  return mayBeStale && reason === 'HistoryIncomplete' && path === 'diff' && projection !== undefined;
+/** A diff of all tables. If it begins or ends before a projection was redefined, or erased from, one without those. */
+export async function readDiff<A>(world: World, diff: (options: DiffOptions) => A): Promise<Awaited<A>> {
+  const outcome = await attemptAsync(() => diff({}));
+  if (outcome.code === undefined) return outcome.value;
+  const mayBeStale = world.redefinitions > 0 || world.model.entries.some(({ erased }) => erased !== undefined);
+  expectTrue('a diff fails', mayBeStale && outcome.code === 'ProjectionStale', outcome);
+  return await diff({ tables: Object.keys(world.tables) });
 }
 
 export const history = feature({
@@ -63,7 +66,8 @@ export const history = feature({
       },
       async diff({ oldest, diff }: Past): Promise<void> {
         for (const from of offsetsFrom(oldest - 1)) {
-          const found = transactions.ofTables(world.share(await diff(from, model.head)));
+          const changes = await readDiff(world, (options) => diff(from, model.head, options));
+          const found = transactions.ofTables(world.share(changes));
           expectMatch('a diff', found, difference(model.stateAt(from), model.last.state));
         }
       },
@@ -102,7 +106,6 @@ export const history = feature({
           run: read,
         }),
       },
-      expectsError: (error) => isStaleDiff(world, error),
       async finish() {
         for (const method of ['steps', 'history'] as const) await read({ method, isAsync: false });
       },

@@ -7,7 +7,7 @@ import { step } from '../harness/part.js';
 import type { Store } from '../harness/store-types.js';
 import { MINUTE } from '../harness/world.js';
 import { drawScript } from './rows.js';
-import { isStaleDiff } from './history.js';
+import { readDiff } from './history.js';
 
 /** A store with one of these may refuse `at`, since it is not opened for an import. */
 const WRITING_BY_THEMSELVES = [
@@ -35,7 +35,8 @@ export const imports = feature({
       const stepped = [];
       for await (const { batch } of store.stepsAsync({ from, to })) stepped.push(batch.offset);
       expectMatch('the steps between two Dates', stepped, offsets);
-      const found = transactions.ofTables(world.share(await store.diffAsync(from, to)));
+      const changes = await readDiff(world, (options) => store.diffAsync(from, to, options));
+      const found = transactions.ofTables(world.share(changes));
       expectMatch('a diff of two Dates', found, difference(model.stateAt(until(early)), model.stateAt(until(late))));
       if (offsets.length === 0) return;
       const follower = store.follow({ from, erasures: 'handled' });
@@ -45,7 +46,6 @@ export const imports = feature({
     }
 
     return {
-      expectsError: (error) => isStaleDiff(world, error),
       steps: {
         'write at a time': step({
           weight: 2,

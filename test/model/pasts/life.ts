@@ -24,7 +24,7 @@ import {
   type Release,
 } from './releases.js';
 
-const EXPECTED_WARNINGS: readonly unknown[] = ['HistoryIncomplete', 'ProjectionNotRetained'];
+const EXPECTED_WARNINGS: readonly unknown[] = ['ProjectionNotRetained'];
 
 /** A log that goes through releases, rollbacks and erasures. */
 export class Life {

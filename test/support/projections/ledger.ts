@@ -204,8 +204,7 @@ export async function expectSamePast(
     });
     await same(
       `diffAsync ${offset}`,
-      async (one) =>
-        new Set((await one.diffAsync(offset, offsets.at(i - 1)!)).filter((change) => names.includes(change.table))),
+      async (one) => new Set(await one.diffAsync(offset, offsets.at(i - 1)!, { tables: names as never })),
     );
   }
   for (const range of [

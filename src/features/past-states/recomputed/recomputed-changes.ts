@@ -1,14 +1,16 @@
 // The recomputed parts of `history` and `diff`, and of the batches that servers and tools scan.
 
 import { sizeOf } from '../../../codecs/values/plain-data.js';
-import type { HistoryQuery } from '../../../engine/history/past-source.js';
+import { allowsIncomplete } from '../../../core/read-bounds.js';
+import type { DiffQuery, HistoryQuery } from '../../../engine/history/past-source.js';
 import { changeIn, rowChangeOf, type AnyRowChange, type RowRef } from '../../../engine/history/row-history.js';
 import type { AnyBatch, AnyChange } from '../../../log/batch.js';
 import type { BatchReader } from '../../../log/history/archive.js';
 import type { Abort } from '../../../platform/async/abort.js';
 import type { Steps } from '../../../platform/async/steps.js';
-import { show, type MemoirError } from '../../../platform/errors.js';
+import { MemoirError } from '../../../platform/errors.js';
 import type { Pacer } from '../../../platform/scheduling/pacer.js';
+import { incompleteDiffError } from '../../../projections/stale-history.js';
 import type { PastStateParts } from '../past-states-feature.js';
 import { SlicedRead } from '../sliced-read.js';
 import { RecomputedTables } from './recomputed-tables.js';
@@ -62,7 +64,7 @@ function withChangesOf(tables: readonly string[], from: AnyBatch, batch: AnyBatc
 export function* recomputedHistory(
   parts: PastStateParts,
   { table, key }: RowRef,
-  { from, to, limit }: HistoryQuery,
+  { from, to, isExplicit, limit }: HistoryQuery,
   pacer: Pacer,
 ): Steps<readonly AnyRowChange[]> {
   const recomputed = new RecomputedTables(parts, pacer);
@@ -78,37 +80,36 @@ export function* recomputedHistory(
       limit?.add(sizeOf(change.after) + sizeOf(batch.meta));
     }
     return found;
+  } catch (error) {
+    const isRefusal = error instanceof MemoirError && error.reason === 'NotRecomputable';
+    if (isRefusal && !isExplicit && allowsIncomplete(parts)) return [];
+    throw error;
   } finally {
     recomputed.close();
   }
 }
 
-/** Reads the batches of a diff. A table that cannot be recomputed does not fail it, since the others are right. */
+/** Reads the batches of a diff. It throws for a table that cannot be recomputed. */
 export class RecomputedBatches implements BatchReader {
   readonly #parts: PastStateParts;
   readonly #recorded: BatchReader;
   readonly #recomputed: RecomputedTables;
-  readonly #refused = new Map<string, MemoirError>();
+  readonly #refused = new Set<string>();
   #tables: readonly string[];
 
-  /** @param from the state before the first batch */
-  constructor(parts: PastStateParts, from: number, pacer: Pacer) {
+  constructor(parts: PastStateParts, { from, tables }: DiffQuery, pacer: Pacer) {
     this.#parts = parts;
     this.#recorded = parts.retained.reader(pacer);
     this.#recomputed = new RecomputedTables(parts, pacer);
-    this.#tables = this.#recomputed.plan.foldedAt(from);
+    this.#tables = this.#recomputed.plan.foldedAt(from).filter((table) => tables?.has(table) ?? true);
   }
 
   at(offset: number): Steps<AnyBatch> {
     return this.#tables.length === 0 ? this.#recorded.at(offset) : this.#convertedAt(offset);
   }
 
-  /** Removes the changes of the tables that were refused, with a warning. */
+  /** Removes the changes of the tables that were refused, which only the rules of version 0 allow. */
   withoutRefused(changes: readonly AnyChange[]): readonly AnyChange[] {
-    for (const [table, { projection, message }] of this.#refused) {
-      const text = `\`diff\` leaves out changes of ${show(table)}: ${message}`;
-      this.#parts.settings.warn('HistoryIncomplete', { path: 'diff', table, projection: projection! }, () => text);
-    }
     return this.#refused.size === 0 ? changes : changes.filter(({ table }) => !this.#refused.has(table));
   }
 
@@ -118,7 +119,8 @@ export class RecomputedBatches implements BatchReader {
 
   *#convertedAt(offset: number): Steps<AnyBatch> {
     return yield* this.#recomputed.convert(yield* this.#recorded.at(offset), this.#tables, (error, table) => {
-      this.#refused.set(table, error);
+      if (!allowsIncomplete(this.#parts)) throw incompleteDiffError(table, error.projection!, error);
+      this.#refused.add(table);
       this.#tables = this.#tables.filter((other) => other !== table);
     });
   }

@@ -15,6 +15,16 @@ function open(options: Partial<StoreOptions<typeof tables>> = {}) {
 }
 
 describe('store.diff', () => {
+  it('compares only the named tables, and refuses an unknown one', async () => {
+    const { store, put } = open();
+    put('a', 1);
+    store.transact((tx) => tx.routes.insert({ host: 'h', path: '/' }));
+    expect(store.diff(0, 2, { tables: ['routes'] })).toMatchObject([{ table: 'routes' }]);
+    expect(await store.diffAsync(2, 0, { tables: ['items'] })).toMatchObject([{ table: 'items', kind: 'delete' }]);
+    for (const names of [['item'], 'items'])
+      expect(errorOf(() => store.diff(0, 2, { tables: names as never })).code).toBe('OptionInvalid');
+  });
+
   it('returns the net changes between two states, in both directions', () => {
     const { store, put } = open();
     put('a', 1); // offset 1

@@ -1,7 +1,9 @@
 import * as t from 'io-ts';
-import { createStore, event, openReplica, projection, table, type MemoirError } from 'memoir';
+import { createStore, event, openReplica, projection, table } from 'memoir';
 import { serve } from 'memoir/server';
 import { describe, expect, it, onTestFinished } from 'vitest';
+
+import { olderRules } from '../../../support/stores/older-rules.js';
 
 const tables = { people: table(t.strict({ id: t.string, name: t.string }), { primaryKey: 'id' }) };
 const Posting = t.strict({ by: t.string, name: t.string, cents: t.number });
@@ -27,10 +29,8 @@ const balances = (version: number) =>
 const projectionPast = 'recorded';
 
 /** Sam posts the amounts from batch 3 on. Then the fold is corrected, and he posts 7. */
-async function ledger(amounts: readonly number[]) {
-  const warnings: unknown[] = [];
-  const onError = (error: unknown): void => void warnings.push((error as MemoirError).path);
-  const store = createStore({ tables, events, projections: [balances(1)], projectionPast, onError });
+async function ledger(amounts: readonly number[], options: object = {}) {
+  const store = createStore({ tables, events, projections: [balances(1)], projectionPast, ...options });
   const post = (by: string, cents: number) =>
     store.transact((tx) => tx.emit('Posted', { by, name: `${by} Example`, cents }));
   store.transact((tx) => tx.people.insert({ id: 'pat', name: 'pat Example' }));
@@ -40,8 +40,7 @@ async function ledger(amounts: readonly number[]) {
   post('sam', 7);
   const erase = (dryRun = false) =>
     store.erase({ table: 'people', key: 'pat' }, { fields: { name: 'erased' }, dryRun });
-  // Warnings are reported in a microtask.
-  return { store, post, erase, warnings: () => Promise.resolve(warnings) };
+  return { store, post, erase };
 }
 
 type Change = { readonly kind: string; readonly after?: { readonly cents: number } | undefined };
@@ -95,13 +94,23 @@ describe('an erasure after a fold has changed', () => {
     expect(shown(logged(store))).toBe('insert 7, delete, insert 2, delete, insert -3');
   });
 
-  it('leaves the rows that an end of a diff lacks out of it, and warns', async () => {
-    const { store, erase, warnings } = await ledger([1, -2]);
+  it('refuses a diff of a state that lacks rows, but not one of the other tables', async () => {
+    const { store, erase } = await ledger([1, -2]);
     await erase();
     expect(store.diff(3, 6)).toMatchObject([{ before: { cents: 1 }, after: { cents: 7 } }]);
-    expect(await warnings()).toEqual([]);
-    expect([store.diff(3, 4), store.diff(4, 3), store.diff(4, 6)]).toEqual([[], [], []]);
-    expect(await warnings()).toContain('diff');
+    for (const read of [() => store.diff(3, 4), () => store.diff(4, 3), () => store.transact(() => store.diff(4, 6))])
+      expect(read).toThrow(expect.objectContaining({ code: 'ProjectionStale', table: 'balances', offset: 4 }));
+    expect(store.diff(0, 4, { tables: ['people'] })).toMatchObject([{ table: 'people', kind: 'insert' }]);
+  });
+
+  it('leaves out what it cannot know inside a command of 0.12, and only there', async () => {
+    const { store, erase } = await ledger([1, -2], olderRules({}));
+    await erase();
+    const diffs = () => [store.diff(3, 4), store.diff(4, 3), store.diff(4, 6)];
+    const history = () => shown(store.history('balances', 'sam'));
+    expect(store.transact(diffs).result).toEqual([[], [], []]);
+    expect(store.transact(history).result).toBe('insert 1, insert -2, update 7');
+    for (const read of [diffs, history]) expect(read).toThrow(expect.objectContaining({ code: 'ProjectionStale' }));
   });
 
   it('joins the closest ranges if there are many', async () => {

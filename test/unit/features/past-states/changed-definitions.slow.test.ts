@@ -124,13 +124,13 @@ describe.each(LOGS)('the recorded past of a projection, in %s', (_, newLog, opti
     expect(await Promise.all(reads.map(orCode))).toEqual(reads.map(() => 'ProjectionStale'));
   });
 
-  it('begins at the rebuild: an earlier history is refused, and an earlier diff warns', async () => {
+  it('begins at the rebuild: an earlier history or diff is refused', async () => {
     const { store, counts, warnings } = await afterRelease([counted]);
     await store.diffAsync(4, 6);
     expect([await counts('a', { from: 4 }), warnings]).toEqual([[3, 4], []]);
     expect(await orCode(counts('a'))).toBe('ProjectionStale');
-    await store.diffAsync(1, 6);
-    expect(warnings).toMatchObject([{ reason: 'HistoryIncomplete', path: 'diff' }]);
+    expect(await orCode(store.diffAsync(1, 6))).toBe('ProjectionStale');
+    expect(await store.diffAsync(1, 6, { tables: ['users'] })).toHaveLength(4);
   });
 
   it('begins at the build of an added projection', async () => {

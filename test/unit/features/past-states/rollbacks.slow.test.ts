@@ -129,7 +129,7 @@ describe.each([
   it.each<[Release[], number]>([
     [['noProjection'], 3],
     [['first', 'noProjection'], 8],
-  ])('refuses `history`, and warns in `diff`, for a time without rows, after %j', async (releases, withoutRows) => {
+  ])('refuses `history` and `diff` for a time without rows, after %j', async (releases, withoutRows) => {
     const log = newLog();
     await (await deploy(log, releases, new TestRandom(1), () => 0)).store.close();
     const warnings: unknown[] = [];
@@ -138,12 +138,11 @@ describe.each([
     await store.historyAsync('copy', 0, { from: store.head - 5 });
     await store.historyAsync('items', 0);
     expect(warnings).toEqual([]);
-    await store.diffAsync(withoutRows, store.head);
-    expect(warnings).toMatchObject([{ reason: 'HistoryIncomplete', path: 'diff' }]);
+    await expect(store.diffAsync(withoutRows, store.head)).rejects.toMatchObject({ code: 'ProjectionStale' });
     await expect(store.historyAsync('copy', 0)).rejects.toMatchObject({ code: 'ProjectionStale' });
   });
 
-  it('refuses `history`, and warns in `diff`, across a rebuild that ignored the earlier rows', async () => {
+  it('refuses `history` and `diff` across a rebuild that ignored the earlier rows', async () => {
     const log = newLog();
     await (await deploy(log, ['first', 'newField'], new TestRandom(1), () => 1)).store.close();
     const warnings: unknown[] = [];
@@ -151,8 +150,7 @@ describe.each([
     await store.diffAsync(1, 5);
     await store.historyAsync('copy', 0, { from: 1, to: 5 });
     expect(warnings).toEqual([]);
-    await store.diffAsync(5, 6);
-    expect(warnings).toMatchObject([{ reason: 'HistoryIncomplete', path: 'diff' }]);
+    await expect(store.diffAsync(5, 6)).rejects.toMatchObject({ code: 'ProjectionStale' });
     await expect(store.historyAsync('copy', 0)).rejects.toMatchObject({ code: 'ProjectionStale' });
   });
 });

@@ -147,16 +147,15 @@ describe('without the first batches', () => {
     await expectSamePast(deployed.store, deployed.oracle, ['owners'], 9);
   });
 
-  it('a diff leaves out what cannot be recomputed, and warns', async () => {
+  it('a diff is refused for the tables that cannot be recomputed', async () => {
     await using deployed = await compacted();
-    const { store, oracle, ledger } = deployed;
-    const others = oracle.diff(12, 60).filter(({ table }) => table === 'accounts' || table.startsWith('owners'));
-    expect(new Set(store.diff(12, 60))).toEqual(new Set(others));
+    const { store, oracle } = deployed;
+    await expect(store.diffAsync(12, 60)).rejects.toMatchObject(REFUSAL);
+    const tables = ['accounts', 'owners'];
+    const others = oracle.diff(12, 60).filter(({ table }) => tables.includes(table));
+    expect(new Set(store.diff(12, 60, { tables: tables as never }))).toEqual(new Set(others));
     expect(store.history('balances', 'a1', { from: 32 }).map(({ after }) => after)).toEqual(
       oracle.history('balances', 'a1', { from: 32 }).map(({ after }) => after),
     );
-    await expect
-      .poll(() => ledger.warnings)
-      .toContainEqual(expect.objectContaining({ reason: 'HistoryIncomplete', path: 'diff', message: REFUSAL.message }));
   });
 });
