@@ -204,7 +204,7 @@ export async function expectSamePast(
     });
     await same(
       `diffAsync ${offset}`,
-      async (one) => new Set(await one.diffAsync(offset, offsets.at(i - 1)!, { tables: names as never })),
+      async (one) => new Set(await one.diffAsync(offset, offsets.at(i - 1)!, { tables: names })),
     );
   }
   for (const range of [
