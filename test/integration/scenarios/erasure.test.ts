@@ -68,7 +68,7 @@ const DEPLOYMENTS: [string, (dir: string) => Deployment, (dir: string) => string
 
 it.each(DEPLOYMENTS)(
   'an erasure removes only the versions that may hold erased data %s',
-  async (where, start, stored) => {
+  async (_, start, stored) => {
     const dir = testFolder();
     const deployment = start(dir);
     onTestFinished(() => deployment.close());
@@ -95,9 +95,9 @@ it.each(DEPLOYMENTS)(
 
     async function checkStores(): Promise<void> {
       for (const store of site.stores() as unknown as (typeof writer)[]) {
-        const history = await store.historyAsync('accounts', 'bob');
-        // In a cluster, the recorded history of a projection begins at its last rebuild.
-        expect(history.map(({ after }) => after?.paid)).toEqual(where === 'on a cluster' ? [21, 321] : [0, 21, 321]);
+        await expect(store.historyAsync('accounts', 'bob')).rejects.toMatchObject({ code: 'ProjectionStale' });
+        const history = await store.historyAsync('accounts', 'bob', { from: kept });
+        expect(history.map(({ after }) => after?.paid)).toEqual([321]);
         expect(await readAt(store, kept, (db) => db.accounts.get('bob')?.paid)).toBe(321);
         await expect(readAt(store, removed, (db) => db.accounts.size)).rejects.toMatchObject({
           code: 'ProjectionStale',

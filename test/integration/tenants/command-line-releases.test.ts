@@ -293,7 +293,9 @@ describe.each(KINDS)('memoir plan for all stores in %s', (_, newSet) => {
     await deploy({ ...next, projections: copiesIn(1, chain) }, ['acme'], put('orders', { id: 'o1', release: 0 }));
     const { out } = await memoir('plan', ...data, ...definitions(next));
     expect(out.match(/(?<=builds the projection ).*/g)).toEqual(['a', 'b', 'c']);
-    expect(await deploy(next, ['acme'], (store) => builtBy(2, store.now()))).toEqual([['a', 'b', 'c']]);
+    // Each fold writes its release into the rows, so the scrub would also rebuild `other`.
+    const built = await deploy({ ...next, scrub: false }, ['acme'], (store) => builtBy(2, store.now()));
+    expect(built).toEqual([['a', 'b', 'c']]);
   });
 
   it('groups the stores that have missed an upgrade which the release lacks', async () => {

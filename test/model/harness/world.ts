@@ -213,7 +213,10 @@ export class World implements Site {
       expectMatch('the state hash of another store', store.stateHash(), this.writer.stateHash());
     }
     for (const part of this.parts) await part.check?.();
-    const error = this.#errors.splice(0).find((one) => !this.parts.some((part) => part.expectsError?.(one)));
+    const isExpected = (one: unknown): boolean =>
+      ((one as { reason?: string }).reason === 'ProjectionNotRetained' && this.oldestCertain() > 1) ||
+      this.parts.some((part) => part.expectsError?.(one));
+    const error = this.#errors.splice(0).find((one) => !isExpected(one));
     if (error !== undefined) throw new Error('onError was called', { cause: error });
   }
 

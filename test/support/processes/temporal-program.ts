@@ -20,7 +20,7 @@ const shared = {
 const Row = z.object({ id: z.string(), isLate: z.boolean() });
 const tables = { rows: table(Row, { primaryKey: 'id' }) };
 const put = commandOn(tables)(z.string(), (tx, id) => tx.rows.put({ id, isLate: isLate() }).isLate, {
-  allow: () => true,
+  allow: true,
 });
 const commands = { put };
 

@@ -370,7 +370,12 @@ describe('a mirror', () => {
     [{ table: [] }, /no option/],
   ])('refuses %o', (options, message) => {
     expect(() =>
-      mirror(storeWith(), { sqlite: openSqliteFile(), ...ALL, expireEvents: true, ...(options as object) }),
+      mirror(createStore({ ...bank, keep: { batches: 10 } }), {
+        sqlite: openSqliteFile(),
+        ...ALL,
+        expireEvents: true,
+        ...(options as object),
+      }),
     ).toThrow(message);
   });
 });
