@@ -21,9 +21,15 @@ export interface RowChange<R> {
   readonly after: R | undefined;
 }
 
+/** Options of `diff` and `diffAsync`. */
+export interface DiffOptions<N extends string = string> {
+  /** The tables to compare. Default: all, with those of projections. */
+  readonly tables?: readonly N[];
+}
+
 /** The batches in which `history` looks for changes. */
 export interface HistoryRange<Time = never> {
-  /** The first batch; for a Date, the first at or after it. Default: `floor`; for `historyAsync`, `retainedFrom`. */
+  /** The first batch; for a Date, the first at or after it. Default: 1. */
   readonly from?: number | Time | Position;
   /** The last batch, inclusive; for a Date, the last at or before it. Default: the head. */
   readonly to?: number | Time | Position;
@@ -98,15 +104,20 @@ export interface CoreReadableStore<S extends Tables, E extends Events = NoEvents
    * Returns the net change of each row between the states at two offsets or times. `from` may be later than `to`.
    *
    * @throws `OffsetCompacted`, `OffsetInFuture`, `LineageChanged`, `OffsetInvalid`; `HistoryFull` if the result does
-   *   not fit into the heap
+   *   not fit into the heap; `ProjectionStale` if a projection's table is not known in both states: leave it out of
+   *   `tables`
    */
-  diff(from: number | Time | Position, to: number | Time | Position): readonly Change<S>[];
+  diff(
+    from: number | Time | Position,
+    to: number | Time | Position,
+    options?: DiffOptions<keyof S & string>,
+  ): readonly Change<S>[];
   /**
    * Returns the changes of one row, oldest first, each with its batch's time and metadata. For changes older than the
    * row versions in memory, a `fileLog` uses its index; other stores read every older batch.
    *
-   * @param range Default: from `floor` to the head, with the warning `HistoryIncomplete` if the row is older. With
-   *   `{ from: 1 }`, the result is complete or the call throws.
+   * @param range Default: from the first batch to the head. The result is complete, or the call throws: for only the
+   *   batches that the store still has, pass `{ from: store.floor }`.
    * @throws `OffsetCompacted`, `OffsetInFuture`, `LineageChanged`; `HistoryFull` if the result does not fit into the
    *   heap: read it in pages, with `from` and `to`
    *
@@ -228,8 +239,9 @@ export interface TransactMethods<S extends Tables, E extends Events, IsAsync ext
    * @param body reads and writes through `tx`, synchronously; if it throws, everything is rolled back, and the caller
    *   gets the error
    * @throws any error of the body; `Conflict` if `expect` does not hold; `NestedTransaction` inside another
-   *   transaction; `AsyncBody` if the body returns a promise; `HistoryFull` if readers pin more than `pinnedBytesMax`;
-   *   `MetaInvalid`; `StoreClosed`. With a durable log: `PendingFull` above `pendingBytesMax`; `LogRefused` if the
+   *   transaction; `AsyncBody` if the body returns a promise; `HistoryFull` if readers pin more than `pinnedBytesMax`,
+   *   or if the history of a store in memory would fill the heap; `MetaInvalid`; `StoreClosed`.
+   *   With a durable log: `PendingFull` above `pendingBytesMax`; `LogRefused` if the
    *   batch is certainly not in the log; `OutcomeUnknown`, with the transaction's `id`, if it may be; `Aborted` if an
    *   earlier transaction failed in one of these two ways, or a `restore` intervened. After a failed write to the log,
    *   the store is read-only until it is reopened.
@@ -270,8 +282,8 @@ export interface WriteMethods<S extends Tables, E extends Events> {
    * snapshots past the offset, commit a transaction and call `saveSnapshot()`, twice. A folder deletes only whole
    * files.
    *
-   * Any offset after the head removes all history. If it is also a time in milliseconds before the newest batch, the
-   * store warns with `TimeAsOffset`.
+   * @param before at most `head + 1`, which removes all history
+   * @throws `OffsetInFuture` for a larger number, such as a time; `OffsetInvalid`, `LineageChanged`
    */
   compact(before: number | Position): void;
 }

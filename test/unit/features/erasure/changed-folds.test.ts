@@ -1,7 +1,9 @@
 import * as t from 'io-ts';
-import { createStore, event, openReplica, projection, table, type MemoirError } from 'memoir';
+import { createStore, event, openReplica, projection, table } from 'memoir';
 import { serve } from 'memoir/server';
 import { describe, expect, it, onTestFinished } from 'vitest';
+
+import { olderRules } from '../../../support/stores/older-rules.js';
 
 const tables = { people: table(t.strict({ id: t.string, name: t.string }), { primaryKey: 'id' }) };
 const Posting = t.strict({ by: t.string, name: t.string, cents: t.number });
@@ -27,10 +29,8 @@ const balances = (version: number) =>
 const projectionPast = 'recorded';
 
 /** Sam posts the amounts from batch 3 on. Then the fold is corrected, and he posts 7. */
-async function ledger(amounts: readonly number[]) {
-  const warnings: unknown[] = [];
-  const onError = (error: unknown): void => void warnings.push((error as MemoirError).path);
-  const store = createStore({ tables, events, projections: [balances(1)], projectionPast, onError });
+async function ledger(amounts: readonly number[], options: object = {}) {
+  const store = createStore({ tables, events, projections: [balances(1)], projectionPast, ...options });
   const post = (by: string, cents: number) =>
     store.transact((tx) => tx.emit('Posted', { by, name: `${by} Example`, cents }));
   store.transact((tx) => tx.people.insert({ id: 'pat', name: 'pat Example' }));
@@ -40,21 +40,31 @@ async function ledger(amounts: readonly number[]) {
   post('sam', 7);
   const erase = (dryRun = false) =>
     store.erase({ table: 'people', key: 'pat' }, { fields: { name: 'erased' }, dryRun });
-  // Warnings are reported in a microtask.
-  return { store, post, erase, warnings: () => Promise.resolve(warnings) };
+  return { store, post, erase };
 }
 
 type Change = { readonly kind: string; readonly after?: { readonly cents: number } | undefined };
 const shown = (changes: readonly Change[]): string =>
   changes.map(({ kind, after }) => `${kind} ${after?.cents ?? ''}`.trim()).join(', ');
 
+interface Logged {
+  readonly changes: readonly (Change & { readonly table: string; readonly key: unknown })[];
+}
+
+/** The changes of Sam's balance in the batches. A removed version looks like a deletion there. */
+function logged(store: { readonly head: number; batch(offset: number): unknown }): readonly Change[] {
+  const changes = Array.from({ length: store.head }, (_, i) => (store.batch(i + 1) as Logged).changes).flat();
+  return changes.filter(({ table: name, key }) => name === 'balances' && key === 'sam');
+}
+
 describe('an erasure after a fold has changed', () => {
-  it('keeps the versions that equal the new fold, and warns a reader of the others', async () => {
-    const { store, erase, warnings } = await ledger([1, -2, -3]);
+  it('refuses a history that lacks versions, but not one after them', async () => {
+    const { store, erase } = await ledger([1, -2, -3]);
     await erase();
-    expect([shown(store.history('balances', 'sam', { from: 7 })), await warnings()]).toEqual(['update 7', []]);
-    expect(shown(store.history('balances', 'sam', { from: 1 }))).toBe('insert 1, insert -3, update 7');
-    expect(await warnings()).toEqual(['history']);
+    expect(shown(store.history('balances', 'sam', { from: 7 }))).toBe('update 7');
+    expect(shown(store.history('balances', 'sam', { to: 3 }))).toBe('insert 1');
+    expect(() => store.history('balances', 'sam')).toThrow(expect.objectContaining({ code: 'ProjectionStale' }));
+    expect(store.history('balances', 'sam', { from: store.lastErasure + 1 })).toEqual([]);
   });
 
   it('refuses exactly the states that its dry run and its receipt name', async () => {
@@ -81,26 +91,36 @@ describe('an erasure after a fold has changed', () => {
     for (const cents of [0, 2, -3]) post('sam', cents);
     await store.rebuild(balances(2));
     await erase();
-    expect(shown(store.history('balances', 'sam'))).toBe('insert 7, delete, insert 2, insert -3');
+    expect(shown(logged(store))).toBe('insert 7, delete, insert 2, delete, insert -3');
   });
 
-  it('leaves the rows that an end of a diff lacks out of it, and warns', async () => {
-    const { store, erase, warnings } = await ledger([1, -2]);
+  it('refuses a diff of a state that lacks rows, but not one of the other tables', async () => {
+    const { store, erase } = await ledger([1, -2]);
     await erase();
     expect(store.diff(3, 6)).toMatchObject([{ before: { cents: 1 }, after: { cents: 7 } }]);
-    expect(await warnings()).toEqual([]);
-    expect([store.diff(3, 4), store.diff(4, 3), store.diff(4, 6)]).toEqual([[], [], []]);
-    expect(await warnings()).toContain('diff');
+    for (const read of [() => store.diff(3, 4), () => store.diff(4, 3), () => store.transact(() => store.diff(4, 6))])
+      expect(read).toThrow(expect.objectContaining({ code: 'ProjectionStale', table: 'balances', offset: 4 }));
+    expect(store.diff(0, 4, { tables: ['people'] })).toMatchObject([{ table: 'people', kind: 'insert' }]);
+  });
+
+  it('leaves out what it cannot know inside a command of 0.12, and only there', async () => {
+    const { store, erase } = await ledger([1, -2], olderRules({}));
+    await erase();
+    const diffs = () => [store.diff(3, 4), store.diff(4, 3), store.diff(4, 6)];
+    const history = () => shown(store.history('balances', 'sam'));
+    expect(store.transact(diffs).result).toEqual([[], [], []]);
+    expect(store.transact(history).result).toBe('insert 1, insert -2, update 7');
+    for (const read of [diffs, history]) expect(read).toThrow(expect.objectContaining({ code: 'ProjectionStale' }));
   });
 
   it('joins the closest ranges if there are many', async () => {
     const { store, erase } = await ledger([-1, 2, 3, ...Array.from({ length: 200 }, (_, i) => (i % 2 === 0 ? -1 : 2))]);
     const { versions, states } = (await erase()).lostHistory[0]!;
     expect([versions, states.length, states[0], states.at(-1)?.to]).toEqual([101, 64, { from: 3, to: 3 }, 204]);
-    expect(store.history('balances', 'sam')).toHaveLength(103);
+    expect(logged(store).filter(({ kind }) => kind !== 'delete')).toHaveLength(103);
   });
 
-  it('serves no deletion that never happened', async () => {
+  it('serves only the history after the removed versions, and only if the client asks for that', async () => {
     const { store, erase } = await ledger([1, -2]);
     await erase();
     const handler = serve(store, {
@@ -108,8 +128,9 @@ describe('an erasure after a fold has changed', () => {
       access: { balances: { read: () => true, past: true } },
     });
     onTestFinished(() => handler.close());
-    const response = await handler(new Request('http://localhost/tables/balances/history?key=sam'));
-    expect(shown(((await response.json()) as { changes: Change[] }).changes)).toBe('insert 1, insert -2, update 7');
+    const get = (more = '') => handler(new Request(`http://localhost/tables/balances/history?key=sam${more}`));
+    expect(await (await get()).json()).toMatchObject({ status: 410, code: 'ProjectionStale' });
+    expect(shown(((await (await get('&from=oldest')).json()) as { changes: Change[] }).changes)).toBe('update 7');
   });
 
   it('leaves a replica and a background projection with the same versions', async () => {
@@ -120,7 +141,7 @@ describe('an erasure after a fold has changed', () => {
     await replica.store.waitFor(store.head);
     const { offset } = await erase();
     await Promise.all([replica.store.waitFor(offset), follower.waitFor(offset)]);
-    expect(replica.store.history('balances', 'sam')).toEqual(store.history('balances', 'sam'));
+    expect(logged(replica.store)).toEqual(logged(store));
     expect(() => replica.store.asOf(4).balances).toThrow('incomplete');
     expect(follower.asOf(offset - 1).balances.get('sam')?.cents).toBe(7);
   });
