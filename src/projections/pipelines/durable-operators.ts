@@ -42,7 +42,8 @@ export function durableOperators(run: DurableRun): DurableOperators {
       const { per } = checked(name, options, ['per']);
       const refuseScan = (problem: string): never => refuse(run, name, problem);
       if (run.rules.version >= 1 && (rest as unknown[]).length === 0) refuseScan('needs a seed, as its third argument');
-      const [sorted, ordered] = [sortedScanStep(accumulator, seed), scanStep(accumulator, seed, refuseScan)];
+      const sorted = sortedScanStep(accumulator, seed);
+      const ordered = scanStep(accumulator, seed, refuseScan);
       // A machine can switch its rules while a subscription lasts.
       const next: typeof ordered = (state, input) => (run.rules.version === 0 ? sorted : ordered)(state, input);
       return step(name, next, per);

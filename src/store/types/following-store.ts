@@ -13,6 +13,7 @@ export interface FollowingOptions<S extends Tables, E extends Events = NoEvents>
   | 'events'
   | 'projections'
   | 'projectionPast'
+  | 'scrub'
   | 'effects'
   | 'environment'
   | 'streamsAsState'

@@ -66,51 +66,48 @@ const DEPLOYMENTS: [string, (dir: string) => Deployment, (dir: string) => string
   ['on a cluster', (dir) => onCluster(ignore, localConsensus(), dir), textIn],
 ];
 
-it.each(DEPLOYMENTS)(
-  'an erasure removes only the versions that may hold erased data %s',
-  async (_, start, stored) => {
-    const dir = testFolder();
-    const deployment = start(dir);
-    onTestFinished(() => deployment.close());
-    const site = siteOf(deployment);
-    const pay = (amount: number) => site.run('pay', { customer: 'bob', amount });
-    const release = { ...shop, projections: [accounts(2), addresses(2)] as const };
+it.each(DEPLOYMENTS)('an erasure removes only the versions that may hold erased data %s', async (_, start, stored) => {
+  const dir = testFolder();
+  const deployment = start(dir);
+  onTestFinished(() => deployment.close());
+  const site = siteOf(deployment);
+  const pay = (amount: number) => site.run('pay', { customer: 'bob', amount });
+  const release = { ...shop, projections: [accounts(2), addresses(2)] as const };
 
-    await site.deploy({ ...shop, projections: [accounts(1)] });
-    for (const id of ['ada', 'bob']) await site.run('register', { id, email: `${id}@example.org` });
-    const removed = await pay(1);
-    await site.deploy({ ...shop, projections: [accounts(1), addresses(1)] });
-    await pay(20);
-    const writer = await site.deploy(release);
-    const kept = await pay(300);
-    expect(await stored(dir)).toContain(encoded(EMAIL));
+  await site.deploy({ ...shop, projections: [accounts(1)] });
+  for (const id of ['ada', 'bob']) await site.run('register', { id, email: `${id}@example.org` });
+  const removed = await pay(1);
+  await site.deploy({ ...shop, projections: [accounts(1), addresses(1)] });
+  await pay(20);
+  const writer = await site.deploy(release);
+  const kept = await pay(300);
+  expect(await stored(dir)).toContain(encoded(EMAIL));
 
-    const erase = (dryRun: boolean) =>
-      writer.erase({ table: 'customers', key: 'ada' }, { fields: { email: 'erased' }, dryRun });
-    for (const { lostHistory } of [await erase(true), await erase(false)])
-      expect(lostHistory).toMatchObject([
-        { projection: 'accounts', versions: 2, states: [{ from: removed }] },
-        { projection: 'addresses' },
-      ]);
+  const erase = (dryRun: boolean) =>
+    writer.erase({ table: 'customers', key: 'ada' }, { fields: { email: 'erased' }, dryRun });
+  for (const { lostHistory } of [await erase(true), await erase(false)])
+    expect(lostHistory).toMatchObject([
+      { projection: 'accounts', versions: 2, states: [{ from: removed }] },
+      { projection: 'addresses' },
+    ]);
 
-    async function checkStores(): Promise<void> {
-      for (const store of site.stores() as unknown as (typeof writer)[]) {
-        await expect(store.historyAsync('accounts', 'bob')).rejects.toMatchObject({ code: 'ProjectionStale' });
-        const history = await store.historyAsync('accounts', 'bob', { from: kept });
-        expect(history.map(({ after }) => after?.paid)).toEqual([321]);
-        expect(await readAt(store, kept, (db) => db.accounts.get('bob')?.paid)).toBe(321);
-        await expect(readAt(store, removed, (db) => db.accounts.size)).rejects.toMatchObject({
-          code: 'ProjectionStale',
-        });
-        expect(Array.from(store.now().addresses.scan(), ({ email }) => email)).toEqual(['bob@example.org', 'erased']);
-        store.check({ report: true });
-      }
+  async function checkStores(): Promise<void> {
+    for (const store of site.stores() as unknown as (typeof writer)[]) {
+      await expect(store.historyAsync('accounts', 'bob')).rejects.toMatchObject({ code: 'ProjectionStale' });
+      const history = await store.historyAsync('accounts', 'bob', { from: kept });
+      expect(history.map(({ after }) => after?.paid)).toEqual([321]);
+      expect(await readAt(store, kept, (db) => db.accounts.get('bob')?.paid)).toBe(321);
+      await expect(readAt(store, removed, (db) => db.accounts.size)).rejects.toMatchObject({
+        code: 'ProjectionStale',
+      });
+      expect(Array.from(store.now().addresses.scan(), ({ email }) => email)).toEqual(['bob@example.org', 'erased']);
+      store.check({ report: true });
     }
-    await checkStores();
-    await site.deploy(release);
-    await checkStores();
-    await deployment.close();
-    const text = await stored(dir);
-    expect([EMAIL, encoded(EMAIL), 'bob@example.org'].map((one) => text.includes(one))).toEqual([false, false, true]);
-  },
-);
+  }
+  await checkStores();
+  await site.deploy(release);
+  await checkStores();
+  await deployment.close();
+  const text = await stored(dir);
+  expect([EMAIL, encoded(EMAIL), 'bob@example.org'].map((one) => text.includes(one))).toEqual([false, false, true]);
+});
