@@ -1,5 +1,6 @@
 import type { AnyCommand } from '../commands/command-types.js';
 import {
+  checkOptionNames,
   CURRENT_RULES,
   json,
   MemoirError,
@@ -14,6 +15,7 @@ import {
   DROP_UNDEFINED,
   MACHINE,
   refuseDropAll,
+  STORE_OPTIONS,
   WriteSets,
   type MachineSettings,
   type MachineSetup,
@@ -141,6 +143,8 @@ function hostingSettings(
   };
 }
 
+const OWN_OPTIONS = ['commands', 'previous', 'onInvalid', 'contiguous'];
+
 /** The options of a store that a state machine lacks, and what to do instead. */
 const REFUSED: Readonly<Record<string, string>> = {
   clock: 'option clock: it takes the time from its entries',
@@ -176,6 +180,7 @@ function checkOptions(options: AnyFsmOptions, isHosted: boolean): void {
     (name) => Reflect.get(options, name) !== undefined && isRefusedOption(name, isHosted),
   );
   if (refused !== undefined) throw invalid(`a state machine has no ${REFUSED[refused]}`);
+  if (!isHosted) checkOptionNames(options, [...OWN_OPTIONS, ...STORE_OPTIONS.filter((name) => !(name in REFUSED))]);
   if (![undefined, 'online'].includes(options.rebuild))
     throw invalid(`rebuild must be 'online' or left out in a cluster, got ${show(options.rebuild)}`);
   if (typeof idWindow === 'number' && idWindow < 1)

@@ -37,8 +37,9 @@ type Portion = t.TypeOf<typeof Portion>;
 export const SETTINGS = 'memoir.settings';
 export const OLDER_EVENTS = 'memoir.older-events';
 export const FIRE_TIMER = 'memoir.fire-timer';
+export const SWITCH_RULES = 'memoir.switch-rules';
 
-export const SETUP_COMMANDS: readonly string[] = [SETTINGS, OLDER_EVENTS, FIRE_TIMER];
+export const SETUP_COMMANDS: readonly string[] = [SETTINGS, OLDER_EVENTS, FIRE_TIMER, SWITCH_RULES];
 
 /** The commands that every state machine has. */
 export function setupCommands(setup: MachineSetup): Readonly<Record<string, Command<Tables, never, unknown>>> {
@@ -51,6 +52,8 @@ export function setupCommands(setup: MachineSetup): Readonly<Record<string, Comm
     [SETTINGS]: command<Settings>(Settings, (tx, settings) => setup.recordSettings(tx, settings)),
     [OLDER_EVENTS]: command<Portion>(Portion, (tx, { streams }) => setup.addOlderEvents(tx, streams)),
     [FIRE_TIMER]: command<Firing>(FiringCodec, (tx, firing) => setup.timers.fire(tx, firing)),
+    // `RuleSwitch` acts on its name.
+    [SWITCH_RULES]: command<null>(t.null, () => {}),
   };
 }
 

@@ -1,8 +1,9 @@
-// A machine without a release takes its outcome rules from its log. The first entry with the mark of the current rules
-// switches to them for good, and its batch records that. Entries before it get the rules of version 0.
+// A machine without a release takes its outcome rules from its log. It switches to the current rules for good at the
+// operator's command, or at a marked command that begins the log, and that batch records it. Earlier entries get the
+// rules of version 0.
 //
-// A machine marks the entries that it encodes unless it has applied older ones and has not switched. So a new log
-// begins with the current rules, and an older one waits for its operator.
+// An empty machine marks its commands, since it cannot know its log. In an older log they are skipped, so that no
+// machine applies what one of memoir 0.12 cannot.
 
 import { json } from '../../codecs/json/json-codec.js';
 import { lockDates } from '../../codecs/values/read-only-dates.js';
@@ -19,27 +20,42 @@ import { summarizeSnapshot } from './snapshot-summary.js';
 export class RuleSwitch {
   readonly #parts: EncodingParts;
   readonly #unrecorded: UnrecordedRules;
-  /** True until the machine applies a command, or gets a state with entries. */
-  #isUndecided = true;
+  #hasSwitched = false;
 
   constructor(parts: EncodingParts, unrecorded: UnrecordedRules) {
     this.#parts = parts;
     this.#unrecorded = unrecorded;
     parts.transactions.hooks.add('stamp', (tx) => {
-      if (!this.#isUndecided && this.isCurrent) recordRulesVersion(tx, CURRENT_RULES.version);
+      if (this.#hasSwitched) recordRulesVersion(tx, CURRENT_RULES.version);
     });
     this.adoptState();
   }
 
+  /** True if the next command would get the current rules, given their mark. */
   get isCurrent(): boolean {
+    return this.#hasSwitched || this.#isBlank;
+  }
+
+  /** True if no command has left a trace. It reads only what a snapshot has, so all machines agree. */
+  get #isBlank(): boolean {
+    const { engine, metadata } = this.#parts;
+    if (metadata.newest?.meta['command'] !== undefined || metadata.settings.size + metadata.streams.size > 0)
+      return false;
+    return [...engine.tables.values()].every((table) => table.rowCountAt(engine.version) === 0);
+  }
+
+  get #usesCurrent(): boolean {
     return this.#parts.settings.rules.version === CURRENT_RULES.version;
   }
 
-  /** Call before the command of an entry is decoded. */
-  beforeCommand(isMarked: boolean): void {
-    if (isMarked && !this.isCurrent) this.#switchRows();
-    else if (!isMarked && this.#isUndecided) this.#use(rulesIn(this.#parts.metadata.settings, this.#unrecorded));
-    this.#isUndecided = false;
+  /** Call before the command of an entry is decoded. Returns false if the entry must be skipped. */
+  beforeCommand(isMarked: boolean, isSwitch: boolean): boolean {
+    if (this.#hasSwitched) return true;
+    if (isMarked && !this.#isBlank) return false;
+    this.#hasSwitched = isMarked || isSwitch;
+    if (this.#hasSwitched) this.#switchRows();
+    else if (this.#usesCurrent) this.#use(rulesIn(this.#parts.metadata.settings, this.#unrecorded));
+    return true;
   }
 
   /** Takes the rules of a snapshot before it is loaded, since they say whether its rows are frozen. */
@@ -50,10 +66,10 @@ export class RuleSwitch {
   /** Takes the rules of the present state. Call after a restore, even a failed one. */
   adoptState(): void {
     const { log, metadata } = this.#parts;
-    this.#isUndecided = log.head === 0;
-    const rules = this.#isUndecided ? CURRENT_RULES : rulesIn(metadata.settings, this.#unrecorded);
-    if (rules === CURRENT_RULES && !this.isCurrent) this.#switchRows();
-    else this.#use(rules);
+    const recorded = rulesIn(metadata.settings, this.#unrecorded);
+    this.#hasSwitched = recorded === CURRENT_RULES;
+    if (this.#hasSwitched || log.head === 0) this.#switchRows();
+    else this.#use(recorded);
   }
 
   #use(rules: OutcomeRules): void {
@@ -62,6 +78,7 @@ export class RuleSwitch {
 
   /** Guards what is in memory as a restore would, so that a command that modifies it fails on every machine. */
   #switchRows(): void {
+    if (this.#usesCurrent) return;
     const { engine, log, metadata, settings } = this.#parts;
     this.#use(CURRENT_RULES);
     // In development mode, callers get cached copies of what has a mutable Date.

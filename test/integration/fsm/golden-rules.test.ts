@@ -2,11 +2,14 @@ import { join } from 'node:path';
 
 import { describe, expect, it } from 'vitest';
 
+import { readHead } from '../../../src/codecs/bytes/avro-container.js';
+import { ByteReader } from '../../../src/codecs/bytes/byte-reader.js';
 import { createFsm, type Entry } from '../../../src/entries/fsm.js';
 import { fileLog } from '../../../src/entries/log-file.js';
 import { localCluster } from '../../../src/tools/testing/local-cluster.js';
 import { program, summaryOf } from '../../golden/generators/nodes/rules-e1a2723.js';
 import golden from '../../golden/rules-e1a2723.json' with { type: 'json' };
+import switched from '../../golden/switched-8.json' with { type: 'json' };
 import { decoded, follower, testCluster, upgradeOf } from '../../support/state-machines/nodes.js';
 
 /** The commands that the current rules reject. */
@@ -68,15 +71,15 @@ describe('a machine with entries of 0.12', () => {
   it.each(['production', 'development'])(
     'protects its older rows at the switch, as a restore does (%s)',
     async (mode) => {
-      const [switched, restored] = [machine({ mode }), machine({ mode })];
+      const [first, restored] = [machine({ mode }), machine({ mode })];
       const [fill] = decoded(plainMachine!.entries);
-      switched.fsm.apply(fill!);
-      switched.fsm.store.now().meetings.get('a');
-      for (const data of switched.fsm.setupEntries({ upgrade: true })) switched.propose(data);
-      await restored.fsm.restore(switched.fsm.snapshot().persist());
-      expect([switched.rejected(), restored.rejected()]).toEqual([REFUSED, REFUSED]);
-      expect(switched.fsm.stateHash()).toBe(restored.fsm.stateHash());
-      const { after } = switched.fsm.store.batch(1).changes.find(({ table }) => table === 'meetings')!;
+      first.fsm.apply(fill!);
+      first.fsm.store.now().meetings.get('a');
+      for (const data of first.fsm.setupEntries({ upgrade: true })) first.propose(data);
+      await restored.fsm.restore(first.fsm.snapshot().persist());
+      expect([first.rejected(), restored.rejected()]).toEqual([REFUSED, REFUSED]);
+      expect(first.fsm.stateHash()).toBe(restored.fsm.stateHash());
+      const { after } = first.fsm.store.batch(1).changes.find(({ table }) => table === 'meetings')!;
       expect(() => (after as { at: Date }).at.setTime(1)).toThrow('read-only');
     },
   );
@@ -87,6 +90,39 @@ describe('a machine with entries of 0.12', () => {
     fsm.apply(fill!);
     for (const data of fsm.setupEntries({ upgrade: true })) propose(data);
     expect(propose(clear!.data).status).toBe('rejected');
+  });
+
+  it.each(['halt', 'skip'])(
+    'skips what an empty machine has encoded, as 0.12 can (onInvalid: %s)',
+    async (onInvalid) => {
+      const empty = machine().fsm;
+      const early = [empty.encode('fill', null), ...empty.setupEntries({ upgrade: true }), empty.encode('fill', null)];
+      const { fsm, propose } = machine({ onInvalid });
+      fsm.apply(decoded(plainMachine!.entries)[0]!);
+      for (const data of early)
+        expect(propose(data)).toMatchObject({ status: 'skipped', message: expect.stringContaining('catching up') });
+      const restored = machine({ onInvalid });
+      await restored.fsm.restore(fsm.snapshot().persist());
+      expect([restored.propose(early[0]!).status, restored.rejected()]).toEqual(['skipped', []]);
+    },
+  );
+
+  it('writes snapshots that 0.12 refuses, but only after the switch', async () => {
+    const { fsm, propose } = machine();
+    const format = async () =>
+      Number(readHead(new ByteReader(await fsm.store.snapshot().toBytes())).notes.get('memoir.format'));
+    fsm.apply(decoded(plainMachine!.entries)[0]!);
+    expect(await format()).toBeLessThanOrEqual(6);
+    for (const data of fsm.setupEntries({ upgrade: true })) propose(data);
+    expect(await format()).toBe(8);
+  });
+
+  it('replays the stored switch, and restores the snapshot after it', async () => {
+    const [replayed, restored] = [machine(), machine()];
+    replayed.fsm.applyBatch(decoded(switched.entries));
+    await restored.fsm.restore(Buffer.from(switched.snapshot, 'base64'));
+    for (const { fsm, rejected } of [replayed, restored])
+      expect([fsm.stateHash(), rejected()]).toEqual([switched.stateHash, REFUSED]);
   });
 
   it('keeps its rules after a failed restore', async () => {
@@ -122,9 +158,11 @@ describe('an empty machine', () => {
     expect(restored.rejected()).toEqual(REFUSED);
   });
 
-  it('gets the current rules after an entry that is no command', () => {
-    const { propose, run, rejected } = machine({ onInvalid: 'skip' });
-    expect([propose(new Uint8Array()).status, run('fill'), rejected()]).toEqual(['skipped', 'accepted', REFUSED]);
+  it('gets the current rules after an entry that is no command, also through a snapshot', async () => {
+    const [first, restored] = [machine({ onInvalid: 'skip' }), machine()];
+    expect(first.propose(new Uint8Array()).status).toBe('skipped');
+    await restored.fsm.restore(first.fsm.snapshot().persist());
+    for (const { run, rejected } of [first, restored]) expect([run('fill'), rejected()]).toEqual(['accepted', REFUSED]);
   });
 });
 

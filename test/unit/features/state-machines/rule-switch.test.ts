@@ -10,6 +10,12 @@ import { isMarked } from '../../../../src/fsm/command-encoding.js';
 const tables = { rows: table(z.object({ id: z.string() }), { primaryKey: 'id' }) };
 const commands = { put: commandOn(tables)(z.string(), (tx, id) => void tx.rows.put({ id })) };
 
+it('names `previous` when it refuses an option of 0.12', () => {
+  expect(() => createFsm({ tables, commands, ...{ freezeRows: true } })).toThrow(
+    'unknown option: use commands, previous,',
+  );
+});
+
 it('reads the rules of a snapshot in JSON on a machine with another codec', async () => {
   using source = createFsm({ tables, commands });
   source.apply({ index: 1, term: 1, data: source.encode('put', 'a') });
