@@ -21,7 +21,7 @@ import type { Fsm } from './types.js';
  *
  * To move to `openNode`, pass the same definitions and `lineage`, and remove your leader's loop. If commands read event
  * streams, first make them part of the state. Nodes accept commands once all members run `openNode`; until then you can
- * roll back.
+ * roll back. If you pass `previous`, give the node `release: 2, previous: { ...definitions, ...previous }`.
  *
  * @param options tables, commands, and store options; see {@link FsmOptions}
  * @returns an empty state machine at index 0

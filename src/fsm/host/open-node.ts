@@ -133,6 +133,10 @@ function settingsOf(options: AnyOptions): HostSettings {
     throw invalid('consensus', 'hashicorpRaft({ … }) from memoir/raft, or another ConsensusPlan', consensus);
   if (previous !== undefined && (typeof previous !== 'object' || (previous as unknown) === null))
     throw invalid('previous', 'an object such as { release, tables, commands }', previous);
+  if (previous !== undefined && !('commands' in previous)) {
+    const move = 'To keep the `previous` of createFsm, pass `release: 2, previous: { ...definitions, ...previous }`';
+    throw new MemoirError('DefinitionInvalid', `previous must be a whole release. ${move}`, { path: 'previous' });
+  }
   if (!['automatic', 'manual'].includes(activation)) throw invalid('activation', "'automatic' or 'manual'", activation);
   if (!['continue', 'stop', 'stop-disputed'].includes(onDivergence))
     throw invalid('onDivergence', "'continue', 'stop' or 'stop-disputed'", onDivergence);

@@ -222,6 +222,16 @@ describe('a node with entries of 0.12', () => {
     expect((await follower({ ...upgradeOf(program()), log })).node.stateHash()).toBe(storedNode.stateHash);
   });
 
+  it('takes the unrecorded options of a bare machine from a whole release', async () => {
+    const { options, entries, stateHash } = golden.machines.find((one) => one.options.updateCopy === 'shallow')!;
+    const advice = 'pass `release: 2, previous: { ...definitions, ...previous }`';
+    await expect(follower({ ...program(), previous: options })).rejects.toThrow(advice);
+    const previous = { ...program(), ...options };
+    const { node, listener } = await follower({ ...program(), lineage: 'golden', release: 2, previous });
+    await listener.apply(decoded(entries));
+    expect(node.stateHash()).toBe(stateHash);
+  });
+
   it('halts, and activates nothing, if the cluster ends with the release before `previous`', async () => {
     const cluster = await clusterWith(decoded(storedNode.entries));
     const node = await testCluster().open('a', upgradeOf(upgradeOf(program())), cluster.member('a'));
