@@ -30,7 +30,7 @@ export function warningsError(warnings: readonly ReplayWarning[]): MemoirError {
     return `\n- '${first!.kind}'${others}: ${first!.message}`;
   });
   const message =
-    'the merge is refused, because it may not give the rows that the mended code would have. `warnings` lists the ' +
+    'the merge is refused, because it may not give the rows that the fixed code would have. `warnings` lists the ' +
     `batches; to merge anyway, accept them with \`ignoreWarnings\`.${causes.join('')}`;
   return new MemoirError('Conflict', message, { reason: 'ReplayWarning', offset: warnings[0]!.offset, warnings });
 }

@@ -21,8 +21,8 @@ export function withoutValues(entry: ParkedEntry, projection: string): ParkedEnt
 /** The entry of a batch that the projection had skipped before its snapshot was taken. */
 export function parkedBefore(projection: string, offset: number): Parked {
   const message =
-    `${projection} could not fold batch ${offset} and skipped it before the snapshot was taken: to fold it, mend the ` +
-    'fold and follow without the snapshot';
+    `${projection} could not fold batch ${offset} and skipped it before the snapshot was taken: fix the fold, and ` +
+    'call `project` without the snapshot';
   return { offset, error: new MemoirError('ProjectionFailed', message, { projection, offset }) };
 }
 

@@ -15,6 +15,8 @@ export class Progress implements SourceProgress {
   parked: readonly ParkedEntry[] = [];
   /** True if it has left out batches until an upstream projection is built: see `awaitsSource`. */
   hasDeferred = false;
+  /** True if `replay` has changed the folds, so that earlier batches were processed with different folds. */
+  hasMixedFolds = false;
   #failure: MemoirError | undefined;
   #source: FullParts;
   readonly #parts: FullParts;
@@ -45,6 +47,11 @@ export class Progress implements SourceProgress {
     const refusal = new MemoirError('StoreClosed', message, { reason: 'StoreFailed', projection: this.#name, cause });
     this.#failure = cause;
     feed.failure = feed.refusal = refusal;
+  }
+
+  /** True if the rows may rightly differ from a new fold. */
+  get mayDiffer(): boolean {
+    return this.parked.length > 0 || this.hasMixedFolds || this.hasDeferred || this.restart.isPending;
   }
 
   get lag(): number {

@@ -33,9 +33,12 @@ export interface ProjectOptions {
    * `ProjectionStale`, and folds resume with the warning `ErasureUndone`. It is also rebuilt if the snapshot has more
    * parked batches than `parkedMax`, or else refused with `ProjectionFailed`.
    *
-   * A snapshot lacks the state of a pipeline's plain operators. So a pipeline with `from: 'rows'` is always rebuilt.
-   * For another one, a scrub folds the log again in the background, if it has all batches, and stops the projection if
-   * it finds such state. `project` waits for that in a log of at most 10,000 batches. `scrub: false` turns it off.
+   * After the resume, the scrub folds the log again and compares, and `project` waits for it if the log has at most
+   * 100,000 batches. Rows that differ are rebuilt, with the warning `ProjectionRepaired`. Raise `version` instead if
+   * the log lacks its first batches, the snapshot has parked batches, or `migrate` converts the projection's rows.
+   *
+   * A snapshot lacks the state of a pipeline's plain operators. So a pipeline with `from: 'rows'` is always rebuilt,
+   * and another one stops if the scrub finds such state.
    *
    * After a restore or a crash, a snapshot is accepted if the log still has its last batch, with the same id and time.
    * If that batch has no id, as in a store in memory, or the snapshot is from version 0.6, it must have the store's

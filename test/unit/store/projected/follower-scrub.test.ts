@@ -1,10 +1,12 @@
-import { readSnapshot, type ProjectedStore, type Tables } from 'memoir';
-import { pipeline, put } from 'memoir/folds';
+import { projection, readSnapshot, type ProjectedStore, type Tables } from 'memoir';
+import { pipeline, put, scanBy } from 'memoir/folds';
 import { map, scan } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 
 import {
   counted,
+  events,
+  payments,
   paymentStore,
   seeded,
   tables,
@@ -106,7 +108,7 @@ describe('in production, state that shows only after 1,000 inputs', () => {
   });
 
   it('is found after the resume in a log that project does not wait for', async () => {
-    const { store, pay, report, errors } = await started(10_000);
+    const { store, pay, report, errors } = await started(100_000);
     const saved = await saveAndClose(report);
     const offset = pay('ada', 7);
     using resumed = await store.project(totals, saved);
@@ -125,15 +127,124 @@ describe('the scrub of a correct pipeline', () => {
     expect([report.now().totals.get('ada')?.sum, subscriptions.open, errors]).toEqual([7, 1, []]);
     await expect.poll(() => store.holders().filter(({ kind }) => kind === 'cursor')).toEqual([]);
   });
+});
 
-  it('keeps the rows of a snapshot that differ from a new fold', async () => {
-    const { store, pay, errors } = paymentStore();
-    pay('ada', 1);
-    const constant = totalsOf(({ events, saved }) =>
-      events.pipe(map(() => put(saved.totals, { user: 'ada', sum: 50 }))),
+describe('a snapshot of a changed fold', () => {
+  const REPAIRED = { reason: 'ProjectionRepaired', projection: 'totals' };
+  type Options = { readonly keepRows?: boolean };
+  const folds = (factor: number, options: Options = {}) =>
+    projection({
+      name: 'totals',
+      events,
+      tables,
+      ...options,
+      on: {
+        Paid(tx, { data: { user, sum } }) {
+          tx.totals.put({ user, sum: (tx.totals.get(user)?.sum ?? 0) + factor * sum });
+        },
+      },
+    });
+  const piped = (factor: number) =>
+    totalsOf((input) =>
+      payments(input).pipe(
+        scanBy(
+          input.saved.totals,
+          ({ user }) => user,
+          (row, { user, sum }) => ({ user, sum: (row?.sum ?? 0) + factor * sum }),
+        ),
+      ),
     );
-    using report = await store.project(totalsOf(seeded), await saveAndClose(await store.project(constant)));
-    await report.waitFor(pay('ada', 4));
-    expect([report.now().totals.get('ada')?.sum, errors]).toEqual([54, []]);
+  const ofRows = (factor: number) =>
+    projection({
+      name: 'totals',
+      from: 'rows',
+      sources: { users },
+      tables,
+      on: { changes: { users: (tx, { after }) => void (after && tx.totals.put({ user: after.id, sum: factor * 5 })) } },
+    });
+
+  async function saved(definition: ReturnType<typeof folds>, otherBatches = 0) {
+    const made = paymentStore({ mode: 'production' });
+    made.store.transact((tx) => tx.users.put({ id: 'ada', city: 'York' }));
+    made.pay('ada', 5);
+    for (let i = 0; i < otherBatches; i++) made.store.transact(() => {}, { evenEmpty: true });
+    return { ...made, options: await saveAndClose(await made.store.project(definition)) };
+  }
+
+  describe.each(Object.entries({ folds, piped, ofRows }))('of %s', (_, define) => {
+    it('is repaired before project resolves', async () => {
+      const { store, options, errors } = await saved(define(1));
+      using report = await store.project(define(2), options);
+      expect(report.now().totals.get('ada')?.sum).toBe(10);
+      expect(errors).toMatchObject([REPAIRED]);
+      await expect.poll(() => store.holders().filter(({ kind }) => kind === 'cursor')).toEqual([]);
+    });
+
+    it('is not repaired if the fold is the same', async () => {
+      const { store, options, errors, pay } = await saved(define(1));
+      pay('bob', 1);
+      using report = await store.project(define(1), options);
+      expect([report.now().totals.get('ada')?.sum, report.floor, errors]).toEqual([5, 3, []]);
+    });
+  });
+
+  it('is repaired in the background if the log is long', async () => {
+    const { store, options, errors, pay } = await saved(folds(1), 100_000);
+    using report = await store.project(folds(2), options);
+    expect(errors).toEqual([]);
+    pay('ada', 1);
+    await expect.poll(() => errors, { timeout: 20_000 }).toMatchObject([REPAIRED]);
+    await report.waitFor(store.head);
+    expect(report.now().totals.get('ada')?.sum).toBe(12);
+  });
+
+  it('keeps its rows with keepRows, a migrate step, or without the first batches', async () => {
+    const { store, options, errors } = await saved(folds(1));
+    using kept = await store.project(folds(2, { keepRows: true }), options);
+    using migrated = await store.project(folds(2), { ...options, migrate: { totals: [] } });
+    store.compact(store.head + 1);
+    using truncated = await store.project(folds(2), options);
+    expect([kept, migrated, truncated].map((one) => one.now().totals.get('ada')?.sum)).toEqual([5, 5, 5]);
+    expect(errors).toEqual([]);
+  });
+});
+
+describe.each(['development', 'production'] as const)('in %s, a resume without the first batches', (mode) => {
+  const count = totalsOf(({ changes, saved }) =>
+    changes.pipe(
+      scan((n) => n + 1, 0),
+      map((sum) => put(saved.totals, { user: 'all', sum })),
+    ),
+  );
+
+  async function truncated(definition: typeof totals) {
+    const made = paymentStore({ mode });
+    const write = (id: string): number =>
+      made.store.transact((tx) => {
+        tx.users.put({ id, city: 'York' });
+        tx.emit('Paid', { user: 'ada', sum: 5 });
+      }).offset;
+    write('u1');
+    const options = await saveAndClose(await made.store.project(definition));
+    made.store.compact(made.store.head + 1);
+    return { ...made, write, resume: () => made.store.project(definition, options) };
+  }
+
+  it.each(Object.entries({ events: totals, changes: count }))('refuses a plain scan of %s', async (_, definition) => {
+    const { write, resume } = await truncated(definition);
+    using report = await resume();
+    await expect(report.waitFor(write('u2'))).rejects.toMatchObject(STOPPED);
+    await expect(resume()).rejects.toMatchObject({ ...HIDDEN, offset: 2 });
+  });
+
+  it('gives the right rows of a correct pipeline, and leaves no subscription', async () => {
+    const { definition, subscriptions } = counted(seeded);
+    const { write, resume, errors } = await truncated(definition);
+    write('u2');
+    const report = await resume();
+    await report.waitFor(write('u3'));
+    expect(report.now().totals.get('ada')?.sum).toBe(15);
+    report.close();
+    expect([subscriptions.open, errors]).toEqual([0, []]);
   });
 });
