@@ -102,19 +102,29 @@ const withReplica: Open = async (site, snapshot) => {
   const source = await inMemory(site, snapshot);
   const [writer] = source.stores as [Store];
   const replica = openReplica(following(site.options()) as never);
-  await replica.restore(await source.snapshot());
   const follow = () =>
     writer.changes({ from: replica.store.head + 1, erasures: 'replicate' }).subscribe((batch) => replica.apply(batch));
-  let subscription = follow();
+  async function load() {
+    // The writer may commit more batches than it keeps while the snapshot is written and loaded.
+    const held = writer.follow({ from: writer.head + 1, hold: true });
+    try {
+      await replica.restore(await source.snapshot());
+      return follow();
+    } finally {
+      await held.return!();
+    }
+  }
+  let subscription = await load();
   return {
     ...deploymentOf(writer, replica.store),
     async restore(bytes) {
       subscription.unsubscribe();
       try {
         await source.restore(bytes);
-        await replica.restore(await source.snapshot());
-      } finally {
+        subscription = await load();
+      } catch (error) {
         subscription = follow();
+        throw error;
       }
     },
     async close() {
