@@ -65,6 +65,8 @@ export interface PastReads {
   isRemoval(table: string, change: { readonly kind: ChangeKind; readonly offset: number }): boolean;
   /** @throws (rejects) `ProjectionStale` if `history` would refuse these changes of a row, which a scan has found */
   checkHistory(table: string, range: OffsetRange, changes: readonly Omit<AnyRowChange, 'id'>[]): Promise<void>;
+  /** @throws `ProjectionStale` if the changes of a table may be wrong. A store of 0.12 lacks it. */
+  checkChanges?(table: string): void;
   timeline(query: (view: never) => unknown, options: TimelineOptions): Observable<TimelinePoint<unknown>>;
 }
 

@@ -65,6 +65,7 @@ export class OpenTransaction implements WriteContext {
   /** Set by `openOf`. Internal code that calls it, such as undo, can read any state without using a table of `tx`. */
   isUnwrapped = false;
   allowsStaleReads = false;
+  isErasure = false;
   #abortReason: MemoirError | undefined;
   readonly #sequences: ReadonlyMap<string, number>;
   readonly #hooks: TransactionStart['hooks'];

@@ -59,6 +59,7 @@ export class FullPast implements PastSource {
   *diff(query: DiffQuery, pacer: Pacer) {
     const parts = this.#parts();
     const { from, to, tables = parts.engine.tables } = query;
+    for (const table of tables.keys()) parts.hiddenStates.check(table);
     const isLenient = allowsIncomplete(parts);
     if (!isLenient) yield* refuseStaleDiff(parts, query, pacer);
     const changes = yield* migratedDiff(parts, query, pacer);
@@ -76,6 +77,10 @@ export class FullPast implements PastSource {
   inspect({ offset, changes }: AnyBatch): void {
     const warn = this.#warnOfSplit;
     if (warn !== undefined) for (const { table } of changes) warn(table, offset);
+  }
+
+  checkChanges(table: string): void {
+    this.#parts().hiddenStates.check(table);
   }
 
   inSlices(work: (pacer: Pacer) => Steps<number>): Promise<number> {

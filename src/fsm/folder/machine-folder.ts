@@ -24,7 +24,8 @@ export async function openMachine(
   given: NodeStoreOptions,
 ): Promise<FolderMachine> {
   const { storeOptions, complete } = planMachine(options, hosting);
-  const { store, folder, queue, deleteHistory } = await detached(() => openNodeStore(storeOptions, given));
+  const opened = await detached(() => openNodeStore(storeOptions, given));
+  const { store, folder, queue, deleteHistory } = opened;
   let closed: Promise<void> | undefined;
   const closeStore = store.close.bind(store);
   // `fsm.close()` is synchronous, so ignore the error here. `FolderMachine.close` reports it.
@@ -34,6 +35,7 @@ export async function openMachine(
   };
   try {
     const fsm = complete(store as unknown as Store<Tables>);
+    await opened.waitForSearch();
     const close = async (): Promise<void> => {
       fsm.close();
       await closed;

@@ -27,7 +27,7 @@
 
 import { ATTEMPT_PREFIX } from './attempts.js';
 import { ENVIRONMENT_PREFIX } from './environment.js';
-import { codeSequence, dependencySequences, rebuildsIn } from './projection-dependencies.js';
+import { codeSequence, dependencySequences, hiddenStateSequence, rebuildsIn } from './projection-dependencies.js';
 import { projectionsIn, projectionStatus, VERSION_PREFIX } from './projection-versions.js';
 import { RESTORE_PREFIX } from './restores.js';
 import { isHashedSequence, isSetting, type BatchSequences, type SequenceEntry, type Sequences } from './sequences.js';
@@ -47,7 +47,9 @@ export function recordsProjection(sequences: BatchSequences, projection: string)
 
 /** Drops the versions and dependencies of all projections but these. */
 export function withoutUnknownProjections(sequences: Sequences, projections: readonly { name: string }[]): Sequences {
-  const known = new Set(projections.flatMap(({ name }) => [...projectionSequences(name), codeSequence(name)]));
+  const known = new Set(
+    projections.flatMap(({ name }) => [...projectionSequences(name), codeSequence(name), hiddenStateSequence(name)]),
+  );
   const isOfProjection = (name: string): boolean =>
     name.startsWith(VERSION_PREFIX) ||
     !(isHashedSequence(name) || OTHER_UNHASHED.some((prefix) => name.startsWith(prefix)));

@@ -1,20 +1,24 @@
 // What a store does when it finds state in the operators of a pipeline. A transaction that shows it fails, except in a
-// state machine. If wrong rows may have been committed, the pipeline's tables and those of its readers cannot be read
-// while the store has that definition.
+// state machine. If wrong rows may have been committed, the pipeline's tables and those of its readers cannot be read.
+// The log records that, and the record holds for the same version and text until a scrub of the whole log finds none.
 
 import type { StoreParts } from '../../core/store-parts.js';
+import type { AnyBatch } from '../../log/batch.js';
+import { hiddenStateSequence } from '../../log/system-catalog/projection-dependencies.js';
+import type { SequenceEntry } from '../../log/system-catalog/sequences.js';
 import { detached } from '../../platform/async/async-context.js';
 import { MemoirError } from '../../platform/errors.js';
+import { digestOf } from '../building/dependency-record.js';
 import { withReaders } from '../building/projection-versions.js';
-import { DURABLE_ADVICE, type StateSearch } from '../definition/pipeline-contract.js';
+import { codeOf } from '../definition/fold-indexes.js';
+import { DURABLE_ADVICE, type LastingRun, type StateSearch } from '../definition/pipeline-contract.js';
 import { inputsIn, type ProjectionDefinition } from '../definition/projection.js';
 import type { ProjectionPast } from '../past/projection-past.js';
 import type { Projector } from '../projector.js';
 import { failBatch, searchWhileRunning } from './state-search.js';
 
-type Parts = Pick<StoreParts, 'log' | 'feed' | 'views' | 'liveQueries' | 'transactions'> & {
-  readonly settings: StoreParts['settings'] & { readonly machine?: unknown };
-};
+type Used = 'log' | 'feed' | 'views' | 'liveQueries' | 'transactions' | 'metadata' | 'engine' | 'committer';
+type Parts = Pick<StoreParts, Used> & { readonly settings: StoreParts['settings'] & { readonly machine?: unknown } };
 
 export class HiddenStates {
   /** For the store's transactions. */
@@ -22,28 +26,87 @@ export class HiddenStates {
   readonly #parts: Parts;
   readonly #past: ProjectionPast;
   readonly #projector: () => Projector;
-  /** The pipelines whose rows are refused, each with the batch that has shown its state. */
-  readonly #found = new Map<ProjectionDefinition, number>();
+  /** The pipelines whose rows are refused, each with the batch that has shown its state; undefined for a record. */
+  readonly #found = new Map<ProjectionDefinition, number | undefined>();
+  /** Where transactions have taken over the scrub's second subscription, and its inputs until then. */
+  readonly #handovers = new WeakMap<ProjectionDefinition, { readonly offset: number; readonly inputs: number }>();
+  /** What the next batch records, unless the log has it. */
+  readonly #due = new Map<string, number>();
+  #appendBatch: (() => void) | undefined;
+  #isRestricting = false;
+  #hasUncheckedInput = false;
+  #scrubbedAt = 0;
 
   constructor(parts: Parts, past: ProjectionPast, projector: () => Projector) {
     this.#parts = parts;
     this.#past = past;
     this.#projector = projector;
-    this.search = searchWhileRunning(parts.settings, (found, inputs) => this.#onFoundInTransaction(found, inputs));
+    this.search = {
+      ...searchWhileRunning(parts.settings, (found, inputs) => this.#onFoundInTransaction(found, inputs)),
+      onEnd: () => void (this.#hasUncheckedInput = true),
+    };
+  }
+
+  /** Refuses the rows that the log records as wrong, now and later. Call it when the scrub starts. */
+  start(): void {
+    const { log, feed, transactions, settings } = this.#parts;
+    this.#scrubbedAt = log.head;
+    // Nodes find state at different times, and must write equal batches.
+    if (settings.machine !== undefined) return;
+    const load = (batch?: AnyBatch): void => this.#load(batch);
+    feed.add({ deliver: (batch) => batch.sequences && load(batch), reset: load, end() {} });
+    transactions.hooks.add('stamp', (tx) => {
+      if (this.#due.size > 0) for (const entry of this.#due) tx.setSequence(...entry);
+    });
+    load();
+  }
+
+  /** Lets a finding be recorded at once, since every later transaction may fail. */
+  recordWith(appendBatch: () => void): void {
+    this.#appendBatch = appendBatch;
+    this.#flush();
+  }
+
+  /** True once for each doubling of the log after transactions have ended their search, so the cost stays linear. */
+  isScrubDue(offset: number): boolean {
+    if (!this.#hasUncheckedInput || offset < 2 * this.#scrubbedAt) return false;
+    this.#scrubbedAt = offset;
+    return true;
   }
 
   /** Reports a finding in the committed batches, and refuses reads from now on. */
   refuseReads(found: MemoirError, definitions = this.#projector().definitionsAt(this.#parts.log.head)): void {
-    const { settings, feed, liveQueries } = this.#parts;
+    const { settings } = this.#parts;
     const definition = definitions.find(({ name }) => name === found.projection)!;
-    if (this.#found.has(definition)) return;
-    this.#add(definition, found.offset!);
-    const notify = (): void => {
-      settings.onError(found);
-      if (!feed.closed) feed.after(() => detached(() => liveQueries.reset()));
-    };
+    if (this.#found.get(definition) !== undefined) return;
+    this.#add(definition, found.offset);
+    if (settings.machine === undefined) this.#due.set(...recordOf(definition));
     // A transaction may be running.
-    void Promise.resolve().then(notify);
+    void Promise.resolve().then(() => {
+      this.#flush();
+      settings.onError(found);
+    });
+  }
+
+  isRecorded({ name }: ProjectionDefinition): boolean {
+    return (this.#parts.metadata.sequences.get(hiddenStateSequence(name)) ?? 0) !== 0;
+  }
+
+  /** Withdraws a record, after a search of the whole log. A function that the pipeline calls may have been corrected. */
+  acquit(definition: ProjectionDefinition): void {
+    if (this.#found.get(definition) !== undefined) return;
+    this.#due.set(hiddenStateSequence(definition.name), 0);
+    if (this.#found.delete(definition)) this.#resetReads();
+  }
+
+  /** Gives transactions the scrub's second subscription. Returns false if they need none, or are beyond its offset. */
+  continueWith(definition: ProjectionDefinition, lasting: LastingRun, offset: number): boolean {
+    const { committer, log, engine, feed } = this.#parts;
+    const watch = this.#projector().watchOf(definition);
+    if (watch?.hasEnded !== false || feed.closed || log.head !== offset || committer.pending.length > 0) return false;
+    watch.continueWith(lasting, engine);
+    this.#handovers.set(definition, { offset, inputs: lasting.inputs });
+    return true;
   }
 
   /** For a fork, which has the rows of its parent, or builds the same ones. */
@@ -53,9 +116,10 @@ export class HiddenStates {
 
   /** @throws `ProjectionStale` if the rows of a table are refused */
   check(table: string): void {
+    if (this.#found.size === 0) return;
     const { settings, transactions, log } = this.#parts;
     // Other nodes may not have found the state, and a command must have the same outcome on all.
-    if (this.#found.size === 0 || (settings.machine !== undefined && transactions.isOpen)) return;
+    if (settings.machine !== undefined && transactions.isOpen) return;
     const all = this.#projector().definitionsAt(log.head);
     for (const [pipeline, offset] of this.#found) {
       // Each store and each rebuild has its own copy of a definition.
@@ -64,28 +128,51 @@ export class HiddenStates {
       if (owner === undefined) continue;
       const message =
         `table ${table} may have wrong rows, because the pipeline ${pipeline.name} keeps state outside its tables, ` +
-        `as batch ${offset} has shown. ${DURABLE_ADVICE}`;
-      throw new MemoirError('ProjectionStale', message, {
-        reason: 'HiddenState',
-        table,
-        projection: owner.name,
-        offset,
-      });
+        `as ${offset === undefined ? 'the log records' : `batch ${offset} has shown`}. ${DURABLE_ADVICE}`;
+      const fields = { table, projection: owner.name, ...(offset !== undefined && { offset }) };
+      throw new MemoirError('ProjectionStale', message, { reason: 'HiddenState', ...fields });
     }
   }
 
-  #add(definition: ProjectionDefinition, offset: number): void {
-    const { views, transactions } = this.#parts;
-    if (this.#found.size === 0) {
+  #add(definition: ProjectionDefinition, offset: number | undefined): void {
+    if (!this.#isRestricting) {
+      this.#isRestricting = true;
       this.#past.restrict((check) => (table, at) => {
         this.check(table);
         check(table, at);
       });
-      transactions.hooks.set('checkBodyRead', 'projections', (table) => this.check(table));
+      this.#parts.transactions.hooks.set('checkBodyRead', 'projections', (table) => this.check(table));
     }
     this.#found.set(definition, offset);
+    this.#resetReads();
+  }
+
+  #resetReads(): void {
+    const { views, feed, liveQueries } = this.#parts;
     // The newest view keeps the readers that it has checked.
     views.reset();
+    void Promise.resolve().then(() => feed.closed || feed.after(() => detached(() => liveQueries.reset())));
+  }
+
+  /** Takes the records of a batch, or all. Another process may have written them. */
+  #load(batch: AnyBatch | undefined): void {
+    const { log, metadata } = this.#parts;
+    for (const definition of this.#projector().definitionsAt(log.head)) {
+      if (definition.pipeline === undefined) continue;
+      const sequence = hiddenStateSequence(definition.name);
+      const value = batch === undefined ? (metadata.sequences.get(sequence) ?? 0) : batch.sequences![sequence];
+      if (value === undefined) continue;
+      if (this.#due.get(sequence) === value) this.#due.delete(sequence);
+      if (this.#found.get(definition) !== undefined) continue;
+      if (value === recordOf(definition)[1]) this.#add(definition, undefined);
+      else if (this.#found.delete(definition)) this.#resetReads();
+    }
+  }
+
+  #flush(): void {
+    const { metadata, feed } = this.#parts;
+    const isMissing = ([sequence, value]: SequenceEntry) => value !== 0 && metadata.sequences.get(sequence) !== value;
+    if (!feed.closed && [...this.#due].some(isMissing)) this.#appendBatch?.();
   }
 
   #onFoundInTransaction(found: MemoirError, inputs: number): void {
@@ -100,9 +187,14 @@ export class HiddenStates {
   /** True if the log has exactly this many inputs before a batch. The second subscription has then checked them all. */
   #isAllInput(definition: ProjectionDefinition, offset: number, inputs: number): boolean {
     const { log } = this.#parts;
-    if (log.floor > 1 || log.head !== offset - 1) return false;
-    let count = 0;
-    for (let at = 1; at < offset && count <= inputs; at++) count += inputsIn(definition, log.at(at));
+    const start = this.#handovers.get(definition) ?? { offset: 0, inputs: 0 };
+    if (log.floor > start.offset + 1 || log.head !== offset - 1) return false;
+    let count = start.inputs;
+    for (let at = start.offset + 1; at < offset && count <= inputs; at++) count += inputsIn(definition, log.at(at));
     return count === inputs;
   }
+}
+
+function recordOf({ name, version, ownCode }: ProjectionDefinition): SequenceEntry {
+  return [hiddenStateSequence(name), 1 + digestOf([version, ownCode.map(codeOf)])];
 }

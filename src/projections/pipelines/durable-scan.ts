@@ -1,44 +1,47 @@
-// `durable.scan` gives the results of RxJS's `scan`. A stored state has sorted properties and none that is undefined,
-// so it records their order too, unless the seed implies it. It records the index only if the accumulator takes one.
+// `durable.scan` gives the results of RxJS's `scan`. A stored state is a tree with sorted properties, of which none is
+// undefined. So it also records their order, unless the seed implies it, and the objects that it holds twice.
 
 import { ValueError } from '../../codecs/bytes/value-error.js';
+import { equalPlain } from '../../codecs/values/equality.js';
 import { getOwn, isPlainObject, setOwn } from '../../codecs/values/plain-data.js';
 import { TraversalLimits } from '../../codecs/values/traversal-limits.js';
 import { sortedCopy } from './durable-state.js';
 import type { DurableStep } from './durable-types.js';
 
+type Names = readonly string[];
 type Fields = Readonly<Record<string, unknown>>;
 
 /** The properties of an object: each as its position among the sorted names, or by name if it is undefined. */
 type Order = readonly (number | string)[];
 
-export interface Scanned<S> {
-  readonly value: S;
-  /** The index of the next value. */
-  readonly index?: number | undefined;
-  /** For each object in `value`, as `arranged` visits them. Empty for one that has its default order. */
+/** What a stored value lacks. Both fields follow the order in which `layoutOf` visits the value. */
+interface Layout {
+  /** For each plain object. Empty for one that has its default order. */
   readonly orders?: readonly Order[] | undefined;
+  /** Pairs of places that have the same object, of any kind: a later one, and the first. */
+  readonly shared?: readonly (readonly [number, number])[] | undefined;
+}
+
+export interface Scanned<S> extends Layout {
+  readonly value: S;
+  /** The index of the next value. Unknown for a state that has begun under the outcome rules of version 0. */
+  readonly index?: number | undefined;
 }
 
 export type Accumulator<S, A> = (state: S, value: A, index: number) => S;
 
 const NO_INDEX =
-  'the accumulator needs an index that its state lacks. Declare `index` as its third parameter, without a default, ' +
-  'and raise `version`. Or count the values in the state';
+  'the accumulator uses the index, which a state from memoir 0.12 lacks. Raise `version`, or count the values in the ' +
+  'state';
 
 /** Returns the function for `durable.step`. @param refuse stops the pipeline, and throws */
 export function scanStep<S, A>(accumulator: Accumulator<S, A>, seed: S, refuse: (problem: string) => never) {
-  // With only rest parameters, the length is 0.
-  const takesIndex = accumulator.length === 0 || accumulator.length > 2;
-  // For a parameter that the length does not count, such as one with a default.
   const unknownIndex = Object.create({ [Symbol.toPrimitive]: () => refuse(NO_INDEX) }) as number;
   return (state: Scanned<S> | undefined, input: A): DurableStep<Scanned<S>, S> => {
-    const index = state === undefined ? 0 : state.index;
-    if (index === undefined && accumulator.length > 2) refuse(NO_INDEX);
-    const last = arranged(state === undefined ? seed : state.value, seed, (state?.orders ?? []).values());
-    const value = accumulator(last as S, input, index ?? unknownIndex);
-    const next = takesIndex && index !== undefined ? index + 1 : undefined;
-    return { state: { value, index: next, orders: ordersOf(value, seed) }, emit: [value] };
+    const last = state ?? { value: seed, index: 0, ...layoutOf(seed, seed) };
+    const value = accumulator(arranged(last, seed) as S, input, last.index ?? unknownIndex);
+    const index = last.index === undefined ? undefined : last.index + 1;
+    return { state: { value, index, ...layoutOf(value, seed, input) }, emit: [value] };
   };
 }
 
@@ -51,40 +54,74 @@ export function sortedScanStep<S, A>(accumulator: Accumulator<S, A>, seed: S) {
   };
 }
 
-/** Copies a state, with its properties in the recorded order. @param seed the same place in the seed */
-function arranged(value: unknown, seed: unknown, orders: Iterator<Order, undefined>): unknown {
-  if (Array.isArray(value)) return value.map((item, i) => arranged(item, partOf(seed, i), orders));
-  if (!isPlainObject(value)) return sortedCopy(value);
-  const names = sortedNames(value);
-  const order = orders.next().value ?? [];
-  const recorded = order.flatMap((one) => (typeof one === 'string' ? one : (names[one] ?? [])));
-  const copy = withNames(order.length === 0 ? namesInSeed(value, seed) : recorded, seed);
-  for (const name of names) setOwn(copy, name, arranged(value[name], partOf(seed, name), orders));
-  return copy;
+/** Copies a state, and gives it the recorded layout. */
+function arranged(state: Scanned<unknown>, wholeSeed: unknown): unknown {
+  const orders = (state.orders ?? []).values();
+  const firstPlaces = state.shared && new Map(state.shared);
+  const copies: unknown[] = [];
+  let places = 0;
+  function visit(value: unknown, seed: unknown): unknown {
+    if (typeof value !== 'object' || value === null) return value;
+    const place = places++;
+    const copy = copyOf(value, seed);
+    const first = copies[firstPlaces?.get(place) ?? place];
+    // A `migrate` step may have changed the value, and not its layout.
+    return (copies[place] = first !== undefined && equalPlain(first, copy) ? first : copy);
+  }
+  function copyOf(value: object, seed: unknown): unknown {
+    if (Array.isArray(value)) return value.map((item, i) => visit(item, partOf(seed, i)));
+    if (!isPlainObject(value)) return sortedCopy(value);
+    const names = sortedNames(value);
+    const order = orders.next().value ?? [];
+    const recorded = order.flatMap((one) => (typeof one === 'string' ? one : (names[one] ?? [])));
+    const copy = withNames(order.length === 0 ? namesInSeed(value, seed) : recorded, seed);
+    for (const name of names) setOwn(copy, name, visit(value[name], partOf(seed, name)));
+    return copy;
+  }
+  return visit(state.value, wholeSeed);
 }
 
-/** The order of each object in a state. Undefined if all have their default order. */
-function ordersOf(state: unknown, wholeSeed: unknown): readonly Order[] | undefined {
+/** @param input what it holds twice does not count: two versions of a row share objects only while they are in memory */
+function layoutOf(state: unknown, wholeSeed: unknown, input?: unknown): Layout {
   const orders: Order[] = [];
+  const repeats = traverse(state, wholeSeed, (value, names, seed) =>
+    orders.push(orderOf(Object.keys(value), names, Object.keys(withNames([...namesInSeed(value, seed), ...names])))),
+  );
+  const ofInput = new Set(repeats.length === 0 ? [] : traverse(input).map(({ object }) => object));
+  const shared = repeats.filter(({ object }) => !ofInput.has(object)).map(({ places }) => places);
+  return {
+    orders: orders.some((order) => order.length > 0) ? orders : undefined,
+    shared: shared.length > 0 ? shared : undefined,
+  };
+}
+
+/** Visits the objects in a value, depth first by sorted name. Returns those that it has met before. */
+function traverse(whole: unknown, wholeSeed?: unknown, onPlain?: (one: Fields, names: Names, seed: unknown) => void) {
+  const repeats: { readonly object: object; readonly places: readonly [number, number] }[] = [];
+  const firstPlaces = new Map<object, number>();
   const limits = new TraversalLimits('RowInvalid');
   function visit(value: unknown, seed: unknown): void {
     if (typeof value !== 'object' || value === null) return;
     limits.enter();
+    const place = firstPlaces.size + repeats.length;
+    const first = firstPlaces.get(value);
+    if (first === undefined) firstPlaces.set(value, place);
+    else repeats.push({ object: value, places: [place, first] });
     if (Array.isArray(value)) value.forEach((item, i) => visit(item, partOf(seed, i)));
     else if (isPlainObject(value)) {
       const names = sortedNames(value);
-      orders.push(orderOf(Object.keys(value), names, Object.keys(withNames([...namesInSeed(value, seed), ...names]))));
+      onPlain?.(value, names, seed);
       for (const name of names) visit(value[name], partOf(seed, name));
     }
     limits.leave();
   }
   try {
-    visit(state, wholeSeed);
+    visit(whole, wholeSeed);
   } catch (error) {
     // A state beyond the limits, such as a cyclic one, is refused when it is stored.
     if (!(error instanceof ValueError)) throw error;
   }
-  return orders.some((order) => order.length > 0) ? orders : undefined;
+  return repeats;
 }
 
 function orderOf(actual: readonly string[], sorted: readonly string[], implied: readonly string[]): Order {

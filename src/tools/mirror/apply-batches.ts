@@ -1,4 +1,5 @@
 import { sizeOf } from '../../core/facade.js';
+import { internalsOf, PAST } from '../../store/facade.js';
 import type { Session } from './databases/database.js';
 import { eventValues, keyOf, rowValues, type Values } from './layout/layout.js';
 import { readBatches } from './read-batches.js';
@@ -28,11 +29,13 @@ export async function applyBatches(
   const last = { lineage: state.lineage, offset: Math.min(store.head, state.offset + BATCHES_MAX) };
   let { offset, at } = state;
   let bytes = 0;
+  const past = internalsOf(store)[PAST]?.();
   for await (const batch of readBatches(store, state.offset + 1, last)) {
     if (isOutdatedBy(batch)) return undefined;
     for (const { table, before, after } of batch.changes) {
       const target = layout.tables.get(table);
       if (target === undefined) continue;
+      past?.checkChanges?.(table);
       const { deleted, inserted } = writes.get(target)!;
       const key = keyOf(target, before ?? after!);
       if (!inserted.delete(key)) deleted.push(key);

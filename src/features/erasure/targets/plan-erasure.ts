@@ -61,6 +61,7 @@ export function checkErasure(parts: ErasureParts, target: unknown, options: unkn
 
 /** Deletes or updates the erased row. Deleting a missing row is allowed, since it can still have a history. */
 export function writeErasure(tx: OpenTransaction, { table, key, fields }: ErasureRequest): void {
+  tx.isErasure = true;
   // In `fields`, undefined is the way to remove a field. And an erasure must not have to wait for a migration.
   tx.rules = NO_WRITE_RULES;
   if (fields === undefined) tx.writer(table.name).delete(key);

@@ -1,5 +1,6 @@
 import { erasesOf, sizeOf, type AnyBatch, type Steps, type Tables, type View } from '../../../core/facade.js';
 import { compileTest, retried, Run, type RunMeter } from '../../../query/facade.js';
+import { internalsOf, PAST } from '../../../store/facade.js';
 import { toWire } from '../../protocol/wire-values.js';
 import { PastRights, visibleChange } from '../access/past-rights.js';
 import type { Row } from '../access/policy.js';
@@ -81,6 +82,8 @@ export class ChangeWriter implements BatchWriter {
 
   beginGroup(present: View<Tables>, meter: RunMeter): void {
     this.#past.judgeBy(present, meter);
+    const past = internalsOf(this.#parts.store)[PAST]?.();
+    for (const table of this.#selected.names) past?.checkChanges?.(table);
   }
 
   endGroup(last: number): void {

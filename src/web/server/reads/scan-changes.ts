@@ -25,6 +25,8 @@ export function* scanBatches(
   visit: (batches: readonly AnyBatch[]) => Steps<void>,
 ): Steps<void> {
   const { reader, scheduler } = parts;
+  const past = internalsOf(parts.store)[PAST]?.();
+  for (const table of tables) past?.checkChanges?.(table);
   using recorded = new BatchReader(parts, request);
   using charge = request.charge();
   using converter = reader.states.recomputedPast?.converter(request.signal);

@@ -1,9 +1,11 @@
 import * as t from 'io-ts';
-import { createStore, readSnapshot, table } from 'memoir';
+import { createStore, openStore, readSnapshot, table } from 'memoir';
 import { pipeline, put, type DurableOperators } from 'memoir/folds';
+import { fileLog } from 'memoir/log/file';
 import * as rx from 'rxjs';
 import { describe, expect, it } from 'vitest';
 
+import { testFolder } from '../../../support/folders/temporary-folders.js';
 import { olderRules } from '../../../support/stores/older-rules.js';
 
 type Accumulator = (state: never, value: string, index: number) => unknown;
@@ -18,8 +20,8 @@ const scanOf =
   (durable) =>
     durable.scan('state', accumulator as never, seed, options);
 
-function storeOf(scan: Scan, options = {}) {
-  const views = pipeline({
+function viewsOf(scan: Scan) {
+  return pipeline({
     name: 'views',
     events,
     tables,
@@ -32,7 +34,10 @@ function storeOf(scan: Scan, options = {}) {
         rx.map((state) => put(saved.results, { offset: saved.results.size, text: textOf(state) })),
       ),
   });
-  const store = createStore({ events, projections: [views], ...options });
+}
+
+function storeOf(scan: Scan, options = {}) {
+  const store = createStore({ events, projections: [viewsOf(scan)], ...options });
   return {
     store,
     view: (...pages: readonly string[]) => store.transact((tx) => pages.map((page) => tx.emit('Viewed', { page }))),
@@ -55,6 +60,33 @@ type Fields = Record<string, unknown>;
 it.each<[string, Accumulator, () => unknown]>([
   ['the index', numbered, () => ''],
   ['the index as a rest parameter', (...all: [string, string, number]) => numbered(...all), () => ''],
+  ['the index with a default', (text: string, page, index = 0) => `${text}${index === 2 ? '!' : page}`, () => ''],
+  [
+    'an object that the state holds twice',
+    (state: { pages: Record<string, { n: number }>; first?: object }, page) => {
+      (state.pages[`at ${page}`] ??= { n: 0 }).n++;
+      state.first ??= state.pages[`at ${page}`]!;
+      return state;
+    },
+    () => ({ pages: {} }),
+  ],
+  [
+    'a list and a date that the seed holds twice',
+    (state: { z: [string[], Date] }, page) => {
+      state.z[1].setTime(state.z[0].push(page));
+      return state;
+    },
+    (list: string[] = [], date = new Date(0)) => ({ z: [list, date], a: { date, list } }),
+  ],
+  [
+    'equal objects that are not the same',
+    (state: { a: object; b: object }) => ({
+      a: state.b,
+      b: state.a === state.b ? {} : state.b,
+      same: state.a === state.b,
+    }),
+    () => ({ a: {}, b: {} }),
+  ],
   ['the order of keys', lastThree, () => ({})],
   [
     'the order of the seed',
@@ -98,12 +130,17 @@ it('counts the index for each key', () => {
   expect(texts()).toEqual(['"0a"', '"0b"', '"0a1a"']);
 });
 
-it('refuses an index with a default when it is used, even if the pipeline catches errors', () => {
-  const addIndex = (sum: number, _: string, index = 0) => sum + index;
-  const { view, store } = storeOf(scanOf(addIndex, 0));
+it('does not record that two versions of a row share an object, which only those in memory do', () => {
+  const tags = ['a'];
+  const scan: Scan = (durable) =>
+    rx.pipe(
+      rx.map(() => ({ before: { tags }, after: { tags } })),
+      durable.scan('state', (_: unknown, change) => change, null),
+    );
+  const { view, store } = storeOf(scan);
   view('a');
-  expect(() => view('b')).toThrow('Declare `index` as its third parameter, without a default');
-  expect(store.head).toBe(1);
+  const state = store.lastBatch()!.changes.find(({ table: name }) => (name as string) === 'viewsState')!.after;
+  expect(Object.keys((state as unknown as { state: object }).state).sort()).toEqual(['index', 'orders', 'value']);
 });
 
 it('refuses a call without a seed', () => {
@@ -131,10 +168,28 @@ describe('under the rules of 0.12', () => {
     expect(keys).toEqual(['c', 'cb', 'bca', 'bce', 'ced', 'edf']);
   });
 
-  it('passes no index, so that its state is refused if the accumulator takes one', async () => {
+  it('passes no index, so that its state is refused if the accumulator uses one', async () => {
     const scan = scanOf(numbered, '');
     const next = await continued(viewed(scan), scan);
     expect(next.texts()[0]).toBe('"undefinedc"');
-    expect(() => next.view('d')).toThrow('needs an index that its state lacks');
+    expect(() => next.view('d')).toThrow('uses the index, which a state from memoir 0.12 lacks');
+  });
+
+  it.each([
+    ['is verified without its index', (text: string, page: string) => text + page, '"cbad"', 0],
+    ['is repaired if the accumulator uses the index', numbered, '"0c1b2a3d"', 1],
+  ])('has a state that %s', async (_, accumulator, last, repairs) => {
+    const errors: unknown[] = [];
+    const dir = testFolder();
+    const projections = [viewsOf(scanOf(accumulator, ''))];
+    const open = (more = {}) =>
+      openStore({ events, projections, log: fileLog({ dir }), onError: (error) => errors.push(error), ...more });
+    const old = await open(olderRules({}));
+    for (const page of 'cba') await old.transact((tx) => tx.emit('Viewed', { page }));
+    await old.close();
+    await using store = await open();
+    await store.transact((tx) => tx.emit('Viewed', { page: 'd' }));
+    expect([store.now().results.get(3)?.text, errors.length]).toEqual([last, repairs]);
+    store.check();
   });
 });

@@ -1,10 +1,14 @@
 // What a store does once it has found state in the operators of a pipeline.
 import { createStore, type MemoirError } from 'memoir';
 import { count, groupBy } from 'memoir/folds';
-import { describe, expect, it } from 'vitest';
+import { serve } from 'memoir/server';
+import { filter, firstValueFrom } from 'rxjs';
+import { describe, expect, it, onTestFinished } from 'vitest';
 
 import { errorOf } from '../../../support/assertions/thrown-errors.js';
 import { scrubbed } from '../../../support/projections/revenue.js';
+import { authenticate } from '../../../support/servers/served-bank.js';
+import { callerOf } from '../../../support/servers/served-desk.js';
 import {
   events,
   keyed,
@@ -76,6 +80,48 @@ describe.each(['development', 'production'] as const)('hidden state, in %s', (mo
     expect([store.now().users.size, live, errors]).toMatchObject([0, [4, refused], [{ reason: 'HiddenState' }]]);
   });
 
+  it('is refused by a diff and by streams that select the table, but not by those of whole batches', async () => {
+    const { store, find } = withWrongRow();
+    find();
+    for (const options of [{}, { tables: ['bySum'] }] as const)
+      expect(errorOf(() => store.diff(0, 2, options))).toMatchObject(refused);
+    expect(store.diff(0, 2, { tables: ['users'] })).toEqual([]);
+    for (const selected of [{ tables: ['totals'] }, { tables: ['bySum'] }, { kinds: ['insert'] }] as const) {
+      await expect(store.follow({ from: 1, ...selected }).next()).rejects.toMatchObject(refused);
+      await expect(firstValueFrom(store.changes({ from: 1, ...selected }))).rejects.toMatchObject(refused);
+    }
+    for (const options of [{}, { events: ['Paid'] }, { tables: ['totals'], erasures: 'replicate' }] as const)
+      expect(await store.follow({ from: 2, ...options }).next()).toMatchObject({ value: { offset: 2 } });
+  });
+
+  it('ends a subscription before a batch with such rows', async () => {
+    const { store, find } = withWrongRow();
+    find();
+    const batches = store.changes({ from: 1, tables: ['totals'], after: undefined });
+    await expect(firstValueFrom(batches.pipe(filter(({ changes }) => changes.length > 0)))).rejects.toMatchObject(
+      refused,
+    );
+  });
+
+  it('is refused by a server, which also ends the sync streams that have the rows', async () => {
+    const { store, find } = withWrongRow();
+    const handler = serve(store, { authenticate, access: { totals: { read: () => true, past: true } } });
+    onTestFinished(() => handler.close());
+    const { read, follow, sync } = callerOf(handler, 'ada');
+    const running = await sync([{ from: 'totals' }]);
+    expect(JSON.stringify(await running.next())).toContain('ada');
+    find();
+    expect(await running.next()).toMatchObject({ problem: { status: 503 } });
+    const lines = await follow('changes?from=1&table=totals');
+    await lines.next();
+    const answers = [
+      await (await sync([{ from: 'totals' }])).next(),
+      await lines.next(),
+      await read('tables/totals/history?key=ada'),
+    ];
+    for (const answer of answers) expect(JSON.stringify(answer)).toContain('ProjectionStale');
+  });
+
   it('is refused in forks and in background projections too', async () => {
     const { store, totals, find } = withWrongRow();
     const sums = await store.project(groupBy({ name: 'sums', of: totals.tables, by: 'sum', measures: { n: count() } }));
@@ -139,5 +185,18 @@ describe('the transactions find state', () => {
 
   it('in the second batch in production, however large the first one is', () => {
     expect(findsAt('production', 1201, 1200, 1)).toBe(true);
+  });
+});
+
+describe('after the transactions of production have ended their search', () => {
+  it('the scrub finds state when the log has doubled', async () => {
+    const { store, pay } = paymentStore({ mode: 'production', projections: [totalsOf(onlyAt(1003))] });
+    for (const length of [500, 500]) pay('ada', ...ones(length));
+    expect(await scrubbed(store)).toMatchObject([{ state: 'verified', offset: 2 }]);
+    pay('ada', 1, 1, 1);
+    expect(await scrubbed(store)).toMatchObject([{ state: 'verified', offset: 2 }]);
+    pay('ada', 1);
+    expect(await scrubbed(store)).toMatchObject([{ state: 'different', offset: 4 }]);
+    expect(errorOf(() => store.now().totals.size)).toMatchObject(refused);
   });
 });

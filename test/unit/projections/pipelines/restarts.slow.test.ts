@@ -1,0 +1,128 @@
+// Hidden state and its findings across the restarts of a store.
+import { openStore, type Projection } from 'memoir';
+import { pipeline } from 'memoir/folds';
+import { fileLog } from 'memoir/log/file';
+import { describe, expect, it } from 'vitest';
+
+import { sharedLog } from '../../../../src/storage/blocks/shared-log.js';
+import { errorOf } from '../../../support/assertions/thrown-errors.js';
+import { testFolder } from '../../../support/folders/temporary-folders.js';
+import { BlockMedium } from '../../../support/logs/memory-block-store.js';
+import {
+  events,
+  keyed,
+  seeded,
+  tables,
+  totalsOf,
+  unseeded,
+  users,
+  type Pipe,
+} from '../../../support/stores/payment-pipelines.js';
+
+const failed = { code: 'ProjectionFailed', reason: 'HiddenState' };
+const refused = { code: 'ProjectionStale', reason: 'HiddenState' };
+
+/** Pipelines with the same text. */
+const calling = (pipe: Pipe) => totalsOf((input) => pipe(input));
+
+function inFolder() {
+  const dir = testFolder();
+  return () => fileLog({ dir, fsync: 'never', segmentBytes: 512 });
+}
+
+function inBlocks() {
+  const medium = new BlockMedium();
+  return () => sharedLog(() => Promise.resolve(medium.open()), { name: 'test' });
+}
+
+function opener(log: () => unknown) {
+  return async (totals: Projection, more: object = {}) => {
+    const options = { mode: 'production', tables: { users }, events, retain: 'all', onError() {}, ...more } as const;
+    const store = await openStore({
+      ...options,
+      projections: [totals as ReturnType<typeof totalsOf>],
+      log: log() as ReturnType<typeof fileLog>,
+    });
+    const pay = (sum: number) => store.transact((tx) => tx.emit('Paid', { user: 'ada', sum }));
+    const sum = () => store.now().totals.get('ada')?.sum;
+    return { store, pay, sum, [Symbol.asyncDispose]: () => store.close() };
+  };
+}
+
+describe.each([
+  ['a folder', inFolder],
+  ['a shared log', inBlocks],
+])('on %s', (_, newLog) => {
+  it('the first transaction after a restart fails for hidden state, and the right rows stay readable', async () => {
+    const open = opener(newLog());
+    for (const sum of [3, 4, 4]) {
+      await using one = await open(totalsOf(unseeded));
+      if (sum === 3) await one.pay(sum);
+      else await expect(one.pay(sum)).rejects.toMatchObject(failed);
+      expect(one.sum()).toBe(3);
+    }
+  });
+
+  it('a pipeline that caches its rows passes after each restart', async () => {
+    const open = opener(newLog());
+    for (const expected of [3, 6, 9]) {
+      await using one = await open(totalsOf(seeded));
+      for (const sum of [1, 2]) await one.pay(sum);
+      expect(one.sum()).toBe(expected);
+    }
+  });
+
+  /** Commits the wrong total 4, and finds the state in a transaction, after which no other one commits. */
+  async function withFinding() {
+    const open = opener(newLog());
+    for (const sum of [3, 4]) {
+      await using one = await open(calling(unseeded), { scrub: false });
+      await one.pay(sum);
+      if (sum === 4) await expect(one.pay(5)).rejects.toMatchObject(failed);
+    }
+    return open;
+  }
+
+  it('a finding holds without a scrub, also for a reader', async () => {
+    const open = await withFinding();
+    for (const readOnly of [true, false]) {
+      await using one = await open(calling(unseeded), { scrub: false, readOnly });
+      expect(errorOf(one.sum)).toMatchObject(refused);
+    }
+  });
+
+  it.each([
+    ['a new text', totalsOf(keyed)],
+    ['a corrected function that the same text calls', calling(keyed)],
+    ['a new version', pipeline({ name: 'totals', version: 2, sources: { users }, events, tables, pipe: keyed })],
+  ])('%s ends a finding for good', async (_case, corrected) => {
+    const open = await withFinding();
+    for (const [scrub, expected] of [
+      [true, 8],
+      [false, 9],
+    ] as const) {
+      await using one = await open(corrected, { scrub });
+      await one.pay(1);
+      expect(one.sum()).toBe(expected);
+    }
+  });
+});
+
+it("the scrub's finding outlasts the batches that have shown it", async () => {
+  const log = inFolder();
+  const open = opener(log);
+  for (const sum of [3, 4]) {
+    await using one = await open(totalsOf(unseeded), { scrub: false });
+    await one.pay(sum);
+  }
+  {
+    await using one = await open(totalsOf(unseeded), { retain: { batches: 2 }, keep: { batches: 2 } });
+    for (let i = 1; i <= 40; i++) {
+      await one.store.transact((tx) => tx.emit('Left', { user: 'bob' }));
+      if (i % 20 === 0) await one.store.saveSnapshot();
+    }
+  }
+  await log().compact({ keep: 2 });
+  await using one = await open(totalsOf(unseeded), { retain: { batches: 2 } });
+  expect([one.store.retainedFrom > 2, errorOf(one.sum)]).toMatchObject([true, refused]);
+});
