@@ -92,7 +92,7 @@ export class HiddenStates {
     return (this.#parts.metadata.sequences.get(hiddenStateSequence(name)) ?? 0) !== 0;
   }
 
-  /** Withdraws a record, after a search of the whole log. A function that the pipeline calls may have been corrected. */
+  /** Withdraws a record, after searching the whole log: a function that the pipeline calls may have been corrected. */
   acquit(definition: ProjectionDefinition): void {
     if (this.#found.get(definition) !== undefined) return;
     this.#due.set(hiddenStateSequence(definition.name), 0);

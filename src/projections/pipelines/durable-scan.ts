@@ -81,7 +81,7 @@ function arranged(state: Scanned<unknown>, wholeSeed: unknown): unknown {
   return visit(state.value, wholeSeed);
 }
 
-/** @param input what it holds twice does not count: two versions of a row share objects only while they are in memory */
+/** @param input what it holds twice does not count: two versions of a row share objects only in memory */
 function layoutOf(state: unknown, wholeSeed: unknown, input?: unknown): Layout {
   const orders: Order[] = [];
   const repeats = traverse(state, wholeSeed, (value, names, seed) =>

@@ -54,7 +54,7 @@ export interface DurableStep<S, B> {
 export interface DurableOperators {
   /**
    * As `scan` with a seed: emits each new state. The accumulator gets a copy, which it may change, with its properties
-   * in their order. An object that the state holds twice stays one. With `per`, the index counts the values of each key.
+   * in their order. An object that it holds twice stays one. With `per`, the index counts the values of each key.
    */
   readonly scan: <A, S>(
     name: string,

@@ -45,7 +45,9 @@ describe('the state of durable operators', () => {
     const { store, pay, errors } = paymentStore({ projections: [through(totals)] });
     pay('ada', 1, 2);
     pay('ada', 4);
-    expect(statesOf(store)).toEqual([{ operator: 'total', key: '"ada"', state: { value: { user: 'ada', sum: 7 } } }]);
+    expect(statesOf(store)).toEqual([
+      { operator: 'total', key: '"ada"', state: { value: { user: 'ada', sum: 7 }, index: 3 } },
+    ]);
     expect(store.batch(2).changes.map((change) => change.table)).toEqual(['totalsState', 'totals']);
     expect(await readAt(store, 1, (db) => db.totals.get('ada')?.sum)).toBe(3);
     expect(errors).toEqual([]);

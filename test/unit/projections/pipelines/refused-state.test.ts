@@ -2,7 +2,7 @@
 import { createStore, type MemoirError } from 'memoir';
 import { count, groupBy } from 'memoir/folds';
 import { serve } from 'memoir/server';
-import { filter, firstValueFrom } from 'rxjs';
+import { filter, firstValueFrom, tap } from 'rxjs';
 import { describe, expect, it, onTestFinished } from 'vitest';
 
 import { errorOf } from '../../../support/assertions/thrown-errors.js';
@@ -98,9 +98,14 @@ describe.each(['development', 'production'] as const)('hidden state, in %s', (mo
     const { store, find } = withWrongRow();
     find();
     const batches = store.changes({ from: 1, tables: ['totals'], after: undefined });
-    await expect(firstValueFrom(batches.pipe(filter(({ changes }) => changes.length > 0)))).rejects.toMatchObject(
-      refused,
-    );
+    await expect(
+      firstValueFrom(
+        batches.pipe(
+          tap(({ ack }) => ack()),
+          filter(({ changes }) => changes.length > 0),
+        ),
+      ),
+    ).rejects.toMatchObject(refused);
   });
 
   it('is refused by a server, which also ends the sync streams that have the rows', async () => {

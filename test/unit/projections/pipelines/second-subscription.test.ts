@@ -238,7 +238,7 @@ describe('check()', () => {
   });
 
   it('finds state that shows only after an erasure', async () => {
-    const { store, pay } = paymentStore({ mode: 'production', projections: [totalsOf(onlyAt(2))] });
+    const { store, pay } = paymentStore({ mode: 'production', scrub: false, projections: [totalsOf(onlyAt(2))] });
     pay('ada', 1);
     store.transact((tx) => tx.users.put({ id: 'u1', city: 'York' }));
     await store.erase({ table: 'users', key: 'u1' });
