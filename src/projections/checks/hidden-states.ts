@@ -81,11 +81,12 @@ export class HiddenStates {
     if (this.#found.get(definition) !== undefined) return;
     this.#add(definition, found.offset);
     if (settings.machine === undefined) this.#due.set(...recordOf(definition));
-    // A transaction may be running.
-    void Promise.resolve().then(() => {
+    const notify = (): void => {
       this.#flush();
       settings.onError(found);
-    });
+    };
+    // A transaction may be running.
+    void Promise.resolve().then(notify);
   }
 
   isRecorded({ name }: ProjectionDefinition): boolean {

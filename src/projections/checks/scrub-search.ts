@@ -31,7 +31,7 @@ export function* compareAndSearch(check: Check): Steps<Comparison & { readonly h
     // Correct operators may cache rows, so all that they have read must equal the store's.
     const { lasting } = newest;
     const isSame = lasting && comparison.differences.length === 0 && (yield* reproducesUpstream(check, newest));
-    if (isSame === true && hiddenStates.continueWith(definition, lasting!, last.offset)) newest.lasting = undefined;
+    if (isSame === true && hiddenStates.continueWith(definition, lasting, last.offset)) newest.lasting = undefined;
     return { ...comparison, hasHiddenState };
   } finally {
     newest.lasting?.run.unsubscribe();

@@ -60,7 +60,11 @@ type Fields = Record<string, unknown>;
 it.each<[string, Accumulator, () => unknown]>([
   ['the index', numbered, () => ''],
   ['the index as a rest parameter', (...all: [string, string, number]) => numbered(...all), () => ''],
-  ['the index with a default', (text: string, page, index = 0) => `${text}${index === 2 ? '!' : page}`, () => ''],
+  [
+    'the index with a default',
+    (text: string, page, index: number | undefined = 0) => `${text}${index === 2 ? '!' : page}`,
+    () => '',
+  ],
   [
     'an object that the state holds twice',
     (state: { pages: Record<string, { n: number }>; first?: object }, page) => {

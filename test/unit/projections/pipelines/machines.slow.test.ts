@@ -149,9 +149,9 @@ it('a restarted node refuses reads from its start', async () => {
   const setup = testCluster({ hasFolders: true });
   const options = { tables: { users }, events, commands, projections: [totalsOf(unseeded)], mode: 'production' };
   const first = await setup.open('n1', options);
-  for (const sum of [3, 4, 5]) await first.run('pay' as never, sum as never);
+  for (const sum of [3, 4, 5]) await first.run('pay', sum);
   await first.close();
   const node = await setup.open('n1', options);
   expect(errorOf(() => sumOf(node.store.now()))).toMatchObject(refused);
-  expect(await node.run('total' as never, null as never)).toMatchObject({ value: 5 });
+  expect(await node.run('total', null)).toMatchObject({ value: 5 });
 });

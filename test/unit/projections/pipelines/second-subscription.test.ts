@@ -4,6 +4,7 @@ import * as rx from 'rxjs';
 import { describe, expect, it } from 'vitest';
 
 import { errorOf } from '../../../support/assertions/thrown-errors.js';
+import { scrubbed } from '../../../support/projections/revenue.js';
 import {
   counted,
   events,
@@ -94,9 +95,12 @@ describe('the second subscription starts again', () => {
     const { definition, held } = remembering();
     const { store, pay, errors } = paymentStore({ projections: [definition], keep: { batches } });
     store.transact((tx) => tx.users.put({ id: 'u1', city: 'Lovelace' }));
-    for (let i = 0; i < 20; i++) pay('Lovelace', 1);
+    for (let i = 0; i < 20; i++) pay('ada', 1);
     expect(held()).toContain('Lovelace');
     await store.erase({ table: 'users', key: 'u1' });
+    expect(held()).not.toContain('Lovelace');
+    // Transactions may continue with the subscription of the scrub.
+    await scrubbed(store);
     expect(held()).not.toContain('Lovelace');
     pay('bob', 1);
     expect(held()).toContain('bob');
