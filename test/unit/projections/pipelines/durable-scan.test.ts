@@ -62,7 +62,8 @@ it.each<[string, Accumulator, () => unknown]>([
   ['the index as a rest parameter', (...all: [string, string, number]) => numbered(...all), () => ''],
   [
     'the index with a default',
-    (text: string, page, index: number | undefined = 0) => `${text}${index === 2 ? '!' : page}`,
+    // oxlint-disable-next-line typescript/no-useless-default-assignment -- it hides the parameter from `length`
+    (text: string, page, index = 0) => `${text}${index === 2 ? '!' : page}`,
     () => '',
   ],
   [
