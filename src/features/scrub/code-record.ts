@@ -69,6 +69,12 @@ export class CodeRecord {
   }
 }
 
+/** True if only the scrub can tell whether a new text or new codecs need other rows. */
+export function hasOtherCode(next: ProjectionDefinition, previous: readonly ProjectionDefinition[]): boolean {
+  const old = previous.find(({ name, version }) => name === next.name && version === next.version);
+  return old !== undefined && entryOf(old)[1] !== entryOf(next)[1];
+}
+
 function entryOf(definition: ProjectionDefinition): SequenceEntry {
   return codeEntry(definition.name, digestOf([definition.ownCode.map(codeOf), describeOutput(definition)]));
 }

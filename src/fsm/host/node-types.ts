@@ -304,8 +304,9 @@ export interface ClusterNode<
   readonly effects: StoreEffects;
   status(): NodeStatus;
   /**
-   * Resolves when the node has caught up, and its own release is active. In a rolling upgrade, that is only after the
-   * last member has it. @throws (rejects) `WaitAborted`, `StoreClosed`; `LogRefused` if the node halts
+   * Resolves when the node has caught up, its own release is active, and it has the repairs of the scrub that commands
+   * wait for. In a rolling upgrade, that is only after the last member has the release.
+   * @throws (rejects) `WaitAborted`, `StoreClosed`; `LogRefused` if the node halts
    */
   waitForRelease(options?: WaitOptions): Promise<void>;
   /**

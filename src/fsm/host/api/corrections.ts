@@ -1,4 +1,4 @@
-// Implements `node.undo`, `node.merge` and `node.waitForRebuilds`. See ADR 099.
+// Implements `node.undo`, `node.merge`, `node.waitForRelease` and `node.waitForRebuilds`. See ADR 099.
 
 import { isPlainObject, MemoirError, show, type Abort } from '../../../core/facade.js';
 import type { RunExclusive } from '../../../store/facade.js';
@@ -37,6 +37,22 @@ function checkCorrectionOptions(method: string, options: unknown): void {
   const advice = method === 'undo' ? 'To repeat an undo safely, pass `expect`' : 'A fork is merged only once anyway';
   const message = `${method} of a node has no option id, because the id of a batch is its index. ${advice}`;
   throw new MemoirError('OptionInvalid', message, { path: 'id' });
+}
+
+export async function waitForRelease(host: Host, signal: Abort = host.state.closed): Promise<void> {
+  const { state, releases, machines, reads } = host;
+  const { number } = releases.newest;
+  const isActive = () => state.isFollowing && machines.current.fsm.setup.hosted.release.number === number;
+  try {
+    const hasRelease = await state.until(isActive, signal);
+    // The leader answers a read only after the repairs that it waits for.
+    if (hasRelease && machines.current.fsm.writeSets!.rebuilds.mayNeedRepair) await reads.catchUp(signal);
+    if (hasRelease) return;
+  } catch (error) {
+    state.checkRunning();
+    if (!signal.aborted) throw error;
+  }
+  throw new MemoirError('WaitAborted', `the wait for release ${number} was aborted`);
 }
 
 export async function waitForRebuilds(host: Host, signal: Abort | undefined): Promise<void> {

@@ -2,13 +2,55 @@ import { MemoirError } from '../../../core/facade.js';
 import type { RunExclusive } from '../../../store/facade.js';
 import type { NodeRebuild } from '../status-types.js';
 import type { LoadedMachine, NodeMachine } from '../state/node-machines.js';
-import type { NodeState } from '../state/node-state.js';
+import type { LeaderParts } from './leader-parts.js';
 
-/** Starts the builds of the stale projections, or reports why this leader cannot. */
-export function startRebuilds(machine: NodeMachine, runExclusive: RunExclusive, state: NodeState): void {
-  const error = missingHistory(machine);
-  if (error === undefined) machine.fsm.writeSets!.rebuilds.start(runExclusive);
-  else state.report(error);
+export const SCRUB_RUNS = 'the leader compares the projections with their definitions, and repairs them';
+
+/**
+ * For how many entries after an activation a leader of a long log waits for projections with a changed text. Until
+ * one leader has finished that, only a few entries are appended. Later restarts need not fold the log again.
+ */
+const ACTIVATION_ENTRIES = 1000;
+
+/** Starts the builds and repairs of a leader, which answers no commands and reads while it waits for its scrub. */
+export class LeaderRebuilds {
+  readonly #parts: LeaderParts;
+  readonly #runExclusive: RunExclusive;
+  readonly #onScrubbed: () => void;
+  /** The machine whose scrub this leader has waited for, or waits for. */
+  #started: NodeMachine | undefined;
+
+  constructor(parts: LeaderParts, runExclusive: RunExclusive, onScrubbed: () => void) {
+    this.#parts = parts;
+    this.#runExclusive = runExclusive;
+    this.#onScrubbed = onScrubbed;
+  }
+
+  get isHolding(): boolean {
+    const machine = this.#parts.machines.current;
+    const { rebuilds } = machine.fsm.writeSets!;
+    return this.#started === machine ? rebuilds.waitsForScrub : rebuilds.mayNeedRepair;
+  }
+
+  /** Starts the builds of the stale projections and the repairs, or reports why this leader cannot. */
+  start(machine: NodeMachine): void {
+    const { state, releases } = this.#parts;
+    const { writeSets, appliedIndex, setup } = machine.fsm;
+    const { rebuilds } = writeSets!;
+    this.#started = machine;
+    const error = missingHistory(machine);
+    if (error !== undefined) return state.report(error);
+    rebuilds.start(this.#runExclusive);
+    const isNew = appliedIndex - setup.hosted.release.since < ACTIVATION_ENTRIES;
+    const previous = isNew ? releases.previous?.encoder.writeSets!.rebuilds : undefined;
+    const scrubbed = rebuilds.waitForScrub(previous);
+    if (!rebuilds.waitsForScrub) return;
+    void scrubbed.then(() => {
+      this.#onScrubbed();
+      state.askAgain.notify();
+      state.changed.notify();
+    });
+  }
 }
 
 /** The leader's progress, for the status of all members. */

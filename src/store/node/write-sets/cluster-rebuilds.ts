@@ -1,3 +1,4 @@
+import { hasOtherCode } from '../../../features/scrub/code-record.js';
 import { createBatch, type AnyBatch, type AnyChange, type Meta } from '../../../log/batch.js';
 import { validSinceEntry } from '../../../log/system-catalog/projection-dependencies.js';
 import { projectionStatus } from '../../../log/system-catalog/projection-versions.js';
@@ -48,6 +49,33 @@ export class ClusterRebuilds {
     return this.#archive?.floor === 1;
   }
 
+  /** False if this node's scrub has found no rows that a leader would repair, and can find none. */
+  get mayNeedRepair(): boolean {
+    return this.#repairs && this.#parts.scrub.stats().some(({ state }) => state === 'pending' || state === 'different');
+  }
+
+  /** True until the promise of `waitForScrub` resolves. */
+  get waitsForScrub(): boolean {
+    return this.#parts.scrub.isAwaited;
+  }
+
+  /** True while deleting the first batches could prevent a repair. */
+  get isScrubPending(): boolean {
+    return this.#repairs && this.#parts.retained.retainedFrom === 1 && this.#parts.scrub.needsWholeLog;
+  }
+
+  /**
+   * Runs the scrub at full speed, as far as an opening would wait for it. Call it after `start`.
+   *
+   * @param previous of the release whose text counts as the recorded one
+   */
+  async waitForScrub(previous: ClusterRebuilds | undefined): Promise<void> {
+    if (!this.#repairs) return;
+    const old = previous === undefined ? [] : previous.#parts.settings.projections;
+    // The scrub reports a failed repair, and the cluster goes on with its rows.
+    await this.#parts.scrub.waitIfNeeded((one) => hasOtherCode(one, old)).catch(() => undefined);
+  }
+
   stats(): readonly RebuildStats[] {
     return this.#parts.rebuilds.stats();
   }
@@ -87,8 +115,7 @@ export class ClusterRebuilds {
   /** Holds all commands for the whole rebuild, so that none decides on rows that are known to be wrong. */
   async #repair(definition: ProjectionDefinition): Promise<string | undefined> {
     const leading = this.#leading;
-    // Nodes of 0.12, which never repair, may still run the release.
-    if (this.#parts.settings.rules.version < 1) return 'the active release is of memoir 0.12. Activate a new one';
+    if (!this.#repairs) return 'the active release is of memoir 0.12. Activate a new one';
     if (leading === undefined) return 'only the leader rebuilds them, for all nodes';
     await this.#runExclusive!((proposer) => {
       const writer = this.#writer((work) => work(proposer));
@@ -113,6 +140,11 @@ export class ClusterRebuilds {
     const batch = createBatch({ ...labels, changes: finish(), events: [] });
     await propose(await encodeWriteSet(this.#parts, { batch, rebuilds: name }));
     return batch;
+  }
+
+  /** False while nodes of 0.12, which never repair, may still run the release. */
+  get #repairs(): boolean {
+    return this.#parts.settings.rules.version >= 1;
   }
 
   get #stale(): readonly ProjectionDefinition[] {

@@ -32,6 +32,7 @@ async function run(one: object, work?: (store: Store) => unknown, options: objec
 
 const insert = (total: number) => (store: Store) => insertOrders(store, total);
 
+const SKIPPED = [{ reason: 'CheckSkipped', projection: 'revenue', isWarning: true }];
 const CHANGED = [{ code: 'ProjectionStale', reason: 'ProjectionRepaired', projection: 'revenue', isWarning: true }];
 
 describe('a fold that was changed without its version', () => {
@@ -146,7 +147,7 @@ describe('a fold that was changed without its version', () => {
       // The row is frozen, so the fold throws.
       expect(store.stats().scrub).toMatchObject([{ reason: 'FoldFailed' }]);
     };
-    expect(await run(revenue(modifying), check, { mode: 'production' })).toEqual([]);
+    expect(await run(revenue(modifying), check, { mode: 'production' })).toMatchObject(SKIPPED);
   });
 });
 
@@ -232,12 +233,22 @@ describe('the scrub', () => {
     expect(await run(ranks)).toEqual([]);
   });
 
-  it('skips a fold that throws, and repairs one that is impure only once', async () => {
+  it('reports a fold that throws, and repairs one that is impure only once', async () => {
     await run(revenue(), insert(3));
     const failing = revenue(() => JSON.parse('') as number);
     const skipped = (store: Store) => expect(store.stats().scrub).toMatchObject([{ reason: 'FoldFailed' }]);
-    expect(await run(failing, skipped)).toEqual([]);
+    const errors = await run(failing, skipped);
+    expect(errors).toMatchObject(SKIPPED);
+    expect(errors[0]!.message).toMatch(/JSON.* accept all earlier batches.* `keepRows: true`/);
     expect(await run(revenue(Math.random.bind(Math)), undefined, { mode: 'production' })).toMatchObject(CHANGED);
+  });
+
+  it('reports a fold that throws after an erasure', async () => {
+    await run(revenue(), async (store) => {
+      await insert(3)(store);
+      await store.erase({ table: 'orders', key: 2 });
+    });
+    expect(await run(revenue(() => JSON.parse('') as number))).toMatchObject(SKIPPED);
   });
 
   it('accepts a projection that was rebuilt with the same version', async () => {

@@ -18,9 +18,9 @@ import { FOR_TOOL } from '../../../../src/entries/internal.js';
 import { fileLog } from '../../../../src/entries/log-file.js';
 import { sharedLog } from '../../../../src/entries/log-shared.js';
 import { CodeRecord } from '../../../../src/features/scrub/code-record.js';
+import { Scrub } from '../../../../src/features/scrub/scrub.js';
 import { deferred } from '../../../../src/platform/async/promises.js';
 import { platform } from '../../../../src/platform/platform.js';
-import { ProjectionRebuilder } from '../../../../src/projections/projection-rebuilder.js';
 import { eventually } from '../../../support/async/eventually.js';
 import { suiteFolder, testFolder } from '../../../support/folders/temporary-folders.js';
 import { BlockMedium } from '../../../support/logs/memory-block-store.js';
@@ -35,6 +35,7 @@ import {
   scrubbed,
 } from '../../../support/projections/revenue.js';
 import { deployingCluster } from '../../../support/state-machines/deploys.js';
+import { testCluster } from '../../../support/state-machines/nodes.js';
 
 let dir: string;
 beforeEach(() => void (dir = testFolder()));
@@ -231,12 +232,42 @@ describe('a read-only store', () => {
     expect([writer.total(), writer.store.head]).toEqual([400, 4]);
   });
 
-  it('finds a difference that only later batches show', async () => {
-    repeatSoon();
+  it.each([0, 2])('never shows the rows of another fold, if %i batches were equal at the opening', async (equal) => {
+    const writer = await open([revenue(({ id }) => (id > equal ? 0 : 100)), copy()]);
+    await insertOrders(writer.store, equal);
+    const { store, total, reasons } = await open([revenue(), copy()], { readOnly: true });
+    await insertOrders(writer.store, 1);
+    await store.waitFor(equal + 1);
+    const expected = 100 * (equal + 1);
+    expect([total(), copiesIn(store).at(-1)]).toEqual([expected, expected]);
+    expect(reasons).toEqual(['ProjectionRepaired', 'ProjectionRepaired']);
+  });
+
+  it('does not show rows that only the fold of the writer writes', async () => {
     const writer = await open([revenue()]);
-    const { total } = await open([revenue(gross)], { readOnly: true });
+    const { store, total } = await open([revenue(() => 0)], { readOnly: true });
+    await insertOrders(writer.store, 2);
+    await store.waitFor(2);
+    expect(total()).toBe(0);
+  });
+
+  it('keeps its rows when the writer repairs them to another fold', async () => {
+    await fill([revenue()]);
+    const { store, total } = await open([revenue()], { readOnly: true });
+    await open([revenue(gross)]);
+    await store.waitFor(4);
+    expect(total()).toBe(300);
+  });
+
+  it('folds only the new batches while they are equal, and leaves kept rows alone', async () => {
+    const writer = await open([revenue(gross)]);
+    const fold = vi.fn<typeof net>(gross);
+    const same = await open([revenue(fold)], { readOnly: true });
+    const kept = await open([revenue(net, { keepRows: true })], { readOnly: true });
     await insertOrders(writer.store, 3);
-    await eventually(() => expect(total()).toBe(360));
+    await Promise.all([same.store.waitFor(3), kept.store.waitFor(3)]);
+    expect([same.total(), kept.total(), same.reasons, kept.reasons]).toEqual([360, 360, [], []]);
+    expect(fold).toHaveBeenCalledTimes(3);
   });
 });
 
@@ -288,22 +319,67 @@ describe('in a cluster', () => {
     expect(errors.filter(({ reason }) => reason !== 'FoldChanged')).toMatchObject([{ reason: 'ProjectionRepaired' }]);
   });
 
-  it('a command waits for the repair', async () => {
-    const total = commandOn(revenue().tables)(z.null(), (tx) => revenue().read(tx));
-    const withTotal = (one: object) => ({ ...release(one), commands: { order, total } });
-    const { deploy, nodes } = deployingCluster();
-    await (await deploy(withTotal(revenue()))).run('order', 1);
-    const rebuilding = deferred();
-    const delayed = vi.spyOn(ProjectionRebuilder.prototype, 'repairDifference');
-    onTestFinished(() => delayed.mockRestore());
-    delayed.mockImplementationOnce(async function (this: ProjectionRebuilder, ...given) {
-      rebuilding.resolve();
-      await platform.wait(300);
-      return this.repairDifference(...given);
+  const total = commandOn(revenue().tables)(z.null(), (tx) => revenue().read(tx));
+  const withTotal = (one: object) => ({ ...release(one), commands: { order, total } });
+
+  /** Activates a changed fold on three nodes, and lets no comparison begin until `resume`. */
+  async function activate(changed: object) {
+    const { open: openNode, errors } = testCluster({ hasFolders: true });
+    const openAll = async (options: object) =>
+      [await openNode('n1', options), await openNode('n2', options), await openNode('n3', options)] as const;
+    const previous = withTotal(revenue());
+    const old = await openAll(previous);
+    await old[0].run('order', 1);
+    for (const node of old) await node.waitForRelease().then(() => node.read(() => 0));
+    for (const node of old) await node.close();
+    const resumed = deferred();
+    // oxlint-disable-next-line typescript/unbound-method
+    const { runNext } = Scrub.prototype;
+    const held = vi.spyOn(Scrub.prototype, 'runNext').mockImplementation(function (this: Scrub) {
+      return resumed.promise.then(() => runNext.call(this));
     });
-    await deploy(withTotal(revenue(gross)));
-    await rebuilding.promise;
-    expect(await nodes[0]!.run('total', null)).toMatchObject({ value: 120 });
+    onTestFinished(() => held.mockRestore());
+    const nodes = await openAll({ ...withTotal(changed), release: 2, previous });
+    await eventually(() => expect(nodes.map((node) => node.status().release)).toEqual([2, 2, 2]));
+    return { nodes, errors, resume: () => resumed.resolve() };
+  }
+
+  function asLongLog(): void {
+    const isShort = vi.spyOn(CodeRecord.prototype, 'isLogShort', 'get').mockReturnValue(false);
+    onTestFinished(() => isShort.mockRestore());
+  }
+
+  it.each([
+    ['a short log', false, false],
+    ['a long log, if the text has changed', true, false],
+    ['a short log whose leader stops', false, true],
+    ['a long log whose leader stops', true, true],
+  ])('commands, reads and waitForRelease wait for the repair of %s', async (_, isLong, stops) => {
+    if (isLong) asLongLog();
+    const { nodes, resume } = await activate(isLong ? reworded(gross) : revenue(gross));
+    const leader = nodes.find((node) => node.status().id === node.status().leader)!;
+    const node = nodes.findLast((one) => one !== leader)!;
+    if (stops) await leader.close();
+    const answers = Promise.all([
+      node.run('total', null).then(({ value }) => value),
+      node.read(revenue().read as never),
+      node.waitForRelease().then(() => node.store.read(revenue().read as never)),
+    ]);
+    await platform.wait(500);
+    resume();
+    expect(await answers).toEqual([120, 120, 120]);
+  });
+
+  it('only a deletion of history waits for the scrub of a long log with the same text', async () => {
+    asLongLog();
+    const { nodes, resume } = await activate(revenue(gross));
+    const [node] = nodes;
+    const { value, index } = await node.run('total', null);
+    const deleted = node.deleteHistory(index);
+    await platform.wait(500);
+    resume();
+    await deleted;
+    expect([value, await node.read(revenue().read as never)]).toEqual([100, 120]);
   });
 
   it('the rows stay if a reader cannot be rebuilt with them', async () => {

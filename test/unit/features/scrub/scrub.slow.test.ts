@@ -10,6 +10,7 @@ import { fileLogs, openStores } from '../../../../src/entries/stores.js';
 import { CodeRecord } from '../../../../src/features/scrub/code-record.js';
 import { platform } from '../../../../src/platform/platform.js';
 import { heap } from '../../../../src/platform/runtime/heap.js';
+import { OldSegments } from '../../../../src/storage/file/old-segments.js';
 import { trackTimers } from '../../../support/async/running-timers.js';
 import { testFolder } from '../../../support/folders/temporary-folders.js';
 import { BlockMedium } from '../../../support/logs/memory-block-store.js';
@@ -160,12 +161,41 @@ describe('a scrub in the background', () => {
     expect([await scrubbed(store), warnings]).toMatchObject([[{ state: 'verified', offset }], []]);
   });
 
-  it('does not keep the log from deleting batches', async () => {
+  it('keeps the first batches from compact until it has repaired the rows', async () => {
     const { store, release } = await paused(gross, 4000);
     await deleteHistory(store);
     vi.mocked(platform.elapsed).mockReturnValue(platform.elapsed());
     release();
-    expect([await scrubbed(store), warnings]).toMatchObject([[{ reason: 'NotRetained' }], []]);
+    expect([await scrubbed(store), warnings]).toMatchObject([[{ state: 'verified' }], ['ProjectionRepaired']]);
+    expect(store.read(revenue().read)).toBe(40_002 * 120);
+  });
+
+  it('is finished by a close that completes compact', async () => {
+    await fillLong(1000, 1);
+    const release = holdTimers();
+    const store = await open(revenue(gross));
+    // The files of deleted segments stay for a minute, so the next opening would not show the deletion.
+    const compact = vi.spyOn(OldSegments.prototype, 'compact');
+    onTestFinished(() => compact.mockRestore());
+    await deleteHistory(store);
+    expect(compact).not.toHaveBeenCalled();
+    await store.close();
+    release();
+    expect(warnings).toEqual(['ProjectionRepaired']);
+    expect(compact.mock.lastCall![0]).toBeGreaterThan(1000);
+  });
+
+  it('delays retain', async () => {
+    await fillLong(1000, 1);
+    const release = holdTimers();
+    const store = await open(revenue(gross), { retain: { batches: 1 } });
+    const save = () => insertOrders(store, 1).then(() => store.saveSnapshot());
+    await save().then(save).then(save);
+    expect(store.retainedFrom).toBe(1);
+    release();
+    await scrubbed(store);
+    await save();
+    expect([store.read(revenue().read), store.retainedFrom > 1]).toEqual([1004 * 120, true]);
   });
 
   it('gives up before the heap is full', async () => {

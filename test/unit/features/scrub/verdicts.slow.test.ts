@@ -158,6 +158,21 @@ describe('a reader', () => {
     await open(chain(revenue(gross, { keepRows: true })));
     expect(await open(chain(revenue(gross, { keepRows: true })))).toEqual(['Disabled', 'verified']);
   });
+
+  it('is repaired from those rows if its fold has changed', async () => {
+    const open = shop();
+    await open(chain(revenue(net, { keepRows: true })));
+    const changed = chain(revenue(gross, { keepRows: true }), 2);
+    expect(await open(changed)).toEqual(['Disabled', 'verified', 'revenue', 'moves']);
+    expect(await open(changed)).toEqual(['Disabled', 'verified']);
+  });
+
+  it('is only reported if that source was rebuilt, since it has then folded other changes', async () => {
+    const open = shop();
+    await open(chain(revenue(net, { keepRows: true })));
+    const rebuilt = chain(revenue(gross, { keepRows: true, version: 2 }));
+    expect(await open(rebuilt)).toEqual(['Disabled', 'Stale', 'moves']);
+  });
 });
 
 describe('the rows of a projection with keepRows: true are kept', () => {

@@ -107,7 +107,7 @@ describe('a projection that reads another', () => {
     const { open, warnings } = await auction([...chain(), picky(40)]);
     const store = await open([...chain(prices(2)), picky(40)]);
     expect(store.batch(5).changes.map(({ table }) => table)).toEqual(['prices', 'bids', 'audit']);
-    expect(warnings).toEqual(['ReaderNotRebuilt picky']);
+    expect(warnings).toEqual(['ReaderNotRebuilt picky', 'CheckSkipped picky']);
     expect(store.check({ report: true }).skipped).toMatchObject([{ name: 'picky', reason: 'Stale' }]);
   });
 
