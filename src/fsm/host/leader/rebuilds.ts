@@ -45,7 +45,7 @@ export class LeaderRebuilds {
     const previous = isNew ? releases.previous?.encoder.writeSets!.rebuilds : undefined;
     const scrubbed = rebuilds.waitForScrub(previous);
     if (!rebuilds.waitsForScrub) return;
-    void scrubbed.then(() => {
+    void scrubbed.finally(() => {
       this.#onScrubbed();
       state.askAgain.notify();
       state.changed.notify();
