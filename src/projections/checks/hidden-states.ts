@@ -47,6 +47,10 @@ export class HiddenStates {
     };
   }
 
+  get hasFindings(): boolean {
+    return this.#found.size > 0;
+  }
+
   /** Refuses the rows that the log records as wrong, now and later. Call it when the scrub starts. */
   start(): void {
     const { log, feed, transactions, settings } = this.#parts;

@@ -59,7 +59,7 @@ export class ClusterRebuilds {
     return this.#parts.scrub.isAwaited;
   }
 
-  /** True while deleting the first batches could prevent a repair. */
+  /** True while deleting the first batches could prevent a repair, or lose a finding of hidden state. */
   get isScrubPending(): boolean {
     return this.#repairs && this.#parts.retained.retainedFrom === 1 && this.#parts.scrub.needsWholeLog;
   }

@@ -155,3 +155,11 @@ it('a restarted node refuses reads from its start', async () => {
   expect(errorOf(() => sumOf(node.store.now()))).toMatchObject(refused);
   expect(await node.run('total', null)).toMatchObject({ value: 5 });
 });
+
+it('a node keeps the history in which it would find the state again', async () => {
+  const options = { tables: { users }, events, commands, projections: [totalsOf(unseeded)], mode: 'production' };
+  const node = await testCluster({ hasFolders: true }).open('n1', options);
+  for (const sum of [3, 4, 5]) await node.run('pay', sum);
+  await expect(node.deleteHistory(node.store.head, { timeoutMs: 300 })).rejects.toThrow('needs the history');
+  expect(node.store.retainedFrom).toBe(1);
+});
