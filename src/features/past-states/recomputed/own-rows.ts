@@ -43,6 +43,10 @@ export class OwnRows implements ShownTables {
     this.#versions.push(engine.version, 0);
   }
 
+  unsubscribe(): void {
+    this.#state.unsubscribe();
+  }
+
   inState(state: PinnedState): PinnedState {
     if (state.offset < this.#versions.base) return state;
     const version = this.#versions.at(state.offset);

@@ -6,24 +6,19 @@ import { fakeNode, tables } from '../../../support/state-machines/replaced-machi
 
 it.each(['log', 'rows'] as const)('a pipeline from the %s subscribes again after an activation', async (from) => {
   const node = fakeNode();
-  const calls: string[] = [];
-  let open = 0;
+  const open = new Set<symbol>();
   const numbers = pipeline({
     name: 'numbers',
     from,
     sources: { notes: tables.notes },
     tables: { numbers: tables.notes },
     pipe({ changes, saved }) {
-      // The node is in development mode. Leave out the second subscriptions, which begin while the real one is open.
-      const isReal = open++ === 0;
-      if (isReal) calls.push('subscribe');
+      const subscription = Symbol();
+      open.add(subscription);
       return changes.pipe(
         scan((n) => n + 1, saved.numbers.size),
         map((n) => put(saved.numbers, { id: String(n) })),
-        finalize(() => {
-          open--;
-          if (isReal) calls.push('end');
-        }),
+        finalize(() => open.delete(subscription)),
       );
     },
   });
@@ -31,9 +26,11 @@ it.each(['log', 'rows'] as const)('a pipeline from the %s subscribes again after
   const projected = await node.store.project(numbers);
   const sizes: number[] = [];
   projected.live((db) => db.numbers.size).subscribe((size) => sizes.push(size));
+  const before = [...open];
   await node.activate();
   node.run('note', 'c');
   await projected.waitFor(3);
+  expect([before.length, open.size > 0, open.has(before[0]!)]).toEqual([1, true, false]);
   node.close();
-  expect([sizes, calls, node.errors]).toEqual([[2, 3], ['subscribe', 'end', 'subscribe', 'end'], []]);
+  expect([sizes, open.size, node.errors]).toEqual([[2, 3], 0, []]);
 });

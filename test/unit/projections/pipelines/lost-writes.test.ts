@@ -12,7 +12,7 @@ const fail = (): never => {
 it.each<[string, Pipe]>([
   ['used setInterval', (input) => keyed(input).pipe(throttleTime(5))],
   ['used setInterval', (input) => keyed(input).pipe(tap(fail), retry({ delay: 5 }))],
-  ['subscribed to its input', (input) => keyed(input).pipe(tap(fail), retry({ delay: () => Promise.resolve() }))],
+  ['did not complete', (input) => keyed(input).pipe(tap(fail), retry({ delay: () => Promise.resolve() }))],
   ['put for totals without emitting', (input) => keyed(input).pipe(tap(({ row }) => put(input.saved.totals, row!)))],
   ['remove for totals without emitting', (input) => keyed(input).pipe(tap(() => remove(input.saved.totals, 'a')))],
 ])('a pipeline stops in production, case %#: %s', async (message, pipe) => {

@@ -1,6 +1,6 @@
 import { projection, readSnapshot, type ProjectedStore, type Tables } from 'memoir';
 import { pipeline, put, scanBy } from 'memoir/folds';
-import { map, scan } from 'rxjs';
+import { map, reduce, scan } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 
 import {
@@ -31,6 +31,21 @@ describe.each(['development', 'production'] as const)('in %s, a background pipel
     for (const sum of [5, 7]) pay('ada', sum);
     await expect(store.project(totals)).rejects.toMatchObject({ ...HIDDEN, offset: 2 });
     expect([errors, store.stats().subscribers]).toEqual([[], []]);
+  });
+
+  it('is refused if it waits for the end of its input', async () => {
+    const { store, pay } = paymentStore({ mode });
+    pay('ada', 5);
+    const reducing = totalsOf((input) =>
+      payments(input).pipe(
+        reduce((total, { sum }) => total + sum, 0),
+        map((sum) => put(input.saved.totals, { user: 'all', sum })),
+      ),
+    );
+    await expect(store.project(reducing)).rejects.toMatchObject({
+      ...HIDDEN,
+      message: expect.stringContaining('such as reduce'),
+    });
   });
 
   it('stops at the batch that shows its state', async () => {
