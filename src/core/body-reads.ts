@@ -1,5 +1,6 @@
 // A transaction begins at the newest batch, which may still wait for the log. The store's own reads must show the same
 // state while the transaction runs, or a check in a helper function would miss concurrent requests. See ADR 123.
+// They throw where they would show another state than the code around them works on: see `noteRead` and `checked`.
 
 import type { Retention } from '../engine/history/retention.js';
 import { changeIn, rowChangeOf, type AnyRowChange } from '../engine/history/row-history.js';
@@ -11,31 +12,50 @@ import type { AnyChange } from '../log/batch.js';
 import { changesForCaller, historyForCaller } from '../log/batches/defensive-copies.js';
 import type { Log } from '../log/log.js';
 import type { Feed } from '../log/memory/feed.js';
-import { offsetOf, timeOfBound, type Bound, type Position } from '../log/position.js';
+import { offsetOf, timeOfBound, type Bound } from '../log/position.js';
 import { NetChanges } from '../log/streams/net-changes.js';
+import { currentReadScope } from '../platform/async/read-scope.js';
+import { MemoirError } from '../platform/errors.js';
 import type { Committer } from '../txn/commit/committer.js';
+import { checkedView } from '../txn/reads/body-view.js';
+import type { OpenTransaction } from '../txn/transaction.js';
+import type { StoreSettings } from './store-settings.js';
 import type { HistoryRange } from './store-types.js';
 
 interface Parts {
-  readonly settings: { readonly development: boolean };
+  readonly settings: StoreSettings;
   readonly engine: Engine;
   readonly log: Log;
   readonly feed: Feed;
   readonly retention: Retention;
   readonly committer: Committer;
-  readonly transactions: { readonly isOpen: boolean };
+  readonly transactions: { readonly open: OpenTransaction | undefined };
   readonly views: ViewFactory;
   readonly classes: { readonly View: typeof ViewFacade };
 }
 
 type Pending = Committer['pending'][number];
 
+/** What tells a point that means the present, for a running body, from a fixed point of the past. */
+export interface BodyStart {
+  readonly at: number;
+  /** The first value that the body has read from `store.head`. */
+  seenHead?: number | undefined;
+}
+
+/** Knows the bodies of `transactAsync`. */
+export interface OutsideCheck {
+  /** The body that has started the caller. */
+  readonly body: BodyStart | undefined;
+  noteWrite(method: string): void;
+}
+
 /** Extends the reads of a store to the pending batches, while a transaction runs. */
 export class BodyReads {
   /** The number of reads that bodies have made through the store. The outcome of such a body depends on the state. */
   count = 0;
-  /** Extension point: see `noteCall`. */
-  onCall: ((method: string) => void) | undefined;
+  /** Extension point, set by the first `transactAsync`. */
+  outside: OutsideCheck | undefined;
   readonly #parts: Parts;
   /** The view of `now`, until it is closed or its batch is no longer pending. Only bodies get it. */
   #now: { readonly state: PinnedState; readonly pending: Pending; readonly view: ViewFacade } | undefined;
@@ -46,7 +66,7 @@ export class BodyReads {
 
   /** Call for each read. Returns true if a transaction runs, and has begun at a pending batch. */
   seesPending(): boolean {
-    if (!this.#parts.transactions.isOpen) return false;
+    if (this.#parts.transactions.open === undefined) return false;
     this.count++;
     return this.#parts.committer.pending.length > 0;
   }
@@ -57,31 +77,77 @@ export class BodyReads {
     return this.seesPending() ? committer.head : log.head;
   }
 
+  /** Implements `store.head`. */
+  showHead(): number {
+    const { head } = this;
+    const body = this.#parts.transactions.open ?? this.outside?.body;
+    if (body !== undefined) body.seenHead ??= head;
+    return head;
+  }
+
   /** The pending batches that the caller can read, up to a point. Empty outside a body. */
   visible(until?: Bound): readonly Pending[] {
     if (!this.seesPending()) return [];
     return until === undefined ? [...this.#parts.committer.pending] : this.#pendingUntil(until);
   }
 
-  /**
-   * Call in each method of the store that reads or writes rows, also outside a transaction.
-   *
-   * @param until where a read ends; default: the head. A read that ends earlier is not reported.
-   * @throws the `refusal` of the feed
-   */
-  noteCall(method: string, until?: Bound): void {
+  /** Call in each method of the store that writes rows. @throws the `refusal` of the feed */
+  noteWrite(method: string): void {
     const { refusal } = this.#parts.feed;
     if (refusal !== undefined) throw refusal;
-    if (this.onCall === undefined) return;
-    const { head, lastAt } = this.#parts.log;
-    const offset = typeof until === 'number' ? until : (until as Position | undefined)?.offset;
-    if (until instanceof Date ? until.getTime() >= lastAt : (offset ?? head) >= head) this.onCall(method);
+    this.outside?.noteWrite(method);
+  }
+
+  /**
+   * Call in each method of the store that reads rows, also outside a transaction.
+   *
+   * @param until where the read ends; default: the head
+   * @throws the `refusal` of the feed; `UntrackedRead` in a fold, in a query of the past, and for a read of the present
+   *   in the body of `transactAsync`
+   */
+  noteRead(method: string, until?: Bound): void {
+    const { feed, settings, transactions } = this.#parts;
+    if (feed.refusal !== undefined) throw feed.refusal;
+    const scope = currentReadScope();
+    if (scope?.family === settings.family && (scope.kind === 'past' || settings.rules.version >= 1))
+      throw untrackedRead(method, scope.kind);
+    // The body of a `transact` is serializable, whoever has started it.
+    const body = transactions.open === undefined ? this.outside?.body : undefined;
+    if (body !== undefined && this.#isPresent(body, until)) throw untrackedRead(method, 'async');
+  }
+
+  /** For a body's read of the present: makes a view refuse the tables that the body has written. */
+  checked(view: ViewFacade, until?: Bound): ViewFacade {
+    const check = this.tableCheck(until);
+    return check === undefined ? view : checkedView(this.#parts.engine, view, check);
+  }
+
+  /** Like `checked`, for the view that a query gets. */
+  checkedQuery<A>(query: (view: ViewFacade) => A): (view: ViewFacade) => A {
+    return this.#parts.transactions.open === undefined ? query : (view) => query(this.checked(view));
+  }
+
+  /** For a body's read of the present: returns a function that throws for a table that the body has written. */
+  tableCheck(until?: Bound): ((table: string) => void) | undefined {
+    const { transactions } = this.#parts;
+    const tx = transactions.open;
+    if (tx === undefined || tx.rulesVersion < 1 || !this.#isPresent(tx, until)) return undefined;
+    return (table) => {
+      if (transactions.open === tx && !tx.allowsStaleReads && tx.hasWritten(table)) throw readAfterWrite(table);
+    };
+  }
+
+  /** An offset from elsewhere, or a time before the body, names a fixed state, even if that is still the newest. */
+  #isPresent({ at, seenHead = Infinity }: BodyStart, until: Bound | undefined): boolean {
+    if (until instanceof Date) return until.getTime() >= at;
+    const offset = typeof until === 'number' ? until : until?.offset;
+    return offset === undefined || offset >= seenHead;
   }
 
   /** For an asynchronous read that a body starts: resolves when the batches before the body are no longer pending. */
   whenSettled(): Promise<void> | undefined {
     const { transactions, committer } = this.#parts;
-    if (!transactions.isOpen || committer.pending.length === 0) return undefined;
+    if (transactions.open === undefined || committer.pending.length === 0) return undefined;
     // The callers of those transactions get the error.
     return committer.waitForPending(false).catch(() => undefined);
   }
@@ -201,4 +267,23 @@ export class BodyReads {
   #forget(state: PinnedState): void {
     if (this.#now?.state === state) this.#now = undefined;
   }
+}
+
+const UNTRACKED = {
+  fold: 'in a fold, and would not show the state of the folded batch: list the table in `sources`, and read `tx`',
+  past: 'in a query of the past, and would show another state: read the view that the query gets, or one opened before',
+  async: 'in the body of `transactAsync`, and would not be checked for conflicts: read through `tx`',
+};
+
+function untrackedRead(method: string, place: keyof typeof UNTRACKED): MemoirError {
+  return new MemoirError('UntrackedRead', `\`${method}\` was called on the store ${UNTRACKED[place]}`, {
+    path: method,
+  });
+}
+
+function readAfterWrite(table: string): MemoirError {
+  const message =
+    `a transaction reads ${table} through the store, which does not show its writes to that table. Read ` +
+    `tx.${table}, and pass \`tx\` to the functions that the body calls. For the rows from before, use \`readStale\``;
+  return new MemoirError('OptionInvalid', message, { reason: 'ReadAfterWrite', table });
 }

@@ -36,7 +36,7 @@ export abstract class CoreReader<S extends Tables, E extends Events> implements 
   }
 
   get head(): number {
-    return this.#parts.bodyReads.head;
+    return this.#parts.bodyReads.showHead();
   }
 
   get floor(): number {
@@ -47,26 +47,27 @@ export abstract class CoreReader<S extends Tables, E extends Events> implements 
     this.#parts.liveQueries.refuseUntrackedRead();
     checkOptions('now', options, ['label']);
     const { bodyReads, views } = this.#parts;
-    bodyReads.noteCall('now');
-    return (bodyReads.seesPending() ? bodyReads.now(options.label ?? 'now()') : views.now(options.label)) as View<S>;
+    bodyReads.noteRead('now');
+    const view = bodyReads.seesPending() ? bodyReads.now(options.label ?? 'now()') : views.now(options.label);
+    return bodyReads.checked(view) as View<S>;
   }
 
   asOf(point: number | Date | Position, options: Labelled = {}): View<S> {
     this.#parts.liveQueries.refuseUntrackedRead();
     checkOptions('asOf', options, ['label']);
     const { bodyReads, views } = this.#parts;
-    bodyReads.noteCall('asOf', point);
+    bodyReads.noteRead('asOf', point);
     const label = options.label ?? 'asOf()';
     const pending = bodyReads.seesPending() ? bodyReads.asOf(point, label) : undefined;
-    return (pending ?? runStepsNow(views.asOf(point, label, SYNC))) as View<S>;
+    return bodyReads.checked(pending ?? runStepsNow(views.asOf(point, label, SYNC)), point) as View<S>;
   }
 
   read<A>(query: (view: View<S>) => A): A {
     checkFunction(query);
     this.#parts.liveQueries.refuseUntrackedRead();
     const { bodyReads, views } = this.#parts;
-    bodyReads.noteCall('read');
-    const untyped = query as (view: ViewFacade) => A;
+    bodyReads.noteRead('read');
+    const untyped = bodyReads.checkedQuery(query as (view: ViewFacade) => A);
     return bodyReads.seesPending() ? bodyReads.read(untyped) : views.read(untyped);
   }
 
@@ -75,11 +76,13 @@ export abstract class CoreReader<S extends Tables, E extends Events> implements 
     checkOptions('diff', options, ['tables']);
     const tables = tablesOfDiff(this.#parts, options);
     const { bodyReads } = this.#parts;
-    for (const end of [from, to]) bodyReads.noteCall('diff', end);
+    for (const end of [from, to]) bodyReads.noteRead('diff', end);
     const committed = (first: Bound, last: Bound) => runStepsNow(readDiff(this.#parts, first, last, tables, SYNC));
     const changes = bodyReads.seesPending()
       ? changesIn(tables, bodyReads.diff(from, to, committed))
       : committed(from, to);
+    const check = bodyReads.tableCheck(from) ?? bodyReads.tableCheck(to);
+    if (check !== undefined) for (const table of tables ?? new Set(changes.map((one) => one.table))) check(table);
     return changes as readonly Change<S>[];
   }
 
@@ -87,10 +90,11 @@ export abstract class CoreReader<S extends Tables, E extends Events> implements 
     this.#parts.liveQueries.refuseUntrackedRead();
     checkOptions('history', range, ['from', 'to']);
     const { bodyReads } = this.#parts;
-    bodyReads.noteCall('history', range.to);
+    bodyReads.noteRead('history', range.to);
     const row = { table, key };
     const committed = (part: HistoryRange<Date>) => runStepsNow(readRowHistory(this.#parts, row, part, SYNC));
     const changes = bodyReads.seesPending() ? bodyReads.history(row, range, committed) : committed(range);
+    bodyReads.tableCheck(range.to)?.(table);
     return changes as readonly RowChange<R>[];
   }
 
@@ -99,15 +103,16 @@ export abstract class CoreReader<S extends Tables, E extends Events> implements 
     checkFunction(query);
     checkOptions('live', options, ['stamped', 'equal', 'label']);
     if (options.equal !== undefined) checkFunction(options.equal);
-    this.#parts.bodyReads.noteCall('live');
-    return this.#parts.liveQueries.observe(query, options) as Observable<A>;
+    const noteRead = (): void => this.#parts.bodyReads.noteRead('live');
+    noteRead();
+    return this.#parts.liveQueries.observe(query, options, noteRead) as Observable<A>;
   }
 
   batch(point: number | Position): Batch<S, E> {
     this.#parts.liveQueries.refuseUntrackedRead();
     const { bodyReads, committer, log, retained, past } = this.#parts;
     const offset = offsetOf(log, point);
-    bodyReads.noteCall('batch', offset);
+    bodyReads.noteRead('batch', offset);
     const batch = (bodyReads.seesPending() ? committer.find(offset) : undefined) ?? retained.at(offset);
     past.inspect?.(batch);
     return this.#forCaller(batch)!;
@@ -116,14 +121,14 @@ export abstract class CoreReader<S extends Tables, E extends Events> implements 
   batchOf(id: string): Batch<S, E> | undefined {
     this.#parts.liveQueries.refuseUntrackedRead();
     const { bodyReads, committer, metadata, pending, retained } = this.#parts;
-    bodyReads.noteCall('batchOf');
+    bodyReads.noteRead('batchOf');
     const batch = bodyReads.seesPending() ? findBatch(id, pending, committer) : findBatch(id, metadata, retained);
     return this.#forCaller(batch);
   }
 
   lastBatch(): Batch<S, E> | undefined {
     const { bodyReads, committer } = this.#parts;
-    bodyReads.noteCall('lastBatch');
+    bodyReads.noteRead('lastBatch');
     const committed = storedLastBatch(this.#parts);
     return this.#forCaller(bodyReads.seesPending() ? committer.find(committer.head) : committed);
   }
@@ -155,10 +160,11 @@ export abstract class CoreReader<S extends Tables, E extends Events> implements 
     checkFunction(query);
     const { bodyReads, liveQueries, log, views } = this.#parts;
     liveQueries.refuseUntrackedRead();
-    bodyReads.noteCall('snapshotThenFollow');
+    bodyReads.noteRead('snapshotThenFollow');
     bodyReads.count++;
     const { head, lineage } = log;
-    return { value: views.read(query as (view: ViewFacade) => A), next: { lineage, offset: head + 1 } };
+    const value = views.read(bodyReads.checkedQuery(query as (view: ViewFacade) => A));
+    return { value, next: { lineage, offset: head + 1 } };
   }
 
   holders(): readonly Holder[] {

@@ -24,6 +24,8 @@ export interface StoreSettings extends Required<Omit<CoreOptions<Tables>, 'table
   readonly development: boolean;
   /** A state machine can change the fields between two transactions, so keep this object, and not a copy. */
   readonly rules: OutcomeRules;
+  /** An identity that a store shares with its background projections. See `ReadScope`. */
+  readonly family: object;
 }
 
 /** In the order in which errors list them. The compiler refuses a missing name, and one that the type lacks. */
@@ -80,6 +82,7 @@ export function coreSettings(options: CoreOptions<Tables>, rules = CURRENT_RULES
     filterRows,
     development: mode === 'development',
     rules,
+    family: {},
     clock,
     lineage,
     onError: report,

@@ -239,7 +239,8 @@ export interface TransactMethods<S extends Tables, E extends Events, IsAsync ext
    * @param body reads and writes through `tx`, synchronously; if it throws, everything is rolled back, and the caller
    *   gets the error
    * @throws any error of the body; `Conflict` if `expect` does not hold; `NestedTransaction` inside another
-   *   transaction; `AsyncBody` if the body returns a promise; `HistoryFull` if readers pin more than `pinnedBytesMax`,
+   *   transaction; `AsyncBody` if the body returns a promise; `ResultRefused` if it returns work that has not run, or
+   *   a `Left` after writing; `HistoryFull` if readers pin more than `pinnedBytesMax`,
    *   or if the history of a store in memory would fill the heap; `MetaInvalid`; `StoreClosed`.
    *   With a durable log: `PendingFull` above `pendingBytesMax`; `LogRefused` if the
    *   batch is certainly not in the log; `OutcomeUnknown`, with the transaction's `id`, if it may be; `Aborted` if an

@@ -59,7 +59,8 @@ export type TablesWith<S extends Tables, P extends readonly Projection[]> = P ex
  * ```
  *
  * @param query a synchronous function of the view, without side effects: it runs again if it has had to wait for rows
- * @throws (rejects) the errors of `asOf`, `WaitAborted`, `LazyResult`, and what the query throws
+ * @throws (rejects) the errors of `asOf`, `WaitAborted`, `LazyResult`, what the query throws, and `UntrackedRead` if it
+ *   reads through the store
  */
 export async function readAt<
   S extends Tables,

@@ -101,7 +101,7 @@ export class WritableStore<S extends Tables, E extends Events, IsAsync extends b
   }
 
   transact<A>(body: Body<S, A, E>, options: AnyTransactOptions = NO_OPTIONS): Outcome<IsAsync, Appended<S, A, E>> {
-    this.#parts.bodyReads.noteCall('transact');
+    this.#parts.bodyReads.noteWrite('transact');
     if (this.#parts.settings.importing && !hasTime(options))
       return this.#writer.transact(refuseUndated, NO_OPTIONS) as never;
     const result = this.#mustWait
@@ -112,7 +112,7 @@ export class WritableStore<S extends Tables, E extends Events, IsAsync extends b
 
   async transactAsync<A>(body: AsyncBody<S, A, E>, options: unknown = NO_OPTIONS): Promise<Appended<S, A, E>> {
     const runner = (this.#asyncTransactions ??= new AsyncTransactionRunner(this.#parts, this.#writer));
-    this.#parts.bodyReads.noteCall('transactAsync');
+    this.#parts.bodyReads.noteWrite('transactAsync');
     try {
       if (this.#parts.settings.importing && !hasTime(options)) refuseUndated();
       const result = this.#afterRepair(() => runner.run(body as unknown as AnyAsyncBody, options));
@@ -125,13 +125,13 @@ export class WritableStore<S extends Tables, E extends Events, IsAsync extends b
 
   /** The type of the result depends on the options: see `UndoMethod`. */
   undo(target: UndoTarget, options: object = {}): never {
-    this.#parts.bodyReads.noteCall('undo');
+    this.#parts.bodyReads.noteWrite('undo');
     return this.#afterRepair(() => undo(this.#parts, this.#writer, target, options)) as never;
   }
 
   /** The type of the result depends on the options: see `MergeMethod`. */
   async merge(fork: { readonly origin: Position }, options: object = {}): Promise<never> {
-    this.#parts.bodyReads.noteCall('merge');
+    this.#parts.bodyReads.noteWrite('merge');
     return this.#afterRepair(() => mergeFork(this.#parts, this.#writer, fork, options)) as Promise<never>;
   }
 
@@ -162,7 +162,7 @@ export class WritableStore<S extends Tables, E extends Events, IsAsync extends b
   }
 
   with<A>(body: Body<S, A, E>, options: AnyTransactOptions = NO_OPTIONS): DryRun<S, A, E> {
-    this.#parts.bodyReads.noteCall('with');
+    this.#parts.bodyReads.noteRead('with');
     return dryRun(this.#parts, body as unknown as AnyBody, options) as DryRun<S, A, E>;
   }
 
@@ -175,7 +175,7 @@ export class WritableStore<S extends Tables, E extends Events, IsAsync extends b
   }
 
   async restore(snapshot: Uint8Array | VerifiedSnapshot, options: RestoreOptions = {}): Promise<void> {
-    this.#parts.bodyReads.noteCall('restore');
+    this.#parts.bodyReads.noteWrite('restore');
     return this.#countRewrite(this.#afterRepair(() => this.#writer.restore(snapshot, options)));
   }
 
@@ -191,12 +191,12 @@ export class WritableStore<S extends Tables, E extends Events, IsAsync extends b
   }
 
   async fireTimers(): Promise<FiredTimers> {
-    this.#parts.bodyReads.noteCall('fireTimers');
+    this.#parts.bodyReads.noteWrite('fireTimers');
     return this.#afterRepair(() => this.#timers.fireAll());
   }
 
   async erase(target: unknown, options: unknown = {}): Promise<ErasureReceipt> {
-    this.#parts.bodyReads.noteCall('erase');
+    this.#parts.bodyReads.noteWrite('erase');
     this.#writer.checkWritable();
     const { erasureLog } = this.#writer;
     if (erasureLog === undefined) throw refusedError();
@@ -225,7 +225,7 @@ export class WritableStore<S extends Tables, E extends Events, IsAsync extends b
   }
 
   async rebuild<O extends Tables>(projection: Projection<O>, options: RebuildOptions<O> = {}): Promise<Rebuilt<O>> {
-    this.#parts.bodyReads.noteCall('rebuild');
+    this.#parts.bodyReads.noteWrite('rebuild');
     return new ProjectionRebuilder(this.#parts, this.#writer).rebuild(projection, options);
   }
 

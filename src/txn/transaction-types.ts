@@ -172,8 +172,8 @@ export interface DryRun<S extends Tables, A, E extends Events = NoEvents> {
  * Schemas and constraints are checked at each statement. A refused statement throws a `MemoirError` and changes
  * nothing, so the body can catch the error and continue.
  *
- * A body that returns fp-ts's `left` commits its writes, with the warning `LeftCommitted`. The same holds for a
- * command. To roll back instead, use an adapter from `memoir/fp`, such as `transactTask`.
+ * A body that has written and returns fp-ts's `left` is rolled back with `ResultRefused`, and so is one that returns
+ * work that has not run: a function, an Observable or a generator. `memoir/fp` has adapters, such as `transactTask`.
  */
 export type Body<S extends Tables, A, E extends Events = NoEvents> = (
   tx: Transaction<S, E>,

@@ -45,6 +45,7 @@ export class OpenTransaction implements WriteContext {
   readonly freezeRows: boolean;
   readonly readOnlyDates: boolean;
   readonly updateCopy: WriteContext['updateCopy'];
+  readonly rulesVersion: number;
   rules: WriteContext['rules'];
   limits: Limits;
   /** The new values of sequences that this transaction has changed. */
@@ -60,11 +61,11 @@ export class OpenTransaction implements WriteContext {
   statements = 0;
   /** The count and size of the `beforeBody` hook's writes. Limits ignore them, and they cause no batch on their own. */
   housekeeping: { readonly writes: number; readonly bytes: number } | undefined;
-  /** Set if the body, or the command that it runs, has written and returned a Left. */
-  leftReturnedBy: { readonly command?: string } | undefined;
   /** Set by `openOf`. Internal code that calls it, such as undo, can read any state without using a table of `tx`. */
   isUnwrapped = false;
   allowsStaleReads = false;
+  /** The value that the body has read from `store.head`. It is the same throughout. */
+  seenHead: number | undefined;
   #abortReason: MemoirError | undefined;
   readonly #sequences: ReadonlyMap<string, number>;
   readonly #hooks: TransactionStart['hooks'];
@@ -88,6 +89,7 @@ export class OpenTransaction implements WriteContext {
     this.freezeRows = settings.rules.freezeRows;
     this.readOnlyDates = settings.rules.readOnlyDates;
     this.updateCopy = settings.rules.updateCopy;
+    this.rulesVersion = settings.rules.version;
     this.rules = settings.rules;
     this.#sequences = sequences;
     this.#hooks = hooks;
@@ -183,6 +185,12 @@ export class OpenTransaction implements WriteContext {
   get hasUsedState(): boolean {
     const used = this.#writer ?? this.#readers ?? this.#checkedReaders ?? this.batchEvents ?? this.changedSequences;
     return used !== undefined || this.isUnwrapped;
+  }
+
+  /** True if the body has left nothing to commit. @param changes the number of net changes, with the housekeeping */
+  isEmpty(changes: number): boolean {
+    const hasChanges = changes > 0 && this.engine.savepoint !== this.housekeeping?.writes;
+    return !hasChanges && this.changedSequences === undefined && this.batchEvents?.isEmpty !== false;
   }
 
   /** True if the body has written to a table. */

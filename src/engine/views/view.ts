@@ -134,6 +134,10 @@ export class ViewFacade implements HasDefinitions {
     this.#view = view;
   }
 
+  static viewOf(facade: ViewFacade): PinnedView {
+    return facade.#view;
+  }
+
   get offset(): number {
     return this.#view.offset;
   }

@@ -56,8 +56,7 @@ const CHECK_SLICE_MS = 5;
  * checked again, so the body runs again only if the missing batches have changed what it read.
  */
 export class AsyncTransactionRunner {
-  /** Undefined in production. */
-  readonly #outsideCalls: OutsideCalls | undefined;
+  readonly #outsideCalls: OutsideCalls;
   readonly #parts: AsyncTransactionParts;
   readonly #writer: StoreWriter;
   readonly #open: OpenTransactions;
@@ -66,9 +65,8 @@ export class AsyncTransactionRunner {
     this.#writer = writer;
     this.#parts = parts;
     this.#open = new OpenTransactions(parts);
-    if (!parts.settings.development) return;
-    this.#outsideCalls = new OutsideCalls(parts.settings.warn);
-    parts.bodyReads.onCall = this.#outsideCalls.check;
+    this.#outsideCalls = new OutsideCalls(parts.settings);
+    parts.bodyReads.outside = this.#outsideCalls;
   }
 
   /** Implements `transactAsync`. */
@@ -151,7 +149,7 @@ export class AsyncTransactionRunner {
     const stopWatching = this.#open.add(tx, call.options);
     try {
       const body = (): unknown => call.body(new (classes.subclassOf(AsyncFacade))(tx));
-      const result = await tx.run(() => this.#outsideCalls?.watch(body) ?? body());
+      const result = await tx.run(() => this.#outsideCalls.watch(body));
       return await this.#commit(call, tx, labels, result);
     } catch (error) {
       if (tx.conflict !== undefined) return { conflict: tx.conflict };

@@ -62,9 +62,9 @@ export interface AsyncTransactMethod<S extends Tables, E extends Events> {
    * has changed when it commits, the body is run again. Reads include missing keys, empty ranges, unique keys, the
    * positions of event streams, and the tables of projections.
    *
-   * Because the body can run several times, its side effects should be safe to repeat. Reads and writes that use the
-   * store directly, instead of `tx`, are not part of the transaction. In development, they cause the warning
-   * `CallOutsideTransaction` if the runtime has `AsyncLocalStorage`.
+   * Because the body can run several times, its side effects should be safe to repeat. If the runtime has
+   * `AsyncLocalStorage`, a read of the newest state through the store, instead of `tx`, throws `UntrackedRead`. A write
+   * through the store is a separate transaction, with the warning `CallOutsideTransaction` in development.
    *
    * @param body reads and writes through `tx`; if it throws, nothing is written, and the promise rejects with the error
    * @param options those of `transact`, and `retry`, `signal`, `pinnedBytesMax`; see {@link AsyncTransactOptions}

@@ -1,4 +1,4 @@
-import { CANCEL } from '../../platform/async/callback-results.js';
+import { CANCEL, checkHandled } from '../../platform/async/callback-results.js';
 import { isThenable } from '../../platform/async/promises.js';
 import type { HangWatch } from '../../platform/scheduling/hang-watch.js';
 import type { AnyBatch } from '../../log/batch.js';
@@ -31,8 +31,6 @@ export interface ConsumerParts {
   readonly handler: AnyHandler;
   /** Detects handler calls that hang. Each call is identified by the offset of its item. */
   readonly calls: HangWatch<number>;
-  /** Receives what the handler has returned, or what its promise has resolved with. */
-  readonly onResult: (result: unknown) => void;
   /** Called if the consumer ends with an error. */
   readonly onError: (error: unknown) => void;
   /** Called when the buffer may have room for more batches. */
@@ -188,19 +186,19 @@ export class Consumer implements Listener, Consumption {
 
   #handle(item: PendingItem | Marker): void {
     const outcome = this.#parts.handler(item as never);
-    if (isThenable(outcome)) void this.#settle(outcome, item);
-    else this.#finish(item, outcome);
+    if (isThenable(outcome)) return void this.#settle(outcome, item);
+    if (outcome !== undefined) checkHandled(outcome, 'consumeTasks');
+    this.#finish(item);
   }
 
   async #settle(outcome: HandlerPromise, item: PendingItem | Marker): Promise<void> {
     const { calls } = this.#parts;
     calls.begin(item.offset);
-    let result: unknown;
     try {
       // Check for an own property: an RPC proxy can return a function for any key.
       if (Object.hasOwn(outcome, CANCEL)) this.#cancel = outcome[CANCEL];
       if (this.#closed) this.#cancel?.();
-      result = await outcome;
+      checkHandled(await outcome, 'consumeTasks');
     } catch (error) {
       this.#fail(error);
       return;
@@ -208,12 +206,11 @@ export class Consumer implements Listener, Consumption {
       this.#cancel = undefined;
     }
     calls.end(item.offset);
-    this.#finish(item, result);
+    this.#finish(item);
     this.pump();
   }
 
-  #finish({ offset }: PendingItem | Marker, result: unknown): void {
-    if (result !== undefined) this.#parts.onResult(result);
+  #finish({ offset }: PendingItem | Marker): void {
     this.#busy = false;
     this.#handled = offset;
   }

@@ -4,7 +4,6 @@ import { RELAY } from '../../log/streams/relay.js';
 import { STREAM_OPTIONS, type AnyStreamOptions, type Streams } from '../../log/streams/streams.js';
 import type { Subscribers } from '../../log/streams/subscribers.js';
 import { detached } from '../../platform/async/async-context.js';
-import { describeIgnored } from '../../platform/async/callback-results.js';
 import { checkOptions, MemoirError, show } from '../../platform/errors.js';
 import { HangWatch, showDuration, STUCK_MS } from '../../platform/scheduling/hang-watch.js';
 import type { Warn } from '../../platform/warnings.js';
@@ -52,8 +51,7 @@ export class Consumers {
     const onError = onEnd === undefined ? this.#parts.onError : (error: unknown) => void (failure = error);
     const cursor = streams.cursor(rest);
     const calls = new HangWatch<number>(STUCK_MS, (offset, ms) => this.#warnOfHang(label, offset, ms));
-    const onResult = (result: unknown): void => this.#checkResult(label, result);
-    const consumer = new Consumer({ cursor, pending, handler, calls, onResult, onError, onRoom });
+    const consumer = new Consumer({ cursor, pending, handler, calls, onError, onRoom });
     consumer.onEnd(() => calls.stop());
     consumer.onEnd(feed.add(consumer));
     consumer.onEnd(subscribers.add('consume', label, () => consumer.offset));
@@ -80,15 +78,6 @@ export class Consumers {
   /** Resolves when `isFull` is false, in the order of the calls. */
   async waitForRoom(): Promise<void> {
     while (this.isFull) await new Promise<void>((resolve) => this.#pendingWriters.push(resolve));
-  }
-
-  #checkResult(holder: string, result: unknown): void {
-    const ignored = describeIgnored(result);
-    if (ignored === undefined) return;
-    const message = (): string =>
-      `the handler of the consumer ${show(holder)} returned ${ignored}, and the batch counts as handled. ` +
-      'Use `consumeTasks` from memoir/fp, or return nothing';
-    this.#parts.settings.warn('ResultIgnored', { holder }, message);
   }
 
   #warnOfHang(holder: string, offset: number, ms: number): void {

@@ -37,9 +37,8 @@ const RETRY_OPTIONS = ['times', 'firstMs', 'maxMs', 'when'];
  * pending. If you rename or remove an effect, its deliveries stay due until you `skip` them or define that name again.
  * If you remove one handler, its due deliveries are parked.
  *
- * memoir only awaits a handler's result. If that is a function, Observable or `Left`, the delivery counts as done, with
- * the warning `ResultIgnored`. Wrap such a handler in `effectTask` from `memoir/fp`, which runs its result, and treats
- * a `Left` as a failed attempt.
+ * memoir only awaits a handler's result. If that is a function, an Observable, a generator or a `Left`, the attempt
+ * fails with `ResultRefused`. Wrap such a handler in `effectTask` from `memoir/fp`, which runs its result.
  *
  * `store.close()` gives running handlers five seconds, and then aborts their `signal`. Unfinished deliveries are due
  * when the store is opened again. A store in memory aborts them immediately.

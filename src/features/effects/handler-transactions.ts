@@ -1,10 +1,10 @@
-import { describeIgnored } from '../../platform/async/callback-results.js';
+import { checkHandled } from '../../platform/async/callback-results.js';
 import type { Warn } from '../../platform/warnings.js';
 
 /**
  * Warns of a handler that ends before its transaction: the delivery then counts as done even if the transaction fails.
- * Only transactions that begin before the handler's first `await` are known to be its own. Also warns of a result that
- * needs `effectTask`.
+ * Only transactions that begin before the handler's first `await` are known to be its own. Also fails a handler whose
+ * result needs `effectTask`.
  */
 export class HandlerTransactions {
   readonly #warn: Warn;
@@ -33,20 +33,11 @@ export class HandlerTransactions {
     } finally {
       this.#current = undefined;
     }
-    this.#checkResult(effect, event, await result);
+    checkHandled(await result, 'effectTask');
     if (current.pending === 0) return;
     const message = (): string =>
       `the handler for ${event} of the effect ${effect} has ended before its transaction, so the delivery counts as ` +
       'done even if the transaction fails. Await the transaction, or return it';
     this.#warn('WriteNotAwaited', { effect, event }, message);
-  }
-
-  #checkResult(effect: string, event: string, result: unknown): void {
-    const ignored = describeIgnored(result);
-    if (ignored === undefined) return;
-    const message = (): string =>
-      `the handler for ${event} of the effect ${effect} returned ${ignored}, and the delivery counts as done. ` +
-      'Wrap the handler in `effectTask` from memoir/fp, or return nothing';
-    this.#warn('ResultIgnored', { effect, event }, message);
   }
 }

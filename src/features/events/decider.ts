@@ -89,6 +89,7 @@ export function decider<S, C, F extends AnyFact>(definition: Decider<S, C, F>): 
 /**
  * Runs a command on an event stream, within a transaction: computes the stream's state from its events, lets the
  * decider decide, and emits the resulting events into the stream. Events that were truncated do not count.
+ * If it throws, it has emitted nothing, so the body can catch the error and continue.
  *
  * @param tx the transaction; its store must define the decider's events
  * @param stream the name of the stream, for example `account-7`
@@ -142,12 +143,14 @@ export function decideOn<E extends Events, S, C, F extends FactOf<E>>(
   const decided = by.decide(command, state);
   const facts = (Array.isArray(decided) ? decided : [decided]) as readonly FactOf<E>[];
   const events: DomainEvent<E>[] = [];
-  for (const fact of facts) {
-    const { type, data } = checkFact(fact) as FactOf<E>;
-    const event = tx.emit(type, data, { stream });
-    events.push(event);
-    state = after(event);
-  }
+  TransactionStream.emitAllOrNone(found, () => {
+    for (const fact of facts) {
+      const { type, data } = checkFact(fact) as FactOf<E>;
+      const event = tx.emit(type, data, { stream });
+      events.push(event);
+      state = after(event);
+    }
+  });
   return { events, state, position: found.head + events.length };
 }
 

@@ -3,8 +3,10 @@ import { EVENTS_TABLE, STREAMS_TABLE } from '../../codecs/schema/table-roles.js'
 import type { UntypedTableReader } from '../../engine/views/table-reader.js';
 import type { ViewFacade } from '../../engine/views/view.js';
 import { hasForgottenStream } from '../../log/system-catalog/streams.js';
+import { inReadScope } from '../../platform/async/read-scope.js';
 import { settled, type Steps } from '../../platform/async/steps.js';
 import { MemoirError } from '../../platform/errors.js';
+import { pastScope } from '../past-states/partial/state-walk.js';
 import type { ReadOptions } from '../past-states/past-types.js';
 import { checkSavedState, type DecideOptions } from './decider.js';
 import type { EventParts } from './events-feature.js';
@@ -39,11 +41,13 @@ export function* foldPastStream<S>(parts: EventParts, view: ViewFacade, fold: St
     refuseLaterState(from.position, stream, view.offset);
   }
   const start = stream instanceof StateStream ? stream.start : 1;
-  let { state, position } = from ?? { state: by.initialState(), position: start - 1 };
+  const scope = pastScope(parts);
+  let { state, position } = from ?? { state: inReadScope(scope, () => by.initialState()), position: start - 1 };
   const first = position + 1;
+  const evolve = (before: S, event: unknown): S => inReadScope(scope, () => by.evolve(before, event as never));
   for (const event of stream.read({ from: first })) {
     if (event.offset > view.offset) break;
-    state = by.evolve(state, event as never);
+    state = evolve(state, event);
     position = event.position;
   }
   skippedCheck(parts.settings)(stream.name, first);

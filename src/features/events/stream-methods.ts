@@ -23,7 +23,7 @@ export interface StreamMethods<E extends Events> {
 /** Implements `store.stream`. */
 export function newestStream(parts: EventParts, name: unknown): AnyStream {
   const { bodyReads } = parts;
-  bodyReads.noteCall('stream');
+  bodyReads.noteRead('stream');
   return bodyReads.seesPending() ? openPendingStream(parts, name) : openStream(parts, name).stream;
 }
 

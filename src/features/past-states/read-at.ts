@@ -1,13 +1,14 @@
 import { offsetUntil } from '../../core/read-bounds.js';
 import type { Bound } from '../../log/position.js';
 import type { Abort } from '../../platform/async/abort.js';
+import { inReadScope, type ReadScope } from '../../platform/async/read-scope.js';
 import { settled, type Steps } from '../../platform/async/steps.js';
 import type { Pacer } from '../../platform/scheduling/pacer.js';
 import { checkNotLazy } from '../../engine/views/lazy-result.js';
 import type { TrackedView } from '../../engine/views/live/live-queries.js';
 import type { PinnedState, ViewFacade } from '../../engine/views/view.js';
 import { PartialState } from './partial/partial-state.js';
-import type { AnyQuery } from './partial/state-walk.js';
+import { pastScope, type AnyQuery } from './partial/state-walk.js';
 import type { PastStateParts } from './past-states-feature.js';
 import { furtherProjections } from './recomputed/further-projections.js';
 import { RecomputedTables } from './recomputed/recomputed-tables.js';
@@ -18,8 +19,9 @@ import { SlicedRead } from './sliced-read.js';
  * loaded, so it must have no side effects.
  *
  * @param heldBytes estimates the memory that the view takes, or keeps the store from freeing
+ * @param scope in which to call a function of the program; undefined if the store is a user's wrapper
  */
-export type PastWork<A> = (view: ViewFacade, heldBytes: () => number) => Steps<A>;
+export type PastWork<A> = (view: ViewFacade, heldBytes: () => number, scope?: ReadScope) => Steps<A>;
 
 export interface PastWorkOptions {
   readonly signal?: Abort | undefined;
@@ -53,7 +55,8 @@ function* attempt<A>(
   const past = new PartialState(parts.reconstruction, label, pacer, isMetered);
   const recomputed = new RecomputedTables(parts, pacer, furtherProjections(parts, projections));
   const heldBytes = (): number => past.bytes + recomputed.bytes;
-  const onState = (state: PinnedState) => onView(parts.views.trackedOn(state), work, heldBytes);
+  const scope = pastScope(parts);
+  const onState = (state: PinnedState) => onView(parts.views.trackedOn(state), (view) => work(view, heldBytes, scope));
   const onRecorded = (state: PinnedState) =>
     isRecorded === true
       ? onState(recomputed.plan.withoutFolding(state, 'the reader needs the rows that were shown then'))
@@ -66,9 +69,9 @@ function* attempt<A>(
   }
 }
 
-function* onView<A>({ view, facade }: TrackedView, work: PastWork<A>, heldBytes: () => number): Steps<A> {
+function* onView<A>({ view, facade }: TrackedView, work: (view: ViewFacade) => Steps<A>): Steps<A> {
   try {
-    return yield* work(facade, heldBytes);
+    return yield* work(facade);
   } finally {
     view.close();
   }
@@ -76,8 +79,8 @@ function* onView<A>({ view, facade }: TrackedView, work: PastWork<A>, heldBytes:
 
 /** The work of `readAt`. */
 export function queryWork(query: AnyQuery): PastWork<unknown> {
-  return (view) => {
-    const value = query(view as never);
+  return (view, _heldBytes, scope) => {
+    const value = inReadScope(scope, () => query(view as never));
     checkNotLazy(value);
     return settled(value);
   };

@@ -30,7 +30,7 @@ export interface AnyStepsRange {
 /** The batches between two offsets, each with the state after it. Every iteration reads them lazily. */
 export function stepsOf(parts: PastStateParts, range: AnyStepsRange): Iterable<AnyStep> {
   checkOptions('steps', range, ['from', 'to']);
-  for (const end of [range.from ?? 0, range.to]) parts.bodyReads.noteCall('steps', end);
+  for (const end of [range.from ?? 0, range.to]) parts.bodyReads.noteRead('steps', end);
   const offsets = runStepsNow(offsetsOf(parts, range, SYNC));
   const pendingStep = pendingStepper(parts);
   return {
@@ -66,7 +66,7 @@ export function stepsInSlices(
   range: AnyStepsRange & { readonly signal?: Abort },
 ): AsyncIterable<AnyStep> {
   checkOptions('stepsAsync', range, ['from', 'to', 'signal']);
-  for (const end of [range.from ?? 0, range.to]) parts.bodyReads.noteCall('stepsAsync', end);
+  for (const end of [range.from ?? 0, range.to]) parts.bodyReads.noteRead('stepsAsync', end);
   const read = new SlicedRead(parts, range.signal);
   const bounds = copyGraph({ from: range.from, to: range.to });
   // The bounds resolve synchronously, except for a Date, or a missing `to` on a lagging background projection.

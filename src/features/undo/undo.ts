@@ -1,6 +1,7 @@
 import { isPlainObject } from '../../codecs/values/plain-data.js';
 import type { BatchToUndo } from '../../log/history/archive.js';
 import type { AnyBatch, Meta } from '../../log/batch.js';
+import { checkStep } from '../../txn/body-result.js';
 import { batchForCaller } from '../../log/batches/defensive-copies.js';
 import { lineageChangedError, offsetOf, type Position } from '../../log/position.js';
 import { checkOptions, MemoirError } from '../../platform/errors.js';
@@ -142,7 +143,10 @@ function undoAsMerge(parts: UndoParts, target: Target, options: AnyUndoOptions):
       const inverted = undone.flatMap(({ changes }) => changes.map(invertChange).reverse());
       return undone.length === 1 ? inverted : joinChanges(parts, inverted);
     },
-    finish: (tx) => batches.map((batch) => compensate?.(tx, batchForCaller(batch, parts.settings.development))).at(-1),
+    finish(tx) {
+      const run = (batch: AnyBatch): unknown => compensate?.(tx, batchForCaller(batch, parts.settings.development));
+      return batches.map((batch) => checkStep(tx, 'compensate', run(batch))).at(-1);
+    },
     options: {
       id,
       expect,

@@ -4,6 +4,7 @@ import { getOrInsert } from '../../platform/collections/maps.js';
 import { cloneData } from '../../codecs/values/plain-data.js';
 import { MemoirError } from '../../platform/errors.js';
 import { isThenable } from '../../platform/async/promises.js';
+import { checkStep } from '../../txn/body-result.js';
 import { PublicTransaction } from '../../txn/transaction.js';
 import { NO_OPTIONS, type AnyBody, type AnyTransactOptions } from '../../txn/transaction-runner.js';
 import { checkStoredReferences } from '../references/check-stored-references.js';
@@ -142,6 +143,7 @@ export class UpgradeRun {
       const result = hasWork ? run(old.facade, tx, rows) : undefined;
       // Return the promise, so that the synchronous transaction refuses it.
       if (isThenable(result)) return result;
+      checkStep(tx, `the upgrade ${name}`, result);
       const open = PublicTransaction.openOf(tx);
       recordPortion(open, name, state, isLast ? 0 : this.#start.base);
       if (state === 'done') recordUpgrade(open, upgrade, settings.releases!);

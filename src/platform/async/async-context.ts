@@ -1,6 +1,8 @@
 // Work that serves many callers would inherit the `AsyncLocalStorage` context of the one that happens to start it, and
 // keep that context alive. Such work starts through `detached`. See docs/adr/047-async-context.md.
 
+import { currentReadScope, inReadScope } from './read-scope.js';
+
 /** The class from `node:async_hooks`. It captures the context in which it is created. */
 interface AsyncResource {
   runInAsyncScope<A>(work: () => A): A;
@@ -31,9 +33,11 @@ const CONTEXT_KEYS: readonly unknown[] = ['kResourceStore', 'context_frame'];
 const createEmptyScope = emptyScopes();
 
 /**
- * Runs `work`, and all that it starts, outside the caller's `AsyncLocalStorage` context. In a browser, just runs it.
+ * Runs `work`, and all that it starts, outside the caller's read scope and `AsyncLocalStorage` context. A browser has
+ * only the former.
  */
 export function detached<A>(work: () => A): A {
+  if (currentReadScope() !== undefined) return inReadScope(undefined, () => detached(work));
   return createEmptyScope === undefined ? work() : createEmptyScope().runInAsyncScope(work);
 }
 
@@ -55,23 +59,24 @@ function emptyScopes(): (() => AsyncResource) | undefined {
   }
 }
 
-/** Tells whether the caller was started by work that `run` is still waiting for. Never true without async contexts. */
-export class AsyncScope {
-  readonly #storage = createStorage<{ isRunning: boolean }>();
+/** Gives a value to all that some work starts, until that work has settled. */
+export class AsyncScope<T> {
+  readonly #storage = createStorage<{ value: T | undefined }>();
   #running = 0;
 
-  get isInside(): boolean {
-    return this.#running > 0 && this.#storage?.getStore()?.isRunning === true;
+  /** Undefined outside such work, and in a runtime without async contexts. */
+  get value(): T | undefined {
+    return this.#running > 0 ? this.#storage?.getStore()?.value : undefined;
   }
 
-  async run(work: () => unknown): Promise<unknown> {
+  async run(value: T, work: () => unknown): Promise<unknown> {
     if (this.#storage === undefined) return work();
-    const call = { isRunning: true };
+    const call: { value: T | undefined } = { value };
     this.#running++;
     try {
       return await this.#storage.run(call, work);
     } finally {
-      call.isRunning = false;
+      call.value = undefined;
       // Up to Node 22, an enabled storage slows down every promise, and is never garbage-collected. `run` enables it
       // again: see `asyncLocalStorage.disable()` in Node's docs.
       if (--this.#running === 0) this.#storage.disable();

@@ -2,7 +2,7 @@ import { fromEvent, isObservable, lastValueFrom, map, takeUntil, type Observable
 
 import {
   CANCEL,
-  describeIgnored,
+  describeUnstarted,
   elementsOf,
   isLeft,
   isPlainObject,
@@ -35,7 +35,7 @@ type Outcome = { readonly _tag: 'Left' | 'Right' };
  * When the context's `signal` aborts, an Observable is unsubscribed, and the delivery stays due. A task cannot be
  * interrupted, so pass the signal to what it calls.
  *
- * A `none` counts as success.
+ * A `none` counts as success. It also adapts a handler of `handleMessages`.
  *
  * @example
  * ```ts
@@ -52,9 +52,9 @@ type Outcome = { readonly _tag: 'Left' | 'Right' };
  * await store.effects.idle();
  * ```
  */
-export function effectTask<Event>(
-  handler: (event: Event, context: EffectContext) => Work | Promise<Work>,
-): (event: Event, context: EffectContext) => Promise<unknown> {
+export function effectTask<Event, Context extends { readonly signal: AbortSignal } = EffectContext>(
+  handler: (event: Event, context: Context) => Work | Promise<Work>,
+): (event: Event, context: Context) => Promise<unknown> {
   checkHandler(handler);
   return (event, context) => run(() => handler(event, context), context.signal);
 }
@@ -98,7 +98,7 @@ export function consumeTasks<
   return store.consume(start as never, options as never);
 }
 
-/** Resolves with the last value of the work, so that the store warns if that is another task or Observable. */
+/** Resolves with the last value of the work, so that the store refuses it if that is another task or Observable. */
 async function run(handler: () => unknown, signal: AbortSignal): Promise<unknown> {
   const work = await handler();
   if (isLeft(work) || isRight(work)) return valueOf(work);
@@ -129,9 +129,9 @@ function valueOf(result: unknown): unknown {
 function checkElements(array: readonly unknown[]): readonly unknown[] {
   const elements = elementsOf(array);
   elements.forEach(valueOf);
-  const ignored = describeIgnored(elements);
-  if (ignored === undefined) return elements;
-  const message = `the handler produced ${ignored}. Combine the elements, for example with sequenceArray or forkJoin`;
+  const work = describeUnstarted(elements);
+  if (work === undefined) return elements;
+  const message = `the handler produced ${work}. Combine the elements, for example with sequenceArray or forkJoin`;
   throw new MemoirError('OptionInvalid', message);
 }
 

@@ -5,12 +5,12 @@ import { UntypedTableReader } from '../../engine/views/table-reader.js';
 import type { TableState } from '../../engine/tables/table-state.js';
 
 interface CheckingContext extends ReadContext {
-  /** Throws if the body must not read this derived table now. */
+  /** Throws if the body must not read this table now. */
   checkRead(table: string): void;
 }
 
 /**
- * A derived table that asks its transaction before each read, since a body can hold the table across its writes. A scan
+ * A table that lacks the writes of a body. It asks before each read, since the body can hold it across them. A scan
  * is checked only when it is created: in every table, it gives the rows of that moment.
  */
 export class CheckedReader extends UntypedTableReader {

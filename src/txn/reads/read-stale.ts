@@ -11,9 +11,9 @@ export interface StaleReads {
  * throws. Other tables include the transaction's writes, as always.
  *
  * A refused read throws `OptionInvalid`, with the reason `ReadAfterWrite`. A scan that was created before the first
- * write stays usable. The rule covers reads through `tx`. Inside a body, `store.now()` shows every table as it was when
- * the body began, so pass `tx` to the functions that a body calls. A client runs no folds and does not check this rule.
- * It shows such a command's writes until the server refuses it.
+ * write stays usable. The same holds for a read through the store, such as `store.now()`, of a table that the body of
+ * `transact` has written: inside `readStale`, it gives the rows from before. A client runs no folds and does not check
+ * projections. It shows such a command's writes until the server refuses it.
  *
  * @param tx the transaction, also of `transactAsync` or of a command
  * @param read reads through `tx`, and must be synchronous

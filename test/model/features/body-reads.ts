@@ -1,4 +1,6 @@
-// A body reads through the store, directly after another write. It sees the state before its own batch.
+// A body reads through the store, directly after another write. It sees the state before its own batch,
+// which it must ask for with `readStale` once it has written the table.
+import { readStale } from '../../../src/entries/index.js';
 import { feature } from '../harness/feature.js';
 import { WRITABLE } from '../harness/kinds.js';
 import { expectMatch } from '../harness/match.js';
@@ -13,6 +15,16 @@ function readThrough(store: Store, table: string) {
   const { head } = store;
   const first = store.firstWhere(() => true, { from: head })?.offset;
   return { head, first, read: store.read(scan), now: scan(store.now()), asOf: scan(own) };
+}
+
+function isRefused(read: () => unknown): boolean {
+  try {
+    read();
+    return false;
+  } catch (error) {
+    if ((error as { readonly reason?: unknown }).reason !== 'ReadAfterWrite') throw error;
+    return true;
+  }
 }
 
 export const bodyReads = feature({
@@ -33,7 +45,10 @@ export const bodyReads = feature({
           let seen: unknown;
           const body = (tx: Tx): unknown => {
             const results = transactions.runCalls(tx, { calls });
-            seen = readThrough(writer, table);
+            seen = readStale(tx, () => readThrough(writer, table));
+            const { read } = seen as ReturnType<typeof readThrough>;
+            const own = readStale(tx, () => structuredClone([...(tx as unknown as Db)[table]!.scan()]));
+            if (!isRefused(() => writer.now()[table]!.size)) expectMatch('an allowed read of a body', read, own);
             return results;
           };
           const inModel = (draft: Draft): unknown => transactions.runCalls(draft.tx, { calls });

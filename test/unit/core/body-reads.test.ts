@@ -1,7 +1,7 @@
 import * as t from 'io-ts';
 import { describe, expect, it, onTestFinished } from 'vitest';
 
-import { createStore, openStore, readAt, table, type DurableStore } from '../../../src/entries/index.js';
+import { createStore, openStore, readAt, readStale, table, type DurableStore } from '../../../src/entries/index.js';
 import { sharedLog } from '../../../src/entries/log-shared.js';
 import { BlockMedium } from '../../support/logs/memory-block-store.js';
 import { MemoryMedium } from '../../support/logs/memory-byte-log.js';
@@ -29,13 +29,13 @@ const book = (store: Store, id: string, guest: string) =>
     { id: guest },
   );
 
-/** Reads in a body that has written something itself. */
+/** Reads the state before a body that has written something itself. */
 async function inBody<A>(store: Store, read: () => A): Promise<A> {
   let value: A;
   await store.transact((tx) => {
     tx.rooms.put({ id: 'blue', guest: 'own' });
     tx.emit('Booked', { guest: 'own' }, { stream: 'state' });
-    value = read();
+    value = readStale(tx, read);
   });
   return value!;
 }
@@ -153,15 +153,16 @@ describe('a read through the store inside a body', () => {
     expect([...shown, guests()]).toEqual([[['ada']], [['ada']], [['ada']]]);
   });
 
-  it('shares one view among bodies, but never with callers outside', async () => {
+  it('shares one state among bodies, but never with callers outside', async () => {
     const { store } = await open();
     const before = store.now();
     void book(store, 'blue', 'ada');
     const [first, second] = [1, 2].map(() => store.with(() => store.now()).result!);
-    expect(second).toBe(first);
+    expect(store.holders()).toHaveLength(2);
     expect(store.now()).toBe(before);
     expect([store.head, store.read(guestsIn), store.stream('logged').head]).toEqual([0, [], 0]);
     first!.close();
+    expect(() => guestsIn(second!)).toThrow('is closed');
     expect(store.with(() => guestsIn(store.now())).result).toEqual(['ada']);
   });
 

@@ -1,7 +1,14 @@
 import * as t from 'io-ts';
 import { afterEach, describe, expect, it } from 'vitest';
 
-import { createStore, MemoirError, table, type StoreOptions, type ViewOf } from '../../../src/entries/index.js';
+import {
+  createStore,
+  readStale,
+  MemoirError,
+  table,
+  type StoreOptions,
+  type ViewOf,
+} from '../../../src/entries/index.js';
 import { TestRandom } from '../../support/random/test-random.js';
 
 // One test for each known isolation anomaly, then random writes compared with a model, with views held open.
@@ -47,14 +54,16 @@ describe('a store prevents', () => {
     store.transact((tx) => {
       tx.cash.update('a', { sum: 0 });
       tx.cash.insert({ id: 'c', sum: 60 });
-      const views = [store.now(), store.asOf(1), store.asOf(store.head)];
-      for (const db of views) seen.push(sums(db), db.cash.size, db.cash.get('c'), db.cash.count());
-      store.read((db) => seen.push(db.cash.first('bySum')?.sum, db.cash.last()?.id));
-      seen.push(
-        store.history('cash', 'a').map(({ after }) => after?.sum),
-        store.history('cash', 'c'),
-        store.head,
-      );
+      readStale(tx, () => {
+        const views = [store.now(), store.asOf(1), store.asOf(store.head)];
+        for (const db of views) seen.push(sums(db), db.cash.size, db.cash.get('c'), db.cash.count());
+        store.read((db) => seen.push(db.cash.first('bySum')?.sum, db.cash.last()?.id));
+        seen.push(
+          store.history('cash', 'a').map(({ after }) => after?.sum),
+          store.history('cash', 'c'),
+          store.head,
+        );
+      });
       store.live(sums).subscribe((value) => seen.push(value));
     });
     const before = [[60, 40], 1, undefined, 1];

@@ -6,7 +6,7 @@ import type { CheckSkipped } from '../skipped-check.js';
 
 /** What a stream needs of its transaction. */
 export interface StreamOwner {
-  readonly emitted: { headOf(stream: string): number };
+  readonly emitted: { headOf(stream: string): number; allOrNone(work: () => void): void };
   readonly checkSkipped: CheckSkipped;
   truncate(stream: string, before: number): void;
   forget(stream: string): void;
@@ -28,6 +28,12 @@ export class TransactionStream implements AnyStream {
   /** Checks that a decider's read skipped no events. Static, so that users do not see it on their stream objects. */
   static checkSkipped(stream: unknown, from: number): void {
     if (stream instanceof TransactionStream) stream.#tx.checkSkipped(stream.name, Math.max(from, stream.start));
+  }
+
+  /** Runs work that emits in the stream's transaction, and takes its events back if it throws. */
+  static emitAllOrNone(stream: unknown, work: () => void): void {
+    if (stream instanceof TransactionStream) stream.#tx.emitted.allOrNone(work);
+    else work();
   }
 
   get start(): number {

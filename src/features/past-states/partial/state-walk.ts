@@ -4,6 +4,7 @@ import type { BatchReader } from '../../../log/history/archive.js';
 import type { AnyBatch, AnyChange } from '../../../log/batch.js';
 import { projectionsIn } from '../../../log/system-catalog/projection-versions.js';
 import { settled, type Steps } from '../../../platform/async/steps.js';
+import { inReadScope, type ReadScope } from '../../../platform/async/read-scope.js';
 import type { Pacer } from '../../../platform/scheduling/pacer.js';
 import { ConflictCheck } from '../../../engine/views/live/conflict-check.js';
 import type { ResultSource } from '../../../engine/views/live/last-result.js';
@@ -28,8 +29,14 @@ export interface Evaluation extends ResultSource {
   readonly opened: readonly string[];
 }
 
+/** The scope in which the program's functions of a past state run. */
+export function pastScope({ settings }: { readonly settings: { readonly family: object } }): ReadScope {
+  return { family: settings.family, kind: 'past' };
+}
+
 /** @throws `LazyResult`, `UntrackedRead`, and what the query throws */
-export function evaluate({ liveQueries, views }: PastStateParts, query: AnyQuery, state: PinnedState): Evaluation {
+export function evaluate(parts: PastStateParts, query: AnyQuery, state: PinnedState): Evaluation {
+  const { liveQueries, views } = parts;
   let value: unknown;
   const opened: string[] = [];
   const substitute: PinnedState['substitute'] = (table, context) => {
@@ -37,7 +44,7 @@ export function evaluate({ liveQueries, views }: PastStateParts, query: AnyQuery
     return state.substitute?.(table, context);
   };
   const open: OpenTracked = (readSet) => views.trackedOn({ ...state, substitute }, readSet);
-  const reads = liveQueries.readsOf((view) => (value = query(view)), open);
+  const reads = liveQueries.readsOf((view) => (value = inReadScope(pastScope(parts), () => query(view))), open);
   return { value, reads, opened, tables: state.tables };
 }
 

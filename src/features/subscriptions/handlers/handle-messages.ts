@@ -1,15 +1,9 @@
-import {
-  from,
-  isObservable,
-  Subscription,
-  type MonoTypeOperatorFunction,
-  type Observable,
-  type Subscriber,
-} from 'rxjs';
+import { from, Subscription, type MonoTypeOperatorFunction, type Observable, type Subscriber } from 'rxjs';
 
 import { isCount } from '../../../core/store-settings.js';
 import { detached } from '../../../platform/async/async-context.js';
 import { Cancellation, unlessAborted } from '../../../platform/async/abort.js';
+import { checkHandled, describeLazy } from '../../../platform/async/callback-results.js';
 import { deferred, isThenable } from '../../../platform/async/promises.js';
 import { checkOptions, MemoirError, show } from '../../../platform/errors.js';
 import { platform, TIMER_MS_MAX } from '../../../platform/platform.js';
@@ -34,6 +28,7 @@ interface Settings {
  * subscribes again if the subscription fails. `stats().subscriptions` has the last error.
  *
  * - **If the handler returns an Observable,** the call lasts until that completes. The signal unsubscribes from it.
+ * - **If it returns a Task or a `Left`,** the call fails with `ResultRefused`. Wrap it in `effectTask` of `memoir/fp`.
  * - **After `EventsLost`,** it retries until you seek, or `after` returns another position. With neither a `name` nor
  *   a function as `after`, it fails.
  * - **After an erasure,** each call gets the erased form of its message, also a retry. That lacks the inserts and
@@ -253,21 +248,12 @@ class MessageLoop {
 /** Waits for the result of a handler. An Observable or a generator does its work only once it is read. */
 function whenDone(result: unknown, signal: AbortSignal): unknown {
   if (isThenable(result)) return Promise.resolve(result).then((value) => whenDone(value, signal));
-  if (!isLazy(result)) return undefined;
+  if (describeLazy(result) === undefined) return checkHandled(result, 'effectTask');
   signal.throwIfAborted();
   const { promise, resolve, reject } = deferred();
   const done = unlessAborted(promise, signal, () => signal.reason as Error);
   const subscription = from(result as Observable<unknown>).subscribe({ error: reject, complete: resolve });
   return done.finally(() => subscription.unsubscribe());
-}
-
-/** Other iterables do not count: a handler may return a socket or a stream that it does not mean to have read. */
-function isLazy(result: unknown): boolean {
-  if (typeof result !== 'object' || result === null) return false;
-  // The key of another library's Observable, as in RxJS's `isInteropObservable`.
-  const interop = (Symbol as { readonly observable?: symbol }).observable ?? '@@observable';
-  const tag = Object.prototype.toString.call(result);
-  return isObservable(result) || interop in result || tag === '[object Generator]' || tag === '[object AsyncGenerator]';
 }
 
 function isStoreClosed(error: unknown): error is MemoirError {

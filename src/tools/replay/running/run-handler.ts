@@ -4,6 +4,7 @@ import { toMemoirError } from '../../../codecs/bytes/value-error.js';
 import type { AnyBatch } from '../../../log/batch.js';
 import { MemoirError } from '../../../platform/errors.js';
 import { ignoreRejection, isThenable } from '../../../platform/async/promises.js';
+import { checkCommand } from '../../../txn/body-result.js';
 import { seededRandom } from '../../../txn/seeded-random.js';
 import { PublicTransaction } from '../../../txn/transaction.js';
 import type { Rerun } from '../sources/command-source.js';
@@ -30,7 +31,7 @@ export function runHandler(
     tx.nextId(name, options);
     return draw(name, (options as NextIdOptions | undefined)?.atLeast);
   };
-  const value = rerun.execute(facade as never);
+  const value = checkCommand(facade, rerun.execute(facade as never));
   if (isThenable(value)) {
     ignoreRejection(value);
     throw new MemoirError('AsyncBody', 'the handler of a command must be synchronous, but returned a promise');

@@ -17,6 +17,7 @@ export class NeedsServer extends Error {}
  * Runs a command optimistically. Its `tx` allows only operations that give the same result as on the server.
  *
  * @param at when the command was made
+ * @returns the command's result, so that the transaction refuses what the server would
  * @throws `NeedsServer`, even if the command catches that error
  */
 export function runLocally(
@@ -25,7 +26,8 @@ export function runLocally(
   tables: ReadonlyMap<string, MirrorTable>,
   coverage: Coverage,
   body: (tx: object) => unknown,
-): void {
+): unknown {
+  let result: unknown;
   let needsServer: NeedsServer | undefined;
   const giveUp: GiveUp = (reason) => {
     throw (needsServer ??= new NeedsServer(reason));
@@ -38,13 +40,14 @@ export function runLocally(
     Object.defineProperty(local, name, { get });
   }
   try {
-    const result = body(local);
+    result = body(local);
     if (isThenable(result)) ignoreRejection(result);
     if (isThenable(result)) giveUp('its handler returns a promise');
   } catch (error) {
     throw needsServer ?? error;
   }
   if (needsServer !== undefined) throw needsServer;
+  return result;
 }
 
 /** Clients do not get events. */

@@ -50,7 +50,7 @@ export function resultFilters(policy: Policy, options: AnyServeOptions): ResultF
 function finder(store: ServedStore, tx: object | undefined): FindRows {
   return (table, key) => {
     const rowIn = (view: object) => (Reflect.get(view, table) as { get(key: unknown): Row | undefined }).get(key);
-    return [store.read(rowIn), tx && readStale(tx, () => rowIn(tx))];
+    return tx === undefined ? [store.read(rowIn), undefined] : readStale(tx, () => [store.read(rowIn), rowIn(tx)]);
   };
 }
 

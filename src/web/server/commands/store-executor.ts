@@ -3,7 +3,7 @@ import { infoOfCall, metaOfCall, refusalAfter, runOnce, type CallResult } from '
 import {
   cloneData,
   MemoirError,
-  noteCommandResult,
+  checkCommand,
   RECORDING,
   type ErrorCode,
   type Meta,
@@ -154,7 +154,7 @@ function handlerWork({ command, input, call, record }: Job, warn: Warn | undefin
   // Clone a recorded input for each run, since a handler may mutate it and then run again.
   const inputOfRun = () => (record === undefined ? input : cloneData(input));
   const run: Work['run'] = (tx) =>
-    noteCommandResult(tx, command.name, command.definition.handler(tx, inputOfRun() as never, infoOfCall(call, tx.at)));
+    checkCommand(tx, command.definition.handler(tx, inputOfRun() as never, infoOfCall(call, tx.at)));
   return { run: warn === undefined ? run : (tx) => warnIfImpure(warn, command, () => run(tx)) };
 }
 

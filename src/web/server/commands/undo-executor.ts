@@ -8,7 +8,7 @@
 
 import type { AnyUndoOptions, UndoneCommand } from '../../../commands/command-types.js';
 import { isRefusedWrite, Rejection } from '../../../commands/rejection.js';
-import { MemoirError, settled, type Steps, type Tables, type Transaction } from '../../../core/facade.js';
+import { checkStep, MemoirError, settled, type Steps, type Tables, type Transaction } from '../../../core/facade.js';
 import {
   COMMAND_STACKS,
   internalsOf,
@@ -102,7 +102,7 @@ export class UndoExecutor {
         if (canUndo(tx, user, withKind(undone)) === true) return;
         throw new Rejection('UndoNotAllowed', `canUndo of ${command} has not returned true`, { command });
       },
-      compensate: compensate && ((undone) => checkSynchronous(compensate(tx, user, withKind(undone)))),
+      compensate: compensate && ((undone) => checkCompensated(tx, compensate(tx, user, withKind(undone)))),
     });
     return { command };
   }
@@ -116,7 +116,8 @@ function failingWork(error: unknown): Work {
   return { run, explain };
 }
 
-function checkSynchronous(result: unknown): void {
+function checkCompensated(tx: object, result: unknown): void {
+  checkStep(tx, 'compensate', result);
   if (!(result instanceof Promise)) return;
   // Avoid an unhandled rejection: the async function will fail, because its transaction has ended by then.
   result.catch(() => undefined);

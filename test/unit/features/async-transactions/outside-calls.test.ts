@@ -1,4 +1,5 @@
 import * as t from 'io-ts';
+import { firstValueFrom } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 
 import { createStore, readAt, table, timeline } from '../../../../src/entries/index.js';
@@ -15,10 +16,14 @@ function create(mode: 'development' | 'production' = 'development') {
 }
 type Created = ReturnType<typeof create>;
 
-const CALLS: Record<string, (created: Created) => unknown> = {
+const WRITES: Record<string, (created: Created) => unknown> = {
   transact: ({ put }) => put('red'),
   transactAsync: ({ store }) => store.transactAsync(() => Promise.resolve()),
   undo: ({ store }) => store.undo(1),
+  fireTimers: ({ store }) => store.fireTimers(),
+};
+
+const READS: Record<string, (created: Created) => unknown> = {
   now: ({ store }) => store.now(),
   read: ({ store }) => store.read(() => 1),
   stream: ({ store }) => store.stream('room'),
@@ -44,12 +49,11 @@ const CALLS: Record<string, (created: Created) => unknown> = {
   snapshotThenFollow: ({ store }) => store.snapshotThenFollow(() => 1),
   with: ({ store }) => store.with(() => 1),
   fork: async ({ store }) => (await store.fork()).close(),
-  fireTimers: ({ store }) => store.fireTimers(),
 };
 
 // A browser has no async context.
 describe.runIf('process' in globalThis)('a call through the store in the body of transactAsync', () => {
-  it.each(Object.entries(CALLS))('warns of %s, also after an await, but only in development', async (path, call) => {
+  it.each(Object.entries(WRITES))('warns of %s, also after an await, but only in development', async (path, call) => {
     for (const mode of ['development', 'production'] as const) {
       const created = create(mode);
       created.put('blue');
@@ -61,7 +65,51 @@ describe.runIf('process' in globalThis)('a call through the store in the body of
     }
   });
 
-  it('does not warn of reads that end before the head', async () => {
+  it.each(Object.entries(READS))('refuses %s, also after an await, in both modes', async (path, read) => {
+    for (const mode of ['development', 'production'] as const) {
+      const created = create(mode);
+      created.put('blue');
+      const outcome = created.store.transactAsync(async (tx) => {
+        tx.rooms.put({ id: 'red' });
+        await pause();
+        await read(created);
+      });
+      await expect(outcome).rejects.toMatchObject({ code: 'UntrackedRead', path });
+      expect([created.store.head, created.warnings]).toEqual([1, []]);
+    }
+  });
+
+  it('allows a fixed point that is still the head, an earlier view, and the body of `transact`', async () => {
+    const { store, put } = create('production');
+    const { offset, at } = store.batch(put('blue').offset);
+    const before = store.now();
+    await expect.poll(() => Date.now()).toBeGreaterThan(at);
+    const { result } = await store.transactAsync(async () => {
+      await pause();
+      const sizes = [before, store.asOf(offset), store.asOf(new Date(at))].map((db) => db.rooms.size);
+      return [...sizes, store.transact(() => store.now().rooms.size).result];
+    });
+    expect(result).toEqual([1, 1, 1, 1]);
+  });
+
+  it('refuses to subscribe to a live query from before the body', async () => {
+    const { store } = create();
+    const size = store.live((db) => db.rooms.size);
+    await expect(store.transactAsync(() => firstValueFrom(size))).rejects.toMatchObject({ code: 'UntrackedRead' });
+  });
+
+  it('refuses the head that the body has read, also after later commits', async () => {
+    const { store, put } = create();
+    const outcome = store.transactAsync(async () => {
+      const { head } = store;
+      await pause();
+      store.asOf(head);
+    });
+    put('blue');
+    await expect(outcome).rejects.toMatchObject({ code: 'UntrackedRead' });
+  });
+
+  it('allows reads that end before the head', async () => {
     const { store, put, warnings } = create();
     for (const id of ['blue', 'red']) put(id);
     await store.transactAsync(async () => {
@@ -73,7 +121,7 @@ describe.runIf('process' in globalThis)('a call through the store in the body of
     expect(warnings).toEqual([]);
   });
 
-  it('does not warn of concurrent requests, other stores, subscribers, or work that outlives the body', async () => {
+  it('leaves alone concurrent requests, other stores, subscribers, or work that outlives the body', async () => {
     const { store, put, warnings } = create();
     const other = create();
     other.store.changes().subscribe(() => store.now());
@@ -82,10 +130,11 @@ describe.runIf('process' in globalThis)('a call through the store in the body of
     const ended = store.transactAsync((tx) => {
       tx.nextId('room');
       other.put('green');
-      later = pause().then(() => put('late'));
+      later = pause().then(() => [put('late'), store.now()]);
       return Promise.resolve();
     });
     put('concurrent');
+    store.now();
     await Promise.all([open, ended, later]);
     expect([warnings, other.warnings]).toEqual([[], []]);
   });

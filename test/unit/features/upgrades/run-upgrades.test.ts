@@ -235,10 +235,10 @@ describe('an upgrade of a log', () => {
     await store.close();
   });
 
-  it('refuses to be asynchronous', async () => {
-    const run = (() => Promise.resolve()) as unknown as () => undefined;
-    const late = upgrade({ name: 'late', from: { customers: oldCustomers }, to: tables, run });
-    await expect(open(await oldLog(), [late])).rejects.toMatchObject({ code: 'AsyncBody' });
+  it.each([Promise.resolve(), { _tag: 'Left', left: 1 }, () => 1])('refuses the result %o', async (result) => {
+    const late = upgrade({ name: 'late', from: { customers: oldCustomers }, to: tables, run: () => result as never });
+    const code = result instanceof Promise ? 'AsyncBody' : 'ResultRefused';
+    await expect(open(await oldLog(), [late])).rejects.toMatchObject({ code });
   });
 
   it('updates projections, and those that are new', async () => {

@@ -40,11 +40,12 @@ const commands = {
   ),
   open: command(t.string, (tx, by) => decideOn(tx, 'door', door, by).position, { allow: true }),
   write: command(t.number, (tx, id) => E.left(tx.seats.put({ id }).id), { allow: true }),
+  defer: command(t.number, (tx, id) => [tx.seats.put({ id }), () => tx.seats.delete(id)][1], { allow: true }),
   read: command(t.number, (tx, id) => E.left(tx.seats.has(id)), { allow: true }),
 };
 const ada = { user: { id: 'ada' } };
 const TOO_HIGH = { code: 'Left', data: { max: 40 } };
-const WARNING = { reason: 'LeftCommitted', isWarning: true };
+const REFUSED = { code: 'ResultRefused' };
 
 function served() {
   const errors: unknown[] = [];
@@ -137,37 +138,47 @@ describe('eitherDecider', () => {
   });
 });
 
-describe('a Left without an adapter', () => {
-  it.each(['transact', 'transactAsync'] as const)('is committed by %s, with one warning', async (method) => {
-    const { store, errors } = served();
-    store.transact(() => E.left(0), { evenEmpty: true });
-    store.with((tx) => E.left(tx.seats.put({ id: 0 })));
-    for (const id of [1, 2]) {
-      if (method === 'transact') store.transact((tx) => E.left(tx.seats.put({ id })));
-      else await store.transactAsync((tx) => Promise.resolve(E.left(tx.seats.put({ id }))));
-    }
-    expect(store.now().seats.size).toBe(2);
-    expect(errors).toMatchObject([{ ...WARNING, offset: 2 }]);
-  });
-
-  it('is the result of a served command, with one warning if that writes', async () => {
-    const { handler, errors } = served();
+describe('a command without an adapter', () => {
+  it('is refused by a server if it has written and returns a Left, or returns a task', async () => {
+    const { store, handler } = served();
     expect(await handler.run('read', 1, ada)).toEqual(E.left(false));
-    for (const id of [1, 2]) expect(await handler.run('write', id, ada)).toEqual(E.left(id));
-    expect(errors).toMatchObject([{ ...WARNING, path: 'commands.write' }]);
+    for (const name of ['write', 'defer'] as const)
+      await expect(handler.run(name, 1, ada)).rejects.toMatchObject(REFUSED);
+    expect(store.now().seats.size).toBe(0);
   });
 
-  it('is accepted by a state machine, even if onError reads the clock and throws', () => {
-    const errors: unknown[] = [];
-    const onError = (error: unknown) => {
-      errors.push(error);
-      throw new Error(`failed at ${Date.now()}`);
-    };
-    const fsm = createFsm({ tables, events, commands, onError, checkPurity: { every: 1 } });
-    const answers = (['read', 'write', 'write'] as const).map((name, i) =>
+  it('is not shown optimistically', async () => {
+    const { handler } = served();
+    using client = connect({
+      url: 'http://bus.test',
+      tables: own,
+      commands,
+      ...ada,
+      headers: { authorization: 'Bearer ada' },
+      fetch: (url, init) => handler(new Request(url, init)),
+    });
+    let shown: unknown;
+    client.live(queryOn(own)('seats')).subscribe(({ value, isLoading }) => (shown = isLoading ? undefined : value));
+    await expect.poll(() => shown).toEqual([]);
+    const answers = Promise.allSettled([client.run('write', 1), client.run('defer', 2)]);
+    expect(shown).toEqual([]);
+    expect(await answers).toMatchObject([{ reason: REFUSED }, { reason: REFUSED }]);
+  });
+
+  it('is rejected by a state machine', () => {
+    const fsm = createFsm({ tables, events, commands, onError: () => {}, checkPurity: { every: 1 } });
+    const answers = (['read', 'write', 'defer'] as const).map((name, i) =>
       fsm.apply({ index: i + 1, term: 1, data: fsm.encode(name, i) }),
     );
-    expect(answers).toMatchObject([false, 1, 2].map((left) => ({ status: 'accepted', value: E.left(left) })));
-    expect(errors).toMatchObject([{ ...WARNING, path: 'commands.write' }]);
+    const rejected = { status: 'rejected', ...REFUSED };
+    expect(answers).toMatchObject([{ status: 'accepted', value: E.left(false) }, rejected, rejected]);
+    expect(fsm.store.now().seats.size).toBe(0);
+  });
+
+  it('keeps its outcome in an entry of 0.12', () => {
+    const fsm = createFsm({ tables, events, commands, onError: () => {} });
+    // An entry of 0.12 differs only in its first byte, the format.
+    const answer = fsm.apply({ index: 1, term: 1, data: fsm.encode('write', 1).with(0, 1) });
+    expect([answer, fsm.store.now().seats.size]).toMatchObject([{ status: 'accepted', value: E.left(1) }, 1]);
   });
 });

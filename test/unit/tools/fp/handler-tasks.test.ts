@@ -1,10 +1,10 @@
 import { either as E, task as T, taskEither as TE } from 'fp-ts';
 import * as t from 'io-ts';
-import { concat, EMPTY, NEVER, of, Subject, throwError } from 'rxjs';
+import { concat, EMPTY, firstValueFrom, NEVER, of, Subject, throwError, type MonoTypeOperatorFunction } from 'rxjs';
 import { describe, expect, expectTypeOf, it, onTestFinished, vi } from 'vitest';
 
 import { consumeTasks, effectTask } from '../../../../src/entries/fp.js';
-import { createStore, effects, openStore, table, type Effects } from '../../../../src/entries/index.js';
+import { createStore, effects, handleMessages, openStore, table, type Effects } from '../../../../src/entries/index.js';
 import { MemoryMedium } from '../../../support/logs/memory-byte-log.js';
 
 const events = { Placed: t.strict({ id: t.string }), Paid: t.strict({ sum: t.number }) };
@@ -122,11 +122,11 @@ describe('consumeTasks', () => {
     await expect.poll(() => errors).toMatchObject([{ code: 'OptionInvalid' }]);
   });
 
-  it('warns of a task that resolves with another task', async () => {
+  it('refuses a task that resolves with another task', async () => {
     const { store, errors, place } = shop();
     consumeTasks(store, () => TE.right(TE.right(1)), { policy });
     place();
-    await expect.poll(() => errors).toMatchObject([{ reason: 'ResultIgnored' }]);
+    await expect.poll(() => errors).toMatchObject([{ code: 'ResultRefused' }]);
   });
 
   it('takes the options of a durable store, and types the item by them', async () => {
@@ -151,31 +151,58 @@ describe('a plain handler', () => {
     { _tag: { get: expect.unreachable }, lift: { get: expect.unreachable } },
   );
 
-  it.each([
-    ['a function', () => expect.unreachable, true],
-    ['an Observable', () => NEVER, true],
-    ['a Left', () => E.left(1), true],
-    ['a promise of a Left', TE.left(1), true],
-    ['a Right', () => E.right(1), false],
-    ['an object whose getters throw', () => unreadable, false],
-  ])('that returns %s succeeds, with at most one warning', async (_, Placed, isWarned) => {
-    const { store, errors, place } = shop(effects({ name: 'emails', events, on: { Placed } }));
-    const handler = vi.fn<(item: unknown) => unknown>(Placed);
-    store.consume(handler, { policy, label: 'audit', events: ['Placed'] });
-    place();
+  const cycle: unknown[] = [1, [T.of(1)]];
+  cycle.push(cycle);
+
+  /** Gives one event to the handler in each of its roles. */
+  async function deliver(Placed: () => unknown) {
+    const retry = { times: 0 };
+    const { store, errors, place } = shop(effects({ name: 'emails', events, on: { Placed }, retry }));
+    const consumer = store.consume(Placed, { policy, events: ['Placed'] });
     place();
     await store.effects.idle();
-    expect(store.stats().effects).toMatchObject([{ due: 0, parked: 0 }]);
-    expect(handler.mock.calls.map((args) => args.length)).toEqual([1, 1]);
-    const warning = { reason: 'ResultIgnored', isWarning: true };
-    expect(errors).toMatchObject(
-      isWarned
-        ? [
-            { ...warning, holder: 'audit' },
-            { ...warning, effect: 'emails' },
-          ]
-        : [],
-    );
+    return { effect: store.stats().effects[0], isStopped: consumer.closed, errors };
+  }
+
+  it.each([
+    ['a function', () => expect.unreachable],
+    ['an Observable', () => NEVER],
+    ['a generator', function* () {}],
+    ['a Left', () => E.left(1)],
+    ['a promise of a Left', TE.left(1)],
+    ['a promise of a Task', T.of(T.of(1))],
+    ['an array with a Left', () => [E.right(1), E.left(1)]],
+    ['an array with a cycle and a Task', () => cycle],
+  ])('that returns %s fails', async (_, handler) => {
+    const { effect, isStopped, errors } = await deliver(handler);
+    expect([effect, isStopped]).toMatchObject([{ due: 0, parked: 1 }, true]);
+    expect(errors).toContainEqual(expect.objectContaining({ code: 'ResultRefused' }));
+  });
+
+  it.each([
+    ['a Right', () => E.right(1)],
+    ['an object whose getters throw', () => unreadable],
+  ])('that returns %s succeeds', async (_, handler) => {
+    expect(await deliver(handler)).toMatchObject({ effect: { due: 0, parked: 0 }, isStopped: false, errors: [] });
+  });
+});
+
+describe('a handler of handleMessages', () => {
+  function handled(operator: MonoTypeOperatorFunction<{ readonly position: string; readonly ack: () => void }>) {
+    const { store, place } = shop();
+    place();
+    return firstValueFrom(store.changes({ events: ['Placed'], from: 1, after: () => undefined }).pipe(operator));
+  }
+  const options = { retry: { times: 0 } };
+
+  it.each([() => TE.right(1), TE.left(1), () => [NEVER]])('fails with a Task or a Left: %#', async (handler) => {
+    await expect(handled(handleMessages(handler, options))).rejects.toMatchObject({ code: 'ResultRefused' });
+  });
+
+  it('runs a Task with effectTask', async () => {
+    const attempts: number[] = [];
+    await handled(handleMessages(effectTask((_message, { attempt }) => T.fromIO(() => attempts.push(attempt)))));
+    expect(attempts).toEqual([1]);
   });
 });
 
@@ -186,16 +213,4 @@ describe('arrays', () => {
     await expect(effectTask(() => [E.right(1)])({}, context)).resolves.toEqual([1]);
     await expect(effectTask(() => of([T.of(1)], []))({}, context)).rejects.toThrow('sequenceArray');
   });
-
-  it.each([T.of(1), E.left('down'), NEVER])(
-    'cause a warning in a plain handler, even with a cycle: %#',
-    async (one) => {
-      const result: unknown[] = [1, [one]];
-      result.push(result);
-      const { store, errors, place } = shop(effects({ name: 'emails', events, on: { Placed: () => result } }));
-      place();
-      await store.effects.idle();
-      expect(errors).toMatchObject([{ reason: 'ResultIgnored' }]);
-    },
-  );
 });

@@ -82,6 +82,7 @@ describe('changed handlers', () => {
     [() => 7, { value: 7 }],
     [() => JSON.parse('{'), { code: 'CommandFailed' }],
     [() => Promise.reject(new Error('late')), { code: 'AsyncBody' }],
+    [() => () => Promise.resolve(), { code: 'ResultRefused' }],
     [() => new Map(), { code: 'RowInvalid' }],
   ])('reports the outcome of %s', async (handler, outcome) => {
     const { store, send } = recordedShop();

@@ -176,11 +176,12 @@ describe('truncating and deleting', () => {
 describe('transactAsync', () => {
   it('reads, emits and truncates', async () => {
     const store = filled();
+    const before = store.stream('a');
     const { result } = await store.transactAsync(async (tx) => {
       decideOn(tx, 'a', account, 16);
       await Promise.resolve();
       tx.stream('a').truncate(4);
-      return [centsIn(tx.stream('a')), centsIn(store.stream('a')).length];
+      return [centsIn(tx.stream('a')), centsIn(before).length];
     });
     expect([result, centsIn(store.stream('a'))]).toEqual([
       [[8, 16], 4],

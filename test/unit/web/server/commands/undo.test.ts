@@ -215,6 +215,7 @@ describe('canUndo', () => {
     for (const [compensate, code] of [
       [undefined, 'OptionInvalid'],
       [() => Promise.reject(new Error('late')), 'AsyncBody'],
+      [() => ({ _tag: 'Left', left: 'late' }), 'ResultRefused'],
     ] as const) {
       const { run, errors } = withOptions({ canUndo: () => true, compensate });
       expect(await run('ada', { name: 'star' }, undo, undo)).toEqual([_, code, null]);

@@ -1,0 +1,34 @@
+import type { Engine } from '../../engine/tables/engine.js';
+import type { TableState } from '../../engine/tables/table-state.js';
+import { PinnedView, ViewFacade } from '../../engine/views/view.js';
+import { CheckedReader } from './checked-reader.js';
+
+/** Shares the state and the lifetime of another view, and calls `checkRead` before each read of a table. */
+class BodyView extends PinnedView {
+  readonly #base: PinnedView;
+
+  constructor(
+    engine: Engine,
+    base: PinnedView,
+    readonly checkRead: (table: string) => void,
+  ) {
+    const readerOf = (table: TableState): CheckedReader => new CheckedReader(table, this);
+    super(engine, { readerOf, ...base.state }, base.lineage);
+    this.#base = base;
+    this.checkTable = base.checkTable;
+  }
+
+  override assertOpen(): void {
+    this.#base.assertOpen();
+  }
+
+  override close(): void {
+    this.#base.close();
+  }
+}
+
+/** The view that a body gets from the store. Others may share `facade`, so the check needs a view of its own. */
+export function checkedView(engine: Engine, facade: ViewFacade, checkRead: (table: string) => void): ViewFacade {
+  const View = facade.constructor as typeof ViewFacade;
+  return new View(new BodyView(engine, ViewFacade.viewOf(facade), checkRead));
+}

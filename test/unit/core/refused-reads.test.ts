@@ -1,0 +1,163 @@
+import * as t from 'io-ts';
+import { lastValueFrom } from 'rxjs';
+import { describe, expect, it, onTestFinished } from 'vitest';
+
+import {
+  createStore,
+  deciderStateAt,
+  openStore,
+  projection,
+  readAt,
+  readStale,
+  table,
+  timeline,
+  type Store,
+} from '../../../src/entries/index.js';
+import { queryOn } from '../../../src/entries/query.js';
+import { MemoryMedium } from '../../support/logs/memory-byte-log.js';
+import { olderRules } from '../../support/stores/older-rules.js';
+
+const Row = t.strict({ id: t.string, n: t.number });
+const tables = { stock: table(Row, { primaryKey: 'id' }), prices: table(Row, { primaryKey: 'id' }) };
+const events = { Sold: t.strict({}) };
+type Shop = Store<typeof tables, typeof events>;
+const UNTRACKED = { code: 'UntrackedRead' };
+const AFTER_WRITE = expect.objectContaining({ reason: 'ReadAfterWrite', table: 'stock' });
+
+function shop(options: object = {}): Shop {
+  const store = createStore({ tables, events, ...options });
+  onTestFinished(() => store.close());
+  store.transact((tx) => [tx.stock.put({ id: 'ink', n: 1 }), tx.prices.put({ id: 'ink', n: 100 })]);
+  return store;
+}
+
+const READS = Object.entries<(store: Shop) => unknown>({
+  get: (store) => store.now().stock.get('ink'),
+  size: (store) => store.now().stock.size,
+  scan: (store) => store.read((db) => [...db.stock.scan()]),
+  query: (store) => store.read(queryOn(tables)('stock')),
+  'asOf the head': (store) => store.asOf(store.head).stock.first(),
+  'asOf now': (store) => store.asOf(new Date(Date.now() + 1)).stock.count(),
+  history: (store) => store.history('stock', 'ink'),
+  diff: (store) => store.diff(0, store.head, { tables: ['stock'] }),
+  snapshotThenFollow: (store) => store.snapshotThenFollow((db) => db.stock.has('ink')),
+});
+
+describe('a read through the store in a body', () => {
+  it.each(READS)('throws for a table that the body has written: %s', async (_, read) => {
+    await using stored = await openStore({ tables, events, log: new MemoryMedium().plan() });
+    const pending = stored.transact((tx) => tx.stock.put({ id: 'ink', n: 1 }));
+    for (const store of [shop(), shop({ mode: 'production' }), await shop().fork(), stored] as unknown as Shop[]) {
+      store.with((tx) => {
+        const before = read(store);
+        tx.prices.put({ id: 'pen', n: 1 });
+        expect(read(store)).toEqual(before);
+        tx.stock.put({ id: 'ink', n: 2 });
+        expect(() => read(store)).toThrow(AFTER_WRITE);
+        expect(readStale(tx, () => read(store))).toEqual(before);
+      });
+    }
+    await pending;
+  });
+
+  it.each(READS)('gives the state before the body under the rules of 0.12: %s', (_, read) => {
+    const store = shop(olderRules({}));
+    const before = read(store);
+    expect(store.transact((tx) => tx.stock.delete('ink') && read(store)).result).toEqual(before);
+  });
+
+  it('refuses a diff of all tables only if it has changes of a written one', () => {
+    const store = shop();
+    store.transact((tx) => tx.prices.delete('ink'));
+    store.with((tx) => {
+      tx.stock.delete('ink');
+      expect(store.diff(1, store.head)).toHaveLength(1);
+      expect(() => store.diff(0, store.head)).toThrow(AFTER_WRITE);
+    });
+  });
+
+  it('checks a table that the body holds across its write, but not a scan, and only during the body', () => {
+    const store = shop();
+    const { result: stock } = store.transact((tx) => {
+      const held = store.now().stock;
+      for (const row of held.scan()) tx.stock.put({ ...row, n: 2 });
+      expect(() => held.get('ink')).toThrow(AFTER_WRITE);
+      return held;
+    });
+    expect(stock.get('ink')?.n).toBe(1);
+    expect(store.transact((tx) => tx.stock.delete('ink') && stock.size).result).toBe(1);
+  });
+
+  it('allows a view from before the body, a fixed point, and another store', () => {
+    const [store, other] = [shop(), shop()];
+    const before = store.now();
+    const { result } = store.transact((tx) => {
+      tx.stock.delete('ink');
+      return [before, store.asOf(1), other.now()].map((db) => db.stock.size);
+    });
+    expect(result).toEqual([1, 1, 1]);
+  });
+});
+
+describe('a read through the store in a fold', () => {
+  const reading = (read: () => unknown) =>
+    projection({
+      name: 'sales',
+      events,
+      tables: { sales: table(Row, { primaryKey: 'id' }) },
+      on: { Sold: (tx) => void tx.sales.put({ id: JSON.stringify(read()), n: 1 }) },
+    });
+  const sell = (store: Shop) => store.transact((tx) => tx.emit('Sold', {}));
+  const FAILED = { code: 'ProjectionFailed', cause: expect.objectContaining(UNTRACKED) };
+
+  it.each(READS)('throws in a transaction, in the background and in the past: %s', async (_, read) => {
+    for (const mode of ['development', 'production']) {
+      const store: Shop = shop({ mode, projections: [reading(() => read(store))], onError() {} });
+      expect(() => sell(store)).toThrow(expect.objectContaining({ projection: 'sales' }));
+      expect(() => read(store)).not.toThrow();
+    }
+    const source = shop({ mode: 'production', onError() {} });
+    const sales = reading(() => read(source));
+    sell(source);
+    await expect(source.project(sales)).rejects.toMatchObject(FAILED);
+    await expect(readAt(source, 2, (db) => db.sales.size, { projections: [sales] })).rejects.toMatchObject(FAILED);
+  });
+
+  it('allows a view that was opened before, another store, and the entries of 0.12', () => {
+    // In development, opening any view in a fold is refused as impure, because it reads the clock.
+    const mode = 'production';
+    const other = shop();
+    const store: Shop = shop({ mode, projections: [reading(() => [before.stock.size, other.now().stock.size])] });
+    const before = store.now();
+    expect(sell(store).changes).toMatchObject([{ after: { id: '[1,1]' } }]);
+    const older: Shop = shop({ mode, projections: [reading(() => older.now().stock.size)], ...olderRules({}) });
+    expect(sell(older).changes).toMatchObject([{ after: { id: '1' } }]);
+  });
+});
+
+describe('a read through the store in a query of the past', () => {
+  const QUERIES = Object.entries<(store: Shop, query: () => unknown) => Promise<unknown>>({
+    readAt: (store, query) => readAt(store, 1, query),
+    timeline: (store, query) => lastValueFrom(timeline(store, query, { to: 1 })),
+    firstWhere: (store, query) => store.firstWhereAsync(query),
+    deciderStateAt: (store, query) =>
+      deciderStateAt(store, 2, 'ink', { initialState: (): unknown => 0, evolve: query }),
+  });
+
+  it.each(QUERIES)('throws in %s, but not for an earlier view or another store', async (_, run) => {
+    const [store, other] = [shop({ stateHash: true }), shop()];
+    store.transact((tx) => tx.emit('Sold', {}, { stream: 'ink' }));
+    for (const read of [...READS.map(([, one]) => one), () => store.stateHash(), () => store.stream('ink').head])
+      await expect(run(store, () => read(store))).rejects.toMatchObject(UNTRACKED);
+    const before = store.now();
+    await expect(run(store, () => before.stock.size + other.now().stock.size)).resolves.toBeDefined();
+  });
+
+  it('lets the subscribers read if the query writes', async () => {
+    const store = shop();
+    const sizes: number[] = [];
+    store.changes().subscribe(() => sizes.push(store.now().stock.size));
+    await readAt(store, 1, (db) => store.transact((tx) => tx.stock.put({ ...db.stock.first()!, id: 'pen' })).offset);
+    expect(sizes).toEqual([2]);
+  });
+});
