@@ -48,17 +48,15 @@ export interface CoreOptions<S extends Tables> extends Partial<Limits> {
    */
   readonly strict?: Strict;
   /**
-   * `development` adds checks that `production` omits. The bytes in rows that you read are copies: `onError` is warned
-   * if you modify one. Rows with accessors or symbol keys are refused. A projection's fold that uses the clock, random
-   * numbers or timers throws `ImpureFold`; see `purely`. Default: `development`.
+   * `development` adds checks that `production` omits. Rows with accessors or symbol keys are refused. A projection's
+   * fold that uses the clock, random numbers or timers throws `ImpureFold`; see `purely`. Default: `development`.
    *
    * In both modes, stored rows are frozen at any depth, and the setters of their Dates throw a `TypeError`. On Node 20,
    * `assert.deepStrictEqual` finds such a Date unequal to an ordinary one: compare `structuredClone(row)`. Pass such a
    * copy to seroval and Cap'n Web, too, which refuse to serialize a stored Date.
    *
-   * The check of bytes can miss a modification: it compares a row when it is read again, and the last 64 rows or
-   * batches when your code next waits. In `production`, rows are the stored objects, also in batches and as the
-   * arguments of a fold or a stream's `where`. The other parts of a batch are copies.
+   * The bytes in rows that you read are copies. The other parts of a batch, such as the event that a fold gets, are
+   * frozen in `development`, and copies in `production`.
    */
   readonly mode?: 'development' | 'production';
   /** Returns milliseconds since 1970. Default: `Date.now`. Commit times never go back, even if the clock does. */

@@ -1,7 +1,7 @@
 import type { AnyCommand } from '../commands/command-types.js';
 import { Rejection } from '../commands/rejection.js';
 import type { Call } from '../commands/run-once.js';
-import { MemoirError, type ByteCodec } from '../core/facade.js';
+import { checkInputSize, MemoirError, type ByteCodec } from '../core/facade.js';
 import type { HostedState } from '../store/facade.js';
 import { callCoder } from './call-encoding.js';
 import { decodeCommand, encodeCommand, type EncodedCommand } from './command-encoding.js';
@@ -54,6 +54,7 @@ export class CommandCoder {
     const inputs = this.#inputs.get(name);
     if (inputs === undefined) throw new MemoirError('OptionInvalid', this.#unknown(name));
     const version = olderVersion ?? inputs.version;
+    if (call === undefined && !isBuiltIn(name)) checkInputSize(`the input of ${name}`, input);
     if (call === undefined) return encodeCommand({ name, version, at, input: inputs.encode(input) });
     const bytes = call.refusal === undefined ? inputs.encodeOutput(input, version) : new Uint8Array();
     return encodeCommand({ name, version, at, input: bytes, call: this.#calls.encode(call) });

@@ -1,10 +1,14 @@
-import { withProtectedTables } from '../engine/views/protected-table.js';
+import { protectTable } from '../engine/views/protected-table.js';
 import { ViewFacade } from '../engine/views/view.js';
 import { PublicTransaction } from './transaction.js';
 
 /** A class whose subclasses have a getter per table. */
 type Facade = (new (...args: never[]) => object) & {
-  withTables(names: readonly string[], derived: readonly string[]): new (...args: never[]) => object;
+  withTables(
+    names: readonly string[],
+    derived: readonly string[],
+    development: boolean,
+  ): new (...args: never[]) => object;
 };
 
 /** The facade classes for one set of table names. */
@@ -18,19 +22,20 @@ class ClassFamily {
     readonly development: boolean,
     readonly unlisted: readonly string[],
   ) {
-    this.View = this.#forMode(ViewFacade.withTables([...tables, ...derived]));
+    this.View = this.#withoutUnlisted(
+      ViewFacade.withTables([...tables, ...derived], (table) => protectTable(table, development)),
+    );
   }
 
   subclassOf<C extends Facade>(Base: C): C {
-    if (!this.#byBase.has(Base)) this.#byBase.set(Base, this.#forMode(Base.withTables(this.tables, this.derived)));
+    if (!this.#byBase.has(Base))
+      this.#byBase.set(Base, this.#withoutUnlisted(Base.withTables(this.tables, this.derived, this.development)));
     return this.#byBase.get(Base) as C;
   }
 
-  /** Hides the unlisted tables. In development, returns a subclass that protects rows. */
-  #forMode<C extends new (...args: never[]) => object>(Class: C): C {
-    const Final = this.development ? withProtectedTables(Class, [...this.tables, ...this.derived]) : Class;
-    for (const name of this.unlisted) Object.defineProperty(Final.prototype, name, { enumerable: false });
-    return Final;
+  #withoutUnlisted<C extends new (...args: never[]) => object>(Class: C): C {
+    for (const name of this.unlisted) Object.defineProperty(Class.prototype, name, { enumerable: false });
+    return Class;
   }
 }
 

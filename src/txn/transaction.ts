@@ -12,6 +12,8 @@ import { seededRandom } from './seeded-random.js';
 import type { BatchEvents, TransactionHooks } from './transaction-hooks.js';
 import { UntypedTableWriter } from './writes/table-writer.js';
 import type { ConstraintChecks, Limits, RowHooks, WriteContext, WriteSettings } from './writes/write-context.js';
+import { isLongName, nameTooLong } from '../codecs/values/input-limits.js';
+import { protectTable } from '../engine/views/protected-table.js';
 
 type BodyHook = 'rows' | 'checkTable' | 'checkBodyRead' | 'checkDerivedRead' | 'openEvents';
 
@@ -42,7 +44,7 @@ export class OpenTransaction implements WriteContext {
   readonly meta: Meta;
   readonly engine: Engine;
   readonly development: boolean;
-  readonly freezeRows: boolean;
+  readonly guards: WriteContext['guards'];
   readonly readOnlyDates: boolean;
   readonly updateCopy: WriteContext['updateCopy'];
   rules: WriteContext['rules'];
@@ -85,7 +87,7 @@ export class OpenTransaction implements WriteContext {
     const { engine, settings, sequences, hooks, development, lineage, offset, at, id, meta } = start;
     this.engine = engine;
     this.limits = settings;
-    this.freezeRows = settings.rules.freezeRows;
+    this.guards = settings.rules;
     this.readOnlyDates = settings.rules.readOnlyDates;
     this.updateCopy = settings.rules.updateCopy;
     this.rules = settings.rules;
@@ -233,6 +235,7 @@ export class OpenTransaction implements WriteContext {
       );
     }
     const last = this.changedSequences?.get(name) ?? this.#sequences.get(name) ?? 0;
+    if (isLongName(name) && last === 0 && this.guards.version >= 1) throw nameTooLong('name', name);
     const next = options === undefined ? last + 1 : Math.max(last + 1, lowestId(options));
     if (next > Number.MAX_SAFE_INTEGER)
       throw new MemoirError('OptionInvalid', `the sequence ${name} has no numbers after ${last}`);
@@ -312,13 +315,17 @@ export class PublicTransaction {
    * @param names tables that can be written
    * @param derived tables that can only be read
    */
-  static withTables(names: readonly string[], derived: readonly string[]): typeof PublicTransaction {
+  static withTables(
+    names: readonly string[],
+    derived: readonly string[],
+    development: boolean,
+  ): typeof PublicTransaction {
     class StoreTransaction extends this {}
     const { prototype } = StoreTransaction;
     for (const name of names) {
       Object.defineProperty(prototype, name, {
-        get(this: PublicTransaction): UntypedTableWriter {
-          return this.#tx.writer(name);
+        get(this: PublicTransaction): UntypedTableReader {
+          return protectTable(this.#tx.writer(name), development);
         },
         enumerable: true,
       });
@@ -326,7 +333,7 @@ export class PublicTransaction {
     for (const name of derived) {
       Object.defineProperty(prototype, name, {
         get(this: PublicTransaction): UntypedTableReader {
-          return this.#tx.derivedTable(name);
+          return protectTable(this.#tx.derivedTable(name), development);
         },
         enumerable: true,
         configurable: true,

@@ -13,6 +13,7 @@ import { shapeOf } from '../shapes/shape-from-codec.js';
 import { readSchema, type ReadSchema } from '../standard-schema/read-schema.js';
 import type { Schema, StandardInput, Takes } from '../standard-schema/standard-types.js';
 import { checkMigrationSteps, type EventOrigin } from '../evolution/migration-steps.js';
+import { keySorter, sortingKeys } from '../shapes/key-order.js';
 
 /** The result of `event`: the codec of an event's data, with its options. */
 export interface EventCodec<D, W = unknown> extends Codec, Takes<W> {
@@ -148,12 +149,16 @@ function compile({ codec, schema, validate }: ReadSchema, options: AnyEventOptio
   const { aliases = [], fields, migrate, personal } = options;
   const known = dataFields(codec, 't.strict, t.type or t.partial');
   try {
+    const unsorted = normalizer(codec);
+    const shape = shapeOf(codec);
+    const sortKeys = keySorter(shape);
+    const normalize = sortingKeys(unsorted, sortKeys);
     return {
       codec,
       schema,
-      normalize: normalizer(codec),
-      validate: validate ?? normalizer(codec),
-      shape: withFieldOptions(shapeOf(codec), fields, known),
+      normalize,
+      validate: validate === undefined ? normalize : sortingKeys(validate, sortKeys),
+      shape: withFieldOptions(shape, fields, known),
       aliases: checkAliases('aliases', aliases),
       migrations: checkMigrationSteps('migrate', migrate),
       personal: personalRules('personal', personal, [...known.byName.keys()]),

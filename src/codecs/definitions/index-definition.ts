@@ -2,6 +2,7 @@ import { show, showOutline, type MemoirError } from '../../platform/errors.js';
 import { compareKeys, indexError, toKey, type Key, type KeyPart, type IndexName } from '../keys/key.js';
 import { lowerCase } from '../values/lower-case.js';
 import { getOwn } from '../values/plain-data.js';
+import { withOwnBytes } from '../values/stored-bytes.js';
 
 /** How an index derives keys from a row: the property that defines it in {@link IndexSpec}, or `primaryKey`. */
 export type IndexKind = 'primaryKey' | 'on' | 'each' | 'keys' | 'entries' | 'by';
@@ -57,7 +58,7 @@ export function compileIndex(name: string, spec: CheckedIndexSpec): IndexDefinit
   const { where: included, sparse } = spec;
   const width = { on: spec.fields.length, each: 1, keys: 1, entries: 2, by: 0 }[spec.kind];
   const keysOf = (row: Row, index: IndexName): readonly Key[] => {
-    if (included !== undefined && !included(row)) return [];
+    if (included !== undefined && !included(withOwnBytes(row))) return [];
     const keys: Key[] = [];
     for (const parts of candidates(row)) {
       if (parts === undefined || (Array.isArray(parts) && parts.includes(undefined))) {
@@ -101,7 +102,7 @@ function candidatesOf({ kind, fields, by }: CheckedIndexSpec): (row: Row) => Can
     case 'on':
       return (row) => [fields.map((name) => getOwn(row, name))];
     case 'by':
-      return (row) => [by!(row)];
+      return (row) => [by!(withOwnBytes(row))];
     case 'each':
       return (row) => listOf(getOwn(row, field), (items) => (items as readonly unknown[]).map((item) => [item]));
     case 'keys':

@@ -14,10 +14,11 @@ import { shapeOf } from '../shapes/shape-from-codec.js';
 import { readSchema, type ReadSchema } from '../standard-schema/read-schema.js';
 import type { StandardSchema } from '../standard-schema/standard-schema.js';
 import type { Schema } from '../standard-schema/standard-types.js';
-import { hasMutableValues, isFlatRecord, type Shape } from '../shapes/shape.js';
+import { hasKind, isFlatRecord, type Shape } from '../shapes/shape.js';
 import type { ReferenceDefinition } from './reference-types.js';
 import type { Quota, Table, TableOptions } from './table-types.js';
 import type { TableHistory } from './table-history.js';
+import { keySorter, sortingKeys, type SortKeys } from '../shapes/key-order.js';
 
 /** A table's constraints. Features enforce them. The core only validates them, so clients can share definitions. */
 export interface TableConstraints {
@@ -43,6 +44,9 @@ export interface TableDefinition extends TableConstraints {
   readonly isKeyImmutable: boolean;
   /** True if rows may contain Dates or bytes, which cannot be frozen. */
   readonly hasMutableValues: boolean;
+  readonly mayHaveBytes: boolean;
+  /** Undefined if rows have no keys to sort. */
+  readonly sortKeys: SortKeys | undefined;
   /** True if rows contain no objects, so that a shallow copy shares nothing. */
   readonly isFlat: boolean;
   /** True if callers pass the primary key as a single value, not as a tuple. */
@@ -90,18 +94,22 @@ export function defineTable({ codec, schema, validate }: ReadSchema, options: An
   if (!isObject(specs) || Array.isArray(specs))
     throw invalid('indexes', 'must be an object of index specifications by name');
   const indexes = Object.entries(specs).map(([name, spec]) => compileIndex(name, checkIndex(name, spec, fields)));
-  const normalize = normalizerOf(codec);
+  const unsorted = normalizerOf(codec);
   const shape = shapeOf(codec);
+  const sortKeys = keySorter(shape);
+  const normalize = sortingKeys(unsorted, sortKeys);
   const definition: TableDefinition = {
     codec,
     normalize,
-    validate: validate ?? normalize,
+    validate: validate === undefined ? normalize : sortingKeys(validate, sortKeys),
     schema,
     shape: withFieldOptions(shape, options.fields, fields),
     aliases: options.aliases === undefined ? [] : checkAliases('aliases', options.aliases),
     primaryKey,
     isKeyImmutable: primaryKey.every((field) => isImmutable(fields.byName.get(field)!)),
-    hasMutableValues: hasMutableValues(shape),
+    hasMutableValues: hasKind(shape, ['date', 'bytes', 'plain']),
+    mayHaveBytes: hasKind(shape, ['bytes', 'plain']),
+    sortKeys,
     isFlat: isFlatRecord(shape),
     bare: !Array.isArray(options.primaryKey),
     indexes,

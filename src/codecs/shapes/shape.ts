@@ -83,19 +83,20 @@ function isPrimitive(shape: Shape): boolean {
   return ['null', 'boolean', 'int', 'number', 'bigint', 'string', 'enum'].includes(shape.kind);
 }
 
-/** True if values of this shape may contain Dates or bytes. A reference names a shape that is visited elsewhere. */
-export function hasMutableValues(shape: Shape): boolean {
+/** True if a shape or a part of it has one of these kinds. A reference names a shape that is visited elsewhere. */
+export function hasKind(shape: Shape, kinds: readonly Shape['kind'][]): boolean {
+  if (kinds.includes(shape.kind)) return true;
   switch (shape.kind) {
     case 'list':
     case 'map':
-      return hasMutableValues(shape.item);
+      return hasKind(shape.item, kinds);
     case 'record':
-      return shape.fields.some((field) => hasMutableValues(field.shape));
+      return shape.fields.some((field) => hasKind(field.shape, kinds));
     case 'tuple':
-      return shape.items.some(hasMutableValues);
+      return shape.items.some((item) => hasKind(item, kinds));
     case 'union':
-      return shape.branches.some(hasMutableValues);
+      return shape.branches.some((branch) => hasKind(branch, kinds));
     default:
-      return shape.kind === 'date' || shape.kind === 'bytes' || shape.kind === 'plain';
+      return false;
   }
 }

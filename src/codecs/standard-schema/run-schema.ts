@@ -8,6 +8,7 @@ import type { TraversalLimits } from '../values/traversal-limits.js';
 import { normalizerOf, type Normalize } from '../values/validate-and-copy.js';
 import type { StandardIssue, StandardSchema } from './standard-schema.js';
 import { isMapAt, type Structure } from './structural-codecs.js';
+import { refuseHuge } from '../values/input-limits.js';
 
 type Data = Readonly<Record<string, unknown>>;
 
@@ -27,6 +28,7 @@ export function schemaRunner(
   const standard = schema['~standard'];
   const normalize = normalizerOf(codec);
   const run: Normalize = (value, limits, base) => {
+    refuseHuge(value, limits.sizeLimit);
     const input = base !== undefined && isPlainObject(value) ? detached(value, base) : value;
     const result = standard.validate(input);
     if (isThenable(result)) {

@@ -1,6 +1,8 @@
 import type { ErrorCode } from '../../platform/errors.js';
 import { atPath, ValueError } from '../bytes/value-error.js';
 import { isPlainObject } from './plain-data.js';
+import { limitedTo } from './input-limits.js';
+import type { SizeLimit, TraversalLimits } from './traversal-limits.js';
 
 /** A search tracks visited objects only after this many. Most rows have fewer, and so need no `Set`. */
 const UNREMEMBERED = 16;
@@ -11,6 +13,7 @@ const lookupGetter = Reflect.get(Object.prototype, '__lookupGetter__') as (this:
 /** The state of one search. */
 interface Search {
   readonly code: ErrorCode;
+  readonly limits: TraversalLimits;
   count: number;
   /** The objects visited so far, so that cyclic and shared objects are visited only once. */
   visited: Set<object> | undefined;
@@ -20,8 +23,8 @@ interface Search {
  * Rejects what a copy could miss: accessors at any depth, because a getter may return something else the next time, and
  * properties named by symbols.
  */
-export function refuseHiddenData(value: unknown, code: ErrorCode): void {
-  visit(value, { code, count: 0, visited: undefined });
+export function refuseHiddenData(value: unknown, code: ErrorCode, sizeLimit?: SizeLimit): void {
+  visit(value, { code, limits: limitedTo(sizeLimit, code), count: 0, visited: undefined });
 }
 
 function visit(value: unknown, search: Search): void {
@@ -46,6 +49,7 @@ function isRepeated(value: object, search: Search): boolean {
 }
 
 function visitElements(list: readonly unknown[], search: Search): void {
+  search.limits.countItems(list.length);
   let i = 0;
   try {
     for (; i < list.length; i++) {
@@ -61,7 +65,9 @@ function visitElements(list: readonly unknown[], search: Search): void {
 }
 
 function visitProperties(value: object, search: Search): void {
-  for (const name of Object.getOwnPropertyNames(value)) {
+  const names = Object.getOwnPropertyNames(value);
+  search.limits.countItems(names.length);
+  for (const name of names) {
     try {
       const property = Object.getOwnPropertyDescriptor(value, name);
       if (property !== undefined && !('value' in property)) throw accessorError(search);

@@ -3,6 +3,7 @@ import { isReadOnly, lockDate, shareDate } from './read-only-dates.js';
 import { ValueError, atPath } from '../bytes/value-error.js';
 import { TraversalLimits } from './traversal-limits.js';
 import { isDate } from './is-date.js';
+import { markBytes } from './stored-bytes.js';
 
 /** True for objects from a literal, `JSON.parse` or `Object.create(null)`; false for arrays and class instances. */
 export function isPlainObject(value: unknown): value is Readonly<Record<string, unknown>> {
@@ -69,10 +70,13 @@ export function plainObjectClass(): new () => Record<string, unknown> {
 export function copyPlain(value: unknown, code: ErrorCode, limits = new TraversalLimits(code)): unknown {
   switch (typeof value) {
     case 'string':
+      limits.count(value.length);
       if (!value.isWellFormed()) throw new ValueError(code, 'has a lone surrogate, which UTF-8 cannot hold');
       return value;
-    case 'number':
     case 'bigint':
+      limits.countBigint(value);
+      return value;
+    case 'number':
     case 'boolean':
       return value;
     case 'object':
@@ -87,7 +91,10 @@ function copyObject(value: object, code: ErrorCode, limits: TraversalLimits): un
     if (Number.isNaN(value.getTime())) throw new ValueError(code, 'is an invalid Date');
     return limits.copyDate(value);
   }
-  if (value instanceof Uint8Array) return new Uint8Array(value);
+  if (value instanceof Uint8Array) {
+    limits.count(value.length);
+    return new Uint8Array(value);
+  }
   limits.enter();
   const copy = Array.isArray(value) ? copyArray(value, code, limits) : copyFields(value, code, limits);
   limits.leave();
@@ -95,6 +102,7 @@ function copyObject(value: object, code: ErrorCode, limits: TraversalLimits): un
 }
 
 function copyArray(value: readonly unknown[], code: ErrorCode, limits: TraversalLimits): unknown[] {
+  limits.countItems(value.length);
   const copy: unknown[] = [];
   for (let i = 0; i < value.length; i++) {
     try {
@@ -113,8 +121,11 @@ function copyFields(value: object, code: ErrorCode, limits: TraversalLimits): Re
   const [symbol] = Object.getOwnPropertySymbols(value);
   if (symbol !== undefined)
     throw atPath(new ValueError(code, 'is named by a symbol, which is not data'), String(symbol), code);
-  for (const name of Object.getOwnPropertyNames(value)) {
+  const names = Object.getOwnPropertyNames(value);
+  limits.countItems(names.length);
+  for (const name of names) {
     try {
+      limits.count(name.length);
       if (!name.isWellFormed()) throw new ValueError(code, 'has a lone surrogate in its name');
       const item = value[name];
       if (item !== undefined) setOwn(copy, name, copyPlain(item, code, limits));
@@ -160,17 +171,29 @@ export function sizeOf(value: unknown): number {
   return size;
 }
 
-/** Freezes plain data deeply, except Dates and bytes, which cannot be frozen. It can make the Dates read-only. */
-export function freezePlain(value: unknown, locksDates = false): void {
-  if (typeof value !== 'object' || value === null) return;
-  if (Array.isArray(value)) for (let i = 0; i < value.length; i++) freezePlain(value[i], locksDates);
-  else if (isDate(value)) return locksDates ? lockDate(value) : undefined;
-  else if (value instanceof Uint8Array) return;
+/**
+ * Freezes plain data deeply, except Dates and bytes, which cannot be frozen. Returns true if the data hold bytes.
+ *
+ * @param locksDates makes the Dates read-only
+ * @param marksBytes marks the objects that `withOwnBytes` must copy
+ */
+export function freezePlain(value: unknown, locksDates = false, marksBytes = false): boolean {
+  if (typeof value !== 'object' || value === null) return false;
+  let hasBytes = false;
+  if (Array.isArray(value)) {
+    for (let i = 0; i < value.length; i++) if (freezePlain(value[i], locksDates, marksBytes)) hasBytes = true;
+  } else if (isDate(value)) {
+    if (locksDates) lockDate(value);
+    return false;
+  } else if (value instanceof Uint8Array) return true;
   else {
     const fields = value as Readonly<Record<string, unknown>>;
-    for (const name in fields) if (typeof fields[name] === 'object') freezePlain(fields[name], locksDates);
+    for (const name in fields)
+      if (typeof fields[name] === 'object' && freezePlain(fields[name], locksDates, marksBytes)) hasBytes = true;
   }
+  if (hasBytes && marksBytes) markBytes(value);
   Object.freeze(value);
+  return hasBytes;
 }
 
 /** True if plain data are frozen deeply, and have neither mutable Dates nor bytes. */

@@ -1,5 +1,4 @@
 import { equalPlain } from './equality.js';
-import { isPlainObject } from './plain-data.js';
 
 type Row = Readonly<Record<string, unknown>>;
 
@@ -14,18 +13,6 @@ export function reuseUnchanged(before: Row, after: Row): void {
     const value = after[name];
     if (typeof value === 'string' ? value.length < SHARED_LENGTH_MIN : typeof value !== 'object') continue;
     const old = before[name];
-    if (isSameData(old, value) && Object.hasOwn(before, name)) (after as Record<string, unknown>)[name] = old;
+    if (equalPlain(old, value) && Object.hasOwn(before, name)) (after as Record<string, unknown>)[name] = old;
   }
-}
-
-/** Unlike `equalPlain`, it also compares the order of names. Stored values have no cycles. */
-function isSameData(a: unknown, b: unknown): boolean {
-  if (typeof a !== 'object' || typeof b !== 'object' || a === null || b === null || a === b) return Object.is(a, b);
-  if (Array.isArray(a))
-    return Array.isArray(b) && a.length === b.length && a.every((item, i) => isSameData(item, b[i]));
-  if (!isPlainObject(a) || !isPlainObject(b)) return equalPlain(a, b);
-  const names = Object.keys(b);
-  let i = 0;
-  for (const name in a) if (name !== names[i++] || !isSameData(a[name], b[name])) return false;
-  return i === names.length;
 }

@@ -3,12 +3,14 @@ import { lockDates } from './read-only-dates.js';
 
 /** The settings that keep a program from modifying stored rows. */
 export interface RowGuards {
+  /** The version of the outcome rules. In version 0, programs get the stored bytes themselves. */
+  readonly version: number;
   readonly freezeRows: boolean;
   readonly readOnlyDates: boolean;
 }
 
 /** Must be called on each row that enters a store, whether written, decoded or converted, before a program sees it. */
-export function guardRow(row: unknown, { freezeRows, readOnlyDates }: RowGuards): void {
-  if (freezeRows) freezePlain(row, readOnlyDates);
+export function guardRow(row: unknown, { version, freezeRows, readOnlyDates }: RowGuards): void {
+  if (freezeRows) freezePlain(row, readOnlyDates, version >= 1);
   else if (readOnlyDates) lockDates(row);
 }

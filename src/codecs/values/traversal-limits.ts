@@ -6,17 +6,31 @@ import { isDate } from './is-date.js';
 import { readOnlyCopy } from './read-only-dates.js';
 
 /** Data nested deeper than this is assumed to be cyclic. */
-const DEPTH_MAX = 256;
+export const DEPTH_MAX = 256;
 
 /** Limits the objects in a row, because data that shares objects can be small and still take forever to copy. */
 const OBJECTS_MAX = 2 ** 20;
 
-/** Limits the depth and the number of objects of one traversal of a value. */
+/** The size at which a traversal stops, and its error. */
+export interface SizeLimit {
+  readonly bytes: number;
+  readonly code: ErrorCode;
+  readonly message: string;
+}
+
+/** What an object, an element or an entry adds to the size of a value, besides its content. */
+const ITEM_BYTES = 8;
+
+/** Limits the depth, the number of objects and the size of one traversal of a value. */
 export class TraversalLimits {
   /** The current nesting depth. A caller that continues after an error must restore it. */
   depth = 0;
   /** The number of objects entered. A caller that visits a value again must restore it. */
   objects = 0;
+  /** The bytes counted so far. A caller that visits a value again must restore it. */
+  size = 0;
+  /** Set only for new input, because stored data may have any size. */
+  sizeLimit: SizeLimit | undefined = undefined;
   /** If true, a traversal that copies the value makes read-only Dates, which is faster than locking them later. */
   readOnlyDates = false;
   readonly #code: ErrorCode;
@@ -38,6 +52,23 @@ export class TraversalLimits {
         this.#tooMany,
         `contains more than ${this.#objectsMax} objects, counting shared ones each time`,
       );
+    this.count(ITEM_BYTES);
+  }
+
+  /** Counts the length of a string or of bytes. Call it before they are read, which may allocate as much. */
+  count(bytes: number): true {
+    const limit = this.sizeLimit;
+    if (limit !== undefined && (this.size += bytes) > limit.bytes) throw new ValueError(limit.code, limit.message);
+    return true;
+  }
+
+  /** Counts the elements of an array, or the entries of a map, before they are visited. */
+  countItems(length: number): void {
+    this.count(length * ITEM_BYTES);
+  }
+
+  countBigint(value: bigint): true {
+    return BigInt.asIntN(128, value) === value || this.count(value.toString(16).length >> 1);
   }
 
   leave(): void {

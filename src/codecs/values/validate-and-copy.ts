@@ -100,8 +100,9 @@ function compile(codec: Codec): Normalize {
 function scalarOf(codec: Codec, tag: Tagged): Normalize {
   switch (tag._tag) {
     case 'StringType':
-      return (value) => {
+      return (value, limits) => {
         if (typeof value !== 'string') throw mismatch(codec, value);
+        limits.count(value.length);
         return wellFormed(value);
       };
     case 'NumberType':
@@ -122,8 +123,9 @@ function scalarOf(codec: Codec, tag: Tagged): Normalize {
       };
     }
     default:
-      return (value) => {
+      return (value, limits) => {
         if (!codec.is(value)) throw mismatch(codec, value);
+        if (typeof value === 'bigint') limits.countBigint(value);
         if (typeof value === 'string') return wellFormed(value);
         // The literal 0 accepts −0.
         return value === 0 ? 0 : value;
@@ -190,6 +192,8 @@ function copyOthers(
     for (current of Object.keys(value)) {
       const item = value[current];
       if (known.has(current) || item === undefined) continue;
+      limits.countItems(1);
+      limits.count(current.length);
       if (!current.isWellFormed()) throw new ValueError('RowInvalid', 'has a lone surrogate in its name');
       setOwn(copy, current, each!(item, limits));
     }
@@ -229,6 +233,7 @@ function arrayOf(codec: Codec, item: Codec): Normalize {
   return (value, limits) => {
     if (!Array.isArray(value)) throw mismatch(codec, value);
     limits.enter();
+    limits.countItems(value.length);
     // Allocate short arrays at their exact size, because V8 reserves 17 elements when an empty array grows.
     const copy: unknown[] = value.length <= SHORT ? [...(value as readonly unknown[])] : [];
     for (let i = 0; i < value.length; i++) copy[i] = element(normalize, value, i, limits);
@@ -266,7 +271,7 @@ function unionOf(codec: Codec, members: readonly Codec[]): Normalize {
   const normalizers = members.map(normalizer);
   const accepts = members.map(acceptsNormalized);
   return (value, limits) => {
-    const { depth } = limits;
+    const { depth, size } = limits;
     let first: Error | undefined;
     for (let i = 0; i < members.length; i++) {
       if (!accepts[i]!(value)) continue;
@@ -275,6 +280,7 @@ function unionOf(codec: Codec, members: readonly Codec[]): Normalize {
       } catch (error) {
         first ??= error as Error;
         limits.depth = depth;
+        limits.size = size;
       }
     }
     throw first ?? mismatch(codec, value);

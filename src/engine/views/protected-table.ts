@@ -1,32 +1,35 @@
 import type { Row } from '../../codecs/definitions/index-definition.js';
-import type { Watcher } from '../../codecs/values/modified-copies.js';
 import { isPlainObject } from '../../codecs/values/plain-data.js';
-import { protectWatched } from '../../codecs/values/protect.js';
+import { protect } from '../../codecs/values/protect.js';
+import { withOwnBytes } from '../../codecs/values/stored-bytes.js';
 import { INSPECT } from './summary.js';
-import { scanAsJson, UntypedTableReader } from './table-reader.js';
+import type { UntypedTableReader } from './table-reader.js';
 import type { Page } from './view-types.js';
+import { fieldMap } from '../../platform/collections/field-map.js';
 
 type Method = (...args: readonly unknown[]) => unknown;
+type Protect = <A>(value: A) => A;
+type Wrapper = new (table: UntypedTableReader, protectRow: Protect) => object;
 
 /** The methods that take a range, which may have a `filter`. */
 const WITH_RANGE = new Set<unknown>(['scan', 'first', 'last', 'count', 'page', 'deleteRange']);
 
 /** A scan that returns protected rows. */
 export class ProtectedScan implements Iterable<Row> {
-  readonly #rows: Iterable<Row>;
-  readonly #watcher: Watcher;
+  readonly #rows: Iterable<Row> & { toJSON(): object };
+  readonly #protect: Protect;
 
-  constructor(rows: Iterable<Row>, watcher: Watcher) {
+  constructor(rows: Iterable<Row> & { toJSON(): object }, protectRow: Protect) {
     this.#rows = rows;
-    this.#watcher = watcher;
+    this.#protect = protectRow;
   }
 
   [Symbol.iterator](): ProtectedIterator {
-    return new ProtectedIterator(this.#rows[Symbol.iterator](), this.#watcher);
+    return new ProtectedIterator(this.#rows[Symbol.iterator](), this.#protect);
   }
 
   toJSON(): object {
-    return #watcher in this ? scanAsJson(this.#watcher) : {};
+    return #rows in this ? this.#rows.toJSON() : {};
   }
 
   /** Makes `console.log` show the wrapped scan. */
@@ -37,11 +40,11 @@ export class ProtectedScan implements Iterable<Row> {
 
 export class ProtectedIterator implements IterableIterator<Row> {
   readonly #rows: Iterator<Row>;
-  readonly #watcher: Watcher;
+  readonly #protect: Protect;
 
-  constructor(rows: Iterator<Row>, watcher: Watcher) {
+  constructor(rows: Iterator<Row>, protectRow: Protect) {
     this.#rows = rows;
-    this.#watcher = watcher;
+    this.#protect = protectRow;
   }
 
   [Symbol.iterator](): this {
@@ -50,7 +53,9 @@ export class ProtectedIterator implements IterableIterator<Row> {
 
   next(): IteratorResult<Row> {
     const step = this.#rows.next();
-    return step.done === true ? step : { done: false, value: protectWatched(step.value, this.#watcher) };
+    if (step.done === true) return step;
+    const value = this.#protect(step.value);
+    return value === step.value ? step : { done: false, value };
   }
 
   return(): IteratorResult<Row> {
@@ -58,45 +63,79 @@ export class ProtectedIterator implements IterableIterator<Row> {
   }
 }
 
-/** A subclass of a view or a transaction whose tables hand out protected rows, for development mode. */
-export function withProtectedTables<C extends new (...args: never[]) => object>(Base: C, names: Iterable<string>): C {
-  class Protected extends (Base as new (...args: never[]) => object) {}
-  for (const name of names) {
-    Object.defineProperty(Protected.prototype, name, {
-      get(this: object): UntypedTableReader {
-        return protectTable(Reflect.get(Base.prototype as object, name, this) as UntypedTableReader);
-      },
-      enumerable: true,
-      configurable: true,
-    });
+/**
+ * Returns a table as a program gets it. Rows are frozen, so only a table that may have bytes needs a wrapper. In
+ * development, so does one with Dates, which are mutable under the rules of version 0.
+ */
+export function protectTable(table: UntypedTableReader, development: boolean): UntypedTableReader {
+  if (!(development ? table.hasMutableValues : table.mayHaveBytes)) return table;
+  return (protectedTables.get(table) ?? wrap(table, development ? protect : withOwnBytes)) as UntypedTableReader;
+}
+
+const protectedTables = /* @__PURE__ */ fieldMap<object, object>();
+
+function wrap(table: UntypedTableReader, protectRow: Protect): object {
+  const prototype = Object.getPrototypeOf(table) as object;
+  const wrapped = new (wrappers.get(prototype) ?? wrapperOf(prototype))(table, protectRow);
+  protectedTables.set(table, wrapped);
+  return wrapped;
+}
+
+/** By the prototype of the wrapped tables. A class is several times as fast as a proxy. */
+const wrappers = new Map<object, Wrapper>();
+
+/** Makes a class that forwards all members of a kind of table. */
+function wrapperOf(prototype: object): Wrapper {
+  class ProtectedTable {
+    readonly #table: UntypedTableReader;
+    readonly #protect: Protect;
+
+    constructor(table: UntypedTableReader, protectRow: Protect) {
+      this.#table = table;
+      this.#protect = protectRow;
+    }
+
+    /** The most frequent read has a method of its own, which V8 can inline. */
+    get(key: unknown): Row | undefined {
+      return this.#protect(this.#table.get(key));
+    }
+
+    static forward(name: string | symbol, member: PropertyDescriptor): PropertyDescriptor {
+      const { get, value } = member as { readonly get?: Method; readonly value: Method };
+      const hasRange = WITH_RANGE.has(name);
+      const protectResult = RESULTS.get(name) ?? ((result, protectRow) => protectRow(result));
+      function read(this: ProtectedTable): unknown {
+        return get!.call(this.#table);
+      }
+      function call(this: ProtectedTable, ...args: readonly unknown[]): unknown {
+        const given = hasRange ? args.map((one) => withProtectedFilter(one, this.#protect)) : args;
+        return protectResult(value.call(this.#table, ...given) as never, this.#protect);
+      }
+      return get === undefined ? { value: call } : { get: read };
+    }
   }
-  return Object.defineProperty(Protected, 'name', { value: Base.name }) as unknown as C;
+  const own = ProtectedTable.prototype;
+  for (let from = prototype; from !== Object.prototype; from = Object.getPrototypeOf(from) as object) {
+    for (const name of Reflect.ownKeys(from)) {
+      if (Object.hasOwn(own, name)) continue;
+      Object.defineProperty(own, name, ProtectedTable.forward(name, Object.getOwnPropertyDescriptor(from, name)!));
+    }
+  }
+  Object.setPrototypeOf(own, prototype);
+  wrappers.set(prototype, ProtectedTable);
+  return ProtectedTable;
 }
 
-/** Wraps a table to protect its rows. Rows without Dates or bytes need no wrapper, because they are frozen. */
-export function protectTable(table: UntypedTableReader): UntypedTableReader {
-  return table.hasMutableValues ? new Proxy(table, { get: protectedMember }) : table;
-}
+/** For the methods that return objects other than rows. */
+const RESULTS = new Map<unknown, (result: never, protectRow: Protect) => unknown>([
+  ['scan', (scan, protectRow) => new ProtectedScan(scan, protectRow)],
+  ['page', (page: Page<Row>, protectRow) => ({ ...page, rows: page.rows.map(protectRow) })],
+  ['explain', (explanation) => explanation],
+  [INSPECT, (summary) => summary],
+]);
 
-function protectedMember(table: UntypedTableReader, name: string | symbol): unknown {
-  const member: unknown = Reflect.get(table, name);
-  if (typeof member !== 'function' || name in Object.prototype) return member;
-  return (...args: readonly unknown[]): unknown => {
-    const watcher = UntypedTableReader.watcherOf(table);
-    const given = WITH_RANGE.has(name) ? args.map((one) => withProtectedFilter(one, watcher)) : [...args];
-    const result = (member as Method).apply(table, given);
-    if (name === 'scan') return new ProtectedScan(result as Iterable<Row>, watcher);
-    if (name === 'page') return protectedPage(result as Page<Row>, watcher);
-    return name === 'explain' ? result : protectWatched(result, watcher);
-  };
-}
-
-function protectedPage(page: Page<Row>, watcher: Watcher): Page<Row> {
-  return { ...page, rows: page.rows.map((row) => protectWatched(row, watcher)) };
-}
-
-function withProtectedFilter(range: unknown, watcher: Watcher): unknown {
+function withProtectedFilter(range: unknown, protectRow: Protect): unknown {
   if (!isPlainObject(range) || typeof range['filter'] !== 'function') return range;
   const filter = range['filter'] as (row: Row) => unknown;
-  return { ...range, filter: (row: Row) => filter(protectWatched(row, watcher)) };
+  return { ...range, filter: (row: Row) => filter(protectRow(row)) };
 }

@@ -11,7 +11,7 @@ import {
 } from '../../codecs/keys/key-range.js';
 import { indexError, toKey, type Key } from '../../codecs/keys/key.js';
 import { MemoirError, show } from '../../platform/errors.js';
-import type { Watcher } from '../../codecs/values/modified-copies.js';
+import type { Warn } from '../../platform/warnings.js';
 import { countEntries } from '../indexes/count-entries.js';
 import type { TableIndex } from '../indexes/table-index.js';
 import type { TableState } from '../tables/table-state.js';
@@ -43,7 +43,7 @@ export class Scan implements Iterable<Row> {
   }
 
   toJSON(): object {
-    return #plan in this ? scanAsJson({ warn: this.#context.warn, table: this.#plan.table.name }) : {};
+    return #plan in this ? scanAsJson(this.#context.warn, this.#plan.table.name) : {};
   }
 
   [INSPECT](): object {
@@ -55,8 +55,8 @@ export class Scan implements Iterable<Row> {
 }
 
 /** What `JSON.stringify` makes of a scan. It has no rows, because a logger would otherwise print whole tables. */
-export function scanAsJson({ warn, ...subject }: Watcher): object {
-  warn('ScanSerialized', subject, () => 'a scan becomes {} in JSON. Make an array first: [...table.scan()]');
+export function scanAsJson(warn: Warn, table: string): object {
+  warn('ScanSerialized', { table }, () => 'a scan becomes {} in JSON. Make an array first: [...table.scan()]');
   return {};
 }
 
@@ -108,9 +108,8 @@ export class UntypedTableReader {
     return this.table.definition.hasMutableValues;
   }
 
-  /** The receiver of the warning if a caller modifies the Dates or bytes of a row. */
-  static watcherOf({ table, context }: UntypedTableReader): Watcher {
-    return { warn: context.warn, table: table.name };
+  get mayHaveBytes(): boolean {
+    return this.table.definition.mayHaveBytes;
   }
 
   /** Statistics for the query planner. Using them is not recorded as a read. */

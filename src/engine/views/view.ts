@@ -158,13 +158,16 @@ export class ViewFacade implements HasDefinitions {
     return tablesSummary('View', this, () => this.#view);
   }
 
-  /** A subclass with a getter for each table. */
-  static withTables(names: readonly string[]): typeof ViewFacade {
+  /** A subclass with a getter for each table. @param expose returns a table as the readers of the view get it */
+  static withTables(
+    names: readonly string[],
+    expose: (table: UntypedTableReader) => UntypedTableReader,
+  ): typeof ViewFacade {
     class StoreView extends ViewFacade {}
     for (const name of names) {
       Object.defineProperty(StoreView.prototype, name, {
         get(this: ViewFacade): UntypedTableReader {
-          return this.#view.reader(name);
+          return expose(this.#view.reader(name));
         },
         enumerable: true,
         configurable: true,

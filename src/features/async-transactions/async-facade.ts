@@ -5,6 +5,7 @@ import { tablesSummary, type UntypedTableReader } from '../../engine/views/table
 import { STALE_READS, type StaleReads } from '../../txn/reads/read-stale.js';
 import type { TransactionStream } from '../events/stream-state/transaction-stream.js';
 import { TIMER_STATEMENTS, type HasTimerStatements, type TimerStatements } from '../timers/timer-statements.js';
+import { protectTable } from '../../engine/views/protected-table.js';
 
 /** What the body of `transactAsync` can use of its transaction. */
 export interface AsyncTransactionMembers extends StaleReads {
@@ -72,12 +73,12 @@ export class AsyncFacade implements HasTimerStatements {
    * @param names tables that can be written
    * @param derived tables of projections, which can only be read
    */
-  static withTables(names: readonly string[], derived: readonly string[]): typeof AsyncFacade {
+  static withTables(names: readonly string[], derived: readonly string[], development: boolean): typeof AsyncFacade {
     class StoreTransaction extends AsyncFacade {}
     const define = (name: string, isDerived: boolean): unknown =>
       Object.defineProperty(StoreTransaction.prototype, name, {
         get(this: AsyncFacade): UntypedTableReader {
-          return this.#tx.table(name, isDerived);
+          return protectTable(this.#tx.table(name, isDerived), development);
         },
         enumerable: true,
         configurable: true,

@@ -79,7 +79,7 @@ export class AsyncTable extends UntypedTableReader {
           () => iterate(false),
         ),
     };
-    return Object.defineProperty(scan, 'toJSON', { value: () => scanAsJson(UntypedTableReader.watcherOf(this)) });
+    return Object.defineProperty(scan, 'toJSON', { value: () => scanAsJson(this.context.warn, this.table.name) });
   }
 
   override explain(...args: Arguments): Explanation {

@@ -12,6 +12,7 @@ import {
 import { localClaim } from './local-claim.js';
 import { NamedConsumer } from './named-consumer.js';
 import { PositionSaver } from './position-saver.js';
+import { isLongName, nameTooLong } from '../../codecs/values/input-limits.js';
 
 /** The named consumers of a log with one writer. Applies trims and restores to them, and saves their positions. */
 export class NamedConsumers implements ConsumerRegistry {
@@ -139,6 +140,7 @@ export class NamedConsumers implements ConsumerRegistry {
   #begin({ name, limit, hasAfter }: ConsumerRequest, offset: number): NamedConsumer {
     const parts = this.#parts!;
     const known = this.#consumers.get(name);
+    if (known === undefined && isLongName(name)) throw nameTooLong('name', name);
     const consumer = known ?? new NamedConsumer(parts, { name, lineage: parts.log.lineage, offset, ...limit });
     consumer.begin(limit);
     consumer.hasAfter = hasAfter;

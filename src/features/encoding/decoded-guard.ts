@@ -18,11 +18,11 @@ export function decodedGuard(readers: SchemaReaders, settings: GuardSettings): (
   const { development, rules } = settings;
   const flat = flatEventTypes(readers, settings.current);
   return ({ meta, changes, events }) => {
-    const { readOnlyDates } = rules;
+    const { readOnlyDates, version } = rules;
     if (readOnlyDates) lockDates(meta);
     // Development mode freezes whole changes instead of their rows.
-    if (changes.length > 0) guardChanges(changes, development ? { freezeRows: false, readOnlyDates } : rules);
-    if (development) for (let i = 0; i < changes.length; i++) freezePlain(changes[i]);
+    if (development) for (let i = 0; i < changes.length; i++) freezePlain(changes[i], readOnlyDates, version >= 1);
+    else if (changes.length > 0) guardChanges(changes, rules);
     for (let i = 0; i < events.length; i++) {
       const event = events[i]!;
       if (flat.has(event.type)) {

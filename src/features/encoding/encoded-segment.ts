@@ -61,7 +61,7 @@ export class EncodedSegment {
     const { decoder, selective, frozen, guards } = this.#codec;
     if (this.#starts[index] === this.#starts[index + 1]) return undefined;
     const batch = (selection && selective?.decode(this.#body(index), selection)) ?? decoder.read(this.#at(index));
-    if (frozen) freezePlain(batch, guards?.readOnlyDates);
+    if (frozen) freezePlain(batch, guards?.readOnlyDates, guards?.version !== 0);
     else if (guards !== undefined) guardBatch(batch, guards);
     return batch;
   }

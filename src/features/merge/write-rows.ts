@@ -11,6 +11,7 @@ import { chargeWrite } from '../../txn/writes/write-context.js';
 import { deleteRows, removeRow, uniqueViolation } from '../../txn/writes/write-row.js';
 import { checkStability, needsStabilityCheck } from '../../txn/writes/stable-rows.js';
 import { isOrphan, relatedTables, type MergeParts } from './expired-rows.js';
+import { sizeLimitOf } from '../../txn/writes/write-context.js';
 
 export interface RowWrite {
   readonly table: TableState;
@@ -48,13 +49,14 @@ export function normalForm(tx: OpenTransaction, table: TableState, given: Row): 
   try {
     // Use the same limit as for rows from callers: the maximum row size, at 8 bytes or more per object.
     const walk = new TraversalLimits('RowInvalid', 'RowTooLarge', tx.limits.rowBytesMax / 8);
+    walk.sizeLimit = sizeLimitOf(tx);
     // Pass the row as `base` only for a Standard Schema, which validates a copy. A codec would trust `base` unchecked.
     const isSchema = definition.validate !== definition.normalize;
     const row = definition.validate(given, walk, isSchema ? given : undefined) as Row;
     if (needsStabilityCheck(tx, table))
       checkStability(table, { before: table.rowByKey(table.keyOf(row)), input: given, output: row });
     keepUnknownFields(given, row);
-    guardRow(row, tx);
+    guardRow(row, tx.guards);
     return row;
   } catch (error) {
     throw toMemoirError(error, `a row of ${name}`, { table: name });

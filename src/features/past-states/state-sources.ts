@@ -54,7 +54,7 @@ type TablesAt = Pick<PinnedState, 'tables' | 'version' | 'offset'>;
 const EMPTY: TablesAt = { tables: new Map(), version: 0, offset: 0 };
 
 /** For rows that are in memory, and so are guarded already. */
-const NO_GUARDS: RowGuards = { freezeRows: false, readOnlyDates: false };
+const NO_GUARDS: RowGuards = { version: 1, freezeRows: false, readOnlyDates: false };
 
 /** What is in memory besides the store's own tables. */
 export interface CachedStates {

@@ -1,5 +1,4 @@
 import type { Engine } from '../../engine/tables/engine.js';
-import { storedOrderCheck } from './sorted-maps.js';
 
 /** The tables from which a snapshot was just taken. A store with the same definitions can reuse them when it opens. */
 export interface LoadedTables {
@@ -10,11 +9,11 @@ export interface LoadedTables {
 /** True if all map keys are in the order that decoding gives. Handlers can see that order; conversions do not sort. */
 export function areAsDecoded({ engine }: LoadedTables): boolean {
   for (const { definition, rows } of engine.tables.values()) {
-    const hasStoredOrder = storedOrderCheck(definition.shape);
-    if (hasStoredOrder === undefined) continue;
+    const { sortKeys } = definition;
+    if (sortKeys === undefined) continue;
     for (let slot = 0; slot < rows.length; slot++) {
       const row = rows.at(slot);
-      if (row !== undefined && !hasStoredOrder(row)) return false;
+      if (row !== undefined && sortKeys(row) !== row) return false;
     }
   }
   return true;

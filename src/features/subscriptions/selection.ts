@@ -10,6 +10,7 @@ import { refusePromise } from '../../platform/async/promises.js';
 import { MemoirError, show } from '../../platform/errors.js';
 import type { ProjectionParts } from '../../projections/projections-feature.js';
 import { tableVersions } from './positions/copy-validity.js';
+import { withOwnBytes } from '../../codecs/values/stored-bytes.js';
 
 export const LOAD_ADVICE = 'Feed a copy from `changes({ name, initial: true })`, which loads the rows again';
 
@@ -128,7 +129,7 @@ export class Selection {
 
   #isSelected({ table, key }: AnyChange, after: AnyChange['after']): boolean {
     if (after === undefined) return false;
-    const insert: AnyChange = { table, key, kind: 'insert', before: undefined, after };
+    const insert: AnyChange = { table, key, kind: 'insert', before: undefined, after: withOwnBytes(after) };
     const result: unknown = this.#options.where!(
       (this.#parts.settings.development ? checked(insert) : insert) as never,
     );

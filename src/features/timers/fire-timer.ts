@@ -67,7 +67,7 @@ export function parkTimer(tx: OpenTransaction, row: TimerRow, error: string): re
   const fields = { ...row, parked: { at: tx.at, error } };
   const parked = table.definition.normalize(fields, new TraversalLimits('RowInvalid')) as Row;
   keepUnknownFields(row, parked);
-  guardRow(parked, tx);
+  guardRow(parked, tx.guards);
   table.prepare(parked);
   tx.bytes += table.rowSize.of(parked);
   tx.engine.put(table, [row.timerKey], table.slotOf([row.timerKey]), parked);

@@ -13,9 +13,18 @@ import { withOverdueRun } from './overdue-run.js';
 import type { TimerRow } from './timer-row.js';
 import { timerTableIn } from './timer-table.js';
 import { platform } from '../../platform/platform.js';
+import { checkInputSize } from '../../codecs/values/input-limits.js';
+import type { SizeLimit } from '../../codecs/values/traversal-limits.js';
 
 /** The maximum size of a timer. The batch that parks it contains its row twice, and must fit in every log. */
 const TIMER_BYTES_MAX = 2 ** 16;
+
+/** Where the measuring of a timer's options stops, before they are copied. */
+const OPTIONS_LIMIT: SizeLimit = {
+  bytes: 2 ** 23,
+  code: 'RowTooLarge',
+  message: `has far more than ${TIMER_BYTES_MAX} bytes: keep large data in a row, and give the timer its key`,
+};
 
 type TimerTable = Pick<UntypedTableWriter, 'get' | 'has' | 'put' | 'update' | 'delete'>;
 
@@ -43,6 +52,7 @@ export class TimerWriter implements TimerStatements {
 
   schedule(type: unknown, data: unknown, options: unknown): void {
     const event = eventsOf(this.#tx).emitted.check(type, data);
+    if (this.#tx.guards.version >= 1) checkInputSize('a timer', options, OPTIONS_LIMIT);
     // Use a random key in `transactAsync`: concurrent transactions would get the same serial number, and conflict.
     const newKey = this.#applied && `memoir.${platform.lineage()}`;
     const { key: timerKey = newKey, ...fields } = checkSchedule(options);

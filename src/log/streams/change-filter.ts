@@ -1,8 +1,7 @@
-import { protect } from '../../codecs/values/protect.js';
 import { NO_EVENTS } from '../format/batch-coder.js';
 import type { AnyBatch, AnyChange, ChangeKind } from '../batch.js';
 import { erasedTables } from '../erasure/erasure-batch.js';
-import { batchForCaller } from '../batches/defensive-copies.js';
+import { batchForCaller, changeForCaller } from '../batches/defensive-copies.js';
 import { MemoirError, show } from '../../platform/errors.js';
 import { refusePromise } from '../../platform/async/promises.js';
 import type { BatchSelection } from '../history/batch-selection.js';
@@ -68,7 +67,7 @@ function selection(filter: AnyFilter, known: KnownNames, development: boolean): 
   const wanted = (change: AnyChange): boolean => {
     if (tables !== undefined && !tables.includes(change.table)) return false;
     if (kinds !== undefined && !kinds.includes(change.kind)) return false;
-    const isWanted = where === undefined || where((development ? protect(change) : change) as never);
+    const isWanted = where === undefined || where(changeForCaller(change, development) as never);
     refusePromise('where', isWanted);
     return isWanted;
   };

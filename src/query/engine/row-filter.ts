@@ -3,6 +3,7 @@ import type { Steps } from '../../platform/async/steps.js';
 import { untilOf } from './pausing.js';
 import type { Run } from './run.js';
 import type { Comparator } from './values.js';
+import { originalOf } from '../../codecs/values/stored-bytes.js';
 
 /** Opens a range of rows lazily, because a plan can have many ranges that a limit leaves unread. */
 export type Range = () => Iterable<Row>;
@@ -29,7 +30,7 @@ export interface FilterOptions {
 export class RowFilter {
   readonly #options: FilterOptions;
   readonly #found: Row[] = [];
-  #seen: Set<Row> | undefined;
+  #seen: Set<object> | undefined;
   #rejectedInSuccession = 0;
   /** The row whose test was suspended. */
   #suspended: Row | undefined;
@@ -65,11 +66,11 @@ export class RowFilter {
       for (; (row ??= rows.next().value as Row | undefined) !== undefined; row = undefined) {
         // In a partly sorted range, read past the limit while rows tie with the last one: they may sort before it.
         if (compareLeading !== undefined && found.length >= enough && compareLeading(found.at(-1), row) !== 0) break;
-        const isSkipped = seen?.has(row) === true || isAfterCursor?.(row) === false;
+        const isSkipped = seen?.has(originalOf(row)) === true || isAfterCursor?.(row) === false;
         if (!isSkipped && test(row, run)) {
           if (visit === undefined) found.push(row);
           else visit(row);
-          seen?.add(row);
+          seen?.add(originalOf(row));
           this.#rejectedInSuccession = 0;
           if (isSorted && found.length >= enough) break;
         } else if (!isSkipped && ++this.#rejectedInSuccession > rejectedMax) throw this.#options.refusal();

@@ -15,6 +15,7 @@ import { Operator, type Item, type Window } from './operator.js';
 import { insertSorted, removeSorted } from './sorted.js';
 import type { Step } from './step.js';
 import type { QueryContext } from './tracker.js';
+import { cloneStored } from '../../codecs/values/plain-data.js';
 
 /** A hidden count that is appended to the measures of a grouped query, to detect that a group has become empty. */
 const ROW_COUNT = { name: '', kind: 'count' } as const;
@@ -161,7 +162,7 @@ export class GroupOperator extends Operator<GroupWindow> {
     const row = groupRow(this.#grouping, group);
     if (equalPlain(group.item?.row, row)) return group.item;
     if (!this.#having(row) || !this.isOnPage(row)) return undefined;
-    return { id: group.id, row, value: this.context.development ? protect(row) : Object.freeze(row) };
+    return { id: group.id, row, value: this.context.development ? protect(row) : Object.freeze(cloneStored(row)) };
   }
 }
 

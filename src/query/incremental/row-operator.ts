@@ -14,6 +14,7 @@ import { Operator, type Item, type Window } from './operator.js';
 import { insertSorted, removeSorted } from './sorted.js';
 import type { Step } from './step.js';
 import type { QueryContext } from './tracker.js';
+import { withOwnBytes } from '../../codecs/values/stored-bytes.js';
 
 interface RowWindow extends Window {
   /** True if the window holds all matching rows, with none after its last item. */
@@ -208,7 +209,7 @@ class RowOperator extends Operator<RowWindow> {
       if (run.meter.isDue()) yield;
       item.related = this.#relations.length === 0 ? NO_WINDOWS : yield* this.#openRelated(item, run);
       const results = item.related.map(({ result }) => result);
-      const row = this.context.development ? protect(item.stored) : item.stored;
+      const row = this.context.development ? protect(item.stored) : withOwnBytes(item.stored);
       const value = project(this.selection, row, results);
       const oldValue = replaced?.get(item.id)?.value;
       if (equalPlain(oldValue, value)) item.value = oldValue;

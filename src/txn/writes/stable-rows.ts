@@ -24,8 +24,10 @@ interface Stages<V> {
   readonly reparsed?: V | undefined;
 }
 
-export function needsStabilityCheck({ rules }: WriteContext, { definition }: TableState): boolean {
-  return rules.requireStableRows && definition.validate.mayChangeValues === true;
+export function needsStabilityCheck({ rules, guards }: WriteContext, { definition }: TableState): boolean {
+  if (!rules.requireStableRows || definition.validate.mayChangeValues !== true) return false;
+  // Version 0 does not check tables with maps or plain data.
+  return guards.version >= 1 || definition.sortKeys === undefined;
 }
 
 /**
@@ -37,9 +39,10 @@ export function copyForSchema(value: unknown, limits: TraversalLimits): unknown 
   if (typeof value !== 'object' || value === null) return value;
   const prototype: unknown = Object.getPrototypeOf(value);
   if (isDate(value)) return prototype === BuiltInDate.prototype || isReadOnly(value) ? new Date(value) : value;
-  if (prototype === Uint8Array.prototype) return (value as Uint8Array).slice();
+  if (prototype === Uint8Array.prototype) return copyPlain(value, 'RowInvalid', limits);
   if (!hasParts(value)) return value;
   limits.enter();
+  if (Array.isArray(value)) limits.countItems(value.length);
   const copy = (Array.isArray(value) ? value.slice() : { ...value }) as Record<string, unknown>;
   for (const name of Object.keys(copy)) {
     try {

@@ -1,19 +1,11 @@
 // A caller that modifies all that it has passed to the store or got from it. Nothing that the store says later changes.
 import { expect } from 'vitest';
 
-import { MemoirError } from '../../../src/entries/index.js';
 import { feature } from '../harness/feature.js';
 import { isObject } from '../harness/match.js';
 import { statement } from '../harness/part.js';
 import { MINUTE } from '../harness/world.js';
 import { drawKey } from './rows.js';
-
-/** Tells whether the caller must leave a value alone. `name` is the field that holds it. */
-type IsSpared = (name: string, value: object) => boolean;
-
-/** Freezing protects neither the data of events, nor Dates and bytes. */
-const isStoredAndMutable: IsSpared = (name, value) =>
-  name === 'data' || value instanceof Date || value instanceof Uint8Array;
 
 /** Returns false if the Date is read-only. */
 function trySetTime(date: Date, time: number): boolean {
@@ -36,13 +28,13 @@ function expectReadOnlyDates(value: unknown, isInRow = false, seen = new Set<unk
 }
 
 /** Changes all that is not frozen. */
-function deface(value: unknown, isSpared: IsSpared | undefined, name = '', seen = new Set<unknown>()): void {
-  if (!isObject(value) || seen.has(value) || isSpared?.(name, value) === true) return;
+function deface(value: unknown, seen = new Set<unknown>()): void {
+  if (!isObject(value) || seen.has(value)) return;
   seen.add(value);
   if (value instanceof Date) return void trySetTime(value, 0);
   if (value instanceof Uint8Array) return void value.fill(0);
   for (const [field, inner] of Object.entries(value))
-    if (isObject(inner)) deface(inner, isSpared, field, seen);
+    if (isObject(inner)) deface(inner, seen);
     else Reflect.set(value, field, 'defaced');
   if (Array.isArray(value) && !Object.isFrozen(value)) value.shift();
 }
@@ -62,17 +54,13 @@ export const modifyingCaller = feature({
   start: (world, tookEffect) => ({
     onShared(value, what) {
       if (what === 'result') expectReadOnlyDates(value);
-      if (what !== 'result' || world.mode !== 'production') deface(value, undefined);
-      else {
-        expectFrozenChanges(value);
-        deface(value, isStoredAndMutable);
-      }
+      if (what === 'result' && world.mode === 'production') expectFrozenChanges(value);
+      deface(value);
       tookEffect();
     },
     checkView(db) {
       for (const table of Object.keys(world.tables)) expectReadOnlyDates([...db[table]!.scan()], true);
     },
-    expectsError: (error) => error instanceof MemoirError && error.reason === 'StoredValueModified',
     statements: {
       postpone: statement({
         draw: (random) => drawKey(random, world, 'orders'),

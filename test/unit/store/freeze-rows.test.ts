@@ -67,14 +67,14 @@ describe('a write', () => {
     expect(Object.isFrozen(store.transact((tx) => tx.notes.insert(note(1))).result)).toBe(false);
   });
 
-  it('has none of the other checks of development mode, and leaves bytes mutable', () => {
+  it('has none of the other checks of development mode, but copies bytes', () => {
     const scans = table(t.strict({ id: t.number, at: date, image: bytes }), { primaryKey: 'id' });
     const store = createStore({ ...options, tables: { scans } });
     const given = Object.defineProperty({ id: 0, at: new Date(0), image: Uint8Array.of(1) }, 'id', { get: () => 1 });
     const row = store.transact((tx) => tx.scans.insert(given)).result;
     row.image.fill(5);
     expect(Object.isFrozen(row)).toBe(true);
-    expect(store.now().scans.get(1)).toEqual({ id: 1, at: new Date(0), image: Uint8Array.of(5) });
+    expect(store.now().scans.get(1)).toEqual({ id: 1, at: new Date(0), image: Uint8Array.of(1) });
   });
 
   it('freezes the rows of an asynchronous transaction', async () => {

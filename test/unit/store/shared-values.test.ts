@@ -10,9 +10,6 @@ import { isReadOnly } from '../../../src/codecs/values/read-only-dates.js';
 import { BlockMedium } from '../../support/logs/memory-block-store.js';
 import { errorOf } from '../../support/assertions/thrown-errors.js';
 
-/** These tests modify bytes on purpose, which development mode warns of. */
-const onError = (): void => {};
-
 const Loan = t.strict({ shelf: t.string, no: t.number, due: date, scan: bytes, tags: t.array(t.string) });
 const loans = table(Loan, { primaryKey: ['shelf', 'no'] });
 const notes = table(t.strict({ id: t.string, n: t.number }), { primaryKey: 'id' });
@@ -24,22 +21,19 @@ const meta = () => ({ actor: 'ada', at: new Date(0), path: ['p'] });
 type Mode = 'development' | 'production';
 
 /** Changes all that can be changed in a value. */
-function scribble(value: unknown, isSpared: (value: object) => boolean = () => false): void {
-  if (typeof value !== 'object' || value === null || isSpared(value)) return;
+function scribble(value: unknown): void {
+  if (typeof value !== 'object' || value === null) return;
   if (value instanceof Date) return isReadOnly(value) ? undefined : void value.setTime(666);
   if (value instanceof Uint8Array) return void value.fill(66);
   for (const [name, item] of Object.entries(value)) {
-    scribble(item, isSpared);
+    scribble(item);
     Reflect.set(value, name, 'changed');
   }
   if (Array.isArray(value)) Reflect.set(value, 'length', 0);
 }
 
-/** Rows, which production mode shares. */
-const isShared = (mode: Mode) => (value: object) => mode === 'production' && 'shelf' in value;
-
 function filled(mode: Mode) {
-  const store = createStore({ tables: { loans, notes }, events, mode, clock: () => 0, lineage: 'one', onError });
+  const store = createStore({ tables: { loans, notes }, events, mode, clock: () => 0, lineage: 'one' });
   const write = (no: number) =>
     store.transact((tx) => [tx.loans.insert(loan(no)), tx.emit('Lent', lent(), { stream: 's' }), tx.nextId('n')], {
       id: `id${no}`,
@@ -58,8 +52,6 @@ function collected(store: Store, options = {}): unknown[] {
 }
 
 describe.each(['development', 'production'] as const)('in %s', (mode) => {
-  const spoil = (value: unknown) => scribble(value, isShared(mode));
-
   it.each<[string, (store: Store, written: unknown) => unknown]>([
     ['transact', (_, written) => written],
     ['a repeated transaction', (store) => store.transact(() => 0, { id: 'id1' })],
@@ -78,7 +70,7 @@ describe.each(['development', 'production'] as const)('in %s', (mode) => {
       (store) =>
         store.read(({ loans: all }) => [all.get(['a', 1]), all.last(), [...all.scan()], all.page({ limit: 1 })]),
     ],
-    ['a filter', (store) => store.now().loans.count({ filter: (row) => spoil(row) === undefined })],
+    ['a filter', (store) => store.now().loans.count({ filter: (row) => scribble(row) === undefined })],
     ['a transaction', (store) => store.transact((tx) => [...tx.loans.scan()]).result],
     [
       'an asynchronous transaction',
@@ -86,14 +78,17 @@ describe.each(['development', 'production'] as const)('in %s', (mode) => {
     ],
   ])('the store stays the same if a caller changes the result of %s', async (_, read) => {
     const { store, written } = filled(mode);
-    spoil(await read(store, written));
+    scribble(await read(store, written));
     expect(contentOf(store)).toEqual(contentOf(filled(mode).store));
     store.check();
   });
 
-  it('a row is the same object each time it is read', () => {
-    const db = filled(mode).store.now();
-    expect(db.loans.get(['a', 1])).toBe(db.loans.first());
+  it('a row is the same object each time it is read, unless it has bytes', () => {
+    const { store } = filled(mode);
+    store.transact((tx) => tx.notes.insert({ id: 'n', n: 1 }));
+    const db = store.now();
+    expect(db.notes.get('n')).toBe(db.notes.first());
+    expect(db.loans.get(['a', 1])).not.toBe(db.loans.first());
   });
 
   it('an update that changes its row in place is logged', () => {
@@ -115,7 +110,7 @@ describe.each(['development', 'production'] as const)('in %s', (mode) => {
 
   it('the batch that `compensate` gets is not the stored one', () => {
     const { store } = filled(mode);
-    store.undo(2, { compensate: (_, batch) => spoil(batch) });
+    store.undo(2, { compensate: (_, batch) => scribble(batch) });
     expect(store.batch(2)).toEqual(filled(mode).store.batch(2));
   });
 
@@ -181,7 +176,7 @@ describe('in development', () => {
         Lent: (n, given) => (scribble(given), n),
       },
     });
-    const store = createStore({ tables: { loans }, events, projections: [spoiler], onError });
+    const store = createStore({ tables: { loans }, events, projections: [spoiler] });
     store.changes({ where: (change) => scribble(change) === undefined }).subscribe();
     store.transact((tx) => [tx.loans.insert(loan(1)), tx.emit('Lent', lent())], { meta: meta() });
     expect(store.batch(1)).toMatchObject({

@@ -15,6 +15,7 @@ import type { ZodNode } from '../zod.js';
 import type { CompiledObject } from './object-code.js';
 import { Scope, UnsupportedSchema } from './scope.js';
 import { compileRow } from './value-code.js';
+import { sortingKeys } from '../../shapes/key-order.js';
 
 /** Stores with the same table share its code, and what V8 has learned about it. */
 const compiled = new WeakMap<Normalize, Normalize>();
@@ -24,12 +25,15 @@ const compiled = new WeakMap<Normalize, Normalize>();
  * this, and `table` does not, so that the bundles for browsers do not carry a compiler that they never run.
  */
 export function withCompiledZod(definition: TableDefinition): TableDefinition {
-  const { codec, validate } = definition;
+  const { codec, validate, sortKeys } = definition;
   const { schema } = validate as Partial<SchemaValidator>;
   if (schema === undefined || !('_zod' in schema)) return definition;
   if (!compiled.has(validate)) {
     const row = tryToCompile(schema as unknown as ZodNode, codec);
-    compiled.set(validate, row === undefined ? validate : withFallback(row, validate, onlyChecks(schema)));
+    compiled.set(
+      validate,
+      row === undefined ? validate : sortingKeys(withFallback(row, validate, onlyChecks(schema)), sortKeys),
+    );
   }
   return { ...definition, validate: compiled.get(validate)! };
 }
@@ -64,7 +68,7 @@ function attempt<V, B, R>(
   limits: TraversalLimits,
   base: B,
 ): R | undefined {
-  const { depth, objects } = limits;
+  const { depth, objects, size } = limits;
   try {
     const row = run(value, limits, base);
     if (row !== undefined) return row;
@@ -73,5 +77,6 @@ function attempt<V, B, R>(
   }
   limits.depth = depth;
   limits.objects = objects;
+  limits.size = size;
   return undefined;
 }

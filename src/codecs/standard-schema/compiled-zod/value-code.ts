@@ -12,9 +12,9 @@ const NOT_MINUS_ZERO = '!Object.is(item, -0)';
 
 /** A coercion leaves a value of the right type unchanged, so these also serve `z.coerce`. */
 const SCALARS = new Map([
-  ['string', { test: `typeof item === 'string' && item.isWellFormed()`, copy: 'item' }],
+  ['string', { test: `typeof item === 'string' && limits.count(item.length) && item.isWellFormed()`, copy: 'item' }],
   ['number', { test: `Number.isFinite(item) && ${NOT_MINUS_ZERO}`, copy: 'toSmallInteger(item)' }],
-  ['bigint', { test: `typeof item === 'bigint'`, copy: 'item' }],
+  ['bigint', { test: `typeof item === 'bigint' && limits.countBigint(item)`, copy: 'item' }],
   ['boolean', { test: `typeof item === 'boolean'`, copy: 'item' }],
   ['null', { test: 'item === null', copy: 'item' }],
   ['date', { test: 'isValidDate(item)', copy: 'limits.copyDate(item)' }],
@@ -96,6 +96,7 @@ function isStorable(value: unknown): boolean {
 
 function codeOfElements(node: ZodNode, scope: Scope): string {
   return scope.call(`limits.enter();
+    limits.countItems(value.length);
     const copy = new Array(value.length);
     for (let i = 0; i < copy.length; i++) {
       const item = value[i];
@@ -115,6 +116,7 @@ function codeOfRecord(node: ZodNode, scope: Scope): string {
     const names = Object.keys(value);
     if (Object.getOwnPropertyNames(value).length > names.length) return;
     limits.enter();
+    limits.countItems(names.length);
     const copy = {};
     for (const name of names) {
       let item = name;

@@ -20,7 +20,7 @@ export function eraseCopies(tx: OpenTransaction, name: string, redactor: Redacto
       if (system?.keySuffix !== undefined) storeAgain(tx, system, redactor.copy(name, row!));
       continue;
     }
-    guardRow(copy, tx);
+    guardRow(copy, tx.guards);
     table.prepare(copy);
     engine.put(table, key!, slot, copy);
   }
@@ -34,7 +34,7 @@ export function eraseUnknownValues(tx: OpenTransaction, erased: ErasedValues, re
   if (row === undefined || unknownFieldsOf(row) === undefined) return;
   const copy = redactor.row(table.name, erased.key, row, redactor.last - 1)!;
   if (copy === row) return;
-  guardRow(copy, tx);
+  guardRow(copy, tx.guards);
   table.prepare(copy);
   tx.engine.put(table, key, table.slotOf(key), copy);
 }

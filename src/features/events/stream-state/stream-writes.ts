@@ -78,7 +78,7 @@ function put(tx: OpenTransaction, name: string, given: EventRow | StreamRow): vo
   } catch (error) {
     throw toMemoirError(error, `an event of the stream ${show(given.stream)}`);
   }
-  guardRow(row, tx);
+  guardRow(row, tx.guards);
   table.prepare(row);
   table.checkKeyLength(row);
   const key = table.keyOf(row);

@@ -68,7 +68,7 @@ export function repeatWrites(tx: OpenTransaction, writeSet: WriteSet): void {
   for (const { table: name, key, before, after } of batch.changes) {
     const table = engine.tables.get(name)!;
     const primaryKey = table.toPrimaryKey(key);
-    guardRow(after, tx);
+    guardRow(after, tx.guards);
     if (after !== undefined) table.prepare(after);
     engine.put(table, primaryKey, table.slotOf(primaryKey), after);
     tx.bytes += sizeOf(after ?? before);

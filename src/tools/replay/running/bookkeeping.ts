@@ -30,7 +30,7 @@ export function copyRow(tx: OpenTransaction, name: string, given: unknown, row: 
     if (table.rowByKey(key) !== undefined) tx.engine.remove(table, table.slotOf(key));
     return;
   }
-  guardRow(row, tx);
+  guardRow(row, tx.guards);
   table.prepare(row);
   tx.bytes += table.rowSize.of(row);
   tx.engine.put(table, key, table.slotOf(key), row);

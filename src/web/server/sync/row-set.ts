@@ -1,5 +1,5 @@
 import { each, ENTRY_BYTES, idBytes, type Selection } from '../../../query/facade.js';
-import type { Steps } from '../../../core/facade.js';
+import { originalOf, type Steps } from '../../../core/facade.js';
 import type { Row } from '../access/policy.js';
 import type { UserQuery } from '../access/user-query.js';
 import { limitExceeded } from '../http/problems.js';
@@ -106,7 +106,8 @@ export class RowSet {
     const { tables, checksum, textBytes } = this.#version!;
     const next = tables[0]!;
     const { encoder } = next;
-    const { added, removed } = yield* this.#differences(result, this.#result);
+    const stored = (rows: readonly unknown[]): readonly unknown[] => (rows as readonly Row[]).map(originalOf);
+    const { added, removed } = yield* this.#differences(stored(result), stored(this.#result));
     const replaced = new Map<unknown, Row | undefined>();
     const sums = new RowSums(checksum, textBytes);
     const replace = (row: Row, held: Row | undefined): void => {

@@ -73,7 +73,7 @@ function outcomeOf(rows: readonly Row[]): unknown {
       yield;
     },
   };
-  const guards = { freezeRows: true, readOnlyDates: false };
+  const guards = { version: 1, freezeRows: true, readOnlyDates: false };
   const options = { current: currentSchema({ definitions }), guards, stateHash: true };
   let loaded: LoadedState | undefined;
   try {

@@ -186,7 +186,7 @@ describe.each(MODES)('a store in %s mode', (mode) => {
     ['an array with undefined', 'list', ['p', undefined], 'list.1'],
     ['an array with a hole', 'list', Object.assign(['p'], { 2: 'q' }), 'list.1'],
     ['an array of holes', 'list', Array(3), 'list.0'],
-    ['an array of as many holes as possible', 'list', Array(2 ** 32 - 1), 'list.0'],
+    ['an array of as many holes as possible', 'list', Array(2 ** 32 - 1)],
     ['an array with an unpaired surrogate', 'list', ['\ud800'], 'list.0'],
     ['a pair with one element', 'pair', ['p']],
     ['a pair with three elements', 'pair', ['p', 1, 2]],
@@ -279,7 +279,7 @@ describe.each(MODES)('a store in %s mode', (mode) => {
     store.transact((tx) => names.map((id) => tx.items.insert({ id, map, data: { map } })));
     for (const id of names) {
       const row = store.now().items.getOrThrow(id);
-      expect(Object.entries(row.map!)).toEqual(Object.entries(map));
+      expect(Object.entries(row.map!)).toEqual(names.toSorted().map((name) => [name, map[name]]));
       expect([Object.getPrototypeOf(row.map), Object.getPrototypeOf(row.data)]).toEqual([
         Object.prototype,
         Object.prototype,

@@ -7,10 +7,7 @@ import { afterEach, describe, expect, it } from 'vitest';
 import { expectNoErrors, resultsOf, valuesOf } from '../../../support/assertions/live-results.js';
 import { board, query, tables, teams, tracker } from '../../../support/queries/live-tracker.js';
 import { TestRandom } from '../../../support/random/test-random.js';
-import { allowWarnings } from '../../../support/assertions/warnings.js';
 import { expectReadOnlyDates } from '../../../support/assertions/read-only-dates.js';
-
-allowWarnings('StoredValueModified');
 
 afterEach(expectNoErrors);
 

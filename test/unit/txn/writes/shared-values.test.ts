@@ -23,10 +23,11 @@ describe.each(['development', 'production'] as const)('a new version of a row in
     expect(items()).toBe(first);
   });
 
-  it('preserves a changed order of object keys', () => {
+  it('shares a value whose keys are given in another order', () => {
     const { store, items } = cart();
+    const first = items();
     store.transact((tx) => tx.carts.put({ id: 1, views: 1, items: many({ b: 2, a: 1 }) }));
-    expect(Object.keys(items()[0]!)).toEqual(['b', 'a']);
+    expect(items()).toBe(first);
   });
 });
 

@@ -3,10 +3,7 @@ import { describe, expect, it } from 'vitest';
 
 import { bytes, createStore, date, table } from '../../../../src/entries/index.js';
 import { errorOf } from '../../../support/assertions/thrown-errors.js';
-import { allowWarnings } from '../../../support/assertions/warnings.js';
 import { olderRules } from '../../../support/stores/older-rules.js';
-
-allowWarnings('StoredValueModified');
 
 describe.each(['development', 'production'] as const)('a row passed to a statement in %s mode', (mode) => {
   const Item = t.strict({

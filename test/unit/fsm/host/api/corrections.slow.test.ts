@@ -145,8 +145,10 @@ describe('undo and merge in a cluster', () => {
     const { leader } = await ledgerCluster({ projections: [] });
     const { offset } = await leader().run('set', ada(1));
     // JSON has six bytes for each of these characters.
-    const large = { id: '\0'.repeat(6e6), cents: 1 };
-    const error = await rejectionOf(leader().undo(offset, { compensate: (tx) => tx.emit('Paid', large) }));
+    const large = { id: '\0'.repeat(1e6), cents: 1 };
+    const error = await rejectionOf(
+      leader().undo(offset, { compensate: (tx) => Array.from({ length: 6 }, () => tx.emit('Paid', large)) }),
+    );
     expect(error).toMatchObject({ code: 'BatchTooLarge', limit: 2 ** 25 });
     expect((await leader().run('set', ada(2))).offset).toBe(offset + 1);
   });
