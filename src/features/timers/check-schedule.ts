@@ -4,6 +4,9 @@ import type { Meta } from '../../log/batch.js';
 import { checkOptions, MemoirError, show, showOutline } from '../../platform/errors.js';
 import type { ScheduleOptions } from './timer-types.js';
 
+/** March 1973 in milliseconds, and the year 5138 in seconds. */
+const EARLIEST_TIME = 1e11;
+
 /** Checks the options of `schedule`, except `stream`, and copies them. @throws `OptionInvalid`, `MetaInvalid` */
 export function checkSchedule(options: unknown): ScheduleOptions & { readonly at: number; readonly meta: Meta } {
   checkOptions('schedule', options, ['at', 'key', 'stream', 'meta', 'repeat']);
@@ -14,6 +17,12 @@ export function checkSchedule(options: unknown): ScheduleOptions & { readonly at
   if (repeat !== undefined && !isName(repeat) && !isInterval(repeat))
     throw invalid('repeat', 'a whole number of milliseconds above 0, or a name in `repeats`', repeat);
   return { at, key, stream, meta: copyMeta(meta), repeat };
+}
+
+/** Refuses a time in seconds, and a duration. 0 and below are due at once in any unit. @throws `OptionInvalid` */
+export function checkMilliseconds(at: number, now: number): void {
+  if (at <= 0 || at >= EARLIEST_TIME || now < EARLIEST_TIME) return;
+  throw invalid('at', 'milliseconds since 1970, such as `seconds * 1000` or `tx.at + delay`', at);
 }
 
 /** @throws `OptionInvalid` */

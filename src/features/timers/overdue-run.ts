@@ -3,8 +3,7 @@
 
 import { isPlainObject } from '../../codecs/values/plain-data.js';
 import type { Meta } from '../../log/batch.js';
-import { show } from '../../platform/errors.js';
-import type { Engine } from '../../engine/tables/engine.js';
+import { MemoirError, show } from '../../platform/errors.js';
 import type { OpenTransaction } from '../../txn/transaction.js';
 import type { Timer } from './timer-types.js';
 
@@ -14,33 +13,20 @@ const NEXT = 'memoir.next';
 type Scheduled = Pick<Timer, 'at' | 'type' | 'repeat' | 'meta'>;
 type Stored = Scheduled & { readonly timerKey: string };
 
-const machines = new WeakSet<Engine>();
-
-/** Makes a state machine drop overdue runs with a warning: all versions of memoir must reach the same state. */
-export function dropOverdueRunsIn(engine: Engine): void {
-  machines.add(engine);
-}
-
-/** The timer to store in place of `old`, which has the same key. Preserves an overdue run of a repeating job. */
+/**
+ * The timer to store in place of `old`, which has the same key. Preserves an overdue run of a repeating job.
+ *
+ * @throws `OptionInvalid` if it postpones the job. With `at: tx.at + DAY` at each start, daily deploys never run it
+ */
 export function withOverdueRun<T extends Scheduled>(tx: OpenTransaction, timer: T, old: Stored | undefined): T {
   const isSameJob = old?.repeat !== undefined && timer.repeat !== undefined && timer.type === old.type;
-  if (isSameJob && old.at > tx.at) warnIfPostponed(tx, timer, old);
-  if (!isSameJob || old.at > tx.at || timer.at <= tx.at) return timer;
-  if (!machines.has(tx.engine)) return { ...timer, at: old.at, meta: { ...timer.meta, timer: { [NEXT]: timer.at } } };
-  const message = (): string =>
-    `scheduling the repeating timer ${show(old.timerKey)} again has dropped its overdue run. Schedule it only if ` +
-    'getTimer does not find it, or call unschedule first if the run is not needed';
-  tx.engine.warn('OverdueRunDropped', { event: old.type, key: [old.timerKey] }, message);
-  return timer;
-}
-
-/** Warns if rescheduling postpones a job. With `at: tx.at + DAY` at each start, daily deploys would never run it. */
-function warnIfPostponed(tx: OpenTransaction, { at, repeat }: Scheduled, old: Stored): void {
-  if (repeat !== old.repeat || at <= old.at) return;
-  const message = (): string =>
-    `scheduling the repeating timer ${show(old.timerKey)} again has put its next run off. If each start does that, ` +
-    'it may never run: schedule it only if getTimer does not find it. To move it, call unschedule first';
-  tx.engine.warn('RunPostponed', { event: old.type, key: [old.timerKey] }, message);
+  if (!isSameJob || timer.at <= tx.at || tx.rules.version < 1) return timer;
+  if (old.at <= tx.at) return { ...timer, at: old.at, meta: { ...timer.meta, timer: { [NEXT]: timer.at } } };
+  if (timer.at <= old.at || timer.repeat !== old.repeat) return timer;
+  const message =
+    `scheduling the repeating timer ${show(old.timerKey)} again would postpone its next run. Schedule it only if ` +
+    'getTimer does not find it, or call unschedule first to move it';
+  throw new MemoirError('OptionInvalid', message, { path: 'at', event: old.type, key: [old.timerKey] });
 }
 
 /** The next due time that is saved in the `meta` of a timer with an overdue run; otherwise undefined. */

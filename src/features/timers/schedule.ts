@@ -8,7 +8,8 @@ import type { ScheduleOptions } from './timer-types.js';
 /**
  * Sets a timer as part of a transaction. When it is due, a transaction of its own removes it and emits its event,
  * exactly once. A timer that has the same key is replaced. If both repeat and have the same type, an overdue run still
- * fires, except in a state machine. Timers with equal times fire in the order in which they were set.
+ * fires. If they also have the same `repeat`, postponing a run that is not yet due is refused: check with `getTimer`,
+ * or call `unschedule` first. Timers with equal times fire in the order in which they were set.
  *
  * A timer has at most 64 KiB, and counts towards the limits of the store. It is parked if its transaction fails, if the
  * release lacks its event type or its function in `repeats`, or if that function throws or returns no later time. A log

@@ -8,7 +8,7 @@ import { PublicTransaction, type OpenTransaction } from '../../txn/transaction.j
 import type { UntypedTableWriter } from '../../txn/writes/table-writer.js';
 import { checkStream } from '../events/emitted-events.js';
 import { EmittingTransaction, eventsOf } from '../events/transaction-events.js';
-import { checkSchedule, checkTimerKey } from './check-schedule.js';
+import { checkMilliseconds, checkSchedule, checkTimerKey } from './check-schedule.js';
 import { withOverdueRun } from './overdue-run.js';
 import type { TimerRow } from './timer-row.js';
 import { timerTableIn } from './timer-table.js';
@@ -46,6 +46,7 @@ export class TimerWriter implements TimerStatements {
     // Use a random key in `transactAsync`: concurrent transactions would get the same serial number, and conflict.
     const newKey = this.#applied && `memoir.${platform.lineage()}`;
     const { key: timerKey = newKey, ...fields } = checkSchedule(options);
+    if (this.#tx.rules.version >= 1) checkMilliseconds(fields.at, this.#tx.at);
     if (fields.stream !== undefined) checkStream(fields.stream);
     const timer = { timerKey, ...fields, ...event } as NewTimer;
     checkSize(timer);
@@ -87,9 +88,10 @@ function putTimer(tx: OpenTransaction, table: TimerTable, timer: NewTimer): void
   withNextSerial(tx, (serial) => {
     const timerKey = timer.timerKey ?? freeKey(table, serial);
     const replaced = table.get(timerKey) as TimerRow | undefined;
+    const kept = withOverdueRun(tx, timer, replaced);
     // Delete first: `put` would copy the old event's fields that only another release defines to the new event.
     if (replaced !== undefined && unknownFieldsOf(replaced) !== undefined) table.delete(timerKey);
-    table.put({ ...withOverdueRun(tx, timer, replaced), timerKey, offset: tx.offset, serial });
+    table.put({ ...kept, timerKey, offset: tx.offset, serial });
   });
 }
 

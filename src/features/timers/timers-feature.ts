@@ -4,7 +4,6 @@ import type { StoreParts } from '../../core/store-parts.js';
 import type { EventSettings } from '../events/events-feature.js';
 import type { ExpirySettings } from '../expiry/expiry-feature.js';
 import { LeftTimers } from './left-timers.js';
-import { dropOverdueRunsIn } from './overdue-run.js';
 import { TimerQueue } from './timer-queue.js';
 import type { NextTime, TimerOptions } from './timer-types.js';
 import { SchedulingTransaction } from './timer-writer.js';
@@ -34,9 +33,8 @@ export function timerSettings({ timers = 'automatic', repeats = {} }: TimerOptio
 
 /** Lets transactions set and cancel timers. A `TimerRunner` fires them. */
 export function addTimers(
-  parts: StoreParts & Pick<TimerParts, 'settings'> & { readonly settings: { readonly machine: unknown } },
+  parts: StoreParts & Pick<TimerParts, 'settings'>,
 ): Pick<TimerParts, 'timerQueue' | 'leftTimers'> {
   parts.classes.extendTransaction(SchedulingTransaction);
-  if (parts.settings.machine !== undefined) dropOverdueRunsIn(parts.engine);
   return { timerQueue: new TimerQueue(parts), leftTimers: new LeftTimers(parts) };
 }

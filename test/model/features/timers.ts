@@ -2,6 +2,7 @@ import { getTimer, listTimers, MemoirError, retryTimer, schedule, unschedule } f
 import { expectMatch, expectTrue } from '../harness/match.js';
 import { feature } from '../harness/feature.js';
 import { sortBy, type Draft, type ModelTimer, type ModelTimers } from '../harness/model.js';
+import { Refusal } from '../harness/outcome.js';
 import { statement, step } from '../harness/part.js';
 import type { Tx } from '../harness/store-types.js';
 import { MINUTE } from '../harness/world.js';
@@ -36,7 +37,9 @@ export const timers = feature({
 
     function setTimer(draft: Draft, timer: ModelTimer): void {
       const old = draft.timers[timer.key];
-      const isOverdue = old?.repeat !== undefined && old.at <= draft.at && world.kind !== 'state machine';
+      const isOverdue = old?.repeat !== undefined && old.at <= draft.at;
+      const isPostponed = old?.repeat !== undefined && old.repeat === timer.repeat && timer.at > old.at;
+      if (isPostponed && !isOverdue) throw new Refusal('OptionInvalid');
       const keepsRun = isOverdue && timer.repeat !== undefined && timer.at > draft.at;
       draft.setTimer(timer.key, keepsRun ? { ...timer, at: old.at, scheduledAt: timer.at } : timer);
     }
@@ -146,8 +149,7 @@ export const timers = feature({
           ),
         );
       },
-      expectsError: (error) =>
-        error instanceof MemoirError && ['TimerParked', 'OverdueRunDropped', 'RunPostponed'].includes(error.reason!),
+      expectsError: (error) => error instanceof MemoirError && error.reason === 'TimerParked',
     };
   },
 });

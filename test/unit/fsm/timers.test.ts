@@ -60,14 +60,20 @@ describe('the timers of a state machine', () => {
     expect(follower.store.stats().timers).toMatchObject({ waiting: 0, parked: 2 });
   });
 
-  it('drop an overdue run when they are scheduled again, as in every version, and warn', async () => {
-    const { leader, follower, errors, propose, set } = cluster();
+  it('keep an overdue run when they are scheduled again, and are not postponed', async () => {
+    const { leader, follower, propose, set } = cluster({ soon: (after) => after.getTime() + 7 });
     set('a', 10, 'soon');
-    await follower.restore(leader.snapshot().persist());
+    expect(set('a', 11, 'soon')).toBe('rejected');
     propose(leader.encode('remind', { text: 'a', at: 50, repeat: 'soon' }, { at: 20 }));
-    expect(listTimers(follower.store.now())).toMatchObject([{ at: 50 }]);
-    await Promise.resolve();
-    expect(errors.filter(({ reason }) => reason === 'OverdueRunDropped')).toHaveLength(2);
+    await follower.restore(leader.snapshot().persist());
+    expect(leader.timerEntries({ at: 30 }).map(propose)).toEqual(['accepted']);
+    expect([textsOf(follower.store), listTimers(follower.store.now())]).toMatchObject([['a'], [{ at: 50 }]]);
+  });
+
+  it('refuse a time in seconds, by the time of the entry', () => {
+    const { leader, propose } = cluster();
+    const at = Date.now();
+    expect(propose(leader.encode('remind', { text: 'a', at: at / 1000, repeat: undefined }, { at }))).toBe('rejected');
   });
 
   it('wake the leader when one is due, and do not fire by themselves', async () => {

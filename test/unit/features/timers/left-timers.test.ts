@@ -17,7 +17,7 @@ async function parked(count: number) {
   const log = new MemoryMedium().plan();
   const first = await openStore({ ...newer, ...manual, log });
   await first.transact((tx) => {
-    for (let i = 0; i < count; i++) schedule(tx, 'Due', {}, { at: 1, stream: 's', repeat: 1e13 });
+    for (let i = 0; i < count; i++) schedule(tx, 'Due', {}, { at: 0, stream: 's', repeat: 1e13 });
   });
   await first.close();
   await using second = await openStore({ ...older, ...manual, log });
@@ -64,7 +64,7 @@ describe('a timer that a release has parked for lack of its event type', () => {
     const log = sharedLog(() => Promise.resolve(medium.openErasable()), { name: 'timers', writers: 'many' });
     await using old = await openStore({ ...older, ...manual, log, retain: 'all' });
     await using next = await openStore({ ...newer, ...manual, log, retain: 'all' });
-    await next.transact((tx) => schedule(tx, 'Due', {}, { at: 1 }));
+    await next.transact((tx) => schedule(tx, 'Due', {}, { at: 0 }));
     await old.sync();
     expect(await old.fireTimers()).toEqual({ fired: 0, parked: 1 });
     await next.sync();

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 
 import { createStore, getTimer, schedule, unschedule, type ScheduleOptions } from '../../../../src/entries/index.js';
+import { olderRules } from '../../../support/stores/older-rules.js';
 import { reminders, textsOf } from '../../../support/stores/reminders.js';
 
 /** A store at the time 2050, whose job was due at 2000. */
@@ -47,19 +48,72 @@ describe('a repeating timer that is scheduled again while it is overdue', () => 
   });
 });
 
-it.each([
-  [2500, ['RunPostponed']],
-  [2000, []],
-])('a timer that is due at 2000, and at 1500 is scheduled for %i, warns of %j', (at, expected) => {
-  const { clock, manual } = reminders();
-  const reasons: unknown[] = [];
-  const store = createStore({ ...manual, onError: (error) => reasons.push((error as { reason: string }).reason) });
-  for (const [now, time] of [
-    [1000, 2000],
-    [1500, at],
-  ] as const) {
-    clock.now = now;
-    store.transact((tx) => schedule(tx, 'Reminded', { text: '' }, { key: 'job', at: time, repeat: 1000 }));
+describe('a repeating timer that is scheduled again before it is due', () => {
+  function waiting() {
+    const made = overdue();
+    made.store.transact((tx) => unschedule(tx, 'job'));
+    made.set('old', { at: 3000, repeat: 1000 });
+    return made;
   }
-  expect(reasons).toEqual(expected);
+
+  it('is not postponed, even if the body catches the refusal', async () => {
+    const { store, set, job } = waiting();
+    const later = { key: 'job', at: 3001, repeat: 1000 };
+    expect(() => set('new', later)).toThrow(/getTimer.*unschedule/);
+    const body = store.transactAsync(async (tx) =>
+      schedule(tx, 'Reminded', { text: await Promise.resolve('') }, later),
+    );
+    await expect(body).rejects.toMatchObject({ code: 'OptionInvalid', key: ['job'] });
+    store.transact((tx) => expect(() => schedule(tx, 'Reminded', { text: 'new' }, later)).toThrow('postpone'));
+    expect(job()).toMatchObject({ at: 3000, data: { text: 'old' } });
+  });
+
+  it.each([{ at: 3000, repeat: 1000 }, { at: 2500, repeat: 1000 }, { at: 9000, repeat: 7000 }, { at: 9000 }])(
+    'is replaced by %j',
+    (options) => {
+      const { set, job } = waiting();
+      set('new', options);
+      expect(job()).toMatchObject({ ...options, data: { text: 'new' } });
+    },
+  );
+
+  it('runs daily in a program that starts twice a day', async () => {
+    const { store, clock, set } = overdue();
+    await store.fireTimers();
+    for (clock.now = 2500; clock.now <= 6000; clock.now += 500) {
+      const start = () => set('new', { at: clock.now + 1000, repeat: 1000 });
+      if (clock.now % 1000 === 0) start();
+      else expect(start).toThrow('postpone');
+      await store.fireTimers();
+    }
+    expect(textsOf(store)).toEqual(['old', 'new', 'new', 'new', 'new']);
+  });
+});
+
+describe('the time of a timer', () => {
+  const NOW = Date.UTC(2027, 0, 1);
+  function setAt(at: number | Date, options: object = {}) {
+    const store = createStore({ ...reminders().manual, clock: () => NOW, ...options });
+    store.transact((tx) => schedule(tx, 'Reminded', { text: '' }, { key: 'job', at }));
+    return getTimer(store.now(), 'job')?.at;
+  }
+
+  it.each([NOW / 1000, new Date(NOW / 1000), 14 * 86_400_000])('is refused in seconds, or as a duration: %s', (at) => {
+    expect(() => setAt(at)).toThrow('must be milliseconds since 1970');
+  });
+
+  it('may be in the past, 0, or as early as the clock', () => {
+    expect([setAt(NOW - 1e10), setAt(0), setAt(5000, { clock: () => 1000 })]).toEqual([NOW - 1e10, 0, 5000]);
+  });
+});
+
+it('an entry of 0.12 takes seconds, postpones a repeating timer, and drops its overdue run', () => {
+  const clock = { now: Date.UTC(2027, 0, 1) };
+  const store = createStore({ ...reminders().manual, clock: () => clock.now, ...olderRules({}) });
+  const times = [clock.now / 1000, clock.now + 1000, clock.now + 2000];
+  const stored = times.map((at) => {
+    store.transact((tx) => schedule(tx, 'Reminded', { text: '' }, { key: 'job', at, repeat: 1000 }));
+    return getTimer(store.now(), 'job')?.at;
+  });
+  expect(stored).toEqual(times);
 });

@@ -32,11 +32,11 @@ describe('schedule', () => {
     [{ at: '2030-01-01' }, '`at`'],
     [{ at: new Date(NaN) }, '`at`'],
     [{ at: Infinity }, '`at`'],
-    [{ at: 1, key: '' }, '`key`'],
-    [{ at: 1, repeat: 0 }, '`repeat`'],
-    [{ at: 1, stream: 3 }, 'stream'],
-    [{ at: 1, every: 3 }, 'every'],
-    [{ at: 1, meta: { call() {} } }, 'meta'],
+    [{ at: 0, key: '' }, '`key`'],
+    [{ at: 0, repeat: 0 }, '`repeat`'],
+    [{ at: 0, stream: 3 }, 'stream'],
+    [{ at: 0, every: 3 }, 'every'],
+    [{ at: 0, meta: { call() {} } }, 'meta'],
   ])('refuses the options %o, and writes nothing', (options, named) => {
     const store = createStore({ tables, events });
     const { result } = store.transact((tx) => errorOf(() => schedule(tx, 'Reminded', { text: '' }, options as never)));
@@ -47,10 +47,10 @@ describe('schedule', () => {
     const store = createStore({ tables, events });
     const { result: ended } = store.transact((tx) => {
       // @ts-expect-error the type is unknown
-      expect(errorOf(() => schedule(tx, 'Other', { text: '' }, { at: 1 })).code).toBe('EventUnknown');
+      expect(errorOf(() => schedule(tx, 'Other', { text: '' }, { at: 0 })).code).toBe('EventUnknown');
       // @ts-expect-error the data do not fit
-      expect(errorOf(() => schedule(tx, 'Reminded', { text: 1 }, { at: 1 })).code).toBe('EventInvalid');
-      expect(errorOf(() => schedule(tx, 'Reminded', { text: 'x'.repeat(70_000) }, { at: 1 })).code).toBe('RowTooLarge');
+      expect(errorOf(() => schedule(tx, 'Reminded', { text: 1 }, { at: 0 })).code).toBe('EventInvalid');
+      expect(errorOf(() => schedule(tx, 'Reminded', { text: 'x'.repeat(70_000) }, { at: 0 })).code).toBe('RowTooLarge');
       return tx;
     });
     expect(errorOf(() => unschedule(ended, 'a')).code).toBe('TransactionEnded');

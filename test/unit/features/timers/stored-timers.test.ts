@@ -20,21 +20,21 @@ describe('stored timers', () => {
   it('leave no trace until the first one is committed', async () => {
     const medium = new MemoryMedium();
     await using store = await openStore({ tables, events, log: medium.plan(), timers: 'manual' });
-    store.with((tx) => schedule(tx, 'Reminded', { text: 'a' }, { at: 1 }));
+    store.with((tx) => schedule(tx, 'Reminded', { text: 'a' }, { at: 0 }));
     await store.transact((tx) => tx.emit('Reminded', { text: 'a' }));
     const traces = async () =>
       [textOf(await store.snapshot().toBytes()), medium.entries, store.stats()].map((one) =>
         JSON.stringify(one).includes('timers'),
       );
     expect(await traces()).toEqual([false, false, false]);
-    await store.transact((tx) => schedule(tx, 'Reminded', { text: 'a' }, { at: 1 }));
+    await store.transact((tx) => schedule(tx, 'Reminded', { text: 'a' }, { at: 0 }));
     expect(await traces()).toEqual([true, true, true]);
   });
 
   it('are in snapshots and replicas', async () => {
     const { manual, definitions } = reminders();
     const store = createStore({ ...manual, stateHash: true });
-    store.transact((tx) => schedule(tx, 'Reminded', { text: 'a' }, { at: 1 }));
+    store.transact((tx) => schedule(tx, 'Reminded', { text: 'a' }, { at: 0 }));
     const replica = openReplica({ ...definitions, stateHash: true });
     replica.apply(store.batch(1));
     const snapshot = await readSnapshot(await replica.store.snapshot().toBytes());
@@ -52,7 +52,7 @@ describe('stored timers', () => {
       await store.close();
     };
     const first = await openStore({ ...options, events });
-    await first.transact((tx) => schedule(tx, 'Reminded', { text: 'abc' }, { at: 1, key: 'a' }));
+    await first.transact((tx) => schedule(tx, 'Reminded', { text: 'abc' }, { at: 0, key: 'a' }));
     await end(first);
     const withoutEvents = await openStore(options);
     await withoutEvents.transact((tx) => tx.people.insert({ id: 'p', email: '' }));
@@ -100,8 +100,8 @@ describe('stored timers', () => {
     const store = createStore({ tables, events: { Reminded }, repeats: { failing }, timers: 'manual', onError() {} });
     store.transact((tx) => {
       tx.people.insert({ id: 'p', email: '' });
-      schedule(tx, 'Reminded', { text }, { at: 1, key: `fired ${text}` });
-      for (const key of ['a', `b ${text}`]) schedule(tx, 'Reminded', { text }, { at: 1, key, repeat: 'failing' });
+      schedule(tx, 'Reminded', { text }, { at: 0, key: `fired ${text}` });
+      for (const key of ['a', `b ${text}`]) schedule(tx, 'Reminded', { text }, { at: 0, key, repeat: 'failing' });
     });
     await store.fireTimers();
     await store.erase({ table: 'people', key: 'p' });
@@ -118,7 +118,7 @@ describe('stored timers', () => {
     const replica = openReplica(definitions);
     store.changes({ erasures: 'replicate' }).subscribe((batch) => replica.apply(batch));
     for (const text of ['High Street', 'Mill Lane', 'Low Road']) {
-      store.transact((tx) => schedule(tx, 'Reminded', { text }, { at: 1, key: 'at Mill Lane', repeat: 1e9 }));
+      store.transact((tx) => schedule(tx, 'Reminded', { text }, { at: 0, key: 'at Mill Lane', repeat: 1e9 }));
       await store.fireTimers();
     }
     await store.erase({ table: 'people', key: 'p' });
@@ -135,7 +135,7 @@ describe('stored timers', () => {
     const first = await openStore({ ...options, events });
     await first.transact((tx) => {
       const { email } = tx.people.insert({ id: 'p', email: 'ada@example.org' });
-      schedule(tx, 'Reminded', { text: email }, { at: 1 });
+      schedule(tx, 'Reminded', { text: email }, { at: 0 });
     });
     const snapshot = await readSnapshot(await first.snapshot().toBytes());
     const withoutEvents = createStore({ tables, snapshot, onError() {} });

@@ -13,8 +13,8 @@ describe('a release without events', () => {
     const release = { tables, log, retain: 'all' as const, onError: (error: unknown) => void errors.push(error) };
     await using running = await openStore(release);
     await using full = await openStore({ tables, events, log, timers: 'manual', onError() {}, retain: 'all' });
-    await full.transact((tx) => schedule(tx, 'Reminded', { text: 'a' }, { at: 1, key: 'a' }));
-    await full.transact((tx) => schedule(tx, 'Reminded', { text: 'b' }, { at: 1, repeat: 'unknown' }));
+    await full.transact((tx) => schedule(tx, 'Reminded', { text: 'a' }, { at: 0, key: 'a' }));
+    await full.transact((tx) => schedule(tx, 'Reminded', { text: 'b' }, { at: 0, repeat: 'unknown' }));
     expect(await planRelease(release)).toMatchObject({
       problems: [expect.stringMatching(/and 1 more cannot fire.*no `events`/)],
       goingBack: 'unsafe',

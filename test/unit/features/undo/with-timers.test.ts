@@ -25,7 +25,7 @@ it.each([{}, { repeat: 60_000 }])("leaves the stacks of a timer's actor alone wh
 
 it('restores a cancelled timer, like a deleted row, whenever its key is free', async () => {
   const store = newStore();
-  store.transact((tx) => [tx.seats.put({ id: 'a' }), schedule(tx, 'Due', {}, { at: 1, key: 'k' })]);
+  store.transact((tx) => [tx.seats.put({ id: 'a' }), schedule(tx, 'Due', {}, { at: 0, key: 'k' })]);
   const { offset } = store.transact((tx) => [tx.seats.delete('a'), unschedule(tx, 'k')]);
   store.undo(offset);
   store.transact((tx) => tx.seats.delete('a'));

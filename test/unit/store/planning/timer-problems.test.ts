@@ -15,10 +15,10 @@ function fail(): never {
 async function problemsOf(release: object, written: object = {}) {
   const { log } = releaseFolder();
   await using store = await openStore({ ...first, ...written, log, timers: 'manual', onError: () => undefined });
-  await store.transact((tx) => schedule(tx, 'Due', { text: '' }, { at: 1, repeat: 'unknown' }));
+  await store.transact((tx) => schedule(tx, 'Due', { text: '' }, { at: 0, repeat: 'unknown' }));
   expect(await store.fireTimers()).toEqual({ fired: 0, parked: 1 });
   await store.transact((tx) => {
-    schedule(tx, 'Due', { text: '' }, { at: 1, key: 'once' });
+    schedule(tx, 'Due', { text: '' }, { at: 0, key: 'once' });
     schedule(tx, 'Due', { text: '' }, { at: tx.at + 60_000, key: 'job', repeat: 'nightly' });
   });
   return (await planRelease({ ...first, ...release, log })).problems;
