@@ -127,7 +127,7 @@ it('repairs only on the chosen node, and only when confirmed', async () => {
 
 it('manages consumers through a node, and refuses import', async () => {
   const { node, dir } = (await twoNodes()).a;
-  node.store.changes({ name: 'search' }).subscribe().unsubscribe();
+  node.store.changes({ name: 'search', from: 'now' }).subscribe().unsubscribe();
   const { offset } = await node.run('add', 'c');
   expect(await memoir('consumers', dir, 'seek', 'search', '--after', String(offset))).toMatchObject({ code: 0 });
   expect(valuesIn(await memoir('consumers', dir, '--json'))).toMatchObject([{ name: 'search', offset }]);
@@ -159,7 +159,7 @@ it('undoes a batch through the leader, and names the leader on another node', as
 
 it('deletes history when confirmed, and waits for subscribers unless it is forced', async () => {
   const { a, b } = await twoNodes();
-  a.node.store.changes({ name: 'search' }).subscribe().unsubscribe();
+  a.node.store.changes({ name: 'search', from: 'now' }).subscribe().unsubscribe();
   const { offset } = await a.node.run('add', 'c');
   const run = (...flags: string[]) => a.run('delete-history', String(offset), ...flags);
   expect(await run('--force')).toMatchObject(failure(2, 'add --yes'));

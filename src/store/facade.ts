@@ -112,6 +112,7 @@ export type { OpenFolder } from './node/open-folder.js';
 export { SUBSCRIPTIONS_TABLE } from '../codecs/schema/table-roles.js';
 export type { ConsumerPosition } from '../log/byte-log.js';
 export { schemaInNotes } from '../log/format/schema-notes.js';
+export { noStartError } from '../features/consumers/consumer-errors.js';
 export type {
   ConsumerClaim,
   ConsumerRequest,

@@ -57,7 +57,7 @@ async function found() {
   const nodes = new Map<Id, Awaited<ReturnType<typeof open>>>();
   const start = async (id: Id, rejectEntries = '') => {
     const node = await open(id, rejectEntries);
-    const publishing = node.store.changes({ name: 'broker', events: ['Added'] }).pipe(
+    const publishing = node.store.changes({ name: 'broker', from: 'now', events: ['Added'] }).pipe(
       concatMap(async (message) => {
         await sleep(5);
         if (nodes.get(id) !== node) return;

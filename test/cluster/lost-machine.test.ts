@@ -36,7 +36,8 @@ export const effects = [effect({ name: 'emails', events, on: { TaskCompleted } }
 `;
 
 const SUBSCRIPTION = `
-  store.changes({ name: 'billing', events: ['TaskCompleted'] }).subscribe({ next: (one) => one.ack(), error: onError });
+  store.changes({ name: 'billing', from: 'now', events: ['TaskCompleted'] })
+    .subscribe({ next: (one) => one.ack(), error: onError });
 `;
 
 /** It has no node_modules. */

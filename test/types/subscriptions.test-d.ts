@@ -32,7 +32,7 @@ describe('a subscription', () => {
     expectTypeOf(itemOf(store.changes({ name: 'a' }))).toExtend<ChangeMessage<S, E>>();
     expectTypeOf(itemOf(store.changes({ initial: true, markers: true }))).toExtend<ChangeMessage<S, E>>();
     expectTypeOf(itemOf(createStore({ tables }).changes({ initial: true }))).toExtend<ChangeMessage<S>>();
-    const message = itemOf(store.changes({ after: undefined }));
+    const message = itemOf(store.changes({ after: undefined, from: 'now' }));
     expectTypeOf(message.ack).toEqualTypeOf<() => void>();
     expectTypeOf(message.position).toEqualTypeOf<string>();
     expectTypeOf(message.lineage).toEqualTypeOf<string>();
@@ -40,9 +40,11 @@ describe('a subscription', () => {
 
   it('takes a saved position, or a function that loads one', () => {
     for (const after of ['text', null, undefined, () => null, () => Promise.resolve<string | undefined>('text')])
-      expectTypeOf(itemOf(store.changes({ after }))).toHaveProperty('ack');
+      expectTypeOf(itemOf(store.changes({ after, from: 1 }))).toHaveProperty('ack');
+    // @ts-expect-error -- it does not say where it starts
+    store.changes({ after: undefined });
     // @ts-expect-error -- an offset is not a position
-    store.changes({ after: 7 });
+    store.changes({ after: 7, from: 1 });
   });
 
   it('narrows its messages by `marker`', () => {

@@ -21,3 +21,12 @@ export function followingError(name: string, where: 'already' | 'in another proc
     `the consumer ${show(name)} is following ${where}: end its subscription first`,
   );
 }
+
+/** @param name undefined for a subscription with `after` and no name */
+export function noStartError(name: string | undefined): MemoirError {
+  const what = name === undefined ? 'a subscription with `after` and no `name`' : `the new subscription ${show(name)}`;
+  const message =
+    `${what} must say where it starts: pass \`from: 1\` for the whole log, \`from: 'now'\` to skip the batches so ` +
+    'far, or `initial: true` for a copy of the rows';
+  return new MemoirError('OptionInvalid', message, { path: 'from', ...(name !== undefined && { holder: name }) });
+}

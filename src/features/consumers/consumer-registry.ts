@@ -12,6 +12,8 @@ export interface ConsumerRequest {
   readonly name: string;
   readonly limit: HoldLimit;
   readonly stream: AnyStreamOptions;
+  /** False if the reader has not said where it starts, so that the name must exist. */
+  readonly hasStart: boolean;
   /** True if the reader keeps its own position. */
   readonly hasAfter?: boolean;
 }

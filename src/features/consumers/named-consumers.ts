@@ -1,6 +1,6 @@
 import type { ConsumerPosition, PositionStore, ReadableLog } from '../../log/byte-log.js';
 import type { StoreParts } from '../../core/store-parts.js';
-import { noConsumerError, unsavedChangeError } from './consumer-errors.js';
+import { noConsumerError, noStartError, unsavedChangeError } from './consumer-errors.js';
 import {
   holdLimitOf,
   type ConsumerClaim,
@@ -121,6 +121,7 @@ export class NamedConsumers implements ConsumerRegistry {
 
   claim(request: ConsumerRequest): ConsumerClaim {
     const isNew = !this.#consumers.has(request.name);
+    if (isNew && !request.hasStart) throw noStartError(request.name);
     const consumer = this.#begin(request, isNew ? this.#parts!.streams.firstOffset(request.stream) - 1 : 0);
     return localClaim(consumer, { saveLater: () => this.#saver?.saveLater(), save: () => this.save() });
   }

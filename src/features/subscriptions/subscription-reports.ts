@@ -207,7 +207,8 @@ const finalErrors = new WeakSet<object>();
 
 /** True for `EventsLost` if nothing can move the position of the subscription, so that every retry fails too. */
 export function isBeyondRetry(error: unknown): boolean {
-  return finalErrors.has(error as object);
+  const lacksStart = error instanceof MemoirError && error.code === 'OptionInvalid' && error.path === 'from';
+  return lacksStart || finalErrors.has(error as object);
 }
 
 /**

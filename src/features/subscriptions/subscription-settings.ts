@@ -5,12 +5,13 @@ import { continuesAfterErasure } from '../../log/streams/erasure-filter.js';
 import { STREAM_OPTIONS, type AnyStreamOptions } from '../../log/streams/streams.js';
 import { assert } from '../../platform/assert.js';
 import { checkFlag, checkOptions, MemoirError, show } from '../../platform/errors.js';
+import { noStartError } from '../consumers/consumer-errors.js';
 import { checkConsumerName, holdLimitOf, type HoldLimit } from '../consumers/consumer-registry.js';
 import type { ProjectionParts } from '../../projections/projections-feature.js';
 import { Selection } from './selection.js';
 import type { AnySubscriptionOptions } from './subscription-types.js';
 
-export type AnyChangesOptions = AnyStreamOptions & AnySubscriptionOptions;
+export type AnyChangesOptions = Omit<AnyStreamOptions, 'from'> & AnySubscriptionOptions;
 
 /** The checked options of a subscription. */
 export interface SubscriptionSettings {
@@ -18,6 +19,8 @@ export interface SubscriptionSettings {
   /** Identifies the subscription in warnings, `stats()` and `holders()`. */
   readonly label: string;
   readonly initial: boolean;
+  /** True if `from` or `initial` says where the subscription starts while it has no position. */
+  readonly hasStart: boolean;
   /** True if the subscriber stores its own position, and passes it as `after`. */
   readonly hasAfter: boolean;
   /** True if the position is stored, so that another process can continue from it. */
@@ -65,7 +68,8 @@ export function isDurable(options: { readonly name?: unknown }): boolean {
 export function subscriptionSettings(parts: ProjectionParts, options: AnyChangesOptions): SubscriptionSettings {
   checkOptions('a subscription', options, OPTIONS);
   const { name, initial: _, anyOrder, after, maxUnacked = 1000, ackWaitMs = 30_000, holdLimit, ...rest } = options;
-  const { from, ...stream } = copyGraph(rest);
+  const { from: given, ...stream } = copyGraph(rest);
+  const from = given === 'now' ? undefined : given;
   parts.streams.firstOffset(stream);
   if (from instanceof Date) timeOfBound(from);
   else if (from !== undefined) offsetOf(parts.log, (from as Partial<Position> | null)?.offset ?? from);
@@ -77,6 +81,8 @@ export function subscriptionSettings(parts: ProjectionParts, options: AnyChanges
   const hasAfter = 'after' in options;
   if (hasAfter && name !== undefined && typeof after !== 'function')
     throw invalid('with `name`, `after` must be a function, since another process may move the position');
+  const hasStart = initial || given !== undefined;
+  if (hasAfter && name === undefined && !hasStart) throw noStartError(undefined);
   const label = name ?? stream.label ?? 'changes()';
   const selection = new Selection(parts, stream, label);
   const needsBatches = !initial || selection.eventTypes.length > 0;
@@ -90,6 +96,7 @@ export function subscriptionSettings(parts: ProjectionParts, options: AnyChanges
     continuesAfterErasure: continues,
     needsOrder: !checkFlag('anyOrder', anyOrder) && initial,
     initial,
+    hasStart,
     hasAfter,
     isDurable: isDurable(options),
     after,

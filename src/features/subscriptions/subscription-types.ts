@@ -2,17 +2,26 @@ import type { Events, NoEvents } from '../../codecs/definitions/event-types.js';
 import type { Tables } from '../../codecs/definitions/table-types.js';
 import type { StreamOptions } from '../../core/stream-options.js';
 import type { AnyBatch, Batch } from '../../log/batch.js';
+import type { Position } from '../../log/position.js';
 
 /** The `position` of a message. Null and undefined mean that none is saved yet. */
 export type SavedPosition = string | null | undefined;
 
-interface SubscriptionFields {
+type SubscriptionStart<Time> = number | Time | Position | 'now';
+
+interface SubscriptionFields<Time = Date> {
+  /**
+   * Where the subscription starts while it has no position: at an offset, such as 1 for the whole log, at a Date, or
+   * with `'now'` after the newest batch. Without `from` or `initial`, a subscription fails with `OptionInvalid` if the
+   * log does not know its `name`, or if it has `after` and no `name`.
+   */
+  readonly from?: SubscriptionStart<Time>;
   /**
    * The log stores the position under this name, so that the subscription continues after a restart. One subscriber at
    * a time owns the name, even across processes. Needs a store from `openStore` that can write. If the owner
    * may have lost the name while messages wait for their `ack`, it fails with `Conflict` and the reason `LeaseLost`.
    * That makes `concatMap` drop them, and `retry` waits until the name is free again. `handleMessages` does both.
-   * `from` applies only the first time. A shared log can have 1,000 names of 200 characters.
+   * A new name needs `from` or `initial`. A shared log can have 1,000 names of 200 characters.
    *
    * After another process takes over a subscription, the former owner may still finish a message, and overwrite newer
    * rows in the target. memoir detects this from the late `ack`. It then sends all current rows to the new owner again,
@@ -111,8 +120,8 @@ export type SubscriptionOptions<
   N extends keyof S & string,
   M extends string = never,
   Time = never,
-> = Omit<StreamOptions<S, N, M, Time>, 'erasures'> &
-  SubscriptionFields & {
+> = Omit<StreamOptions<S, N, M, Time>, 'from' | 'erasures'> &
+  SubscriptionFields<Time> & {
     /**
      * Disables the warning that a subscription without `initial` is not told which rows an erasure removes.
      *
@@ -122,7 +131,11 @@ export type SubscriptionOptions<
      * while one of its projections needs a rebuild.
      */
     readonly erasures?: 'handled';
-  } & ({ readonly name: string } | { readonly initial: boolean } | { readonly after: SubscriptionFields['after'] });
+  } & (
+    | { readonly name: string }
+    | { readonly initial: boolean }
+    | { readonly after: SubscriptionFields['after']; readonly from: SubscriptionStart<Time> }
+  );
 
 interface MessageFields {
   /** The id of the log. */

@@ -35,7 +35,7 @@ export function subscription(host: SubscriptionHost, given: AnyChangesOptions): 
   const { [RELAY]: handover, [REGISTRY]: registry, [IS_PAUSED]: isPaused, ...options } = given as InternalOptions;
   // An external registry outlives the store and keeps the position, so it needs no handover.
   const relay = registry === undefined ? handover : undefined;
-  if (relay?.reader !== undefined) delete options.from;
+  if (relay?.reader !== undefined) options.from = 'now';
   const { parts, durable } = host;
   // Inside `defer`, `retry` calls `changes` again after the store has closed. Completing ends that loop.
   if (durable?.isClosed === true && durable.attempts.has(options.name!))

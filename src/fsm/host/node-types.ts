@@ -62,8 +62,8 @@ export interface Release<
    * leader delivers, and the position is replicated. All nodes need `log`. Default: none, so names are local to a node.
    *
    * A new leader can repeat the last messages. An added name waits for the activation, and continues where a local
-   * subscription of that name stopped. If there was none, it starts at `from`, or else at the activation. A removed
-   * name becomes local: delete it on each node.
+   * subscription of that name stopped. If there was none, it needs `from` or `initial`, or fails on the leader.
+   * `from: 'now'` means the activation. A removed name becomes local: delete it on each node.
    */
   readonly subscriptions?: readonly string[];
   /**

@@ -31,7 +31,7 @@ import {
  * const tables = { notes: table(t.strict({ id: t.string }), { primaryKey: 'id' }) };
  * const log = fileLog({ dir: mkdtempSync(join(tmpdir(), 'notes-')) });
  * await using store = await openStore({ tables, log, environment: 'production' });
- * store.changes({ name: 'search' }).subscribe().unsubscribe();
+ * store.changes({ name: 'search', from: 1 }).subscribe().unsubscribe();
  * await store.transact((tx) => tx.notes.insert({ id: 'n1' }));
  * for (const { name, lag } of await listConsumers(store)) console.log(name, lag); // search 1
  * ```
@@ -69,7 +69,7 @@ export async function listConsumers(store: NamedConsumerMethods): Promise<readon
  * const tables = { notes: table(t.strict({ id: t.string }), { primaryKey: 'id' }) };
  * const log = fileLog({ dir: mkdtempSync(join(tmpdir(), 'notes-')) });
  * await using store = await openStore({ tables, log, environment: 'production' });
- * store.changes({ name: 'search' }).subscribe().unsubscribe();
+ * store.changes({ name: 'search', from: 1 }).subscribe().unsubscribe();
  * await store.transact((tx) => tx.notes.insert({ id: 'n1' }));
  * const { skipped } = await changeConsumer(store, { name: 'search', action: 'seek', after: 1 });
  * console.log(skipped); // { from: 1, to: 1 }

@@ -35,8 +35,10 @@ function readAfterWrite(world: World, key: string): void {
 
 function subscribeWithoutEnvironment(world: World): void {
   for (const store of world.stores) {
-    const { code } = attempt(() => store.changes({ after: null }));
+    const { code } = attempt(() => store.changes({ after: null, from: 'now' }));
     expectMatch('the refusal of a subscription', code, world.is(ON_A_LOG) ? 'DefinitionInvalid' : undefined);
+    const withoutStart = attempt(() => store.changes({ after: null } as never));
+    expectMatch('the refusal of a subscription without a start', withoutStart.code, 'OptionInvalid');
   }
 }
 

@@ -34,7 +34,7 @@ export class DisputedProgram {
   }
 
   subscribe(node: TestNode): TestNode {
-    const messages = node.store.changes({ name: 'broker', events: ['Named'] as never });
+    const messages = node.store.changes({ name: 'broker', from: 'now', events: ['Named'] as never });
     messages.pipe(retry({ delay: 10 })).subscribe((message) => {
       this.published.push(...message.events.map(({ data }) => (data as { name: string }).name));
       message.ack();

@@ -10,8 +10,11 @@ export interface Subscribable {
   changes(options: never): unknown;
 }
 
-export const messagesOf = (store: Subscribable, options: object) =>
-  store.changes(options as never) as Observable<AnyMessage>;
+/** A new subscription starts at the head, unless the options have `from` or `initial`. */
+export function messagesOf(store: Subscribable, options: object): Observable<AnyMessage> {
+  const needsStart = ('name' in options || 'after' in options) && Reflect.get(options, 'initial') !== true;
+  return store.changes((needsStart ? { from: 'now', ...options } : options) as never) as Observable<AnyMessage>;
+}
 
 /** `reset a,b`, `loaded a,b`, `rows <keys>`, or the offset with `<kind> <key>` of each change and the event types. */
 export function describeMessage({ marker, tables, load, offset, changes, events }: AnyMessage): string {

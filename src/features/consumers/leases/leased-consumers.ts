@@ -9,14 +9,13 @@ import type { BlockLog } from '../../../storage/blocks/block-log.js';
 import { positionOf, type ConsumerRecord, type ConsumerRecords } from '../../../storage/blocks/block-positions.js';
 import type { IdleCall } from '../../../storage/blocks/block-store.js';
 import type { ConsumerPosition, ConsumerStatus } from '../../../log/byte-log.js';
-import type { AnyStreamOptions } from '../../../log/streams/streams.js';
 import { Cancellation } from '../../../platform/async/abort.js';
 import { MemoirError } from '../../../platform/errors.js';
 import { platform } from '../../../platform/platform.js';
 import { SerialQueue } from '../../../platform/async/serial-queue.js';
 import type { Holder, StoredFollowers } from '../../../engine/history/pins.js';
 import type { StoreParts } from '../../../core/store-parts.js';
-import { followingError, noConsumerError } from '../consumer-errors.js';
+import { followingError, noConsumerError, noStartError } from '../consumer-errors.js';
 import type { ConsumerClaim, ConsumerRegistry, ConsumerRequest, PositionEdit } from '../consumer-registry.js';
 import { ConsumerLease, type Creation } from './consumer-lease.js';
 import { CurrentHistory, type Progress } from './current-history.js';
@@ -144,7 +143,7 @@ export class LeasedConsumers implements ConsumerRegistry, StoredFollowers {
   claim(request: ConsumerRequest): ConsumerClaim {
     checkNameLength(request.name);
     this.#refuseIfFollowing(request.name);
-    const start = this.#beforeFailover(request) ?? this.#creationOf(request.stream);
+    const start = this.#beforeFailover(request) ?? this.#creationOf(request);
     const lease = new ConsumerLease(request, start, this.#parts.takeoverMs);
     this.#leases.add(lease);
     void this.#save();
@@ -261,8 +260,9 @@ export class LeasedConsumers implements ConsumerRegistry, StoredFollowers {
     return record.offset + 1 < this.#parts.log.floor ? 'released' : (record.status ?? 'held');
   }
 
-  /** The start of a new consumer. An invalid `from` is returned as an error, since existing consumers ignore it. */
-  #creationOf(stream: AnyStreamOptions): Creation {
+  /** The start of a new consumer. A bad or missing `from` is returned as an error, since others ignore it. */
+  #creationOf({ name, stream, hasStart }: ConsumerRequest): Creation {
+    if (!hasStart) return noStartError(name);
     try {
       return this.#history.at(this.#parts.parts.streams.firstOffset(stream) - 1);
     } catch (error) {

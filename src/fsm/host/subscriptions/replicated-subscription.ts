@@ -9,6 +9,7 @@
 
 import { Cancellation, MemoirError, show } from '../../../core/facade.js';
 import {
+  noStartError,
   readCheckpoint,
   type ConsumerClaim,
   type ConsumerRequest,
@@ -216,8 +217,11 @@ export class ReplicatedSubscription {
     return undefined;
   }
 
-  #beginTerm({ stream, hasAfter = false }: ConsumerRequest, ownership: Ownership, stored: PositionRow): ConsumerTerm {
+  #beginTerm(request: ConsumerRequest, ownership: Ownership, stored: PositionRow): ConsumerTerm {
+    const { stream, hasStart, hasAfter = false } = request;
     const row = { ...stored, ...ownership.progress };
+    // Only the owner can tell: a node that is catching up may not have the saved position yet.
+    if (row.isNew && !hasStart) throw noStartError(this.#name);
     const start = positionOf(this.#host.machines.current.fsm, row.isNew ? { ...row, ...startAt(stream.from) } : row);
     const term: Term = { ending: new Cancellation() };
     this.#term = term;

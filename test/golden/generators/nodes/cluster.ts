@@ -29,7 +29,7 @@ async function write(dir: string): Promise<void> {
   const openAndAdd = async (release: typeof local, id: string, rejectEntries = '') => {
     const node = await openNode({ ...release, ...options, rejectEntries });
     await node.waitForRelease();
-    node.store.changes({ name: 'broker' }).subscribe(({ ack }) => ack());
+    node.store.changes({ name: 'broker', from: 'now' }).subscribe(({ ack }) => ack());
     if (release === shared) node.store.changes({ name: 'search', initial: true }).subscribe(({ ack }) => ack());
     await node.run('add', id);
     await sleep(2500);

@@ -102,7 +102,9 @@ describe('a machine with a folder', () => {
     await firstValueFrom(mails.pipe(tap((message) => message.ack!())));
     await first.close();
     const { fsm, close } = await open(options);
-    expect(await firstValueFrom(fsm.store.changes({ name: 'mail' } as never))).toMatchObject({ offset: 2 });
+    expect(await firstValueFrom(fsm.store.changes({ name: 'mail', from: 'now' } as never))).toMatchObject({
+      offset: 2,
+    });
     await close();
   });
 

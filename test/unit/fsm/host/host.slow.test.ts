@@ -149,7 +149,7 @@ describe('a closed node leaves nothing running', () => {
     await add(nodes[0], 'a');
     const received = new Set<string>();
     const subscribe = ({ store }: TestNode, name: string) =>
-      store.changes({ name }).forEach((message) => {
+      store.changes({ name, from: 'now' }).forEach((message) => {
         received.add(name);
         message.ack();
       });

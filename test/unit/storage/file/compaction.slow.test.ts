@@ -36,7 +36,7 @@ it('keeps the newest batches, and those that snapshots and consumers need', asyn
   expect(await compactWhenFull(folder, 0, true)).toEqual({ floor: 5, head: 8 });
   await using program = await folder.open({ environment: 'test' });
   expect(program.store.now().people.size).toBe(8);
-  const next = async () => firstValueFrom(program.store.changes({ name: 'mail' }));
+  const next = async () => firstValueFrom(program.store.changes({ name: 'mail', from: 'now' }));
   await expect(next()).rejects.toMatchObject({ code: 'OffsetCompacted' });
 });
 

@@ -97,7 +97,7 @@ describe('a new program', () => {
 describe('a handover', () => {
   it.each(['another disk', 'the same disk during an outage'])('lets a subscription continue on %s', async (disk) => {
     const old = await running();
-    old.store.changes({ name: 'search' }).subscribe().unsubscribe();
+    old.store.changes({ name: 'search', from: 'now' }).subscribe().unsubscribe();
     await old.add(2);
     const offset = old.store.consumers()[0]!.offset;
     await old.store.close();
@@ -105,7 +105,7 @@ describe('a handover', () => {
       disk === 'another disk' ? new Program(old.bucket) : new Program(old.bucket, old.machine).setOutage(true);
     const { store } = await next.open();
     expect(store.consumers()).toMatchObject([{ name: 'search', offset, lineage: store.lineage }]);
-    expect(await firstValueFrom(store.changes({ name: 'search' }))).toMatchObject({ offset: offset + 1 });
+    expect(await firstValueFrom(store.changes({ name: 'search', from: 'now' }))).toMatchObject({ offset: offset + 1 });
     expect(store.lineage === old.store.lineage).toBe(disk === 'another disk');
   });
 
@@ -193,7 +193,7 @@ describe('a successor', () => {
     const first = old.store.head;
     await old.store.saveSnapshot();
     await old.log.flush();
-    const subscription = old.store.changes({ name: 'slow', events: ['Added'] }).subscribe();
+    const subscription = old.store.changes({ name: 'slow', from: 'now', events: ['Added'] }).subscribe();
     await expect.poll(() => old.machine.disk.paths).toContain('data/consumers');
     subscription.unsubscribe();
     for (const id of [2, 3, 4]) {

@@ -87,7 +87,9 @@ describe.each(['pipeline', 'fold'] as const)('a background %s', (kind) => {
     const streams: Observable<Item>[] = [
       report.changes({ markers: true }),
       from(inner.follow({ markers: true, tables: ['copies'] })),
-      report.changes({ markers: true, tables: ['totals'], after: undefined }).pipe(tap((message) => message.ack())),
+      report
+        .changes({ markers: true, tables: ['totals'], after: undefined, from: 'now' })
+        .pipe(tap((message) => message.ack())),
       consumed,
     ];
     const markers = streams.map((all) => firstValueFrom(all.pipe(filter(({ marker }) => marker === 'caughtUp'))));

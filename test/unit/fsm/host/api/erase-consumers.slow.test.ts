@@ -51,7 +51,8 @@ function read({ store }: TestNode, options: object, { acks = true } = {}) {
     fails: (code: string) => expect.poll(() => reader.error?.code, PATIENT).toBe(code),
     stop: () => subscription.unsubscribe(),
   };
-  const subscription = (store.changes(options) as unknown as Observable<AnyMessage>).subscribe({
+  const start = 'after' in options && { from: 'now' as never };
+  const subscription = (store.changes({ ...start, ...options }) as unknown as Observable<AnyMessage>).subscribe({
     next(item) {
       // Copy the item, since a reset that is acknowledged without being read causes a warning.
       items.push({ ...item });

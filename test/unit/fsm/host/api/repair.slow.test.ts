@@ -104,7 +104,7 @@ describe('a repair', () => {
         for (const { key, after } of message.changes) copy.set(key, after?.name);
         message.ack();
       });
-      const named = store.changes({ name: 'broker', events: ['Named'] as never }).subscribe((message) => {
+      const named = store.changes({ name: 'broker', from: 'now', events: ['Named'] as never }).subscribe((message) => {
         published.push(...message.events.map(({ data }) => data));
         message.ack();
       });
@@ -129,7 +129,7 @@ describe('a repair', () => {
       /** Resolves with the error that ends the subscription. */
       const subscribe = (node: TestNode, start: object) =>
         new Promise<Error>((error) => {
-          const given = { ...options, ...start, events: ['Named'], after: () => saved };
+          const given = { from: 'now', ...options, ...start, events: ['Named'], after: () => saved };
           node.store.changes(given as { name: string }).subscribe({
             next(message) {
               if (message.events.length > 0) offsets.push(message.offset);

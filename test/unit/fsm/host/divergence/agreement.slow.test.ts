@@ -48,7 +48,7 @@ describe('a follower that differs from the majority', () => {
     const served = async () => (await handler(new Request('http://localhost/tables/jobs/history?key=a'))).status;
     expect(await served()).toBe(200);
     const seen: unknown[] = [];
-    n3.store.changes({ name: 'local', events: ['Named'] as never }).subscribe((message) => {
+    n3.store.changes({ name: 'local', from: 'now', events: ['Named'] as never }).subscribe((message) => {
       seen.push(...message.events.map(({ data }) => data));
       message.ack();
     });

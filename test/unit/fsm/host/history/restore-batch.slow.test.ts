@@ -18,7 +18,7 @@ const sizeAt = (node: TestNode, offset: number) => readAt(node.store, offset, (d
 function broker(nodes: readonly TestNode[]) {
   const keys: unknown[] = [];
   for (const { store } of nodes) {
-    const messages = store.changes({ name: 'broker', tables: ['jobs'] }).pipe(retry({ delay: 20 }));
+    const messages = store.changes({ name: 'broker', from: 'now', tables: ['jobs'] }).pipe(retry({ delay: 20 }));
     const subscription = messages.subscribe(({ changes, ack }) => {
       keys.push(...changes.map(({ key }) => key));
       ack();
@@ -33,7 +33,7 @@ describe('a restore with keepHistory', () => {
     const { open, openThree, root, errors } = testCluster({ hasFolders: true });
     const [n1, n2, n3] = await openThree(withBroker);
     const first = await n1.run('add', job('a'));
-    const early = n1.store.changes({ name: 'broker', tables: ['jobs'] }).subscribe(({ ack }) => ack());
+    const early = n1.store.changes({ name: 'broker', from: 'now', tables: ['jobs'] }).subscribe(({ ack }) => ack());
     await expect.poll(() => n3.store.consumers()[0]?.offset, PATIENT).toBeGreaterThanOrEqual(first.offset);
     early.unsubscribe();
     await n3.run('add', job('pending'));
@@ -41,7 +41,7 @@ describe('a restore with keepHistory', () => {
     const dir = join(root, 'backup');
     await fileLog({ dir: join(root, 'n3') }).updateBackup(dir);
     const keys = broker([n1, n2]);
-    const local = () => n2.store.changes({ name: 'local', tables: ['jobs'] });
+    const local = () => n2.store.changes({ name: 'local', from: 'now', tables: ['jobs'] });
     const failures: unknown[] = [];
     local().subscribe({ next: ({ ack }) => ack(), error: (error) => failures.push(error) });
     n2.store.changes().subscribe({ error: (error) => failures.push(error) });
@@ -121,7 +121,7 @@ describe('a single store', () => {
   async function writeStore(dir: string, pending: readonly string[]): Promise<void> {
     const failing = definitions(() => expect.unreachable());
     await using store = await openStore({ ...failing, log: fileLog({ dir }), onError: () => undefined });
-    const subscription = store.changes({ name: 'broker', tables: ['jobs'] }).subscribe(({ ack }) => ack());
+    const subscription = store.changes({ name: 'broker', from: 'now', tables: ['jobs'] }).subscribe(({ ack }) => ack());
     // Ids and `meta` that look like those of entries.
     for (let i = 10; i < 20; i++)
       await store.transact((tx) => tx.jobs.put({ id: 'a', name: `${i}` }), { id: `${i}`, meta: { index: 7 } });
@@ -174,7 +174,7 @@ describe('a single store', () => {
     const node = await open('n1', { ...withBroker, ...definitions(() => undefined) });
     await node.restore(moment, { keepHistory: true });
     for (let i = 0; i < 10; i++) await node.run('count', null);
-    const messages = node.store.changes({ name: 'broker', tables: ['jobs'] });
+    const messages = node.store.changes({ name: 'broker', from: 'now', tables: ['jobs'] });
     await expect(firstValueFrom(messages)).rejects.toMatchObject({ code: 'LineageChanged' });
   });
 

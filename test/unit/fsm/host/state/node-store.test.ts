@@ -214,7 +214,7 @@ describe('the store of a node', () => {
   it('continues a subscriber that keeps its position, without asking for it again', async () => {
     const node = fakeNode();
     const after = vi.fn(() => undefined);
-    const seen = record(node.store.changes({ after, tables: ['notes'] }), acked);
+    const seen = record(node.store.changes({ after, from: 'now', tables: ['notes'] }), acked);
     await becomes(seen, ['progress 0']);
     node.run('task', 'a', 'b', 'c');
     await node.activate();

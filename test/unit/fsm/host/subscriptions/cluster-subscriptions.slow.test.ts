@@ -24,7 +24,7 @@ class Target {
   isDown = false;
 
   subscribe(node: TestNode, options: object = {}) {
-    const messages = node.store.changes({ name: 'broker', tables: ['jobs'], ...options });
+    const messages = node.store.changes({ name: 'broker', from: 'now', tables: ['jobs'], ...options });
     return messages.pipe(retry({ delay: 10 })).subscribe(({ changes, marker, ack }) => {
       if (this.isDown) return void this.held.push(ack);
       this.got.push(...(marker === undefined ? changes.map(({ key }) => `${node.consensus.id}:${key}`) : [marker]));
