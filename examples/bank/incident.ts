@@ -48,8 +48,10 @@ export async function runIncident(say: (line: string) => void): Promise<void> {
     say(`${change.key} gets ${cents} back`);
   }
 
-  // 4. One transaction corrects the rows of the fees, and emits the refunds.
-  const { offset } = await bank.merge(fork, { events: true, meta: { reason: 'wrong fees' } });
+  // 4. One transaction corrects the rows of the fees, and emits the refunds. They make up for the events with wrong
+  // fees, which the projection of the accounts has folded.
+  const meta = { reason: 'wrong fees' };
+  const { offset } = await bank.merge(fork, { events: true, ignoreWarnings: ['projection'], meta });
   say(`corrected in batch ${offset}: ${summary(bank.now())}`);
 }
 

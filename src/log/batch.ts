@@ -74,6 +74,8 @@ export interface Batch<S extends Tables, E extends Events = NoEvents> {
   readonly events: readonly DomainEvent<E>[];
   /** The sequences that `nextId` advanced, with their new last values; absent if there are none. */
   readonly sequences?: Readonly<Record<string, number>>;
+  /** True if a stream's filter has reduced the batch, so that a replica refuses it; otherwise absent. */
+  readonly isFiltered?: true;
   /**
    * Only in the streams of a cluster, for a batch from before an erasure: the lineage that it had then. Make the ids of
    * messages from it, as `memoir/formats` does, so that they stay the same.
@@ -120,6 +122,7 @@ export function createBatch(parts: BatchParts): { -readonly [N in keyof AnyBatch
   // No spread: V8 makes a new hidden class each time a field is added to a copy of an object (Node 20).
   if (hasGeneratedId === true) batch.hasGeneratedId = true;
   if (sequences !== undefined) batch.sequences = sequences;
+  if (parts.isFiltered === true) batch.isFiltered = true;
   return batch;
 }
 

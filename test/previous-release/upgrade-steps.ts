@@ -26,4 +26,10 @@ export interface Edit {
 
 export const EDITS: readonly Edit[] = [
   { step: 'Remove these options', from: /\bedition: 2027(\.1)?( as const)?,? */g, to: '' },
+  {
+    step: "`ignoreWarnings: ['projection']`",
+    path: 'examples/bank/incident.ts',
+    from: 'merge(fork, { events: true,',
+    to: "merge(fork, { events: true, ignoreWarnings: ['projection'],",
+  },
 ];

@@ -17,13 +17,12 @@ import type { ForkChanges, ForkLink } from './fork-link.js';
 interface Reading {
   /** The offset at which the fork began. */
   readonly origin: number;
-  /** Whether to read the fork's events. If undefined, they are read if the fork still has all of them. */
-  readonly withEvents: boolean | undefined;
+  readonly withEvents: boolean;
   readonly signal: Abort | undefined;
 }
 
 const EVENTS_GONE =
-  'the events of the fork cannot be merged, because it has dropped some of its batches: merge without `events`, or ' +
+  'the events of the fork cannot be merged, because it has dropped some of its batches: pass `events: false`, or ' +
   'repeat the work in a new fork with a higher `keep`';
 
 const baseGone = (base: number): string =>
@@ -35,10 +34,9 @@ export async function readFork(link: ForkLink, { origin, withEvents, signal }: R
   const { retained, engine, metadata } = link.parts;
   const { head } = retained;
   const read = new SlicedRead(link.parts, signal);
-  const events =
-    (withEvents ?? retained.memory.floor <= link.headAtBase + 1)
-      ? await read.run((pacer) => newEventsOf(link, head, pacer)).catch(explainCompacted(EVENTS_GONE))
-      : [];
+  const events = withEvents
+    ? await read.run((pacer) => newEventsOf(link, head, pacer)).catch(explainCompacted(EVENTS_GONE))
+    : [];
   let changes: readonly AnyChange[];
   if (link.base === origin && retained.memory.floor <= origin + 1) {
     // Compare from `headAtBase`: the upgrades that ran when the fork was created are not its changes.

@@ -24,7 +24,7 @@ export function renumberTimers(tx: OpenTransaction, changes: readonly TheirChang
 /** The error for merging the timers of a fork that has fired one. Its event would be lost, or emitted twice. */
 export function firedTimersError(): MemoirError {
   const message =
-    'the timers of a fork that has fired one cannot be merged: merge without `timers`, or set them in a new fork, ' +
+    'the timers of a fork that has fired one cannot be merged: pass `timers: false`, or set them in a new fork, ' +
     'and call `advanceTo` only in a fork of that';
   return new MemoirError('OptionInvalid', message, { path: 'timers' });
 }

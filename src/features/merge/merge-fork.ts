@@ -59,7 +59,8 @@ async function runMerge(call: MergeCall, writer: StoreWriter): Promise<unknown> 
   const { link, origin, attempts, events, timers, catchUp = false, dryRun = false, signal } = call;
   const { parent } = link;
   if (catchUp) checkCatchUp(link);
-  const theirs = mergeable(link, await readFork(link, { origin, withEvents: events, signal }));
+  const withEvents = events !== false && link.parts.settings.events.size > 0;
+  const theirs = mergeable(link, await readFork(link, { origin, withEvents, signal }));
   if (timers === true && link.hasFiredTimers) throw firedTimersError();
   const run = (all: ForkChanges, through: Pick<StoreWriter, 'transact'>): unknown => {
     const merge = mergeOf(call, all);
@@ -84,6 +85,7 @@ function mergeOf(call: MergeCall, theirs: ForkChanges): Merge {
   const rows = changes.filter(({ table }) => roleOf(link.parts, table).owner !== 'timers');
   const timers = changes.filter(({ table }) => roleOf(link.parts, table).owner === 'timers');
   const differs = rows.length + events.length > 0 || timers.some(changesTimer);
+  const has = { events: theirs.events.length > 0, timers: link.hasFiredTimers || timers.some(changesTimer) };
   return {
     refusal: 'the fork cannot be merged',
     resolve,
@@ -92,8 +94,10 @@ function mergeOf(call: MergeCall, theirs: ForkChanges): Merge {
       checkMergeable(link, attempts);
       if (dryRun) attempts.checkId(id);
       const warnings = warningsOf(link.parent, theirs, origin).filter(call.refuses);
-      if (dryRun) tx.violations.push(...byKind(warnings).map(warningsError));
+      const refusal = undecidedError(call, has);
+      if (dryRun) tx.violations.push(...byKind(warnings).map(warningsError), ...(refusal ? [refusal] : []));
       else if (warnings.length > 0) throw warningsError(warnings);
+      else if (refusal !== undefined) throw refusal;
       if (base > origin && differs) recordReplay(tx, base);
       return call.timers === true ? [...rows, ...renumberTimers(tx, timers)] : rows;
     },
@@ -101,18 +105,23 @@ function mergeOf(call: MergeCall, theirs: ForkChanges): Merge {
       const tx = PublicTransaction.openOf(facade);
       for (const [name, last] of sequences) if (!isReserved(name)) raiseSequence(tx, name, last);
       for (const { type, data, stream } of events) eventsOf(tx).emitted.emit(type, data, { stream }, 'normalize');
-      if (theirs.events.length > 0) warnIfLeftOut(call, 'events');
-      if (!link.hasFiredTimers && timers.some(changesTimer)) warnIfLeftOut(call, 'timers');
       if (!dryRun) attempts.add(id, tx.offset);
     },
     options: { id, evenEmpty: true, meta: isPlainObject(meta) ? { ...meta, merges: link.parts.log.lineage } : meta },
   };
 }
 
-function warnIfLeftOut(call: MergeCall, path: 'events' | 'timers'): void {
-  if (call[path] !== undefined) return;
-  const message = `the merge leaves out the ${path} of its fork: pass \`${path}: true\`, or \`false\` if that is meant`;
-  call.link.parent.settings.warn('MergeIncomplete', { path }, () => message);
+/** Refuses a merge whose caller has not said whether to take the events or the timers that the fork has. */
+function undecidedError(call: MergeCall, has: Record<'events' | 'timers', boolean>): MemoirError | undefined {
+  const paths = (['events', 'timers'] as const).filter((path) => has[path] && call[path] === undefined);
+  if (paths.length === 0) return undefined;
+  const choices = paths.map((path) =>
+    path === 'timers' && call.link.hasFiredTimers
+      ? '`timers: false`, since a fork that has fired one cannot merge them'
+      : `\`${path}: true\` to merge them, or \`${path}: false\` to leave them out`,
+  );
+  const message = `the fork has ${paths.join(' and ')}. Pass ${choices.join('; and ')}`;
+  return new MemoirError('OptionInvalid', message, { path: paths[0]! });
 }
 
 function checkCatchUp({ replayLater, lookAhead }: ForkLink<Parts>): void {

@@ -72,6 +72,9 @@ export interface MergePreview<S extends Tables, E extends Events = NoEvents> {
  *   happened.
  * - `skipped`: an accepted command could not run again. Remedy: check that it needs no correction.
  * - `event`: a command emits more events of a type than it did. Remedy: accept it, and pass `events: true`.
+ * - `projection`: a batch now lacks or changes an event that a projection of the parent folds. The log's events stay,
+ *   and so do that projection's rows. Remedy: emit correcting events in the fork, and accept it.
+ * - `overwrite`: a command writes a corrected field back. Remedy: `exclude` it; see `ReplayOverwrite`.
  * - `nondeterministic`: a command that differs reads the clock or draws random values. Remedy: use `at`, `idFor` and
  *   `tx.random`.
  * - `id`: the parent and the fork allocated the same number from `nextId`. Remedy: replay on a new fork, with `idGap`.
@@ -92,6 +95,8 @@ export interface ReplayWarning {
   readonly kind:
     | 'outcome'
     | 'event'
+    | 'projection'
+    | 'overwrite'
     | 'id'
     | 'idCount'
     | 'key'
@@ -120,10 +125,10 @@ export interface MergeOptions<S extends Tables, E extends Events = NoEvents> ext
   readonly resolve?: ResolveConflict<S, E>;
   /**
    * Emits the fork's events in the parent, except those of timers, and those of a replay that the parent has emitted
-   * already. Default: false, with a warning if there are any. The fork must still have their batches.
+   * already. Required if the fork has such events. Unless it is false, the fork must still have all its batches.
    */
   readonly events?: boolean;
-  /** Merges the timers that the fork has set or cancelled. It must not have fired any. Default: as for `events`. */
+  /** Merges the timers that the fork has set or cancelled. Required if it has any, and false if it has fired one. */
   readonly timers?: boolean;
   /**
    * After a replay: also replays and corrects the commands that the parent has run since, up to the merge's commit.
@@ -159,7 +164,8 @@ export interface MergeMethod<S extends Tables, E extends Events> {
    * @param options see {@link MergeOptions}
    * @returns the new batch, whose `meta.merges` is the lineage of the fork
    * @throws (rejects) `Conflict` with the open `conflicts`, with the `warnings` of a replay, or if the fork is already
-   *   merged; `SchemaIncompatible` if its changes have other definitions; and the errors of `transact`
+   *   merged; `OptionInvalid` if it has events or timers, and the option of that name is missing; `SchemaIncompatible`
+   *   if its changes have other definitions; and the errors of `transact`
    */
   merge(
     fork: { readonly origin: Position },

@@ -95,6 +95,8 @@ class SelectionReader {
   readonly #eventSkippers: Skippers['events'];
   readonly #mayChangeKeys: boolean;
   readonly #needsMeta: boolean;
+  /** Counts the changes and events of the current batch that were skipped. */
+  #skipped = 0;
 
   constructor(whole: BatchDecoder, skippers: Skippers, selection: BatchSelection) {
     const { tables, events = [] } = whole.readers;
@@ -129,6 +131,7 @@ class SelectionReader {
     if (readBranch(from, 3) !== 0) skipString(from);
     skipString(from);
     if (!skipProgramSequences(from)) return undefined;
+    this.#skipped = 0;
     const changes = this.#readChanges(from, offset);
     let head = changes.length === 0 ? undefined : this.#readHead(from, restAt, offset, at);
     const { eventDecoder, readers } = this.#whole;
@@ -138,7 +141,7 @@ class SelectionReader {
         const branch = readBranch(from, this.#eventSkippers.length);
         if (readers.events![branch]!.type === undefined) return undefined;
         const skip = this.#eventSkippers[branch];
-        if (skip !== undefined) skip(from);
+        if (skip !== undefined) this.#skip(from, skip);
         else {
           head ??= this.#readHead(from, restAt, offset, at);
           events = appended(events, eventDecoder!.readEvent(from, head, branch));
@@ -147,7 +150,14 @@ class SelectionReader {
     }
     if (from.at !== from.end) return undefined;
     if (head === undefined) return { offset, at, id: undefined, meta: NO_META, changes, events: [] };
-    return withContent(head, changes, eventDecoder === undefined ? NO_EVENTS : (events ?? []));
+    const batch = withContent(head, changes, eventDecoder === undefined ? NO_EVENTS : (events ?? []));
+    // Streams need the mark, and they always read `meta`.
+    return this.#skipped > 0 && this.#needsMeta ? Object.assign(batch, { isFiltered: true as const }) : batch;
+  }
+
+  #skip(from: ByteReader, skip: Skipper): void {
+    this.#skipped++;
+    skip(from);
   }
 
   /** Decodes the part of the head that was skipped at `restAt`, and leaves the reader where it is. */
@@ -167,7 +177,7 @@ class SelectionReader {
       for (let i = 0; i < count; i++) {
         const branch = readBranch(from, this.#tables.length);
         const plan = this.#tables[branch]!;
-        if (plan.skip !== undefined) plan.skip(from);
+        if (plan.skip !== undefined) this.#skip(from, plan.skip);
         else if (!readWithoutBefore(from, plan, decoded)) this.#whole.readChange(from, decoded, offset, branch);
       }
     }

@@ -1,6 +1,6 @@
 import { protect } from '../../codecs/values/protect.js';
 import { NO_EVENTS } from '../format/batch-coder.js';
-import type { AnyBatch, AnyChange, ChangeKind } from '../batch.js';
+import { createBatch, type AnyBatch, type AnyChange, type ChangeKind } from '../batch.js';
 import { erasedTables } from '../erasure/erasure-batch.js';
 import { batchForCaller } from '../batches/defensive-copies.js';
 import { MemoirError, show } from '../../platform/errors.js';
@@ -81,7 +81,7 @@ function selection(filter: AnyFilter, known: KnownNames, development: boolean): 
     const selectedEvents = events === undefined ? NO_EVENTS : batch.events.filter(({ type }) => events.includes(type));
     if (changes.length === 0 && selectedEvents.length === 0 && !erasesSelected(batch)) return undefined;
     const isWhole = changes.length === batch.changes.length && selectedEvents.length === batch.events.length;
-    return isWhole ? batch : { ...batch, changes, events: selectedEvents };
+    return isWhole ? batch : createBatch({ ...batch, changes, events: selectedEvents, isFiltered: true });
   };
 }
 

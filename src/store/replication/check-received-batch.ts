@@ -24,14 +24,18 @@ export interface ReceivingStore {
  * The previous rows are taken from the state that it is applied to. Unique indexes are not checked, because the batch
  * has already been committed.
  *
- * @throws `Conflict` if it does not follow the head, `Damaged` if it is not a batch, `DefinitionInvalid` for an
- *   undefined table, `RowInvalid`, `UnknownField`, `EventUnknown`, `EventInvalid`, `MetaInvalid`
+ * @throws `Conflict` if it does not follow the head, `Damaged` if it is not a batch, `OptionInvalid` if it is filtered,
+ *   `DefinitionInvalid` for an undefined table, `RowInvalid`, `UnknownField`, `EventUnknown`, `EventInvalid`,
+ *   `MetaInvalid`
  */
 export function checkReceivedBatch(given: unknown, receiving: ReceivingStore): AnyBatch {
   const batch = checkObject(given, 'a batch');
   const { offset, at, id, hasGeneratedId, meta = {}, changes, events = NO_EVENTS, sequences } = batch;
   if (!isOffset(offset) || !Number.isSafeInteger(at) || !Array.isArray(changes) || !Array.isArray(events))
     throw damaged(`not a valid batch (offset ${show(offset)}, time ${show(at)}): pass a batch from a store's stream`);
+  // This comes before the offset, since a filter also skips whole batches. Markers and loads stand in for batches.
+  if (batch['isFiltered'] === true || batch['marker'] !== undefined || batch['load'] !== undefined)
+    throw filteredError(offset);
   // Check the offset first: a duplicate batch may not fit the current state, but must be reported as a conflict.
   checkNextOffset(offset, receiving.head);
   if (id !== undefined && typeof id !== 'string')
@@ -77,6 +81,13 @@ function checkChange(given: unknown, offset: number, { engine }: ReceivingStore)
       `batch ${offset} deletes ${table.name} ${show(key)}, which does not exist, so it is from another log`,
     );
   return { table: table.name, key: copyPlain(key, 'Damaged'), kind: kindOf(before, after), before, after };
+}
+
+function filteredError(offset: number): MemoirError {
+  const message =
+    `batch ${offset} is filtered, but a replica needs whole batches: read them with ` +
+    "`changes({ from, erasures: 'replicate' })`, without `tables`, `events`, `kinds` or `where`";
+  return new MemoirError('OptionInvalid', message, { offset });
 }
 
 function undefinedTable(name: unknown, offset: number): MemoirError {

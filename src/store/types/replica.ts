@@ -34,8 +34,9 @@ export interface Replica<S extends Tables, E extends Events = NoEvents> extends 
    * Applies the next batch, whose offset must be the replica's head plus 1. When the call returns, the batch is
    * readable and subscribers have received it.
    *
-   * @throws `Conflict` if the batch does not follow the head; `Damaged`, `DefinitionInvalid`, `RowInvalid`,
-   *   `EventInvalid` and similar errors if it does not fit the definitions. Nothing has changed then.
+   * @throws `Conflict` if the batch does not follow the head; `OptionInvalid` if it has `isFiltered`; `Damaged`,
+   *   `DefinitionInvalid`, `RowInvalid`, `EventInvalid` and similar errors if it does not fit the definitions. Nothing
+   *   has changed then.
    */
   apply(batch: Batch<S, E>): void;
   /**

@@ -10,20 +10,17 @@ import { TimeSlice } from '../../platform/scheduling/time-slices.js';
 import { invalidOption, type ReplaySettings } from './replay-settings.js';
 import { ReplayStep } from './replay-step.js';
 import type { ReplayReport } from './replay-types.js';
-import { findOverwrites } from './report/overwrites.js';
 import { Tally } from './report/tally.js';
 import { isProjectionTable, programChanges } from './running/program-changes.js';
 import type { ReplayTarget } from './running/replay-target.js';
 
 /** One call of `replay`: repeats the batches of the range in time slices, and makes the report. */
 export class ReplayRun {
-  readonly #target: ReplayTarget;
   readonly #settings: ReplaySettings;
   readonly #step: ReplayStep;
   readonly #tally: Tally;
 
   constructor(target: ReplayTarget, settings: ReplaySettings) {
-    this.#target = target;
     this.#settings = settings;
     this.#step = new ReplayStep(target, settings);
     this.#tally = new Tally(settings.listMax, Object.keys(settings.commands));
@@ -48,9 +45,8 @@ export class ReplayRun {
       if (pacer.isDue()) yield pacer.pause();
       this.#check();
       const batch = yield* batches.at(offset);
-      const repeated = yield* this.#step.repeat(batch);
-      const { command, difference } = repeated;
-      this.#tally.addOverwrites(findOverwrites(this.#target, this.#step.comparison, batch, repeated));
+      const { command, difference, overwrites } = yield* this.#step.repeat(batch);
+      this.#tally.addOverwrites(overwrites);
       if (command !== undefined) this.#tally.addCommand(offset, command);
       if (difference === undefined) continue;
       this.#tally.addDifference(difference);

@@ -4,8 +4,9 @@ import { batchForCaller } from '../../log/batches/defensive-copies.js';
 import { refusePromise } from '../../platform/async/promises.js';
 import { settled, type Steps } from '../../platform/async/steps.js';
 import type { ReplaySettings } from './replay-settings.js';
-import type { ReplayDifference } from './replay-types.js';
+import type { ReplayDifference, ReplayOverwrite } from './replay-types.js';
 import { Comparison, sameOutcome } from './report/comparison.js';
+import { findOverwrites } from './report/overwrites.js';
 import { Warnings } from './report/warnings.js';
 import { BatchReplayer, COMMITTED, copiedMeta, type Replayed } from './running/batch-replayer.js';
 import { MissingStreams, OldStreams } from './running/old-streams.js';
@@ -46,7 +47,20 @@ export class ReplayStep {
   }
 
   /** Yields only before committing, so a synchronous caller can abandon the steps and retry the batch later. */
-  *repeat(original: AnyBatch): Steps<Repeated> {
+  *repeat(original: AnyBatch): Steps<Repeated & { readonly overwrites: readonly ReplayOverwrite[] }> {
+    const repeated = yield* this.#repeat(original);
+    const { command, replayed } = repeated;
+    const name = command === undefined || 'reason' in command ? undefined : command.name;
+    const overwrites = replayed ? findOverwrites(this.#target, this.comparison, original, replayed.batch, name) : [];
+    if (replayed !== undefined) this.warnings.checkResult(original, replayed.batch, overwrites);
+    return { ...repeated, overwrites };
+  }
+
+  close(): void {
+    this.#streams.release();
+  }
+
+  *#repeat(original: AnyBatch): Steps<Repeated> {
     const found = yield* settled(this.#settings.source.commandOf(original));
     this.warnings.checkBatch(original);
     if (found === undefined || 'reason' in found) return yield* this.#merge(original, found);
@@ -60,10 +74,6 @@ export class ReplayStep {
     if ('reason' in result) return yield* this.#merge(original, result);
     this.warnings.checkRerun(original, found, result);
     return { command: found, replayed: result, difference: this.#noteDifference(original, result, found) };
-  }
-
-  close(): void {
-    this.#streams.release();
   }
 
   *#merge(original: AnyBatch, command: Obstacle | undefined): Steps<Repeated> {

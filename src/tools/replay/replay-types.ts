@@ -92,7 +92,7 @@ export interface ReplayReport<S extends Tables, E extends EventSchemas = NoEvent
   readonly skipped?: readonly Skipped[];
   /** The difference of the final states: `before` is the row of the store at `to`, and `after` that of the fork. */
   readonly rows: readonly Change<S>[];
-  /** The corrections that later commands have cancelled; absent if there are none. They do not refuse a merge. */
+  /** The corrections that later commands have cancelled; absent if there are none. They refuse a merge. */
   readonly overwrites?: readonly ReplayOverwrite[];
   /** The first warning of each kind, across all replays onto this fork. */
   readonly warnings: readonly ReplayWarning[];

@@ -171,7 +171,7 @@ export class CopyState {
 
   #select(batch: AnyBatch, isLoaded: boolean): AnyBatch | undefined {
     const isWhole = !this.#settings.initial || (!isLoaded && this.#settings.stream.where === undefined);
-    return this.#filter(isWhole ? batch : { ...batch, changes: this.changesOf(batch) });
+    return this.#filter(isWhole ? batch : { ...batch, changes: this.changesOf(batch), isFiltered: true });
   }
 
   #selectCaptured(batch: AnyBatch, changes: readonly AnyChange[]): AnyBatch | undefined {

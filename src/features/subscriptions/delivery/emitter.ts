@@ -226,6 +226,7 @@ export class Emitter {
     };
     if (hasGeneratedId === true) message['hasGeneratedId'] = true;
     if (sequences !== undefined) message['sequences'] = sequences;
+    if (batch.isFiltered === true) message['isFiltered'] = true;
     if (idLineage !== undefined) message['idLineage'] = idLineage;
     if (shown !== undefined) Object.defineProperties(message, Object.getOwnPropertyDescriptors(shown));
     this.previous = position;

@@ -20,7 +20,14 @@ import { DifferentRows } from './different-rows.js';
 const REST_MAX = 100;
 
 /** The kinds of warning kept without `catchUp`. The others are covered by `later`, or by the merge's conflict check. */
-const KINDS_WITHOUT_CATCH_UP = new Set<ReplayWarning['kind']>(['later', 'skipped', 'id', 'upgrade', 'undo']);
+const KINDS_WITHOUT_CATCH_UP = new Set<ReplayWarning['kind']>([
+  'later',
+  'projection',
+  'skipped',
+  'id',
+  'upgrade',
+  'undo',
+]);
 
 /** Lets a merge replay the batches committed since the replay, with the same options. */
 export function replayLaterWith(target: ReplayTarget, settings: ReplaySettings): ReplayLater {

@@ -5,23 +5,27 @@ import { roleOf } from '../../../codecs/schema/table-roles.js';
 import { equalPlain } from '../../../codecs/values/equality.js';
 import { getOwn, isPlainObject } from '../../../codecs/values/plain-data.js';
 import type { AnyBatch, AnyChange } from '../../../log/batch.js';
-import type { Repeated } from '../replay-step.js';
 import type { ReplayOverwrite } from '../replay-types.js';
 import { programChanges } from '../running/program-changes.js';
 import type { ReplayTarget } from '../running/replay-target.js';
 import { pairByRow, type ChangePair, type Comparison } from './comparison.js';
 
-/** Finds the corrections that a batch overwrites. Call it for every batch, in order: it updates `differentRows`. */
+/**
+ * Finds the corrections that a batch overwrites. Call it for every batch, in order: it updates `differentRows`.
+ *
+ * @param command the name of the batch's command, if that has run again
+ */
 export function findOverwrites(
   { parts, differentRows, firstDifference }: ReplayTarget,
   comparison: Comparison,
   batch: AnyBatch,
-  { command, replayed }: Repeated,
+  replayed: AnyBatch,
+  command: string | undefined,
 ): readonly ReplayOverwrite[] {
-  if (replayed === undefined || batch.offset < firstDifference) return [];
+  if (batch.offset < firstDifference) return [];
   const hasFields = ({ table }: AnyChange): boolean => roleOf(parts, table).merge === 'fields';
   const inStore = programChanges(parts, batch).filter(hasFields);
-  const inFork = programChanges(parts, replayed.batch).filter(hasFields);
+  const inFork = programChanges(parts, replayed).filter(hasFields);
 
   function overwritesOfRow({ original, replayed: change }: ChangePair, name: string): readonly ReplayOverwrite[] {
     if (change?.kind !== 'update') return [];
@@ -36,8 +40,8 @@ export function findOverwrites(
       .map((one) => ({ offset: batch.offset, command: name, table, key, ...one }));
   }
 
-  const hasRun = command !== undefined && !('reason' in command);
-  const found = hasRun ? pairByRow(inStore, inFork).flatMap((pair) => overwritesOfRow(pair, command.name)) : [];
+  const found =
+    command === undefined ? [] : pairByRow(inStore, inFork).flatMap((pair) => overwritesOfRow(pair, command));
   differentRows.apply('before', inStore);
   differentRows.apply('after', inFork);
   return found;

@@ -4,15 +4,16 @@ import type { Tables } from '../../../codecs/definitions/table-types.js';
 import { TIMERS_TABLE } from '../../../codecs/schema/table-roles.js';
 import { equalPlain } from '../../../codecs/values/equality.js';
 import { Rejection } from '../../../commands/rejection.js';
+import { followersOf } from '../../../features/erasure/refolding/followers.js';
 import { GENERATED_KEY } from '../../../features/merge/fork-timers.js';
 import type { ReplayWarning } from '../../../features/merge/merge-types.js';
 import { outcomeOf } from '../../../features/recorded-commands/recorded-command.js';
 import { isFiring } from '../../../features/timers/fire-timer.js';
-import { tupleOf, type AnyBatch, type AnyChange } from '../../../log/batch.js';
+import { tupleOf, type AnyBatch, type AnyChange, type AnyEvent } from '../../../log/batch.js';
 import { TIMERS_SEQUENCE } from '../../../log/system-catalog/timers.js';
 import { show } from '../../../platform/errors.js';
 import { lastErasure } from '../../../txn/metadata/erases.js';
-import type { ReplayDifference } from '../replay-types.js';
+import type { ReplayDifference, ReplayOverwrite } from '../replay-types.js';
 import type { Replayed } from '../running/batch-replayer.js';
 import { isUpgrade, programChanges } from '../running/program-changes.js';
 import type { ReplayTarget } from '../running/replay-target.js';
@@ -78,6 +79,18 @@ export class Warnings {
       this.add('nondeterministic', batch, `may differ only because it has used ${impurity}: check its rows`);
   }
 
+  /** Call it after a batch was repeated, whether or not its command has run again. */
+  checkResult(batch: AnyBatch, replayed: AnyBatch, [overwrite]: readonly ReplayOverwrite[]): void {
+    if (overwrite !== undefined) {
+      const problem = `writes the old value back to the corrected field ${overwrite.table}.${overwrite.field}`;
+      this.add('overwrite', batch, `${problem}: \`exclude\` it, and replay again`);
+    }
+    const projection = this.#projectionOfChangedEvents(batch, replayed);
+    if (projection === undefined) return;
+    const problem = `now has other events for the projection ${projection}, which keeps the rows of the logged ones`;
+    this.add('projection', batch, `${problem}: emit correcting events in the fork, and accept this`);
+  }
+
   /** Call it for each batch that has a different result in the fork. */
   checkDifference(batch: AnyBatch, { command, outcome, conflicts }: ReplayDifference<Tables>): void {
     if (command === undefined && outcome !== undefined)
@@ -118,6 +131,19 @@ export class Warnings {
       this.add('event', batch, `now emits more events ${uncertain}, and others differ: emit the new ones in the fork`);
     else if (certain[0] !== undefined)
       this.add('event', batch, `now emits ${certain[0].type}, which only a merge with \`events: true\` emits, too`);
+  }
+
+  /** Additional events do not count, since a merge can emit them. */
+  #projectionOfChangedEvents(batch: AnyBatch, replayed: AnyBatch): string | undefined {
+    if (EXACT.sameEvents(batch.events, replayed.events)) return undefined;
+    const { parent } = this.#target.link;
+    const { certain } = additionalEvents(batch.events, replayed.events);
+    const others = replayed.events.filter((event) => !certain.includes(event));
+    const all = [...(parent.projector?.definitions ?? []), ...followersOf(parent).map((one) => one.definition())];
+    return all.find(({ events }) => {
+      const isFolded = ({ type }: AnyEvent): boolean => events.has(type);
+      return !EXACT.sameEvents(batch.events.filter(isFolded), others.filter(isFolded));
+    })?.name;
   }
 
   #checkIds(batch: AnyBatch, before: readonly AnyChange[], after: readonly AnyChange[]): void {

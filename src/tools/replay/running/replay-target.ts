@@ -50,6 +50,7 @@ export class ReplayTarget {
     copy.isCopy = true;
     copy.numbers.adopt(this.numbers);
     copy.firstDifference = this.firstDifference;
+    copy.differentRows.apply('after', this.differentRows.list());
     for (const shift of this.#shifts) copy.#shifts.push(shift);
     return copy;
   }

@@ -232,7 +232,7 @@ describe('a store from which values are erased', () => {
     for (const offset of [1, 2]) replica.apply(store.batch(offset));
     await store.erase({ table: 'customers', key: 'c1' });
     replica.apply(store.batch(3));
-    expect(await warnings()).toMatchObject([{ reason: 'BatchFiltered', offset: 3 }]);
+    expect(await warnings()).toEqual([]);
     expect(() => replica.apply(store.batch(4))).toThrow('restore a snapshot');
     await replica.restore(await store.snapshot().toBytes());
     expect([...replica.store.now().customers.scan()]).toEqual([...store.now().customers.scan()]);

@@ -1,7 +1,7 @@
 import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
-import { createStore, openStore, schedule, table } from '../../../../src/entries/index.js';
+import { createStore, listTimers, openStore, schedule, table } from '../../../../src/entries/index.js';
 import { sharedLog } from '../../../../src/storage/blocks/shared-log.js';
 import { BlockMedium } from '../../../support/logs/memory-block-store.js';
 
@@ -48,14 +48,49 @@ describe('a row that has expired in a fork whose clock was advanced', () => {
   });
 });
 
-it.each([
-  [{}, ['events', 'timers']],
-  [{ events: false, timers: false }, []],
-])('a merge with %o warns that it leaves out %j', async (options, paths) => {
-  const { store, fork, errors } = await forked();
-  fork.transact((tx) => [tx.emit('Rang', {}), schedule(tx, 'Rang', {}, { at: 5 })]);
-  await store.merge(fork, options);
-  expect(errors).toMatchObject(paths.map((path) => ({ reason: 'MergeIncomplete', path })));
+describe('a fork with events and timers', () => {
+  async function withBoth() {
+    const made = await forked();
+    made.fork.transact((tx) => [tx.locks.delete('b'), tx.emit('Rang', {}), schedule(tx, 'Rang', {}, { at: 5 })]);
+    return made;
+  }
+
+  it.each([
+    [{}, 'events'],
+    [{ timers: true }, 'events'],
+    [{ events: false }, 'timers'],
+  ])('is not merged with %o, which lacks `%s`', async (options, path) => {
+    const { store, fork } = await withBoth();
+    const refusal = { code: 'OptionInvalid', path, message: expect.stringContaining(`\`${path}: true\``) as string };
+    expect((await store.merge(fork, { ...options, dryRun: true })).violations).toMatchObject([refusal]);
+    await expect(store.merge(fork, options)).rejects.toMatchObject(refusal);
+    expect(store.head).toBe(1);
+  });
+
+  it.each([true, false])('is merged once the caller has said %s to both', async (takes) => {
+    const { store, fork, errors } = await withBoth();
+    const { events: emitted } = await store.merge(fork, { events: takes, timers: takes });
+    const count = Number(takes);
+    expect([store.now().locks.size, emitted.length, listTimers(store.now()).length]).toEqual([2, count, count]);
+    expect(errors).toEqual([]);
+  });
+
+  it('needs `timers: false` once it has fired a timer', async () => {
+    const { store, fork } = await withBoth();
+    await fork.advanceTo(10);
+    await expect(store.merge(fork, { events: true })).rejects.toThrow('Pass `timers: false`');
+    expect((await store.merge(fork, { events: true, timers: false })).events).toHaveLength(1);
+  });
+
+  it('needs `events: false` once it has dropped batches that may have events', async () => {
+    const { store } = await forked();
+    using fork = await store.fork({ keep: { batches: 1 } });
+    fork.transact((tx) => tx.emit('Rang', {}));
+    for (const id of ['a', 'b', 'c']) fork.transact((tx) => tx.locks.delete(id));
+    await expect(store.merge(fork)).rejects.toThrow('`events: false`');
+    await store.merge(fork, { events: false });
+    expect(store.now().locks.size).toBe(0);
+  });
 });
 
 describe('a dry run fails where the merge would', () => {

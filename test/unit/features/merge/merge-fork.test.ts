@@ -141,7 +141,7 @@ describe('events and timers of a merge', () => {
     inner.transact((tx) => schedule(tx, 'Mailed', { to: 'b' }, { at: 5 }));
     await inner.advanceTo(10);
     await expect(fork.merge(inner, { timers: true })).rejects.toMatchObject({ code: 'OptionInvalid', path: 'timers' });
-    await fork.merge(inner, { events: true });
+    await fork.merge(inner, { events: true, timers: false });
     await fork.advanceTo(9);
     expect((await store.merge(fork, { events: true, timers: true })).events).toEqual([]);
     time.now = 10;
@@ -182,11 +182,13 @@ describe('merge refuses', () => {
   });
 
   it('a fork whose base or events are gone', async () => {
-    const store = createStore({ tables, keep: { batches: 1 } });
+    const store = createStore({ tables, events, keep: { batches: 1 } });
     const fork = await store.fork({ keep: { batches: 1 } });
     for (const side of [store, fork]) for (let i = 0; i < 30; i++) side.transact((tx) => tx.nextId('x'));
-    await expect(store.merge(fork)).rejects.toThrow('its base, the state at offset 0, is no longer retained');
-    await expect(store.merge(fork, { events: true })).rejects.toThrow('merge without `events`');
+    await expect(store.merge(fork, { events: false })).rejects.toThrow(
+      'its base, the state at offset 0, is no longer retained',
+    );
+    await expect(store.merge(fork, { events: true })).rejects.toThrow('pass `events: false`');
   });
 
   it('anything but an open, direct fork of the same store', async () => {

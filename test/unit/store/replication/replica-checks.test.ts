@@ -1,9 +1,20 @@
 import * as t from 'io-ts';
+import { firstValueFrom } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 
 import { count, groupBy, pipeline, scanBy } from '../../../../src/entries/folds.js';
-import { createStore, event, openReplica, readSnapshot, table } from '../../../../src/entries/index.js';
+import {
+  createStore,
+  event,
+  openReplica,
+  openStore,
+  readSnapshot,
+  table,
+  type MemoirError,
+} from '../../../../src/entries/index.js';
+import { fileLog } from '../../../../src/entries/log-file.js';
 import { collectWarnings } from '../../../support/assertions/warnings.js';
+import { testFolder } from '../../../support/folders/temporary-folders.js';
 
 const Paid = t.type({ user: t.string, sum: t.number });
 const tables = { orders: table(t.type({ id: t.number, user: t.string }), { primaryKey: 'id' }) };
@@ -26,8 +37,8 @@ const totalsOf = (version: number) =>
   });
 const definitions = { tables, events, projections: [counts, totalsOf(1)], stateHash: true } as const;
 
-/** Gives a replica the batches of a store that pass a filter, after a snapshot if `fromSnapshot` is set. */
-async function replicate({ source = {}, own = {}, filter = {}, fromSnapshot = false }) {
+/** Gives a replica the batches of a store, after a snapshot if `fromSnapshot` is set. */
+async function replicate({ source = {}, own = {}, fromSnapshot = false }) {
   const store = createStore({ ...definitions, ...source });
   const pay = (sum: number) =>
     store.transact((tx) => {
@@ -38,7 +49,7 @@ async function replicate({ source = {}, own = {}, filter = {}, fromSnapshot = fa
   const start = fromSnapshot && { snapshot: await readSnapshot(await store.snapshot().toBytes()) };
   const { onError, warnings } = collectWarnings();
   const replica = openReplica({ ...definitions, onError, ...start, ...own });
-  store.changes(filter).subscribe((batch) => replica.apply(JSON.parse(JSON.stringify(batch)) as never));
+  store.changes().subscribe((batch) => replica.apply(JSON.parse(JSON.stringify(batch)) as never));
   [1, 2].forEach(pay);
   expect(replica.store.head).toBe(store.head);
   return { store, replica, warnings };
@@ -86,25 +97,67 @@ describe('a replica that follows from the first batch, after the writer has chan
   });
 });
 
-describe('a replica that gets filtered batches', () => {
+describe.each(['development', 'production'] as const)('a replica in %s that gets a filtered batch', (mode) => {
+  /** Applies the first item of a stream, which reads it from the files of a folder. */
+  async function applyFirst(options: object) {
+    const dir = testFolder();
+    const open = () =>
+      openStore({
+        ...definitions,
+        mode,
+        environment: 'test',
+        keep: { batches: 1 },
+        retain: 'all',
+        log: fileLog({ dir }),
+      });
+    {
+      await using writer = await open();
+      for (const id of [1, 2, 3])
+        await writer.transact((tx) => [
+          tx.orders.insert({ id, user: 'ada' }),
+          tx.emit('Paid', { user: 'ada', sum: 1 }),
+        ]);
+    }
+    await using store = await open();
+    const item: unknown = JSON.parse(JSON.stringify(await firstValueFrom(store.changes({ from: 1, ...options }))));
+    using replica = openReplica({ ...definitions, mode });
+    try {
+      replica.apply(item as never);
+    } catch (error) {
+      return [(error as MemoirError).code, replica.store.head];
+    }
+    return ['applied', replica.store.head];
+  }
+
   it.each([
-    ['totals', { events: ['Paid'] }],
-    ['counts', { tables: ['orders'] }],
-    ['counts', { tables: ['orders', 'totals'], events: ['Paid'] }],
-  ])('warns once in development that they lack the rows of %s: %j', async (projection, filter) => {
-    const { warnings } = await replicate({ filter, fromSnapshot: true });
-    expect(await warnings()).toMatchObject([{ reason: 'BatchFiltered', projection, offset: 2, isWarning: true }]);
+    { events: ['Paid'] },
+    { tables: ['orders'], erasures: 'replicate' },
+    { tables: ['orders', 'counts', 'totals'] },
+    { tables: ['orders', 'totals'], events: ['Paid'] },
+    { where: () => false, events: ['Paid'] },
+    { name: 'replica', events: ['Paid'] },
+    { initial: true },
+  ])('refuses it: %j', async (options) => {
+    expect(await applyFirst(options)).toEqual(['OptionInvalid', 0]);
   });
 
-  it('applies them unchanged', async () => {
-    const { replica } = await replicate({ filter: { events: ['Paid'] }, fromSnapshot: true });
-    expect(replica.store.now().totals.get('ada')).toEqual({ user: 'ada', sum: 10 });
+  it('applies it if the filter has left out nothing', async () => {
+    using store = createStore(definitions);
+    const { changes } = store.transact((tx) => [
+      tx.orders.insert({ id: 1, user: 'ada' }),
+      tx.emit('Paid', { user: 'ada', sum: 1 }),
+    ]);
+    const all = [...new Set(changes.map((change) => change.table))];
+    expect(await applyFirst({ tables: all, events: ['Paid'] })).toEqual(['applied', 1]);
   });
 
-  it('does not fold them in production', async () => {
-    const own = { mode: 'production' };
-    const { warnings } = await replicate({ own, filter: { events: ['Paid'] }, fromSnapshot: true });
-    expect(await warnings()).toEqual([]);
+  it('refuses it from a store in memory', () => {
+    using store = createStore({ ...definitions, mode });
+    using replica = openReplica({ ...definitions, mode });
+    store.transact((tx) => tx.emit('Paid', { user: 'ada', sum: 1 }));
+    const batches: unknown[] = [];
+    store.changes({ from: 1, events: ['Paid'] }).subscribe((batch) => batches.push(batch));
+    expect(() => replica.apply(batches[0] as never)).toThrow('batch 1 is filtered');
   });
 });
 

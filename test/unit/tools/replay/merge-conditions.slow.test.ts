@@ -277,7 +277,7 @@ describe('commands after the replay', () => {
     await replay(store, { onto, commands: { ...commands, ...doubling } });
     for (let i = 0; i < 30; i++) onto.transact((tx) => tx.nextId('own'));
     await send('add', { id: 'a', amount: 1 });
-    expect(await refusals(store, onto as never)).toEqual(['later 3 add']);
+    expect(await refusals(store, onto as never, { events: false })).toEqual(['later 3 add']);
   });
 
   it('that would emit a different event block the merge', async () => {

@@ -21,14 +21,22 @@ async function withSavedForm(edit: object) {
 }
 
 describe.each([{ owner: 'bob' }, {}])('a form that is saved with the edit %o', (edit) => {
-  it('is reported as overwriting the corrected field, and does not block the merge', async () => {
+  it('is reported as overwriting the corrected field, and refuses the merge until that is accepted', async () => {
     const store = await withSavedForm(edit);
     const { report, onto } = await replayed(store, fixed);
     expect(report.overwrites).toEqual([
       { offset: 3, command: 'save', table: 'accounts', key: 'a', field: 'balance', corrected: 20, written: 10 },
     ]);
-    expect(report).toMatchObject({ counts: { overwrites: 1 }, warnings: [] });
-    await store.merge(onto);
+    expect(report).toMatchObject({ counts: { overwrites: 1 }, warnings: [{ kind: 'overwrite', offset: 3 }] });
+    await expect(store.merge(onto)).rejects.toMatchObject({ reason: 'ReplayWarning', offset: 3 });
+    await store.merge(onto, { ignoreWarnings: ['overwrite'] });
+  });
+
+  it('refuses a merge that catches up with it', async () => {
+    const store = await withSavedForm(edit);
+    const { onto } = await replayed(store, fixed, { to: 2 });
+    const refusal = { warnings: [{ kind: 'overwrite', offset: 3 }] };
+    await expect(store.merge(onto, { catchUp: true })).rejects.toMatchObject(refusal);
   });
 
   it('keeps its edit and the correction if it is excluded', async () => {
