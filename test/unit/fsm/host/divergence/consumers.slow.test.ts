@@ -15,7 +15,7 @@ import { subscribe } from '../../../../support/stores/subscribers.js';
 function collect(nodes: readonly TestNode[], options: object): readonly unknown[] {
   const seen: unknown[] = [];
   for (const { store } of nodes) {
-    const messages = store.changes({ from: 'now', ...options } as { name: string }).pipe(retry({ delay: 10 }));
+    const messages = store.changes({ from: 'now', ...(options as { name: string }) }).pipe(retry({ delay: 10 }));
     const subscription = messages.subscribe((message) => {
       seen.push(...message.changes.map(({ after }) => after), ...message.events.map(({ data }) => data));
       message.ack();
