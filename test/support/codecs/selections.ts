@@ -22,6 +22,7 @@ export function selectedIn(batch: AnyBatch, selection: BatchSelection): AnyBatch
     .filter(({ table }) => selection.tables?.includes(table) ?? true)
     .map((change) => (lacksBefore(change) ? { ...change, before: change.after } : change));
   const events = batch.events.filter(({ type }) => selection.events.includes(type));
-  if (selection.withoutMeta !== true && changes.length + events.length > 0) return { ...batch, changes, events };
+  const { isFiltered: _, ...rest } = batch;
+  if (selection.withoutMeta !== true && changes.length + events.length > 0) return { ...rest, changes, events };
   return { offset: batch.offset, at: batch.at, id: undefined, meta: {}, changes, events };
 }

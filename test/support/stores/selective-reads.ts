@@ -113,9 +113,10 @@ export async function compareStreams(store: Store, { filters }: History, code?: 
     const whole = await readStream(store, { ...options, erasures: 'replicate' });
     expect([selected.code, whole.code]).toEqual([code, code]);
     // The reader of whole batches gives up at the start of the damaged block, and the other may get further.
-    expect(code === undefined ? selected.batches : selected.batches.slice(0, whole.batches.length)).toStrictEqual(
-      whole.batches,
-    );
+    const read = code === undefined ? selected.batches : selected.batches.slice(0, whole.batches.length);
+    // A decoder that selects also marks a batch if it skips what the release does not define.
+    const marked = whole.batches.map((batch, i) => (read[i]?.isFiltered ? { ...batch, isFiltered: true } : batch));
+    expect(read).toStrictEqual(marked);
   }
 }
 
