@@ -8,6 +8,7 @@ import { memoryStore } from './compose-store.js';
 import { MachineSetup } from '../features/state-machines/machine-setup.js';
 import { createMemoryParts } from './memory-parts.js';
 import { checkStoredReferences } from '../features/references/check-stored-references.js';
+import { checkRows } from '../features/schema-changes/check-rows.js';
 import { ProjectionRebuilder } from '../projections/projection-rebuilder.js';
 import { resolveStoreOptions } from './full-settings.js';
 import { checkRelease } from './planning/check-release.js';
@@ -53,9 +54,9 @@ export function createStore<
   const writer = new MemoryWriter(parts);
   if (snapshot !== undefined) {
     checkRelease(settings, snapshot.schema, pendingUpgrades(parts));
+    for (const _ of checkRows(parts, pendingUpgrades(parts).length > 0));
     runUpgradesNow(parts, writer, snapshot);
     for (const _ of checkStoredReferences(parts.engine.tables, references, onError));
-    for (const _ of settings.codecCheck.checkRows(parts));
   }
   settings.releases?.open();
   new ProjectionRebuilder(parts, writer).rebuildStaleNow();

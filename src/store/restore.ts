@@ -16,7 +16,8 @@ import type { HistoryStamp } from '../log/history/history-stamp.js';
 import type { Position } from '../log/position.js';
 import { platform } from '../platform/platform.js';
 import { FOREIGN_ERASURE } from '../features/erasure/targets/erasure-plan.js';
-import { warnOfUndoneErasure } from '../features/erasure/restored-values.js';
+import { refuseUndoneErasure } from '../features/erasure/restored-values.js';
+import { checkLoadedRows } from '../features/schema-changes/check-rows.js';
 import { warnOfDroppedData } from '../features/state-machines/dropped-data.js';
 import { missingUpgrades, refuseMissingUpgrades } from '../features/upgrades/pending-upgrades.js';
 import { rebuildOutdated } from '../projections/building/offline-build.js';
@@ -94,7 +95,7 @@ export class SnapshotRestore {
       engine,
       loadOptions,
     );
-    checkState(loaded, snapshot, parts);
+    await checkState(loaded, snapshot, parts);
     await updateProjections(loaded, snapshot, parts, options);
     parts.streams.checkOpen();
     return new SnapshotRestore(parts, snapshot, loaded, options);
@@ -124,7 +125,8 @@ export class SnapshotRestore {
    * Calls `act` with the loaded state, synchronously after checking that it has the store's current schema. If a table
    * or an index was added or dropped in the meantime, the snapshot is loaded again.
    *
-   * @throws (rejects) `ProjectionStale` if a projection was rebuilt in the meantime
+   * @throws (rejects) `ProjectionStale` if a projection was rebuilt in the meantime; `OptionInvalid` if the restore
+   * would undo an erasure
    */
   async whenLoaded<A>(act: (loaded: LoadedState) => A): Promise<Awaited<A>> {
     for (;;) {
@@ -132,6 +134,9 @@ export class SnapshotRestore {
       if (loaded !== undefined && hasSameDefinitions(this.#parts.engine, loaded.engine)) {
         checkProjectionVersions(loaded, this.#parts);
         checkProjectionOptions(loaded, this.#parts);
+        // A state machine must install whatever its consensus log has decided on.
+        if (this.#options.undoErasures !== true && this.#parts.settings.machine === undefined)
+          refuseUndoneErasure(this.#parts, this.#snapshot);
         return await act(loaded);
       }
       await this.load();
@@ -140,7 +145,6 @@ export class SnapshotRestore {
 
   /** Replaces the state of the store by the loaded one. */
   replace(loaded: LoadedState, lineage: string): void {
-    if (this.#options.undoErasures !== true) warnOfUndoneErasure(this.#parts, this.#snapshot);
     replaceState(this.#parts, loaded, lineage);
     const { log } = this.#parts;
     origins.set(log, { lineage: this.sourceLineage, offset: this.offset, stamp: log.stamp() });
@@ -153,7 +157,7 @@ export class SnapshotRestore {
       const { engine, loadOptions } = createLoadTarget(this.#parts, this.#options);
       loadOptions.beforeRows?.(this.#snapshot.schema);
       const loaded = await LoadedState.loadInSlices(this.#snapshot, engine, loadOptions);
-      checkState(loaded, this.#snapshot, this.#parts);
+      await checkState(loaded, this.#snapshot, this.#parts);
       await updateProjections(loaded, this.#snapshot, this.#parts, this.#options);
       this.#loaded = loaded;
     }
@@ -188,13 +192,16 @@ export function schemaOfLoaded({ engine, releases }: ConvertedState, { settings 
   return currentSchema({ ...settings, definitions: definitionsOf(engine), releases });
 }
 
-/** Refuses a state with streams that the store would lose, or without its upgrades, which run only when it opens. */
-function checkState(loaded: LoadedState, snapshot: VerifiedSnapshotFile, { settings, streamState }: FullParts): void {
+/** Refuses a state with streams that the store would lose, without its upgrades, or with rows that do not fit. */
+async function checkState(loaded: LoadedState, snapshot: VerifiedSnapshotFile, parts: FullParts): Promise<void> {
+  const { settings, streamState } = parts;
   streamState.checkOption(streamPrefixesIn(loaded.sequences));
   const advice =
     'create a store from it with the option `snapshot`, which runs the upgrade, and restore a snapshot of that store';
   refuseMissingUpgrades(missingUpgrades(settings.upgrades, loaded), 'the snapshot', advice);
   if (settings.machine?.warnsOfDrops === true) warnOfDroppedData(settings, snapshot.schema, loaded.sequences);
+  // In a cluster, the leader checks the rows before it proposes a release.
+  if (settings.machine === undefined) await checkLoadedRows(loaded, settings);
 }
 
 /**

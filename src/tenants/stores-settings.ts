@@ -86,7 +86,7 @@ export function storesSettings(options: AnyStoresOptions): CheckedOptions {
 }
 
 /** Warnings about the data of one store, not about the program. */
-const PER_STORE = new Set<unknown>(['RowsNotUpgraded', 'QuotaNearlyReached', 'QuotaReached']);
+const PER_STORE = new Set<unknown>(['QuotaNearlyReached', 'QuotaReached']);
 
 /** Returns a function that is false for a warning about the program that another store has given already. */
 function newWarnings(): (error: unknown, store: string | undefined) => boolean {

@@ -18,7 +18,7 @@ await runServer({
     const snapshot = await store.snapshot().toBytes();
     const rewrite = async () => {
       while (existsSync('erase')) await store.erase({ table: 'users', key: 'ada' });
-      while (existsSync('restore')) await store.restore(snapshot);
+      while (existsSync('restore')) await store.restore(snapshot, { undoErasures: true });
     };
     void rewrite();
     return {

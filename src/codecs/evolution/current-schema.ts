@@ -71,8 +71,6 @@ export interface StepWatch {
 
 /** Observes the stored data that are read, and the migration steps that run on them. */
 export interface StepObserver {
-  /** Called after migration steps have converted a stored row or event. */
-  noteMigrated(now: CurrentRowSchema): void;
   /** Called if the result of the step to `version` depends on whether it gets a field's old or new name. */
   noteAmbiguous(now: CurrentRowSchema, version: number, oldName: string): void;
   /** Called with a row of the state at `offset`, after it has been converted. */

@@ -60,7 +60,6 @@ export function migrator(mapping: SchemaMapping, writer: ResolvedDefinition, now
   if (releases === undefined) return (row, unknown, origin) => migrate({ row, unknown }, origin);
   const ambiguity = new AmbiguityCheck(({ version, name }) => codecCheck?.noteAmbiguous(now, version, name));
   return (row, unknown, origin) => {
-    codecCheck?.noteMigrated(now);
     try {
       return ambiguity.run((choose) => migrate({ row, unknown }, origin, choose));
     } catch (error) {

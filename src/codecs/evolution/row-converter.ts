@@ -69,5 +69,6 @@ export type RowMismatch = MemoirError & Required<Pick<ErrorFields, 'table' | 'ke
 
 export function isRowMismatch(error: unknown): error is RowMismatch {
   if (!(error instanceof MemoirError)) return false;
-  return error.code === 'SchemaIncompatible' && error.key !== undefined && error.path !== undefined;
+  const { code, key, path, reasons } = error;
+  return code === 'SchemaIncompatible' && key !== undefined && path !== undefined && reasons !== undefined;
 }

@@ -1,14 +1,15 @@
 import { isSameLog } from '../../log/lineage.js';
 import type { Position } from '../../log/position.js';
 import { erasureOffset } from '../../log/system-catalog/erasures.js';
+import { MemoirError } from '../../platform/errors.js';
 import type { ErasureParts } from './erasure-parts.js';
 
-/** Warns if restoring a snapshot undoes an erasure. Call before the restore, which discards the erasure's record. */
-export function warnOfUndoneErasure({ log, metadata, settings }: ErasureParts, snapshot: Position): void {
+/** @throws `OptionInvalid` if restoring a snapshot would undo an erasure */
+export function refuseUndoneErasure({ log, metadata }: ErasureParts, snapshot: Position): void {
   const offset = erasureOffset(metadata.sequences) ?? 0;
   if (offset <= snapshot.offset || !isSameLog(snapshot.lineage, log.lineage)) return;
-  const message = (): string =>
-    `the restored snapshot of offset ${snapshot.offset} is older than the erasure in batch ${offset}, so erased ` +
-    'values are back: repeat the erasures since then. If your code does that, pass `undoErasures: true` to `restore`';
-  settings.warn('ErasureUndone', { offset }, message);
+  const message =
+    `the snapshot of offset ${snapshot.offset} is older than the erasure in batch ${offset}, so it would bring ` +
+    'erased values back. Restore a newer one, or pass `undoErasures: true` to `restore` and then repeat the erasures';
+  throw new MemoirError('OptionInvalid', message, { reason: 'ErasureUndone', offset });
 }

@@ -12,7 +12,7 @@ import { plainName } from '../../codecs/shapes/plain-shapes.js';
 import type { Shape } from '../../codecs/shapes/shape.js';
 import { changeOf, type ReleaseChange } from './release-changes.js';
 
-const NOTE = 'the older release reads values that its codec refuses as they are';
+const NOTE = 'the older release cannot open the log once it has values that its codec refuses';
 
 /** The custom codecs of a program's own tables and events, in an order that does not depend on the program's. */
 export function customCodecsOf(
@@ -61,6 +61,16 @@ export function codecChanges(mapping: SchemaMapping, codecs: readonly CustomCode
       ? []
       : [changeOf(`changes the codec of ${root}${path} from ${old} to ${name}`, 'limited', NOTE)];
   });
+}
+
+/** True if a stored table or event type has a custom codec that the release which wrote it did not have there. */
+export function hasNewCodecs(mapping: SchemaMapping, codecs: readonly CustomCodec[]): boolean {
+  const { written, current } = mapping;
+  const textOf = ({ kind, root, path, name }: CustomCodec): string => JSON.stringify([kind, root, path, name]);
+  const known = new Set(written.writer?.codecs?.map(textOf));
+  const isStored = ({ kind, root }: CustomCodec): boolean =>
+    mapping.storedAs(current[kind]!.find(({ name }) => name === root)!) !== undefined;
+  return codecs.some((codec) => !known.has(textOf(codec)) && isStored(codec));
 }
 
 /** An identity for a field that is the same under all its names. */

@@ -1,52 +1,67 @@
 import { ByteWriter } from '../../codecs/bytes/byte-writer.js';
 import { ValueError } from '../../codecs/bytes/value-error.js';
+import { currentSchema } from '../../codecs/evolution/current-schema.js';
+import { SchemaMapping } from '../../codecs/evolution/schema-mapping.js';
 import { TraversalLimits } from '../../codecs/values/traversal-limits.js';
 import { messageOf } from '../../platform/error-message.js';
-import { show } from '../../platform/errors.js';
-import type { Warn } from '../../platform/warnings.js';
+import { MemoirError, show } from '../../platform/errors.js';
+import { definitionsOf } from '../../engine/tables/engine-definitions.js';
+import type { Engine } from '../../engine/tables/engine.js';
 import type { TableState } from '../../engine/tables/table-state.js';
-import type { EncodingParts } from '../encoding/encoding-feature.js';
+import { ONLY_ROWS, snapshotLayoutFor, type EncodingParts } from '../encoding/encoding-feature.js';
 import { hasBigints } from '../snapshots/fitting-layout.js';
 
-export type MigratedParts = EncodingParts & { readonly settings: { readonly isStored: boolean } };
+export type MigratedSettings = EncodingParts['settings'] & { readonly isStored: boolean };
+
+type RowCoder = ReturnType<EncodingParts['snapshotLayout']>['coders'][number];
 
 const ROWS_PER_STEP = 256;
 
-/** Validation stops after this many invalid rows: failures are slow, and a wrong migration step breaks most rows. */
-const FAILURES_MAX = 10_000;
-
-const INVALID = 'It is read as it is, but an update must correct it. Correct the step, or the rows';
-const UNENCODABLE = 'Snapshots fail, and so does each change of the row, until you correct the step or the schema';
-
 /**
- * Validates the rows of a table with its Standard Schema and with the log's codec, and warns once for each field that
- * fails. The result of a migration step has only been checked for its types. Yields before each step.
+ * Validates each table that has a step which is new to its data, with its Standard Schema and with the log's codec. The
+ * result of a step has only been checked for its types. Other tables may keep rows that a stricter schema refuses.
+ * Yields before each slice of rows.
+ *
+ * @throws `SchemaIncompatible`
  */
-export function* checkMigratedRows(table: TableState, parts: MigratedParts, warn: Warn): Generator<undefined> {
+export function* checkMigratedRows(engine: Engine, settings: MigratedSettings): Generator<undefined> {
+  const written = settings.releases?.found.newest;
+  if (written === undefined || settings.migrate === undefined) return;
+  const current = currentSchema({ ...settings, definitions: definitionsOf(engine) });
+  const mapping = SchemaMapping.of(written, current);
+  const migrated = current.tables.filter((now) => (mapping.storedAs(now)?.version ?? Infinity) < now.version);
+  if (migrated.length === 0) return;
+  // A state machine stores as JSON what its codec cannot encode.
+  const isEncoded = settings.isStored && settings.machine === undefined;
+  const layout = isEncoded ? snapshotLayoutFor(settings, current, ONLY_ROWS) : undefined;
+  for (const { name } of migrated) {
+    const coder = layout?.coders[layout.schema.tables.findIndex((one) => one.name === name && hasBigints(one))];
+    yield* checkTable(engine.tables.get(name)!, coder);
+  }
+}
+
+function* checkTable(table: TableState, coder: RowCoder | undefined): Generator<undefined> {
   const { validate, normalize } = table.definition;
-  const layout = parts.settings.isStored ? parts.snapshotLayout() : undefined;
-  const coder = layout?.coders[layout.schema.tables.findIndex((one) => one.name === table.name && hasBigints(one))];
   if (validate === normalize && coder === undefined) return;
   const bytes = new ByteWriter();
-  for (let slot = 0, failures = 0; slot < table.rows.length && failures < FAILURES_MAX; slot++) {
+  for (let slot = 0; slot < table.rows.length; slot++) {
     if (slot % ROWS_PER_STEP === 0) yield undefined;
     const row = table.rows.at(slot);
     if (row === undefined) continue;
-    let isEncoded = false;
+    let fault = 'cannot be stored';
     try {
       bytes.at = 0;
       coder?.write(row, bytes);
-      isEncoded = true;
+      fault = 'fails its schema';
       if (validate !== normalize) validate(row, new TraversalLimits('RowInvalid'), row);
-    } catch (error) {
-      failures++;
+    } catch (cause) {
       const key = table.keyOf(row);
-      const [path, says] = error instanceof ValueError ? [error.path.join('.'), error.message] : ['', messageOf(error)];
-      const [fault, advice] = isEncoded ? ['fails its schema', INVALID] : ['cannot be stored', UNENCODABLE];
-      const message = (): string =>
+      const [path, says] = cause instanceof ValueError ? [cause.path.join('.'), cause.message] : ['', messageOf(cause)];
+      const message =
         `after \`migrate\`, the row ${key.map(show).join(', ')} of ${table.name} ${fault}: ${path || 'it'} ` +
-        `${says}. ${advice}`;
-      warn('MigratedRowInvalid', { table: table.name, key, path: path.split('.')[0]! }, message);
+        `${says}. Correct the step, or let the schema accept such rows`;
+      const fields = { table: table.name, key, path: path.split('.')[0]!, cause };
+      throw new MemoirError('SchemaIncompatible', message, { ...fields, reason: 'MigratedRowInvalid' });
     }
   }
 }

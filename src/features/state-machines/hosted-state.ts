@@ -22,6 +22,7 @@ import { writeStall } from '../memory-budget/write-stall.js';
 import type { CommandRecorder, RecorderCommand } from '../recorded-commands/command-recorder.js';
 import { createRecorders } from '../recorded-commands/create-recorders.js';
 import { checkReferencesInSlices } from '../references/check-stored-references.js';
+import { checkRows, type CheckedParts } from '../schema-changes/check-rows.js';
 import type { LoadedTables } from '../snapshots/loaded-tables.js';
 import { digestsOf, type DigestedDefinitions, type DigestedSettings } from './active-release.js';
 import { ConversionChecks } from './conversion-checks.js';
@@ -29,6 +30,8 @@ import { ErrorTexts } from './error-texts.js';
 import { keptTables } from './kept-tables.js';
 import type { PurityWatch } from './purity-watch.js';
 import { MemoirError } from '../../platform/errors.js';
+import { platform } from '../../platform/platform.js';
+import { inSlices, SLICE_MS } from '../../platform/scheduling/time-slices.js';
 import type { Warn } from '../../platform/warnings.js';
 
 interface HostedSettings {
@@ -36,6 +39,7 @@ interface HostedSettings {
 }
 
 export type HostedParts = EventParts &
+  CheckedParts &
   ExpiryParts & { readonly settings: DigestedSettings & EnvironmentSettings & HostedSettings };
 
 /** The content of an internal batch of a node, which no command wrote. */
@@ -234,6 +238,11 @@ export class HostedState {
       meta,
       id,
     ).offset;
+  }
+
+  /** For the leader's trial conversion. @throws (rejects) `SchemaIncompatible` if a row does not fit the release */
+  async checkRows(): Promise<void> {
+    for await (const _ of inSlices(checkRows(this.#parts), SLICE_MS, platform));
   }
 
   /** @throws (rejects) `RowInvalid` if a row refers to a missing one */

@@ -1,58 +1,72 @@
-// An older release can write after an upgrade has run: after a rollback, or beside the newer one on a shared log. Its
-// rows are reported and not upgraded, since only the program knows whether an upgrade may run twice.
+// Two kinds of older release write to a table after its upgrade, in spite of `guardUpgradedTables`: one that runs on
+// memoir 0.12, and one that differs from the newer release only in the upgrade. Only the program knows whether an
+// upgrade may run twice, so the newer release then refuses the log until it has another upgrade that reads the table.
 
 import { unconvertedReaders } from '../../codecs/evolution/schema-readers.js';
-import { rootIdentityOf } from '../../codecs/schema-history/resolved-definition.js';
-import { hasName } from '../../codecs/schema-history/schema-history.js';
-import type { StoreSchema } from '../../codecs/schema/store-schema.js';
 import type { LogEntry, ReadableLog } from '../../log/byte-log.js';
 import { BatchDecoder } from '../../log/format/batch-coder.js';
 import { codecOf, schemaInNotes } from '../../log/format/schema-notes.js';
 import {
-  addLateWrites,
-  lateWritesIn,
+  firstLateWrite,
+  isGuarded,
+  noteLateWrite,
   upgradedTables,
   upgradeRelease,
   type UpgradedTable,
 } from '../../log/system-catalog/upgrade-facts.js';
 import { getOrInsert } from '../../platform/collections/maps.js';
+import { MemoirError } from '../../platform/errors.js';
 import type { RecoveredSchema } from '../snapshots/stored-schemas.js';
+import { pendingUpgrades } from './pending-upgrades.js';
+import { isSameTable } from './upgraded-tables.js';
 import type { UpgradeParts } from './upgrades-feature.js';
 
-/** Finds and reports the batches in which older releases have changed what the upgrades of a store have read. */
+/** Finds the batches in which older releases have changed what the upgrades of a store have read. */
 export class LateWrites {
   readonly #parts: UpgradeParts;
   /** The decoders, by schema fingerprint. They convert nothing, so they also show tables that are no longer defined. */
   readonly #decoders = new Map<string, BatchDecoder>();
+  readonly #reported = new Set<string>();
 
   constructor(parts: UpgradeParts) {
     this.#parts = parts;
   }
 
-  /** Call when the upgrades have run. Reads the log only if recovery has met an older release after an upgrade. */
+  /**
+   * Call before the upgrades run. Reads the log only if recovery has met an older release after an upgrade.
+   *
+   * @throws (rejects) `SchemaIncompatible` for late writes that no pending upgrade reads
+   */
   async checkLog(log: ReadableLog, recovered: readonly RecoveredSchema[]): Promise<void> {
-    const watched = this.#watched();
+    const { metadata, settings } = this.#parts;
+    const pending = pendingUpgrades(this.#parts);
+    const watched = this.#watched().filter(({ table }) => !pending.some(({ from }) => from.has(table)));
     const suspects = watched.filter((one) => recovered.some((found) => this.#isLate(found, one)));
     const first = Math.max(log.floor, Math.min(...suspects.map(({ offset }) => offset + 1)));
-    // An older release that has saved a snapshot may also have deleted its batches.
-    for (const one of suspects)
-      if (one.offset + 1 < log.floor && recovered.some((found) => found.isSnapshot && this.#isLate(found, one)))
-        this.#note(one, one.offset + 1, log.floor - 1);
     try {
       if (first <= log.head) for await (const entry of log.read(first)) this.#checkEntry(entry, suspects);
     } catch (error) {
       // Only report the error: the store can open without these batches.
-      this.#parts.settings.onError(error);
+      settings.onError(error);
     }
-    for (const one of watched) this.#report(one);
+    const late = watched.find((one) => firstLateWrite(metadata.sequences, one) !== undefined);
+    if (late !== undefined) throw this.#errorFor(late);
+    for (const one of suspects)
+      if (one.offset + 1 < log.floor && recovered.some((found) => found.isSnapshot && this.#isLate(found, one)))
+        this.#warnOfDeletedBatches(one, log.floor);
   }
 
-  /** Call with the entries of one block of another process, when they are applied. */
+  /** Call with the entries of one block of another process, when they are applied. They can only be reported. */
   checkReceived(entries: readonly LogEntry[]): void {
     const { settings, written } = this.#parts;
     if (settings.upgrades.length === 0 || entries[0]?.schema.fingerprint === written().schema.fingerprint) return;
-    const watched = this.#watched();
-    for (const entry of entries) for (const one of this.#checkEntry(entry, watched)) this.#report(one);
+    for (const entry of entries) {
+      const watched = this.#watched().filter(({ table }) => !this.#reported.has(table));
+      for (const one of this.#checkEntry(entry, watched)) {
+        this.#reported.add(one.table);
+        settings.onError(this.#errorFor(one));
+      }
+    }
   }
 
   #watched(): UpgradedTable[] {
@@ -77,33 +91,29 @@ export class LateWrites {
     const suspects = watched.filter((one) => this.#isLate({ schema, offset, isSnapshot: false }, one));
     if (suspects.length === 0) return suspects;
     const create = () => new BatchDecoder(unconvertedReaders(codecOf(notes, this.#parts.settings.codec), schema));
-    const { changes } = getOrInsert(this.#decoders, fingerprint, create).decode(body);
+    const { changes, sequences } = getOrInsert(this.#decoders, fingerprint, create).decode(body);
+    if (isGuarded(sequences)) return [];
     const changed = [...new Set(changes.map(({ table }) => table))];
-    const late = suspects.filter(({ table }) => changed.some((name) => isSameTable(schema, name, table)));
-    for (const one of late) this.#note(one, offset, offset);
+    const late = suspects.filter(({ table }) => changed.some((name) => isSameTable(schema.record, name, table)));
+    // The metadata remember them when a snapshot covers their batches.
+    for (const one of late) for (const metadata of this.#parts.allMetadata) noteLateWrite(metadata, one, offset);
     return late;
   }
 
-  /** Records late writes in the metadata, so that they are still reported once a snapshot covers their batches. */
-  #note(upgraded: UpgradedTable, from: number, to: number): void {
-    for (const metadata of this.#parts.allMetadata) addLateWrites(metadata, upgraded, from, to);
-  }
-
-  #report({ upgrade, table }: UpgradedTable): void {
-    const { settings, metadata } = this.#parts;
-    const { first, last } = lateWritesIn(metadata.sequences, upgrade, table);
-    if (first === undefined) return;
-    const batches = first === last ? `batch ${first}` : `batches ${first} to ${last}`;
+  #errorFor(upgraded: UpgradedTable): MemoirError {
+    const { upgrade, table } = upgraded;
+    const offset = firstLateWrite(this.#parts.metadata.sequences, upgraded)!;
     const message =
-      `an older release has written after the upgrade ${upgrade}, so its changes of ${table} are not upgraded ` +
-      `(so far in ${batches}). When it no longer runs, add an upgrade with a new name that reads ${table} and moves ` +
-      `these rows. If they need nothing, take ${upgrade} out of \`upgrades\``;
-    settings.warn('RowsNotUpgraded', { table, offset: first }, () => message);
+      `an older release has written to ${table} after the upgrade ${upgrade}, first in batch ${offset}, and those ` +
+      `rows are not upgraded. Stop that release, and add an upgrade with a new name that reads ${table} and moves ` +
+      'them. If they need nothing, let its `run` do nothing';
+    return new MemoirError('SchemaIncompatible', message, { reason: 'RowsNotUpgraded', table, offset });
   }
-}
 
-/** True if a table of a stored schema has, or has had, a name. */
-function isSameTable({ record }: StoreSchema, stored: string, name: string): boolean {
-  const identity = record && rootIdentityOf(stored, 'tables', record);
-  return identity === undefined ? stored === name : hasName(identity, name);
+  #warnOfDeletedBatches({ upgrade, table }: UpgradedTable, floor: number): void {
+    const message = (): string =>
+      `an older release has run after the upgrade ${upgrade}, and the batches before ${floor} are deleted. If it ran ` +
+      `on memoir 0.12, it may have written to ${table}: move such rows by an upgrade with a new name`;
+    this.#parts.settings.warn('HistoryIncomplete', { table }, message);
+  }
 }

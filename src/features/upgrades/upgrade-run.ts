@@ -7,6 +7,7 @@ import { isThenable } from '../../platform/async/promises.js';
 import { PublicTransaction } from '../../txn/transaction.js';
 import { NO_OPTIONS, type AnyBody, type AnyTransactOptions } from '../../txn/transaction-runner.js';
 import { checkStoredReferences } from '../references/check-stored-references.js';
+import { checkMigratedRows } from '../schema-changes/migrated-rows.js';
 import type { OldView } from './old-state.js';
 import { afterEarlierUpgrades } from './upgraded-state.js';
 import { recordUpgrade, type UpgradeParts } from './upgrades-feature.js';
@@ -145,8 +146,11 @@ export class UpgradeRun {
       const open = PublicTransaction.openOf(tx);
       recordPortion(open, name, state, isLast ? 0 : this.#start.base);
       if (state === 'done') recordUpgrade(open, upgrade, settings.releases!);
+      if (!isLast) return undefined;
       // Rows that break a reference would prevent the store from opening, so they must not be committed.
-      if (isLast) for (const _ of checkStoredReferences(engine.tables, settings.references, () => {}));
+      for (const _ of checkStoredReferences(engine.tables, settings.references, () => {}));
+      // Checked only now, since an upgrade may fill a field in which a step has left a placeholder.
+      for (const _ of checkMigratedRows(engine, settings));
       return undefined;
     };
   }

@@ -88,6 +88,7 @@ const PORTION_ROWS = 1000;
  *
  * - The current definitions must be able to read the old rows, so give new fields a `default` or make them optional.
  * - If an upgrade throws, `openStore` rejects, and the previous release can continue.
+ * - After a rollback, the older release opens the log, but cannot write to the tables in `from`.
  * - The past does not change: in earlier states, the new tables are empty, and new fields have their defaults. If a
  *   table has lost fields of `from`, such a read warns with `TableSplit`, as long as the store lists the upgrade.
  * - An upgrade always writes the current tables, even when it runs late on an old backup. If a later step changes a

@@ -12,6 +12,7 @@ import type { PastStateParts } from '../past-states/past-states-feature.js';
 
 export interface UpgradeSettings extends Pick<ReleaseOrderSettings, 'releaseOrder'> {
   readonly upgrades: readonly UpgradeDefinition[];
+  readonly isStored: boolean;
   /** Undefined only in a state machine, which has no upgrades. */
   readonly releases: Releases | undefined;
 }

@@ -1,7 +1,8 @@
-import type { CatalogWriter, Sequences } from './sequences.js';
+import { valueIn, type AnySequences, type CatalogWriter, type Sequences } from './sequences.js';
 
 export const UPGRADE_FACT_PREFIX = 'memoir.dependency.upgrade.';
 const READ_PREFIX = `${UPGRADE_FACT_PREFIX}read.`;
+const GUARDED = `${UPGRADE_FACT_PREFIX}guarded`;
 
 /** A table that an upgrade has read. */
 export interface UpgradedTable {
@@ -48,20 +49,35 @@ export function upgradedTables(sequences: Sequences): UpgradedTable[] {
   return [...byTable.values()];
 }
 
-/** The range of the batches in which older releases have changed a table since its upgrade. */
-export function lateWritesIn(sequences: Sequences, upgrade: string, table: string) {
-  return {
-    first: sequences.get(tableFact('firstLate', upgrade, table)),
-    last: sequences.get(tableFact('lastLate', upgrade, table)),
-  };
+/** The first batch in which an older release has changed a table since its upgrade. */
+export function firstLateWrite(sequences: Sequences, { upgrade, table }: UpgradedTable): number | undefined {
+  return sequences.get(tableFact('firstLate', upgrade, table));
 }
 
-/** Extends the range of `lateWritesIn` in the metadata of a store. No batch records it. */
-export function addLateWrites(metadata: Metadata, { upgrade, table }: UpgradedTable, from: number, to: number): void {
-  const first = tableFact('firstLate', upgrade, table);
-  const last = tableFact('lastLate', upgrade, table);
-  metadata.setSequence(first, Math.min(from, metadata.sequences.get(first) ?? from));
-  metadata.setSequence(last, Math.max(to, metadata.sequences.get(last) ?? to));
+/** Marks a batch of an older release that refuses to write to upgraded tables. Only expiry or erasure changes them. */
+export function recordGuarded(tx: CatalogWriter): void {
+  tx.recordSequence(GUARDED, 1);
+}
+
+export function isGuarded(sequences: AnySequences): boolean {
+  return valueIn(sequences, GUARDED) !== undefined;
+}
+
+/** Records `firstLateWrite` in a batch, unless there is one. */
+export function recordLateWrite(tx: CatalogWriter, upgraded: UpgradedTable): void {
+  if (firstLateWrite(tx.storedSequences, upgraded) !== undefined) return;
+  for (const name of lateFacts(upgraded)) tx.recordSequence(name, tx.offset);
+}
+
+/** Like `recordLateWrite`, but only in the metadata of a store, and so in its snapshots. */
+export function noteLateWrite(metadata: Metadata, upgraded: UpgradedTable, offset: number): void {
+  if (firstLateWrite(metadata.sequences, upgraded) !== undefined) return;
+  for (const name of lateFacts(upgraded)) metadata.setSequence(name, offset);
+}
+
+/** Version 0.12 expects both. */
+function lateFacts({ upgrade, table }: UpgradedTable): readonly string[] {
+  return [tableFact('firstLate', upgrade, table), tableFact('lastLate', upgrade, table)];
 }
 
 function tableFact(kind: 'read' | 'firstLate' | 'lastLate', upgrade: string, table: string): string {

@@ -12,6 +12,7 @@ import { Engine } from '../../engine/tables/engine.js';
 import { adoptProjections } from '../../projections/building/stored-projections.js';
 import { missingUpgrades } from '../../features/upgrades/pending-upgrades.js';
 import { checkReferencesInSlices } from '../../features/references/check-stored-references.js';
+import { checkLoadedRows, checkRows } from '../../features/schema-changes/check-rows.js';
 import type { FullSettings } from '../full-settings.js';
 import { createMemoryParts } from '../memory-parts.js';
 import { checkRelease } from '../planning/check-release.js';
@@ -45,6 +46,7 @@ export async function initializeLog(
   settings.releases?.open();
   adoptProjections(loaded, settings, { written: snapshot.schema, current });
   await checkReferencesInSlices(loaded.engine, settings);
+  await checkLoadedRows(loaded, settings);
   const converted = loaded.snapshot(snapshotLayoutFor(settings, current, loaded), lineage, platform);
   await durableLog.begin({ lineage, offset: snapshot.offset, snapshot: converted.chunks() });
 }
@@ -52,6 +54,7 @@ export async function initializeLog(
 /** Upgrades a snapshot before it is converted to the current tables, which would drop fields that upgrades read. */
 function upgradedSnapshot(settings: FullSettings, snapshot: VerifiedSnapshotFile): Snapshot {
   const parts = createMemoryParts(settings);
+  for (const _ of checkRows(parts, true));
   runUpgradesNow(parts, new MemoryWriter(parts), snapshot);
   settings.releases?.open();
   return takeSnapshot(parts, 'the snapshot for a new log');

@@ -1,8 +1,12 @@
 // The steps that several kinds of store share when they open. ../README.md lists the phases that they belong to.
 
 import { StoredMetadata } from '../../features/encoding/stored-metadata.js';
+import { forEachInSlices } from '../../features/erasure/storage/history.js';
+import { checkPastValues, checkRows } from '../../features/schema-changes/check-rows.js';
+import { checkMigratedRows } from '../../features/schema-changes/migrated-rows.js';
 import { dropSnapshotsAfterHead } from '../../features/snapshots/newest-snapshot.js';
 import { LateWrites } from '../../features/upgrades/late-writes.js';
+import { pendingUpgrades } from '../../features/upgrades/pending-upgrades.js';
 import type { ByteLog, LogPlan, ReadableLog } from '../../log/byte-log.js';
 import { platform } from '../../platform/platform.js';
 import { CommitQueue, type CommitQueueParts } from '../../txn/commit/commit-queue.js';
@@ -52,7 +56,15 @@ export async function checkDefinitions(parts: FullParts, log: ReadableLog): Prom
   await checkNewRelease(parts, log);
 }
 
-/** Warns of rows that an older release has written after an upgrade. Call it when the upgrades have run. */
-export function checkLateWrites({ parts, schemas, snapshotHead }: Recovery, log: ByteLog): Promise<void> {
-  return new LateWrites(parts).checkLog(log, schemas.list(snapshotHead));
+/**
+ * Refuses a log whose data do not fit the program. Call it before anything is written.
+ *
+ * @param hasCheckedCodecs true if a standby has checked each value since it has loaded the state
+ */
+export async function checkData(recovery: Recovery, log: ReadableLog, hasCheckedCodecs = false): Promise<void> {
+  const { parts, schemas, snapshotHead } = recovery;
+  await new LateWrites(parts).checkLog(log, schemas.list(snapshotHead));
+  if (hasCheckedCodecs) return forEachInSlices(checkMigratedRows(parts.engine, parts.settings));
+  await forEachInSlices(checkRows(parts, pendingUpgrades(parts).length > 0));
+  await checkPastValues(parts, log);
 }

@@ -11,6 +11,7 @@ import { forEachInSlices } from '../../features/erasure/storage/history.js';
 import { rebuiltBy } from '../../projections/building/projection-versions.js';
 import { skippedProjection } from '../../projections/checks/skipped-projections.js';
 import type { Projection } from '../../projections/definition/projection-types.js';
+import { checkRows } from '../../features/schema-changes/check-rows.js';
 import { codecChanges } from '../../features/schema-changes/codec-changes.js';
 import { constraintChanges } from '../../features/schema-changes/constraint-changes.js';
 import { effectChanges } from '../../features/schema-changes/effect-changes.js';
@@ -47,7 +48,7 @@ import { isExpired } from '../../features/merge/expired-changes.js';
 export interface ReleasePlan {
   /** Why the release cannot open the log, read part of its history, or fire a waiting timer; empty if it can. */
   readonly problems: readonly string[];
-  /** Likely mistakes, and rows that have expired or are not upgraded. They do not affect the verdicts. */
+  /** Likely mistakes, and rows that have expired. They do not affect the verdicts. */
   readonly warnings: readonly string[];
   /**
    * The differences between this release and the release that last wrote the log. They include each projection that is
@@ -171,6 +172,8 @@ class Rehearsal {
   constructor(settings: FullSettings, plan: LogPlan, source: FollowedLog, warnings: Set<string>) {
     // Force blocking rebuilds, so that the plan finds build failures even if the release builds online.
     this.#settings = { ...settings, rebuild: 'blocking', retain: 'all', keep: { batches: 1 } };
+    // Values in the past of a node are problems, too.
+    settings.codecCheck.refusesPast = true;
     this.#warnings = warnings;
     this.#plan = plan;
     this.#log = new RehearsalLog(source);
@@ -229,6 +232,7 @@ class Rehearsal {
     const { parts, built, hasOnlineBuilds } = await rehearseActivation(this.#settings, this.#log);
     this.hasOnlineBuilds = hasOnlineBuilds;
     for (const name of built) this.#built.add(name);
+    await forEachInSlices(checkRows(parts));
     await this.#checkState(parts);
     parts.streams.close();
     parts.log.close();
@@ -248,7 +252,6 @@ class Rehearsal {
         this.#warnings.add(`${due} rows of ${name} have expired, and are deleted when the release opens the log`);
     }
     for (const problem of await timerProblems(parts, PROBLEMS_MAX)) this.#problems.add(problem);
-    await this.#settings.codecCheck.checkAllRows(parts);
     // Unless the results are asked for, a comparison that fails is no problem of the release.
     await this.#checkProjections(parts).catch((error: unknown) => this.#listsChecks && this.#note(error));
   }
@@ -278,7 +281,6 @@ class Rehearsal {
       if (this.#problems.size >= PROBLEMS_MAX) return;
       try {
         const batch = decode(entry);
-        this.#settings.codecCheck.checkBatch(batch);
         if (batch.offset > this.#head) return this.#addWork(batch);
         this.#tried.batches++;
         this.#tried.events += batch.events.length;
@@ -298,7 +300,7 @@ class Rehearsal {
       for (const name of [projection, ...backfillsIn(batch.sequences)]) this.#built.add(name);
     const { upgrade } = batch.meta;
     if (typeof upgrade !== 'string') return;
-    const note = 'rows that the older release writes later are not upgraded';
+    const note = 'the older release can then no longer write to the tables that the upgrade reads';
     const change = changeOf(`runs the upgrade ${upgrade}`, 'limited', note);
     if (!this.#changes.some(({ description }) => description === change.description)) this.#changes.push(change);
   }

@@ -6,7 +6,7 @@ import { MemoirError } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
 import { commitToMemory } from '../full-parts.js';
 import type { FullSettings } from '../full-settings.js';
-import { checkDefinitions } from '../opening/phases.js';
+import { checkData, checkDefinitions } from '../opening/phases.js';
 import { checkRebuilds } from '../rebuilds/rebuild-or-defer.js';
 import { defaultWindow } from '../recovery/history-window.js';
 import { recoverStore, type RecoveredStore } from '../recovery/recover-store.js';
@@ -60,10 +60,10 @@ export async function recoverOnTrial(
   try {
     if (hasLock()) return { state, hasCheckedRows: false, mayNeedWholeLog: false };
     await checkDefinitions(parts, source);
+    await checkData(recovery, source);
     const isWhole = source.floor === 1;
     const mayNeedWholeLog = (await checkRebuilds(parts, archive)) && isWhole;
     if (pendingUpgrades(parts).length > 0) return { state, hasCheckedRows: false, mayNeedWholeLog };
-    await settings.codecCheck.checkAllRows(parts);
     const acceptedCode = await compareChangedCode(recovery, checkWanted);
     return { state, hasCheckedRows: true, mayNeedWholeLog, acceptedCode };
   } finally {

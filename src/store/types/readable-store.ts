@@ -29,9 +29,9 @@ export interface ProjectOptions {
    * A snapshot of the projection to resume from, read by `readSnapshot`. Default: the projection is built from the log
    * or from the current rows, depending on its `from` option.
    *
-   * If the snapshot predates an erasure, the projection is rebuilt. If that is impossible, a pipeline is refused with
-   * `ProjectionStale`, and folds resume with the warning `ErasureUndone`. It is also rebuilt if the snapshot has more
-   * parked batches than `parkedMax`, or else refused with `ProjectionFailed`.
+   * If the snapshot predates an erasure, the projection is rebuilt. If that is impossible, it is refused with
+   * `ProjectionStale`. It is also rebuilt if the snapshot has more parked batches than `parkedMax`, or else refused
+   * with `ProjectionFailed`.
    *
    * After the resume, the scrub folds the log again and compares, and `project` waits for it if the log has at most
    * 100,000 batches. Rows that differ are rebuilt, with the warning `ProjectionRepaired`. Raise `version` instead if
@@ -45,6 +45,8 @@ export interface ProjectOptions {
    * lineage, or the exact position that `restore` has loaded since the store was opened.
    */
   readonly snapshot?: VerifiedSnapshot;
+  /** Allows a `snapshot` from before an erasure if a rebuild is impossible. Its rows may have erased values. */
+  readonly undoErasures?: boolean;
   /** Converts the rows of the projection's own tables in `snapshot`, like the store's option. Default: none. */
   readonly migrate?: Migrate<Tables>;
   /** Batches folded per turn of the event loop. Default: 256. */

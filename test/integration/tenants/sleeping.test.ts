@@ -106,20 +106,20 @@ describe.each(kinds)('a store in %s that stays closed throughout a release', (_k
     expect([await deploy(third, BOTH, rowsOf('customers')), errors]).toEqual([twice([{ id: 'ada' }]), []]);
   });
 
-  it("reports rows that the missed release writes after a later release's data upgrade has run", async () => {
+  it("refuses rows that the missed release writes after a later release's data upgrade has run", async () => {
     const { deploy, errors } = deployer(newLogs());
     await deploy({ tables: withStreets }, ['quiet'], addAda);
     const second = { tables: { ...withStreets, notes: rowsWith() } };
     await deploy(second);
     const third = splitRelease({ notes: rowsWith() });
     await deploy(third, ['quiet']);
-    await deploy(
-      second,
-      ['quiet', 'new'],
-      write((tx) => tx['customers']!.insert({ id: 'bob', street: 'New Road' })),
-    );
-    await deploy(third, ['quiet', 'new']);
-    expect(errors).toMatchObject([{ reason: 'RowsNotUpgraded', table: 'customers' }]);
+    const addBob = write((tx) => tx['customers']!.insert({ id: 'bob', street: 'New Road' }));
+    await expect(deploy(second, ['quiet'], addBob)).rejects.toMatchObject({ reason: 'RowsNotUpgraded' });
+    await deploy(second, ['new'], addBob);
+    expect([await deploy(third, ['quiet', 'new'], rowsOf('addresses')), errors]).toMatchObject([
+      [[{ id: 'ada' }], [{ id: 'bob' }]],
+      [],
+    ]);
   });
 
   it("runs the missed release's data upgrade before applying that release's `drop`", async () => {

@@ -1,4 +1,4 @@
-import type { ErasureReceipt, MemoirError } from '../../../src/entries/index.js';
+import type { ErasureReceipt } from '../../../src/entries/index.js';
 import type { TestRandom } from '../../support/random/test-random.js';
 import { feature } from '../harness/feature.js';
 import { ERASABLE, IN_FILES } from '../harness/kinds.js';
@@ -139,7 +139,6 @@ export const erasure = feature({
         }),
       },
       // Old texts can come back with a snapshot.
-      expectsError: (error) => (error as MemoirError).reason === 'ErasureUndone',
       onRestored: () => erasedTexts.clear(),
     };
   },

@@ -50,7 +50,7 @@ export function deploymentOf(...opened: readonly unknown[]): Deployment {
     served: (store) => ({ served: store }),
     fireTimers: () => stores[0]!.fireTimers(),
     snapshot: () => stores[0]!.snapshot().toBytes(),
-    restore: (snapshot) => stores[0]!.restore(snapshot),
+    restore: (snapshot) => stores[0]!.restore(snapshot, { undoErasures: true }),
     async close(handover) {
       for (const store of stores.toReversed()) await store.close({ handover });
     },
@@ -60,7 +60,10 @@ export function deploymentOf(...opened: readonly unknown[]): Deployment {
 const inMemory: Open = async (site, bytes) => {
   const snapshot = bytes && (await readSnapshot(bytes));
   const store = createStore(Object.assign(site.options(), snapshot && { snapshot }) as never);
-  return { ...deploymentOf(store), restore: (other) => store.restore(other, { projections: 'build' }) };
+  return {
+    ...deploymentOf(store),
+    restore: (other) => store.restore(other, { projections: 'build', undoErasures: true }),
+  };
 };
 
 export function folderLog(site: Site, host: object = { disk: fastDisk }): FileLogPlan {

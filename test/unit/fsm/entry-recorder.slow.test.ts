@@ -205,12 +205,17 @@ describe('a replay of a node', () => {
 });
 
 it.each([
-  [true, false, ['RecordIgnored']],
-  [{ user: ['role'] }, true, ['RecordIgnored']],
-  [true, { user: ['role'] }, []],
-])('serve with record %j warns only if the release with %j ignores it', async (record, ofRelease, expected) => {
+  [true, false],
+  [{ user: ['role'] }, true],
+])('serve refuses record %j if the release has %j', async (record, ofRelease) => {
   const node = await testCluster().open('n1', { ...plain, record: ofRelease });
-  const reasons: unknown[] = [];
-  await served(node, { record, onError: ({ reason }: { reason: string }) => reasons.push(reason) })(1);
-  expect([reasons, recordsOf(node).length]).toEqual([expected, ofRelease === false ? 0 : 1]);
+  expect(() => served(node, { record })).toThrow(
+    expect.objectContaining({ code: 'DefinitionInvalid', path: 'record' }),
+  );
+});
+
+it('serve accepts record true if the release records', async () => {
+  const node = await testCluster().open('n1', { ...plain, record: { user: ['role'] } });
+  await served(node, { record: true })(1);
+  expect(recordsOf(node)).toHaveLength(1);
 });

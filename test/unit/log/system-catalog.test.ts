@@ -48,7 +48,12 @@ import type {
 import { recordForgottenStream, recordStreamPrefix } from '../../../src/log/system-catalog/streams.js';
 import { adoptedOffset, listedOffset, startEntries } from '../../../src/log/system-catalog/subscription-starts.js';
 import { isCounter } from '../../../src/log/system-catalog/timers.js';
-import { addLateWrites, recordUpgradeFacts, upgradedTables } from '../../../src/log/system-catalog/upgrade-facts.js';
+import {
+  recordGuarded,
+  recordLateWrite,
+  recordUpgradeFacts,
+  upgradedTables,
+} from '../../../src/log/system-catalog/upgrade-facts.js';
 import {
   recordPortion,
   setUpgradeStatus,
@@ -202,11 +207,12 @@ describe('upgrades', () => {
     });
     const table = { upgrade: 'u', table: 't', offset: 7 };
     expect(upgradedTables(stored)).toEqual([table]);
-    const late = written((tx) => addLateWrites({ ...tx, sequences: NONE }, table, 8, 9));
+    const late = written((tx) => recordLateWrite(tx, table));
     expectStored(late, {
-      'memoir.dependency.upgrade.firstLate.["u","t"]': 8,
-      'memoir.dependency.upgrade.lastLate.["u","t"]': 9,
+      'memoir.dependency.upgrade.firstLate.["u","t"]': 7,
+      'memoir.dependency.upgrade.lastLate.["u","t"]': 7,
     });
+    expectStored(written(recordGuarded), { 'memoir.dependency.upgrade.guarded': 1 });
   });
 });
 

@@ -31,7 +31,7 @@ describe('a warning', () => {
     warn('DefaultRestored', { table: 'tasks', path: 'level', key: [1] }, message);
     warn('DefaultRestored', { table: 'tasks', path: 'level', key: [2] }, message);
     warn('DefaultRestored', { table: 'tasks', path: 'owner', key: [3] }, message);
-    warn('CodecChanged', { table: 'tasks', path: 'owner', key: [4] }, message);
+    warn('StepLosesField', { table: 'tasks', path: 'owner', key: [4] }, message);
     await Promise.resolve();
     expect(reported).toMatchObject([{ key: [1] }, { key: [3] }, { key: [4] }]);
     expect(message).toHaveBeenCalledTimes(3);

@@ -175,14 +175,19 @@ export class Activator {
     }
   }
 
-  /** Converts the state, but throws for an impure step, or if the leader lacks the history for a rebuild. */
+  /** Converts the state, but throws for an impure step, a row that does not fit, or a rebuild without history. */
   async #convert(release: NodeRelease): Promise<LoadedMachine> {
     const { machines } = this.#parts;
     const next = await convertState(machines, release);
-    const error = next.fsm.setup.hosted.purityWatch?.stepError() ?? missingHistory(machines.current, next);
-    if (error === undefined) return next;
-    next.fsm.close();
-    throw error;
+    try {
+      const error = next.fsm.setup.hosted.purityWatch?.stepError() ?? missingHistory(machines.current, next);
+      if (error !== undefined) throw error;
+      await next.fsm.setup.hosted.checkRows();
+      return next;
+    } catch (error) {
+      next.fsm.close();
+      throw error;
+    }
   }
 
   async #convertOnTrial(release: NodeRelease): Promise<Trial> {

@@ -6,7 +6,7 @@
 // - A request uses one machine. If that machine is retired, the request ends with 503, and the client retries.
 // - The options of both releases are checked on empty machines at the start, so that no activation fails on them.
 
-import { equalPlain, MemoirError, messageOf, onAbort, type Warn } from '../../../core/facade.js';
+import { equalPlain, MemoirError, messageOf, onAbort } from '../../../core/facade.js';
 import type { GivenRelease, NodeInternals, RunningMachine } from '../../../fsm/host/node-internals.js';
 import { Policy } from '../access/policy.js';
 import { Authenticator } from '../authenticator.js';
@@ -35,7 +35,7 @@ export function nodeRouting(node: NodeInternals, parts: ReadParts, options: AnyN
   };
   // This routing refuses all requests, and is used only until a running machine is found.
   let routing = check(newest, options);
-  warnOfIgnoredRecord(newest, options, parts.warn);
+  checkRecord(newest, options);
   let ofPrevious: AnyServeOptions | undefined;
   if (previous !== undefined) {
     ofPrevious = previousOptions(options, parts.policy, previous);
@@ -80,13 +80,13 @@ function withPreviousFilter(
   return filters ? { ...parts, previousFilter: (user) => filters(user, store) } : parts;
 }
 
-/** Warns if the option `record` of `serve` differs from the release's, which decides so that all nodes agree. */
-function warnOfIgnoredRecord({ number, options }: GivenRelease, { record = false }: AnyNodeOptions, warn: Warn): void {
+/** Refuses an option `record` of `serve` that differs from the release's, which decides so that all nodes agree. */
+function checkRecord({ number, options }: GivenRelease, { record = false }: AnyNodeOptions): void {
   const { record: ofRelease = false } = options;
   if (record === false || (record === true ? ofRelease !== false : equalPlain(record, ofRelease))) return;
-  const effect = ofRelease === false ? 'records no commands' : 'records with its own options';
-  const problem = `serve ignores the option record for a node, and release ${number} ${effect}`;
-  warn('RecordIgnored', { path: 'record' }, () => `${problem}. Move the option to openNode, in a new release`);
+  const effect = ofRelease === false ? 'records no commands' : 'records with other options';
+  const advice = 'Move it from serve to openNode, in a new release';
+  throw invalidOption('record', `of a node belongs to its release, and release ${number} ${effect}. ${advice}`);
 }
 
 function checkCommands(release: GivenRelease, { commands = {} }: AnyServeOptions): void {

@@ -163,16 +163,18 @@ describe.each([json, avro])('a custom codec with a shape, in $name', (codec) => 
     },
   );
 
-  it("warns of a migrated row that the log's codec cannot encode", async () => {
+  it("refuses a migrated row that the log's codec cannot encode", async () => {
     const { optionsFor } = await logWith(types.BigIntFromString, 10n ** 19n);
     const options = optionsFor(withShape(types.BigIntFromString, t.bigint), { steps: { 2: (old) => old } });
     const plan = await planRelease(options);
-    const warnings: Error[] = [];
-    await using _ = await openStore({ ...options, onError: (error) => warnings.push(error as Error) });
+    const errors = await openStore(options).then(
+      async (store) => (await store.close(), []),
+      (error: Error) => [error],
+    );
     const message = expect.stringMatching(/cannot be stored: v is 10+, and Avro holds 64 bits/);
-    const warning = { reason: 'MigratedRowInvalid', table: 'users', key: ['u1'], path: 'v', message };
-    expect(warnings).toMatchObject(codec === avro ? [warning] : []);
-    expect(plan.warnings).toEqual(warnings.map((one) => one.message));
+    const refusal = { reason: 'MigratedRowInvalid', table: 'users', key: ['u1'], path: 'v', message };
+    expect(errors).toMatchObject(codec === avro ? [refusal] : []);
+    expect(plan.problems).toEqual(errors.map((one) => one.message));
   });
 
   it('needs a step that removes the stored fields that the shape lacks', async () => {

@@ -14,7 +14,16 @@ import {
 } from '../../../../src/entries/index.js';
 import { serve, sessionTables } from '../../../../src/entries/server.js';
 import type { Store } from '../../../model/harness/store-types.js';
-import { dataIn, emit, put, releaseFolder, rowsWith, text } from '../../../support/stores/releases.js';
+import {
+  dataIn,
+  emit,
+  openRelease,
+  put,
+  releaseFolder,
+  rowsOf,
+  rowsWith,
+  text,
+} from '../../../support/stores/releases.js';
 
 const customers = table(t.strict({ id: t.number, name: t.string, born: t.number }), { primaryKey: 'id' });
 const orders = table(t.strict({ id: t.string, customer: t.number, street: t.string, product: t.string }), {
@@ -246,15 +255,19 @@ describe('an event whose type the release does not define', () => {
 });
 
 describe('a restore', () => {
-  it.each([
-    [{}, ['ErasureUndone']],
-    [{ undoErasures: true }, []],
-  ])('of a snapshot from before an erasure, with the options %o, reports %o', async (options, reasons) => {
-    const { store, warnings } = open();
+  it.each(['memory', 'a folder'])('of a snapshot from before an erasure needs `undoErasures`, in %s', async (kind) => {
+    const release = { tables: { customers: rowsWith() } };
+    const { log } = releaseFolder();
+    await using store =
+      kind === 'memory' ? (createStore(release) as unknown as Store) : await openRelease(release, log);
+    await put('customers', { id: 'ada' })(store);
     const older = await store.snapshot().toBytes();
-    await store.erase(ADA);
-    await store.restore(older, options);
-    expect(warnings.map(({ reason }) => reason)).toEqual(reasons);
+    await store.erase({ table: 'customers', key: 'ada' });
+    await expect(store.restore(older)).rejects.toMatchObject({ code: 'OptionInvalid', reason: 'ErasureUndone' });
+    await put('customers', { id: 'bob' })(store);
+    expect(rowsOf('customers')(store)).toEqual([{ id: 'bob' }]);
+    await store.restore(older, { undoErasures: true });
+    expect(rowsOf('customers')(store)).toEqual([{ id: 'ada' }]);
   });
 
   it('of a later snapshot, or of one of another log, reports nothing', async () => {

@@ -19,11 +19,18 @@ import {
   type Schema,
 } from '../../../../src/entries/index.js';
 import { fileLog } from '../../../../src/entries/log-file.js';
-import { eventually } from '../../../support/async/eventually.js';
 import { CUSTOM_CODECS, MARCH } from '../../../support/codecs/io-ts-types.js';
 import { testFolder } from '../../../support/folders/temporary-folders.js';
 
 const ISO = MARCH.toISOString();
+const REFUSAL = { code: 'SchemaIncompatible', reason: 'CodecChanged' };
+
+/** The error of opening a store; undefined if it opens. */
+const refusalOf = (options: object): Promise<Error | void> =>
+  openStore(options as never).then(
+    (store) => store.close(),
+    (error: Error) => error,
+  );
 
 /** A log with one row and one event, both with this value in the field `v`. */
 async function logWith(codec: t.Mixed, v: unknown, bytes = json, more: object = {}) {
@@ -80,61 +87,65 @@ describe('a codec that has changed', () => {
     ],
     ['a field of one branch', tagged(t.string), tagged(DateFromISOString), { kind: 'b', at: ISO }, 'v.at'],
     ['a predicate that throws', t.string, Careless, 'a', 'v'],
-  ])('is reported by the plan and at opening, for %s', async (_, before, after, v, path) => {
-    const { optionsFor, warnings } = await logWith(before, v);
-    await using store = await openStore(optionsFor(after));
-    expect(store.now().users.get('u1')?.v).toEqual(v);
-    const common = { reason: 'CodecChanged', isWarning: true, path };
-    expect(warnings).toMatchObject([
-      { ...common, event: 'Seen', offset: 1 },
-      { ...common, table: 'users', key: ['u1'] },
-    ]);
-    const messages = warnings.map((warning) => (warning as Error).message);
-    expect(messages[1]).toContain('migrate: { users: { 2: (row) => ({ ...row, v: convert(row.v) }) } }');
-    expect((await planRelease(optionsFor(after))).warnings).toEqual(messages);
+  ])('is refused by the plan and at opening, for %s', async (_, before, after, v, path) => {
+    const { optionsFor } = await logWith(before, v);
+    const [events, tables] = [optionsFor(after).events, optionsFor(after).tables];
+    const ofEvent = await refusalOf({ ...optionsFor(before), events });
+    expect(ofEvent).toMatchObject({ ...REFUSAL, path, event: 'Seen', offset: 1 });
+    const ofRow = await refusalOf({ ...optionsFor(before), tables });
+    expect(ofRow).toMatchObject({ ...REFUSAL, path, table: 'users', key: ['u1'] });
+    expect(ofRow!.message).toContain('migrate: { users: { 2: (row) => ({ ...row, v: convert(row.v) }) } }');
+    expect((await planRelease(optionsFor(after))).problems).toEqual([ofEvent!.message]);
   });
 
   it.each([
     ['changes', t.array(t.string)],
     ['stays', Namesake],
-  ])('is reported at opening for the last of many rows, if the stored schema %s', async (_, before) => {
-    const { optionsFor, warnings } = await logWith(before, ['a']);
+  ])('is refused for the last of many rows, if the stored schema %s', async (_, before) => {
+    const { optionsFor } = await logWith(before, ['a']);
     const older = await openStore(optionsFor(before));
     await older.transact((tx) => {
       for (let i = 3000; i >= 0; i--) tx.users.insert({ id: `m${i}`, v: i === 0 ? [] : ['a'] });
     });
     await older.close();
     const options = optionsFor(nonEmptyArray(t.string));
-    expect((await planRelease({ ...options, onError: () => undefined })).warnings).toHaveLength(1);
-    for (const readOnly of [true, false]) {
-      await (await openStore({ ...options, readOnly } as typeof options)).close();
-      expect(warnings.splice(0)).toMatchObject([{ key: ['m0'] }]);
-    }
+    for (const readOnly of [true, false])
+      expect(await refusalOf({ ...options, readOnly })).toMatchObject({ ...REFUSAL, key: ['m0'] });
   });
 
-  it('is reported by the plan for the last of many events', async () => {
+  it('is refused for an event that opening would not read', async () => {
+    const { optionsFor } = await logWith(t.string, 'a', json, { keep: { batches: 1 }, retain: 'all' });
+    const older = await openStore(optionsFor(t.string));
+    for (const v of ['b', 'c', 'd']) await older.transact((tx) => tx.users.put({ id: 'u1', v }));
+    await older.saveSnapshot();
+    await older.close();
+    const { events } = optionsFor(optionFromNullable(t.string));
+    expect(await refusalOf({ ...optionsFor(t.string), events })).toMatchObject({ ...REFUSAL, offset: 1 });
+  });
+
+  it('is found by the plan for the last of many events', async () => {
     const { optionsFor } = await logWith(t.string, 'a');
     await using older = await openStore(optionsFor(t.string));
     await older.transact((tx) => {
       for (let i = 3000; i >= 0; i--) tx.emit('Seen', { v: i === 0 ? '' : 'a' });
     });
-    const { warnings } = await planRelease(optionsFor(NonEmptyString));
-    expect(warnings).toEqual([expect.stringContaining('the event Seen at offset 2')]);
+    const { problems } = await planRelease(optionsFor(NonEmptyString));
+    expect(problems).toEqual([expect.stringContaining('the event Seen at offset 2')]);
   });
 
-  it('is reported for a row that only the history has', async () => {
-    const { optionsFor, warnings } = await logWith(t.string, ISO);
+  it('is refused for a row that only the history has', async () => {
+    const { optionsFor } = await logWith(t.string, ISO);
     const older = await openStore(optionsFor(t.string));
     await older.transact((tx) => tx.users.delete('u1'));
     await older.close();
-    await using _ = await openStore(optionsFor(DateFromISOString));
-    expect(warnings).toMatchObject([{ event: 'Seen' }, { table: 'users', key: ['u1'], path: 'v' }]);
+    const { tables } = optionsFor(DateFromISOString);
+    expect(await refusalOf({ ...optionsFor(t.string), tables })).toMatchObject({ ...REFUSAL, key: ['u1'], path: 'v' });
   });
 
-  it('is reported for the table of a projection, until that is rebuilt', async () => {
-    const { optionsFor, warnings } = await logWith(t.string, ISO);
+  it('is refused for the table of a projection, until that is rebuilt', async () => {
+    const { optionsFor } = await logWith(t.string, ISO);
     const options = optionsFor(t.string);
-    const open = async (codec: t.Mixed, at: unknown, version: number) => {
+    const open = (codec: t.Mixed, at: unknown, version: number) => {
       const seen = projection({
         name: 'visits',
         version,
@@ -142,15 +153,13 @@ describe('a codec that has changed', () => {
         tables: { seen: table(t.strict({ id: t.string, at: codec }), { primaryKey: 'id' }) },
         on: { changes: { users: (tx, { key }) => void tx.seen.put({ id: key, at }) } },
       });
-      await (await openStore({ ...options, projections: [seen] })).close();
-      return warnings.splice(0);
+      return refusalOf({ ...options, projections: [seen] });
     };
     await open(t.string, ISO, 1);
     const found = await open(DateFromISOString, MARCH, 1);
-    expect(found).toMatchObject([{ table: 'seen', path: 'at' }, { reason: 'ProjectionRepaired' }]);
-    expect((found[0] as Error).message).toContain('Raise `version` of the projection visits');
-    expect(await open(DateFromISOString, MARCH, 1)).toEqual([]);
-    expect(await open(DateFromISOString, MARCH, 2)).toEqual([]);
+    expect(found).toMatchObject({ ...REFUSAL, table: 'seen', path: 'at' });
+    expect(found!.message).toContain('Raise `version` of the projection visits');
+    expect(await open(DateFromISOString, MARCH, 2)).toBeUndefined();
   });
 
   it("makes the plan report a limited rollback if the codec's name differs, even in a renamed field", async () => {
@@ -170,17 +179,15 @@ describe('a codec that has changed', () => {
     expect(goingBack).toBe('limited');
   });
 
-  it('is not reported if all stored values fit', async () => {
+  it('opens if all stored values fit', async () => {
     const { optionsFor, warnings } = await logWith(t.array(t.string), ['a']);
     await using _ = await openStore(optionsFor(nonEmptyArray(t.string)));
     expect(warnings).toEqual([]);
   });
 
-  it('is not reported once a step converts the values', async () => {
+  it('opens once a step converts the values', async () => {
     const { optionsFor, warnings } = await logWith(t.string, ISO);
     const options = optionsFor(DateFromISOString);
-    await (await openStore(options)).close();
-    expect(warnings.splice(0)).toHaveLength(2);
     const steps = { 2: (row: { v: string | Date }) => ({ ...row, v: new Date(row.v) }) };
     const events = { Seen: event(options.events.Seen, { migrate: steps }) };
     await using store = await openStore({ ...options, events, migrate: { users: steps } });
@@ -188,14 +195,13 @@ describe('a codec that has changed', () => {
     expect(warnings).toEqual([]);
   });
 
-  it('is reported by a read-only store, and from a snapshot with streams as state', async () => {
-    const { optionsFor, warnings } = await logWith(t.string, ISO, json, { streamsAsState: true });
-    await using reader = await openStore({ ...optionsFor(DateFromISOString), readOnly: true });
-    expect(warnings.splice(0)).toMatchObject([{ event: 'Seen' }, { table: 'users' }]);
-    const snapshot = await readSnapshot(await reader.snapshot().toBytes());
+  it('is refused for an event in a snapshot with streams as state', async () => {
+    const { optionsFor } = await logWith(t.string, ISO, json, { streamsAsState: true });
+    await using older = await openStore(optionsFor(t.string));
+    await older.transact((tx) => tx.users.delete('u1'));
+    const snapshot = await readSnapshot(await older.snapshot().toBytes());
     const { log: _, ...options } = optionsFor(DateFromISOString);
-    createStore({ ...options, snapshot }).close();
-    await eventually(() => expect(warnings).toMatchObject([{ table: 'users' }, { event: 'Seen', offset: 1 }]));
+    expect(() => createStore({ ...options, snapshot })).toThrow(expect.objectContaining({ ...REFUSAL, event: 'Seen' }));
   });
 });
 
@@ -203,26 +209,25 @@ describe('a transform that a Standard Schema has gained', () => {
   const toDate = z.union([z.string(), z.date()]).transform((given) => new Date(given));
 
   async function reopen(v: z.ZodType, more: object = {}) {
-    const { optionsFor, warnings } = await logWith(t.array(t.string), [ISO]);
+    const { optionsFor } = await logWith(t.array(t.string), [ISO]);
     const users = table(z.object({ id: z.string(), v: z.array(v) }), { primaryKey: 'id' });
-    await (await openStore({ ...optionsFor(t.array(t.string)), tables: { users }, ...more })).close();
-    return warnings;
+    return refusalOf({ ...optionsFor(t.array(t.string)), tables: { users }, ...more });
   }
 
-  it('is reported if it gives a stored value another type, unless a step converts that', async () => {
-    expect(await reopen(toDate)).toMatchObject([{ reason: 'CodecChanged', table: 'users', path: 'v.0' }]);
+  it('is refused if it gives a stored value another type, unless a step converts that', async () => {
+    expect(await reopen(toDate)).toMatchObject({ ...REFUSAL, table: 'users', path: 'v.0' });
     const steps = { 2: (row: { v: string[] }) => ({ ...row, v: row.v.map((text) => new Date(text)) }) };
-    expect(await reopen(toDate, { migrate: { users: steps } })).toEqual([]);
+    expect(await reopen(toDate, { migrate: { users: steps } })).toBeUndefined();
   });
 
-  it('is reported if the schema refuses the type of a stored value', async () => {
-    const warnings = await reopen(z.union([z.looseObject({}), z.number()]));
-    expect(warnings).toMatchObject([{ reason: 'CodecChanged', table: 'users', path: 'v.0' }]);
+  it('is refused if the schema refuses the type of a stored value', async () => {
+    const refusal = await reopen(z.union([z.looseObject({}), z.number()]));
+    expect(refusal).toMatchObject({ ...REFUSAL, table: 'users', path: 'v.0' });
   });
 
-  it('is not reported if the type stays, or if a check refuses the row', async () => {
-    expect(await reopen(z.string().transform((text) => text.toLowerCase()))).toEqual([]);
-    expect(await reopen(z.string().max(1).transform(String))).toEqual([]);
+  it('is accepted if the type stays, or if a check refuses the row', async () => {
+    expect(await reopen(z.string().transform((text) => text.toLowerCase()))).toBeUndefined();
+    expect(await reopen(z.string().max(1).transform(String))).toBeUndefined();
   });
 });
 
@@ -231,34 +236,30 @@ describe('a stored value that is read after many that fit', () => {
   /** Has the same stored shape and name, so the release stays the same. */
   const Lenient = new t.Type(NonEmpty.name, t.UnknownArray.is, t.success, t.identity);
 
-  it('is reported for an event', async () => {
-    const { optionsFor, warnings } = await logWith(Lenient, ['a']);
+  it('is refused for an event', async () => {
+    const { optionsFor } = await logWith(Lenient, ['a']);
     const older = await openStore(optionsFor(Lenient));
     await older.transact((tx) => {
       for (let i = 3000; i >= 0; i--) tx.emit('Seen', { v: i === 0 ? [] : ['a'] }, { stream: 'u1' });
     });
     await older.close();
-    await using store = await openStore(optionsFor(NonEmpty));
-    expect([...store.stream('u1').read()].at(-1)?.data).toEqual({ v: [] });
-    expect(warnings).toMatchObject([{ reason: 'CodecChanged', event: 'Seen', offset: 2, path: 'v' }]);
+    expect(await refusalOf(optionsFor(NonEmpty))).toMatchObject({ ...REFUSAL, event: 'Seen', offset: 2, path: 'v' });
   });
 
-  it('is reported for a row that was replaced', async () => {
-    const { optionsFor, warnings } = await logWith(Lenient, ['a']);
+  it('is refused for a row that was replaced', async () => {
+    const { optionsFor } = await logWith(Lenient, ['a']);
     const older = await openStore(optionsFor(Lenient));
     const values = [...Array.from({ length: 1500 }, (_, i) => [`a${i}`]), [], ['a']];
     await Promise.all(values.map((v) => older.transact((tx) => tx.users.put({ id: 'u1', v }))));
     await older.close();
-    await using store = await openStore(optionsFor(NonEmpty));
-    expect(await readAt(store, 1502, (db) => db.users.get('u1')?.v)).toEqual([]);
-    expect(warnings).toMatchObject([{ key: ['u1'], message: expect.stringContaining('of users before batch 1503') }]);
+    expect((await refusalOf(optionsFor(NonEmpty)))?.message).toContain('the row "u1" of users before batch 1503');
   });
 });
 
 describe('a row of the past, whose replacement is not read', () => {
   /** The row u2 has an empty string from batch 2 until batch 200. There is a snapshot every 100 batches. */
   async function reopened() {
-    const { optionsFor, warnings } = await logWith(t.string, 'a', json, { keep: { batches: 1 }, retain: 'all' });
+    const { optionsFor } = await logWith(t.string, 'a', json, { keep: { batches: 1 }, retain: 'all' });
     const older = await openStore(optionsFor(t.string));
     for (let offset = 2; offset <= 300; offset++) {
       const row = offset === 2 ? { id: 'u2', v: '' } : { id: offset === 200 ? 'u2' : 'u1', v: `a${offset}` };
@@ -266,25 +267,19 @@ describe('a row of the past, whose replacement is not read', () => {
       if (offset % 100 === 0) await older.saveSnapshot();
     }
     await older.close();
-    const store = await openStore(optionsFor(NonEmptyString));
-    expect(warnings).toEqual([]);
-    return { store, warnings };
+    return openStore(optionsFor(NonEmptyString));
   }
 
-  it('is reported when the batch that wrote it is read', async () => {
-    const { store, warnings } = await reopened();
-    await using _ = store;
-    await firstValueFrom(store.changes({ from: 2 }));
-    expect(warnings).toMatchObject([{ key: ['u2'], message: expect.stringContaining('before batch 3,') }]);
+  it('fails the read of the batch that wrote it', async () => {
+    await using store = await reopened();
+    await expect(firstValueFrom(store.changes({ from: 2 }))).rejects.toMatchObject({ ...REFUSAL, key: ['u2'] });
   });
 
-  it('is reported when an older snapshot is read', async () => {
-    const { store, warnings } = await reopened();
-    await using _ = store;
-    using past = store.asOf(100);
-    expect(past.users.get('u2')?.v).toBe('');
-    const warning = { key: ['u2'], message: expect.stringContaining('before batch 101,') };
-    await eventually(() => expect(warnings).toMatchObject([warning]));
+  it('fails the read of an older snapshot', async () => {
+    await using store = await reopened();
+    const past = readAt(store, 100, (db) => [...db.users.scan()]);
+    await expect(past).rejects.toMatchObject({ ...REFUSAL, key: ['u2'] });
+    expect(() => store.asOf(100).users.get('u2')).toThrow(expect.objectContaining({ ...REFUSAL, key: ['u2'] }));
   });
 });
 
@@ -294,19 +289,14 @@ describe('a custom type of a Standard Schema', () => {
   const inValibot = (more: object) =>
     valibot.object({ ...('id' in more && { id: valibot.string() }), v: valibot.array(valibot.custom(isOption)) });
 
+  /** The errors of opening with the schema for the table, and for the event. */
   async function reopen(schemaOf: (more: object) => Schema, stored: unknown) {
-    const { optionsFor, warnings } = await logWith(t.unknown, stored);
     const tables = { users: table(schemaOf({ id: z.string() }) as never, { primaryKey: 'id' as never }) };
     const steps = { 2: t.identity };
     const events = { Seen: event(schemaOf({}), { migrate: steps }) };
-    await using store = await openStore({
-      ...optionsFor(t.unknown),
-      tables,
-      events,
-      migrate: { users: steps },
-    } as never);
-    expect([...store.stream('u1').read()]).toMatchObject([{ data: { v: stored } }]);
-    return (warnings as { reason: string }[]).filter(({ reason }) => reason === 'CodecChanged');
+    const refusalWith = async (changed: object) =>
+      refusalOf({ ...(await logWith(t.unknown, stored)).optionsFor(t.unknown), ...changed });
+    return { ofRow: await refusalWith({ tables, migrate: { users: steps } }), ofEvent: await refusalWith({ events }) };
   }
 
   it.each([
@@ -314,17 +304,16 @@ describe('a custom type of a Standard Schema', () => {
     ['Zod, with a refinement', ofZod(z.array(z.custom(isOption).refine(() => true)))],
     ['Valibot', inValibot],
   ])('is checked in rows and events: %s', async (_, schemaOf) => {
-    expect(await reopen(schemaOf, [{ _tag: 'None' }])).toEqual([]);
-    expect(await reopen(schemaOf, ['ada'])).toMatchObject([
-      { event: 'Seen', path: 'v.0' },
-      { table: 'users', path: 'v.0' },
-    ]);
+    expect(await reopen(schemaOf, [{ _tag: 'None' }])).toEqual({});
+    expect(await reopen(schemaOf, ['ada'])).toMatchObject({
+      ofRow: { ...REFUSAL, table: 'users', path: 'v.0' },
+      ofEvent: { ...REFUSAL, event: 'Seen', path: 'v.0' },
+    });
   });
 
   it('is not checked if it is the input of a transform, or a class', async () => {
     const either = z.custom<string>((v) => typeof v === 'string').transform((text) => text.length);
-    expect(await reopen(ofZod(z.union([either, z.number()])), 3)).toEqual([]);
-    const warnings = await reopen(ofZod(z.instanceof(Buffer)), new Uint8Array(1));
-    expect(warnings.filter((warning) => 'event' in warning)).toEqual([]);
+    expect(await reopen(ofZod(z.union([either, z.number()])), 3)).toEqual({});
+    expect((await reopen(ofZod(z.instanceof(Buffer)), new Uint8Array(1))).ofEvent).toBeUndefined();
   });
 });

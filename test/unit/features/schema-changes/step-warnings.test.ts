@@ -21,20 +21,6 @@ function folder() {
   return { run, deploy };
 }
 
-it('warns once for each field in which migrated rows fail their schema, and changes none', async () => {
-  const { run, deploy } = folder();
-  const stored = ['4', '0', '-1'].map((seats, i) => ({ id: `r${i}`, seats, name: ' x ' }));
-  await run(rooms({ seats: z.string(), name: z.string() }), put('rooms', ...stored));
-  const toNumber = (row: Row) => ({ ...row, seats: Number(row['seats']) });
-  const next = { ...rooms({ seats: z.number().min(1), name: z.string().trim() }), ...step(toNumber) };
-  expect(await deploy(next)).toMatchObject({
-    rows: stored.map(toNumber),
-    warnings: [{ reason: 'MigratedRowInvalid', table: 'rooms', key: ['r1'], path: 'seats' }],
-  });
-  // Without `onError`, a warning would fail the test.
-  await run(next);
-});
-
 describe('a step after a rollback', () => {
   const picking = step(({ id, seats }) => ({ id, seats: Number(seats) }));
   const spreading = step((row) => ({ ...row, seats: Number(row['seats']) }));

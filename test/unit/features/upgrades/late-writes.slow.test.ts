@@ -1,93 +1,136 @@
 import { describe, expect, it } from 'vitest';
+import * as z from 'zod';
 
-import { planRelease, upgrade, type MemoirError } from '../../../../src/entries/index.js';
+import { planRelease, upgrade } from '../../../../src/entries/index.js';
 import { sharedLog } from '../../../../src/entries/log-shared.js';
 import type { Store } from '../../../model/harness/store-types.js';
 import { BlockMedium } from '../../../support/logs/memory-block-store.js';
-import { openRelease, put, releaseFolder, type Release, type Work } from '../../../support/stores/releases.js';
+import {
+  openRelease,
+  put,
+  releaseFolder,
+  rowsOf,
+  rowsWith,
+  text,
+  type Release,
+} from '../../../support/stores/releases.js';
 import { newer, older, split, withoutCustomers } from '../../../support/stores/split-addresses.js';
 
 const customer = (id: string) => put('customers', { id, street: 'Mill Lane' });
 const note = put('notes', { id: 'n' });
-const late = (batches: string) => [
-  { reason: 'RowsNotUpgraded', table: 'customers', message: expect.stringContaining(`in ${batches})`) },
-];
+const refusal = { code: 'SchemaIncompatible', reason: 'RowsNotUpgraded', table: 'customers' };
+const idle = (name: string) => upgrade({ name, from: older.tables, to: older.tables, run() {} });
+/** Differs from the older release only in its upgrade. */
+const sameTables = { ...older, upgrades: [idle('u')] };
 
-/** A folder in which the upgrade is batch 2, and the older release has done some work since. */
-async function rolledBack(savesSnapshots: boolean, release: Release, ...works: Work[]) {
-  const { run, log } = releaseFolder(savesSnapshots);
-  await run(older, customer('ada'));
-  await run(release);
-  await run(older, ...works);
-  const warningsOf = async (next: Release): Promise<MemoirError[]> => {
-    const errors: MemoirError[] = [];
-    await run({ ...next, onError: (error: MemoirError) => errors.push(error) }, note);
-    return errors;
-  };
-  return { log, warningsOf };
+/** A folder in which the upgrade is batch 2. */
+async function upgraded(release: Release = newer, savesSnapshots = false) {
+  const folder = releaseFolder(savesSnapshots);
+  await folder.run(older, customer('ada'));
+  await folder.run(release);
+  return folder;
 }
 
-describe.each([false, true])('after a rollback (snapshots: %s)', (snapshots) => {
-  it('warns at each start of writes that the upgrade missed, until a new upgrade reads the table', async () => {
-    const { log, warningsOf } = await rolledBack(snapshots, newer, note, customer('bob'), customer('cy'));
-    expect((await planRelease({ ...newer, log })).warnings).toEqual([expect.stringContaining('batches 4 to 5')]);
-    expect(await warningsOf(newer)).toMatchObject(late('batches 4 to 5'));
-    expect(await warningsOf(newer)).toMatchObject(late('batches 4 to 5'));
-    expect(await warningsOf({ ...newer, upgrades: [] })).toEqual([]);
-    expect(await warningsOf({ ...newer, upgrades: [split(), split('again')] })).toEqual([]);
-  });
-
-  it('does not warn of writes to tables that the upgrade does not read', async () => {
-    const { warningsOf } = await rolledBack(snapshots, newer, note);
-    expect(await warningsOf(newer)).toEqual([]);
-  });
-
-  it.each([[[]], [['customers']]])('reports a table that is no longer defined (drop: %j)', async (drop) => {
-    const release = { ...withoutCustomers, drop };
-    const { warningsOf } = await rolledBack(snapshots, release, customer('bob'));
-    expect(await warningsOf(release)).toMatchObject(late('batch 3'));
-  });
-});
-
-it('warns of writes that the upgrade missed, even if the older release has compacted their batches', async () => {
-  const compact = async (store: Store) => store.compact((await store.saveSnapshot()) + 1);
-  const { warningsOf } = await rolledBack(false, newer, customer('bob'), customer('cy'), compact);
-  expect(await warningsOf(newer)).toMatchObject(late('batches 3 to 4'));
-});
-
-it('tells releases apart that differ only in the upgrade', async () => {
-  const release = { ...older, upgrades: [upgrade({ name: 'u', from: older.tables, to: older.tables, run() {} })] };
-  const { warningsOf } = await rolledBack(false, release, customer('bob'));
-  expect(await warningsOf(release)).toMatchObject(late('batch 3'));
-});
-
-it('does not warn of writes by a script that defines the newer tables but not the upgrade', async () => {
-  const { run } = releaseFolder();
-  const errors: unknown[] = [];
-  await run(older, customer('ada'));
-  await run(newer);
-  await run({ tables: newer.tables }, put('customers', { id: 'bob' }));
-  await run({ ...newer, onError: (error: unknown) => errors.push(error) });
-  expect(errors).toEqual([]);
-});
-
-it('reports what an older process writes to a shared log while the newer one runs, and at its next start', async () => {
+function manyWriters() {
   const medium = new BlockMedium();
-  const log = sharedLog(() => Promise.resolve(medium.open()), { name: 'n', writers: 'many' });
+  return sharedLog(() => Promise.resolve(medium.open()), { name: 'n', writers: 'many' });
+}
+
+describe.each([false, true])('a rollback across an upgrade (snapshots: %s)', (snapshots) => {
+  it('opens, and writes only to tables that the upgrade has not read', async () => {
+    const { run } = await upgraded(newer, snapshots);
+    expect(await run(older, note, rowsOf('customers'))).toEqual([{ id: 'ada', street: 'Mill Lane' }]);
+    const remove = (store: Store) => store.transact((tx) => tx['customers']!.delete('ada'));
+    const later = (store: Store) => store.transactAsync((tx) => Promise.resolve(tx['customers']!.put({ id: 'bob' })));
+    for (const write of [customer('bob'), remove, later])
+      await expect(run(older, write)).rejects.toMatchObject(refusal);
+    expect(await run(newer, put('customers', { id: 'cy' }), rowsOf('customers'))).toEqual([
+      { id: 'ada' },
+      { id: 'cy' },
+    ]);
+  });
+
+  it.each([[[]], [['customers']]])('cannot write to a table that the upgrade has replaced (drop: %j)', async (drop) => {
+    const { run } = await upgraded({ ...withoutCustomers, drop }, snapshots);
+    await expect(run(older, customer('bob'))).rejects.toMatchObject(refusal);
+  });
+
+  it('writes once it lists the upgrade, and a further upgrade moves those rows', async () => {
+    const { run } = await upgraded(newer, snapshots);
+    await run({ ...older, upgrades: [idle('split')] }, customer('bob'));
+    expect(await run({ ...newer, upgrades: [split(), split('again')] }, rowsOf('addresses'))).toHaveLength(2);
+  });
+
+  it('may write if only the upgrade differs, but its return then needs a further one', async () => {
+    const { run, log, bytes } = await upgraded(sameTables, snapshots);
+    await run(older, note, customer('bob'), customer('cy'));
+    const stored = bytes();
+    expect((await planRelease({ ...sameTables, log })).problems).toEqual([expect.stringContaining('in batch 4')]);
+    await expect(run(sameTables)).rejects.toMatchObject({ ...refusal, offset: 4 });
+    expect(bytes()).toBe(stored);
+    expect(await run({ ...older, upgrades: [idle('u'), idle('v')] }, rowsOf('customers'))).toHaveLength(3);
+  });
+});
+
+it('lets the older release erase rows and expire them, and the newer one return', async () => {
+  let now = 1000;
+  const from = { customers: rowsWith({ street: text, until: z.number().optional() }, { expires: 'until' }) };
+  const first = { tables: from, clock: () => now };
+  const tables = { ...from, notes: rowsWith() };
+  const second = { ...first, tables, upgrades: [upgrade({ name: 'u', from, to: tables, run() {} })] };
+  const { run } = releaseFolder();
+  await run(first, put('customers', { id: 'ada' }, { id: 'bob', until: 2000 }, { id: 'cy' }));
+  await run(second);
+  now = 3000;
+  await run(first, (store) => store.erase({ table: 'customers', key: 'ada' }));
+  expect(await run(second, rowsOf('customers'))).toEqual([{ id: 'cy' }]);
+});
+
+it('refuses the writes of an older release that has restored an upgraded snapshot', async () => {
+  const bytes = await (await upgraded()).run<Uint8Array>(newer, (store) => store.snapshot().toBytes());
+  const restored = releaseFolder().run(older, note, note, (store) => store.restore(bytes), customer('bob'));
+  await expect(restored).rejects.toMatchObject(refusal);
+});
+
+it('opens after a rollback that has deleted its batches, and warns that it cannot check them', async () => {
+  const { run, log } = await upgraded();
+  await run(newer, note);
+  await run(older, put('notes', { id: 'm' }), (store) => store.saveSnapshot());
+  expect((await log.compact({ keep: 0 })).floor).toBeGreaterThan(3);
   const errors: unknown[] = [];
-  const release = { ...newer, onError: (error: unknown) => errors.push(error) };
-  await using old = await openRelease(older, log);
-  await customer('ada')(old);
-  await using running = await openRelease(release, log);
-  await put('customers', { id: 'new' })(running);
-  await note(old);
-  await running.sync();
-  expect(errors).toEqual([]);
-  await customer('bob')(old);
-  await running.sync();
-  expect(errors.splice(0)).toMatchObject(late('batch 5'));
-  await customer('cy')(old);
-  await old.saveSnapshot();
-  await using _ = await openRelease(release, log);
-  expect(errors).toMatchObject(late('batches 5 to 6'));
+  await run({ ...newer, onError: (error: unknown) => errors.push(error) });
+  expect(errors).toMatchObject([{ reason: 'HistoryIncomplete', table: 'customers', isWarning: true }]);
+});
+
+it('accepts the writes of a script that defines the newer tables but not the upgrade', async () => {
+  const { run } = await upgraded();
+  await run({ tables: newer.tables }, put('customers', { id: 'bob' }));
+  expect(await run(newer, rowsOf('customers'))).toHaveLength(2);
+});
+
+describe('an older process on a shared log', () => {
+  it('stops writing to a table when the newer one has upgraded it', async () => {
+    const log = manyWriters();
+    await using old = await openRelease(older, log);
+    await customer('ada')(old);
+    await customer('bob')(old);
+    await using running = await openRelease(newer, log);
+    await expect(customer('cy')(old)).rejects.toMatchObject(refusal);
+    await note(old);
+    await running.sync();
+    expect([rowsOf('addresses')(running).length, rowsOf('customers')(running).length]).toEqual([2, 2]);
+  });
+
+  it('is reported by the newer one if it does write, which is refused at its next start', async () => {
+    const log = manyWriters();
+    const errors: unknown[] = [];
+    await using old = await openRelease(older, log);
+    await customer('ada')(old);
+    await using running = await openRelease({ ...sameTables, onError: (error: unknown) => errors.push(error) }, log);
+    await customer('bob')(old);
+    await customer('cy')(old);
+    await running.sync();
+    expect(errors).toMatchObject([{ ...refusal, offset: 3 }]);
+    await expect(openRelease(sameTables, log)).rejects.toMatchObject(refusal);
+  });
 });

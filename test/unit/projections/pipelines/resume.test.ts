@@ -8,8 +8,8 @@ const save = async (store: { snapshot(): { toBytes(): Promise<Uint8Array> } }) =
   snapshot: await readSnapshot(await store.snapshot().toBytes()),
 });
 
-it('refuses a snapshot from before an erasure for a pipeline that cannot be rebuilt, and warns for folds', async () => {
-  const { store, pay, errors } = paymentStore({ keep: { batches: 10 }, mode: 'production' });
+it('refuses a snapshot from before an erasure if the projection cannot be rebuilt', async () => {
+  const { store, pay } = paymentStore({ keep: { batches: 10 }, mode: 'production' });
   const folds = projection({ name: 'folds', events, tables, on: { Paid: (tx, { data }) => void tx.totals.put(data) } });
   const [piped, folded] = [await store.project(totals), await store.project(folds)];
   store.transact((tx) => tx.users.put({ id: 'u1', city: 'Lovelace' }));
@@ -17,8 +17,8 @@ it('refuses a snapshot from before an erasure for a pipeline that cannot be rebu
   const old = { piped: await save(piped), folded: await save(folded) };
   await store.erase({ table: 'users', key: 'u1' });
   await expect(store.project(totals, old.piped)).rejects.toMatchObject({ reason: 'HistoryErased' });
-  await store.project(folds, old.folded);
-  expect(errors.at(-1)).toMatchObject({ reason: 'ErasureUndone', projection: 'folds', isWarning: true });
+  await expect(store.project(folds, old.folded)).rejects.toMatchObject({ reason: 'HistoryErased' });
+  expect((await store.project(folds, { ...old.folded, undoErasures: true })).now().totals.size).toBe(1);
   await piped.waitFor(store.head);
   expect((await store.project(totals, await save(piped))).now().totals.has('Lovelace')).toBe(false);
 });

@@ -224,7 +224,10 @@ describe('a store with synchronous transactions', () => {
     const snapshot = await store.snapshot().toBytes();
     put(store, 'b', 2);
     const outcomes = new Set<unknown>();
-    for (const replace of [() => store.erase({ table: 'items', key: 'b' }), () => store.restore(snapshot)]) {
+    for (const replace of [
+      () => store.erase({ table: 'items', key: 'b' }),
+      () => store.restore(snapshot, { undoErasures: true }),
+    ]) {
       const state = { isOver: false };
       const replaced = replace().finally(() => (state.isOver = true));
       const waits = store.transactAsync((tx) => Promise.resolve(tx.items.put({ id: 'z', n: 1 }))).catch(onError);
