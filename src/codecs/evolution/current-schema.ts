@@ -23,6 +23,11 @@ import { checkMigrationSteps, type MigrationStep } from './migration-steps.js';
  * removed but not dropped, are properties that are not enumerable, so `{ ...row }` leaves them out. The result must not
  * have a field that the step's own release removes. Fields that earlier releases removed keep their data, unless the
  * step moves the object that contains them.
+ *
+ * If the log has a field only under a name from before its `aliases`, the step gets it under the oldest of its names
+ * that it uses. To find that name, memoir calls the step several times for the row.
+ *
+ * A deployed step must keep its number. A release that has moved one to a higher number is refused.
  */
 export type Migrate<S extends Tables> = {
   readonly [N in keyof S]?: {
@@ -73,8 +78,6 @@ export interface StepWatch {
 export interface StepObserver {
   /** Called after migration steps have converted a stored row or event. */
   noteMigrated(now: CurrentRowSchema): void;
-  /** Called if the result of the step to `version` depends on whether it gets a field's old or new name. */
-  noteAmbiguous(now: CurrentRowSchema, version: number, oldName: string): void;
   /** Called with a row of the state at `offset`, after it has been converted. */
   checkPastRow(table: string, row: Row, offset: number): void;
 }

@@ -6,10 +6,9 @@ import { ResolvedDefinition } from '../schema-history/resolved-definition.js';
 import { findNamed, type Identity, type RootIdentity } from '../schema-history/schema-history.js';
 import { cloneData, isPlainObject } from '../values/plain-data.js';
 import { TraversalLimits } from '../values/traversal-limits.js';
-import { AmbiguityCheck, type ChooseName } from './ambiguity-check.js';
 import type { CurrentRowSchema, StepWatch } from './current-schema.js';
 import { fromIds, type ConvertedRow } from './from-ids.js';
-import { hasRenames, runWithLaterNames, textExpectsLaterName } from './later-names.js';
+import { hasRenames, runWithLaterNames } from './later-names.js';
 import type { EventOrigin, MigrationStep } from './migration-steps.js';
 import type { SchemaMapping } from './schema-mapping.js';
 import { asStored, stepInput } from './step-input.js';
@@ -35,37 +34,33 @@ export function migrator(mapping: SchemaMapping, writer: ResolvedDefinition, now
     const source = i === 0 ? writer : resultOf(identity, version);
     const input = source === undefined ? asStored : stepInput(mapping.history, source, i === 0);
     const run = guarded(step, now, version + 1, mapping.current.purityWatch);
-    return { run, text: String(step), version: version + 1, input };
+    return { run, input };
   });
   const finish = finisher(resultOf(identity, now.version)!, reader, now);
-  const migrate = (stored: ConvertedRow, origin: EventOrigin | undefined, choose?: ChooseName): ConvertedRow => {
-    const isAsStored = choose === undefined;
+  const migrate = (stored: ConvertedRow, origin: EventOrigin | undefined, isAsStored: boolean): ConvertedRow => {
     let { row, unknown } = stored;
-    for (const { run, text, version, input } of steps) {
+    for (const { run, input } of steps) {
       const given = (isAsStored ? asStored : input)({ row, unknown });
       // Copy the row first, because the step may mutate its argument.
       const before = given.unknown.length === 0 ? undefined : cloneData(given.row);
       const copy = (): Row => input({ row, unknown }).row;
-      const expectsLaterName = (name: string, later: string): boolean =>
-        choose!({ version, name }, textExpectsLaterName(text, name, later));
-      const step = { run: (one: Row) => run(one, origin), expectsLaterName };
+      const step = (one: Row): Row => run(one, origin);
       const hasNames = hasLaterNames && !isAsStored;
-      const result = hasNames ? runWithLaterNames(step, given.row, identity!, copy) : step.run(given.row);
+      const result = hasNames ? runWithLaterNames(step, given.row, identity!, copy) : step(given.row);
       row = without(result, given.extras);
       unknown = moveValues(given.unknown, { before, after: row, mayLose: true, isStep: true });
     }
     return finish({ row, unknown });
   };
   const { releases, codecCheck } = mapping.current;
-  if (releases === undefined) return (row, unknown, origin) => migrate({ row, unknown }, origin);
-  const ambiguity = new AmbiguityCheck(({ version, name }) => codecCheck?.noteAmbiguous(now, version, name));
+  if (releases === undefined) return (row, unknown, origin) => migrate({ row, unknown }, origin, true);
   return (row, unknown, origin) => {
     codecCheck?.noteMigrated(now);
     try {
-      return ambiguity.run((choose) => migrate({ row, unknown }, origin, choose));
+      return migrate({ row, unknown }, origin, false);
     } catch (error) {
       if (mapping.written.record !== undefined) throw error;
-      return migrate({ row, unknown }, origin);
+      return migrate({ row, unknown }, origin, true);
     }
   };
 }

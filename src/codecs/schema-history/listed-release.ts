@@ -65,7 +65,9 @@ export function digestText({ schema, options }: { readonly schema: string; reado
 
 /** Unlike a log's schema history, this distinguishes releases that differ only in their code or constraints. */
 export function isSameRelease(a: DescribedRelease, b: DescribedRelease): boolean {
-  const codeOf = ({ writer, repeats, expires }: DescribedRelease): string => JSON.stringify([writer, repeats, expires]);
+  // The text of a step differs between the builds of one release.
+  const codeOf = ({ writer, repeats, expires }: DescribedRelease): string =>
+    JSON.stringify([{ ...writer, steps: undefined }, repeats, expires]);
   return digestsOf(a)[0] === digestsOf(b)[0] && codeOf(a) === codeOf(b) && primaryKeysOf(a) === primaryKeysOf(b);
 }
 

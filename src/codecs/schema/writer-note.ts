@@ -10,6 +10,16 @@ export interface WriterNote {
   /** The names of its upgrades. */
   readonly upgrades: readonly string[];
   readonly codecs?: readonly CustomCodec[];
+  readonly steps?: readonly RecordedSteps[] | undefined;
+}
+
+/** The `migrate` steps of a table or an event type. */
+export interface RecordedSteps {
+  readonly kind: 'tables' | 'events';
+  /** The name of the table or event type. */
+  readonly root: string;
+  /** A digest of the source text of the steps to versions 2, 3 …, in order. */
+  readonly digests: readonly string[];
 }
 
 /** The name of the codec of a field whose stored shape is `plain`. */
@@ -44,5 +54,7 @@ export function writerNoteFromJson(text: string | undefined): WriterNote | undef
   const constraints = t.array(t.type({ table: t.string, name: t.string, fields: texts }));
   const kind = t.keyof({ tables: null, events: null });
   const codecs = t.array(t.type({ kind, root: t.string, path: t.string, name: t.string }));
-  return t.intersection([t.type({ constraints, upgrades: texts }), t.partial({ codecs })]).is(data) ? data : undefined;
+  const steps = t.array(t.type({ kind, root: t.string, digests: texts }));
+  const note = t.intersection([t.type({ constraints, upgrades: texts }), t.partial({ codecs, steps })]);
+  return note.is(data) ? data : undefined;
 }

@@ -1,4 +1,5 @@
 import { toMemoirError } from '../../codecs/bytes/value-error.js';
+import { refuseRenumberedSteps } from '../../codecs/evolution/renumbered-steps.js';
 import type { Releases } from '../../codecs/schema-history/releases.js';
 import type { StoreSchema } from '../../codecs/schema/store-schema.js';
 import type { ByteLog, ReadableLog, WrittenSchema } from '../../log/byte-log.js';
@@ -8,9 +9,19 @@ import type { IndexableLog, SchemaRange } from '../../log/stored/indexed-log.js'
 
 type Log = ReadableLog & IndexableLog;
 
-/** Reads the history of the schema of a log, or infers it. Call it before anything of the log is decoded. */
+/**
+ * Reads the history of the schema of a log, or infers it. Call it before anything of the log is decoded.
+ *
+ * @throws `SchemaIncompatible` if the release has renumbered a step
+ */
 export async function loadHistory(releases: Releases | undefined, log: Log): Promise<void> {
   if (releases === undefined) return;
+  await startHistory(releases, log);
+  const { newest } = releases.found;
+  if (newest !== undefined && log.head > 0) refuseRenumberedSteps(newest, releases);
+}
+
+async function startHistory(releases: Releases, log: Log): Promise<void> {
   try {
     const newest = await newestSchema(log);
     releases.start(newest === undefined ? [] : [newest]);

@@ -2,6 +2,7 @@
 
 import { currentSchema } from '../../codecs/evolution/current-schema.js';
 import { schemaIncompatibilities } from '../../codecs/evolution/incompatibilities.js';
+import { refuseRenumberedSteps } from '../../codecs/evolution/renumbered-steps.js';
 import { SchemaMapping } from '../../codecs/evolution/schema-mapping.js';
 import type { Drop } from '../../codecs/schema-history/drop-names.js';
 import { Releases } from '../../codecs/schema-history/releases.js';
@@ -21,10 +22,14 @@ export class ConversionChecks {
   readonly mapping: SchemaMapping;
   readonly #next: Settings;
 
-  /** @param written the schema of the active release, with as much of its history as is known */
+  /**
+   * @param written the schema of the active release, with as much of its history as is known
+   * @throws `SchemaIncompatible` if the next release has renumbered a step
+   */
   constructor(written: StoreSchema, next: Settings) {
     this.named = typeof next.drop === 'object' ? next.drop : [];
     this.#next = following(written, next, this.named);
+    refuseRenumberedSteps(written, this.#next.releases!);
     this.mapping = SchemaMapping.of(written, currentSchema(this.#next));
   }
 

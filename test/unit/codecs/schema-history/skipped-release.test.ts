@@ -2,12 +2,9 @@
 import { describe, expect, it } from 'vitest';
 import * as z from 'zod';
 
-import { upgrade } from '../../../../src/entries/index.js';
-import { put, releaseFolder, rowsOf, rowsWith } from '../../../support/stores/releases.js';
+import { event, upgrade } from '../../../../src/entries/index.js';
+import { dataIn, emit, put, releaseFolder, rowsOf, rowsWith } from '../../../support/stores/releases.js';
 import type { Row } from '../../../model/harness/store-types.js';
-import { allowWarnings } from '../../../support/assertions/warnings.js';
-
-allowWarnings('StepAmbiguous');
 
 const amount = z.number().optional();
 const plans = (fields: z.ZodRawShape, options?: object) => ({ tables: { plans: rowsWith(fields, options) } });
@@ -38,6 +35,11 @@ describe('a migration step', () => {
     expect(await migrated(renamed, step)).toEqual({ id: 'p', cost: 300 });
   });
 
+  it('does not get the new name if it reads the old name, although a missing value has the same result', async () => {
+    const step = ({ id, cost, price }: Row) => ({ id, cost: cost ?? (Number(price) > 5 ? 2 : 1) });
+    expect(await migrated(renamed, step)).toEqual({ id: 'p', cost: 1 });
+  });
+
   it('can delete the field from a copy', async () => {
     const step = ({ cost, ...rest }: Row) => (cost === 3 ? rest : { ...rest, cost });
     expect(await migrated(renamed, step)).toEqual({ id: 'p' });
@@ -65,6 +67,84 @@ describe('a migration step', () => {
     const rows = await run({ ...release, migrate: { plans: { 2: step } } }, rowsOf('plans'));
     expect(rows).toEqual([{ id: 'p', lines: [{ tea: { cost: 300 } }] }]);
   });
+});
+
+type Step = (row: Row) => unknown;
+
+/** Each spelling hides from the source text, or from a getter, which name the step reads. */
+const SPELLINGS: [string, (step: Step) => Step][] = [
+  ['as it is', (step) => step],
+  ['on a spread copy', (step) => (row) => step({ ...row })],
+  ['on a clone', (step) => (row) => step(structuredClone(row))],
+  ['with variables named like the field', (step) => (price) => [{ ...price }].map((cost) => step(cost))[0]],
+];
+
+describe.each(SPELLINGS)('a step that is written %s', (_, spell) => {
+  it.each<[string, Step, number | undefined]>([
+    ['converts the new name', (row) => ({ ...row, cost: cents(row['cost']) }), 300],
+    ['converts the old name', (row) => ({ ...row, price: cents(row['price']) }), 300],
+    ['picks the new name', ({ id, cost }) => ({ id, cost }), 3],
+    ['picks the old name', ({ id, price }) => ({ id, price }), 3],
+    ['renames the field itself', ({ price, ...rest }) => ({ ...rest, cost: price }), 3],
+    ['deletes the new name', ({ cost: _cost, ...rest }) => rest, undefined],
+    ['deletes the old name', ({ price: _price, ...rest }) => rest, undefined],
+    ['prefers the new name', (row) => ({ id: row['id'], cost: row['cost'] ?? cents(row['price']) }), 300],
+    ['parses the old row', (row) => z.strictObject({ id: z.string(), price: amount }).parse(row), 3],
+    ['parses the new row', (row) => z.strictObject({ id: z.string(), cost: amount }).parse(row), 3],
+  ])('converts rows and events alike if it %s', async (_name, step, cost) => {
+    const { run } = releaseFolder();
+    const data = { id: 'p', price: 3 };
+    const events = { Priced: z.object({ id: z.string(), price: amount }) };
+    await run({ ...plans({ price: amount }), events }, put('plans', data), emit('Priced', data));
+    const migrate = { 2: spell(step) as (row: Row) => never };
+    const Priced = event(z.object({ id: z.string(), cost: amount }), {
+      fields: { cost: { aliases: ['price'] } },
+      migrate,
+    });
+    const next = { ...renamed, migrate: { plans: migrate }, events: { Priced } };
+    const expected = [{ id: 'p', cost }];
+    expect(await run(next, (store) => [rowsOf('plans')(store), dataIn('s')(store)])).toEqual([expected, expected]);
+  });
+
+  it('gets one field under its old name, and another under a name between two renames', async () => {
+    const { run } = releaseFolder();
+    await run(plans({ price: amount, tel: z.string() }), put('plans', { id: 'p', price: 3, tel: ' 1 ' }));
+    const fields = { cost: { aliases: ['price'] }, number: { aliases: ['phone', 'tel'] } };
+    const both = plans(
+      { cost: amount, phone: z.string() },
+      { fields: { cost: fields.cost, phone: { aliases: ['tel'] } } },
+    );
+    const step = spell(({ id, phone, price }) => ({ id, phone: (phone as string).trim(), price: cents(price) }));
+    const migrate = { plans: { 2: step } };
+    expect(await run({ ...both, migrate }, rowsOf('plans'))).toEqual([{ id: 'p', cost: 300, phone: '1' }]);
+    const later = { ...plans({ cost: amount, number: z.string() }, { fields }), migrate };
+    expect(await run(later, rowsOf('plans'))).toEqual([{ id: 'p', cost: 300, number: '1' }]);
+  });
+
+  it('keeps its result when a later release renames a field that it has copied with its object', async () => {
+    const { run } = releaseFolder();
+    const home = z.object({ zip: z.string() });
+    await run(plans({ home }), put('plans', { id: 'p', home: { zip: '1' } }));
+    const migrate = {
+      plans: { 2: spell((row) => ({ ...row, work: row['home'], text: JSON.stringify(row['home']) })) },
+    };
+    const shape = { home: z.object({ code: z.string() }), work: home, text: z.string() };
+    const later = { ...plans(shape, { fields: { 'home.code': { aliases: ['zip'] } } }), migrate };
+    expect(await run(later, rowsOf('plans'))).toEqual([
+      { id: 'p', home: { code: '1' }, work: { zip: '1' }, text: '{"zip":"1"}' },
+    ]);
+  });
+
+  it('gets the new name although it also keeps the whole row as text', async () => {
+    const step = spell((row) => ({ id: row['id'], cost: cents(row['cost']), text: JSON.stringify(row) }));
+    const release = plans({ cost: amount, text: z.string() }, { fields: { cost: { aliases: ['price'] } } });
+    expect(await migrated(release, step)).toMatchObject({ cost: 300 });
+  });
+});
+
+it('a step that passes a field on leaves the old name to the next step', async () => {
+  const steps: Step[] = [(row) => ({ ...row }), ({ id, price }) => ({ id, price: cents(price) })];
+  expect(await migrated(renamed, ...steps)).toEqual({ id: 'p', cost: 300 });
 });
 
 it('an upgrade reads renamed tables and fields under their new names', async () => {

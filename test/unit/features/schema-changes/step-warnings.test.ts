@@ -55,23 +55,6 @@ describe('a step after a rollback', () => {
   });
 });
 
-describe('a step in the release of a rename', () => {
-  it.each([
-    ['the old name', (row: Row) => ({ ...row, copy: row['tel'] }), []],
-    ['the new name', (row: Row) => ({ ...row, copy: row['phone'] }), []],
-    [
-      'a copy',
-      (row: Row) => ({ ...row, copy: structuredClone(row)['phone'] }),
-      [{ reason: 'StepAmbiguous', path: 'tel' }],
-    ],
-  ])('that reads %s', async (_, convert, warnings) => {
-    const { run, deploy } = folder();
-    await run(rooms({ tel: text }), put('rooms', { id: 'a', tel: '12' }));
-    const next = { ...rooms({ phone: text, copy: text }, { phone: { aliases: ['tel'] } }), ...step(convert) };
-    expect(await deploy(next)).toMatchObject({ rows: [{ phone: '12', copy: '12' }], warnings });
-  });
-});
-
 it.each([
   [
     'in place',

@@ -232,6 +232,19 @@ it('records no schema change for a release that is rejected and then withdrawn',
   expect(await statesOf(node.store, plain('v'), [offset])).toEqual([[{ id: 0, v: 'v' }]]);
 });
 
+it('does not start a node whose release has renumbered a step of the active one', async () => {
+  const { open } = testCluster({ hasFolders: true });
+  const shout = (row: { v: string }) => ({ ...row, v: `${row.v}!` });
+  const same = (row: object) => row;
+  const withSteps = (items: object) => plain('v', { options: { migrate: { items } } });
+  const active = withSteps({ 2: shout });
+  await (await open('n1', upgradeTo([active], 1))).close();
+  const merged = upgradeTo([active, withSteps({ 2: same, 3: shout })], 2);
+  await expect(open('n1', merged)).rejects.toThrow('deployed as 2 is now step 3');
+  const node = await open('n1', upgradeTo([active, withSteps({ 2: shout, 3: same })], 2));
+  await node.waitForRelease();
+});
+
 it('does not swap the fields of a bare machine whose definitions have the aliases already', async () => {
   const steps = [swapped, swapped];
   const { release: _, ...bare } = releaseOf(steps, 1);
