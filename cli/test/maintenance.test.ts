@@ -1,7 +1,8 @@
 import { cpSync, existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-import { openStore } from 'memoir';
+import * as t from 'io-ts';
+import { openStore, table, upgrade } from 'memoir';
 import { fileLog } from 'memoir/log/file';
 import { expect, it } from 'vitest';
 
@@ -9,7 +10,7 @@ import type { RetentionRecorder } from '../../src/log/retention/retention-record
 import { testFolder } from '../../test/support/folders/temporary-folders.js';
 import { golden, memoir, memoirIn, valuesIn } from './support/memoir.js';
 import { modulePath, openTasks, writeTasks } from './support/task-store.js';
-import { modulePath as upgradedModule, tables as notes } from './support/upgraded-store.js';
+import { modulePath as upgradedModule, tables as notes, upgrades } from './support/upgraded-store.js';
 
 async function tasks(): Promise<string> {
   const dir = join(testFolder(), 'data');
@@ -150,13 +151,13 @@ it('deletes old batches, and keeps those that no snapshot replaces', async () =>
   expect(existsSync(join(dir, 'log-0000000000000001.avro'))).toBe(false);
 });
 
-it('upgrades the data before it deletes old batches, which an upgrade may need', async () => {
+it('neither runs a new upgrade nor deletes the old batches that it may need', async () => {
   const dir = join(testFolder(), 'data');
   const store = await openStore({ tables: notes, log: fileLog({ dir }) });
   await store.transact((tx) => tx.notes.insert({ id: '1', text: 'a' }));
   await store.close();
-  expect((await memoir('compact', dir, '--keep', '0', '--definitions', upgradedModule)).code).toBe(0);
-  expect(valuesIn(await memoir('rows', dir, 'notes', '--json'))).toEqual([{ id: '1', text: 'aa' }]);
+  expect((await memoir('compact', dir, '--keep', '0', '--definitions', upgradedModule)).code).toBe(2);
+  expect(valuesIn(await memoir('log', dir, '--json'))).toMatchObject([{ changes: [{ after: { text: 'a' } }] }]);
 });
 
 /** The reasons of the warnings that a program with `keep` alone gets. */
@@ -173,8 +174,14 @@ async function addNote(dir: string, options: object): Promise<void> {
 
 it('does not record the limit of `compact` as what the log retains', async () => {
   const dir = join(testFolder(), 'data');
-  await addNote(dir, {});
-  // The upgrade appends a batch.
+  // The module lacks the alias, so the command records a release in a new segment.
+  const aliased = {
+    notes: table(t.strict({ id: t.string, text: t.string }), { primaryKey: 'id', aliases: ['memos'] }),
+  };
+  await addNote(dir, {
+    tables: aliased,
+    upgrades: [upgrade({ name: upgrades[0]!.name, from: notes, to: aliased, run() {} })],
+  });
   expect((await memoir('compact', dir, '--keep', '1', '--definitions', upgradedModule)).code).toBe(0);
   const headers = readdirSync(dir).filter((name) => name.startsWith('log-'));
   expect(headers.map((name) => readFileSync(join(dir, name), 'latin1')).join()).not.toContain('{"batches":1}');

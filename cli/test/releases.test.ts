@@ -78,10 +78,10 @@ describe.each([false, true])('without definitions, with a snapshot: %s', (hasSna
     expect((await memoir('info', dir)).out).toMatch(/\ntable {4}tasks: id \(key\), title, level, note\n$/);
   });
 
-  it('rows from before a migration step come with a warning', async () => {
+  it('rows from before a migration step are shown only as stored', async () => {
     const dir = await folderOf({ migrate: { tasks: { 2: (row: object) => ({ ...row, level: 10 }) } } });
-    const past = await memoir('log', dir, '--json');
+    expect(await memoir('log', dir, '--json')).toMatchObject({ code: 2, out: '' });
+    const past = await memoir('log', dir, '--json', '--as-stored');
     expect(valuesIn(past)).toMatchObject([{ changes: [{ after: { title: 'mail', level: 1 } }] }]);
-    expect(past.err).toContain('tasks may have data from before a migration step');
   });
 });

@@ -34,6 +34,7 @@ export { storedConsumers } from '../features/subscriptions/consumers/stored-cons
 export { decodePositions } from '../log/format/consumer-positions.js';
 export { recoveryEntry } from '../fsm/host/applying/recovery.js';
 export { recoverRaft } from '../fsm/raft/recover.js';
+export { watchedDefinitions } from '../features/events/stored-definitions.js';
 export { FOR_TOOL } from '../store/full-settings.js';
 export { adoptReleases } from '../tenants/restored-releases.js';
 export { isCopiedLog, isSameLog } from '../log/lineage.js';

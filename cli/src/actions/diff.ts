@@ -32,6 +32,7 @@ export async function runDiff(
     ...(await recordedDifferences(terminal, source, options.table, from, to)),
     ...(await recomputedDifferences(source, source.recomputed.filter(isShown), from, to)),
   ];
+  source.missingSteps.check(source.schema.tables.map(({ name }) => name).filter(isShown));
   const isForPerson = terminal.columns !== undefined && options.json !== true;
   for (const change of isForPerson ? systemChangesLast(changes) : changes) {
     if (!isShown(change.table)) continue;

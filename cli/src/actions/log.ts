@@ -29,6 +29,9 @@ export async function runLog(terminal: Terminal, data: string, options: Options)
   const lines = new LineWriter(terminal);
   const { follow = false } = options;
   for await (const { batch, changes } of selected(source, options, await firstOffset(terminal, source, options))) {
+    const tables = options.format === 'cloudevents' ? [] : changes.map(({ table }) => table);
+    const events = options.format === 'debezium' ? [] : batch.events.map(({ type }) => type);
+    source.missingSteps.check(tables, events);
     for (const line of linesOf(batch, changes)) await lines.line(line);
     if (follow) await lines.end();
   }

@@ -84,6 +84,7 @@ async function* upToDate(
     skipped = undefined;
   };
   for await (const point of points) {
+    source.missingSteps.check(tables);
     const checked = orRefusal(() => {
       // A series makes no exception for the present.
       for (const table of tables) source.checkTable(table, point.offset, Infinity);

@@ -108,6 +108,12 @@ interface Opened {
 async function openLog(terminal: Terminal, data: string, options: Options): Promise<Opened> {
   const source = await Source.open(terminal, data, options);
   const store = await source.follow(options.keep);
+  try {
+    source.missingSteps.checkAll();
+  } catch (error) {
+    await store.close();
+    throw error;
+  }
   terminal.progress('');
   const sql = sqlRunner(source.schema.tables);
   return { source, store, handler: inspector(store, { title: source.stored.label, sql }) };

@@ -127,15 +127,16 @@ export async function loadDefinitions(path: string): Promise<Program> {
     ...pick(NAMES_TO_WRITE),
     // An export with another value is the default, or no option at all.
     ...(exported['scrub'] === false && { scrub: false as const }),
-    [FOR_TOOL]: true,
+    [FOR_TOOL]: 'writes',
     // Timers are for the program to fire, with its effects.
     timers: 'manual' as const,
   };
+  const toPlan = { ...toWrite, ...pick(NAMES_TO_PLAN), [FOR_TOOL]: 'plans' };
   return {
     library,
     definitions,
     toWrite,
-    toPlan: { ...toWrite, ...pick(NAMES_TO_PLAN) },
+    toPlan,
     builds: pick(exported['rebuild'] === 'online' ? ['skipBackfill', 'rebuild'] : ['skipBackfill']),
     ...pick(['commands', 'rebuildBytesMax']),
   };

@@ -8,15 +8,23 @@ import {
   type RowChange,
   type Tables,
 } from 'memoir';
-import { offsetAtTime, runSteps, settled, workOnPast, type ReadRestrictions } from 'memoir/internal';
+import {
+  offsetAtTime,
+  runSteps,
+  settled,
+  watchedDefinitions,
+  workOnPast,
+  type ReadRestrictions,
+} from 'memoir/internal';
 import type { ReadableLog } from 'memoir/log';
 
 import { loadDefinitions, OWN_LIBRARY, type Definitions, type Library } from './definitions.js';
 import { EXIT, Failure } from '../failure.js';
 import { locate, type DataOptions } from './locate.js';
+import { MissingSteps } from './missing-steps.js';
 import { definitionsToRead, type Contents, type ReadablePlan, type StoredLog } from './stored-log.js';
 import { ReadProgress } from '../output/read-progress.js';
-import { parseSchema, type Row, type RowSchema, type StoreSchema, type TableSchema } from './schema.js';
+import { parseSchema, type Row, type StoreSchema, type TableSchema } from './schema.js';
 import { storedSchema } from './stored-schema.js';
 import { ProjectionHistory } from './projection-history.js';
 import { recomputedTables } from './recomputed-tables.js';
@@ -32,6 +40,8 @@ const RECENT_BATCHES = 1000;
 interface SourceOptions extends DataOptions {
   /** Reads the rows that each release wrote, even if the definitions recompute the past. */
   readonly recorded?: boolean;
+  /** Shows data even if they need a `migrate` step that the definitions lack. */
+  readonly asStored?: boolean;
 }
 
 interface BatchOptions {
@@ -42,6 +52,12 @@ interface BatchOptions {
   readonly tables?: ReadRestrictions['onlyTables'];
 }
 
+interface Reading {
+  readonly library: Library;
+  readonly definitions: Definitions;
+  readonly missingSteps: MissingSteps;
+}
+
 /** A log to read, with the definitions to read it by: those that it has stored, or the program's. */
 export class Source {
   readonly stored: StoredLog;
@@ -49,6 +65,7 @@ export class Source {
   readonly schema: StoreSchema;
   /** The tables whose states do not follow from `batches`, and have no gaps. */
   readonly recomputed: readonly string[];
+  readonly missingSteps: MissingSteps;
   readonly #terminal: Terminal;
   readonly #library: Library;
   readonly #definitions: Definitions;
@@ -62,11 +79,12 @@ export class Source {
     terminal: Terminal,
     stored: StoredLog,
     summary: Contents,
-    { library, definitions }: { readonly library: Library; readonly definitions: Definitions },
+    { library, definitions, missingSteps }: Reading,
     owners: DefinedOwners = new Map(),
   ) {
     this.stored = stored;
     this.summary = summary;
+    this.missingSteps = missingSteps;
     this.#terminal = terminal;
     this.#library = library;
     this.#definitions = definitions;
@@ -75,6 +93,7 @@ export class Source {
     this.recomputed = Object.keys(recomputed);
     const described = { ...definitions, tables: { ...definitions.tables, ...recomputed } };
     const { tables, events } = parseSchema(library.memoir.describeSchema(described));
+    missingSteps.noteDefinitions({ tables, events });
     this.schema = { tables: [...tables, ...derivedTables(summary, tables)], events };
   }
 
@@ -82,15 +101,15 @@ export class Source {
     const stored = await locate(data, options);
     const summary = await stored.inspect();
     if (summary.schemas.length === 0) throw new Failure(EXIT.unreadable, `${stored.label} has no batches yet`);
+    const missingSteps = new MissingSteps(summary, stored.ofSet, options.asStored === true);
     if (options.definitions !== undefined) {
       const program = await loadDefinitions(options.definitions);
       const exported = definitionsToRead(program, stored);
       const definitions = options.recorded === true ? { ...exported, projectionPast: 'recorded' as const } : exported;
-      return new Source(terminal, stored, summary, { ...program, definitions }, ownersIn(definitions));
+      return new Source(terminal, stored, summary, { ...program, definitions, missingSteps }, ownersIn(definitions));
     }
-    warnOfMigrations(terminal, summary);
-    const definitions = OWN_LIBRARY.memoir.storedDefinitions(summary.schemas);
-    return new Source(terminal, stored, summary, { library: OWN_LIBRARY, definitions });
+    const definitions = watchedDefinitions(summary.schemas, missingSteps.note);
+    return new Source(terminal, stored, summary, { library: OWN_LIBRARY, definitions, missingSteps });
   }
 
   /** The schema of a table. Fails with the names of all tables if there is none. */
@@ -126,7 +145,10 @@ export class Source {
       const preloaded = tables.filter((table) => Object.hasOwn(store.stats().tables, table));
       // An erasure begins the work again, but `use` prints, and must run only once.
       let used: Promise<A> | undefined;
-      const work = (view: object) => settled((used ??= use(view)));
+      const work = (view: object) => {
+        this.missingSteps.check(tables);
+        return settled((used ??= use(view)));
+      };
       return runSteps(workOnPast(store, at ?? store.head, work, { label: 'command line', preloaded }));
     }, tables);
   }
@@ -150,7 +172,9 @@ export class Source {
       if (gap !== undefined) throw staleError(gap, Math.max(gap.from, from));
     }
     const read = (store: FollowingStore<Tables>) => store.historyAsync(table, key, { from });
-    return (await this.reading(read, [table])) as readonly RowChange<Row>[];
+    const changes = await this.reading(read, [table]);
+    this.missingSteps.check([table]);
+    return changes as readonly RowChange<Row>[];
   }
 
   /** The first batch of a range that begins at an offset or a time; by default, 1. It fails unless the log has it. */
@@ -341,20 +365,6 @@ function ownersIn({ tables, projections = [] }: Definitions): DefinedOwners {
     ...Object.keys(tables).map((table) => [table, null] as const),
     ...projections.flatMap(({ name, tables: own }) => Object.keys(own).map((table) => [table, name] as const)),
   ]);
-}
-
-/** Only the program has the steps. */
-function warnOfMigrations(terminal: Terminal, summary: Contents): void {
-  const all = ({ tables, events }: StoreSchema): readonly RowSchema[] => [...tables, ...events];
-  const oldest = all(parseSchema(summary.schemas[0]!.schema!));
-  const isMigrated = ({ name, version }: RowSchema): boolean =>
-    version > (oldest.find((one) => one.name === name)?.version ?? 1);
-  const names = all(storedSchema(summary.schemas))
-    .filter(isMigrated)
-    .map(({ name }) => name);
-  if (names.length === 0) return;
-  const warning = `${names.join(', ')} may have data from before a migration step, which only --definitions converts`;
-  terminal.warn(printable(`memoir: ${warning}`));
 }
 
 /** The tables of projections, which a program's own definitions describe only in the files. */

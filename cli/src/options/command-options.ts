@@ -9,6 +9,10 @@ export function definitionsOption(): Option {
   return new Option('--definitions <module>', "the program's definitions, which know what it has renamed or migrated");
 }
 
+export function asStoredOption(): Option {
+  return new Option('--as-stored', 'show data as they are stored, even if they need a migrate step that is missing');
+}
+
 export function recordedOption(): Option {
   return new Option(
     '--recorded',

@@ -142,7 +142,7 @@ export class PostgresLog implements StoredLog {
       ...((await this.writesAvro()) && { codec: library.avro }),
     });
     const log = { ...plan, runsEffects: false, recordsRetention: false };
-    const definitions = plan.writers === 'many' ? toPlan : toWrite;
+    const definitions = plan.writers === 'many' ? { ...toPlan, ...toWrite } : toWrite;
     const store = await library.memoir.openStore({ ...definitions, log, mode: 'production', expiry: 'transactions' });
     if (store.role === 'writer') return store;
     await store.close();

@@ -1,7 +1,7 @@
 import { Command } from 'commander';
 
 import { lazyAction } from '../lazy-action.js';
-import { definitionsOption, examples, jsonOption, recordedOption } from '../options/command-options.js';
+import { asStoredOption, definitionsOption, examples, jsonOption, recordedOption } from '../options/command-options.js';
 import type { Terminal } from '../output/terminal.js';
 
 export function diffCommand(terminal: Terminal): Command {
@@ -12,6 +12,7 @@ export function diffCommand(terminal: Terminal): Command {
     .argument('[to]', 'the offset or time of the second one; by default, the newest state')
     .option('--table <name>', 'only rows of this table')
     .addOption(definitionsOption())
+    .addOption(asStoredOption())
     .addOption(recordedOption())
     .addOption(jsonOption())
     .addHelpText(

@@ -1,7 +1,7 @@
 import { Command, Option } from 'commander';
 
 import { lazyAction } from '../lazy-action.js';
-import { definitionsOption, examples, recordedOption } from '../options/command-options.js';
+import { asStoredOption, definitionsOption, examples, recordedOption } from '../options/command-options.js';
 import type { Terminal } from '../output/terminal.js';
 
 export function exportCommand(terminal: Terminal): Command {
@@ -25,6 +25,7 @@ export function exportCommand(terminal: Terminal): Command {
       ).conflicts('bom'),
     )
     .addOption(definitionsOption())
+    .addOption(asStoredOption())
     .addOption(recordedOption())
     .addHelpText(
       'after',

@@ -1,7 +1,7 @@
 import { Command } from 'commander';
 
 import { lazyAction } from '../lazy-action.js';
-import { definitionsOption, examples, jsonOption, recordedOption } from '../options/command-options.js';
+import { asStoredOption, definitionsOption, examples, jsonOption, recordedOption } from '../options/command-options.js';
 import type { Terminal } from '../output/terminal.js';
 
 export function historyCommand(terminal: Terminal): Command {
@@ -12,6 +12,7 @@ export function historyCommand(terminal: Terminal): Command {
     .argument('<key...>', 'the primary key, each part as an argument')
     .option('--from <offset|time>', 'begin with this batch, or with the first one after this time')
     .addOption(definitionsOption())
+    .addOption(asStoredOption())
     .addOption(recordedOption())
     .addOption(jsonOption())
     .addHelpText(

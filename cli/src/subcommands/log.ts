@@ -1,7 +1,7 @@
 import { Command, Option } from 'commander';
 
 import { lazyAction } from '../lazy-action.js';
-import { countOption, definitionsOption, examples, jsonOption } from '../options/command-options.js';
+import { asStoredOption, countOption, definitionsOption, examples, jsonOption } from '../options/command-options.js';
 import type { Terminal } from '../output/terminal.js';
 
 export function logCommand(terminal: Terminal): Command {
@@ -15,6 +15,7 @@ export function logCommand(terminal: Terminal): Command {
     .option('--actor <name>', 'only batches whose meta has this actor')
     .option('--follow', 'go on with new batches as they are written, until interrupted')
     .addOption(definitionsOption())
+    .addOption(asStoredOption())
     .addOption(jsonOption())
     .addOption(
       new Option('--format <format>', "print JSON: a line for each change in Debezium's envelope, or for each event")

@@ -1,7 +1,14 @@
 import { Command } from 'commander';
 
 import { lazyAction } from '../lazy-action.js';
-import { countOption, definitionsOption, examples, jsonOption, recordedOption } from '../options/command-options.js';
+import {
+  asStoredOption,
+  countOption,
+  definitionsOption,
+  examples,
+  jsonOption,
+  recordedOption,
+} from '../options/command-options.js';
 import type { Terminal } from '../output/terminal.js';
 
 /** Such as `queue = 'mail' and (priority >= 5 or not done = true)`. It is parsed, and never run as code. */
@@ -18,6 +25,7 @@ export function rowsCommand(terminal: Terminal): Command {
     .option('--at <offset|time>', 'the rows after this batch, or at this time')
     .addOption(countOption('--limit <rows>', 'at most so many rows'))
     .addOption(definitionsOption())
+    .addOption(asStoredOption())
     .addOption(recordedOption())
     .addOption(jsonOption())
     .addHelpText('after', `\n${WHERE_HELP}`)

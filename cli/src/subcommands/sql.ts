@@ -1,7 +1,14 @@
 import { Command, InvalidArgumentError, Option } from 'commander';
 
 import { lazyAction } from '../lazy-action.js';
-import { countOption, definitionsOption, examples, jsonOption, recordedOption } from '../options/command-options.js';
+import {
+  asStoredOption,
+  countOption,
+  definitionsOption,
+  examples,
+  jsonOption,
+  recordedOption,
+} from '../options/command-options.js';
 import type { Terminal } from '../output/terminal.js';
 
 const SQL_HELP = `SQL: one SELECT, with inner and left joins; WHERE with IN, BETWEEN, LIKE, EXISTS and IN (SELECT …);
@@ -24,6 +31,7 @@ export function sqlCommand(terminal: Terminal): Command {
     .option('--time-zone <zone>', 'with --every: the zone of the intervals, --from and --to (default: UTC)', parseZone)
     .addOption(countOption('--max-steps <steps>', 'the limit of work, about one step for each row that is read'))
     .addOption(definitionsOption())
+    .addOption(asStoredOption())
     .addOption(recordedOption())
     .addOption(jsonOption())
     .addHelpText(

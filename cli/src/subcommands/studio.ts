@@ -1,7 +1,13 @@
 import { Command } from 'commander';
 
 import { lazyAction } from '../lazy-action.js';
-import { countOption, definitionsOption, examples, recordedOption } from '../options/command-options.js';
+import {
+  asStoredOption,
+  countOption,
+  definitionsOption,
+  examples,
+  recordedOption,
+} from '../options/command-options.js';
 import type { Terminal } from '../output/terminal.js';
 
 export function studioCommand(terminal: Terminal): Command {
@@ -11,6 +17,7 @@ export function studioCommand(terminal: Terminal): Command {
     .addOption(countOption('--port <port>', 'the port on 127.0.0.1 (default: a free one)'))
     .addOption(countOption('--keep <batches>', 'show only this many of the newest batches (default: all)'))
     .addOption(definitionsOption())
+    .addOption(asStoredOption())
     .addOption(recordedOption())
     .addHelpText(
       'after',

@@ -57,11 +57,22 @@ const storedTables = new WeakSet<Table>();
  * ```
  */
 export function storedDefinitions(schemas: string | readonly (string | StoredFile)[]): StoredDefinitions {
+  return watchedDefinitions(schemas, () => undefined);
+}
+
+/** Called when a row or an event is read without the step to `version`, which only its program has. */
+type OnMissingStep = (kind: Kind, name: string, version: number) => void;
+
+/** As `storedDefinitions`, for a caller that needs to know which data are not converted. */
+export function watchedDefinitions(
+  schemas: string | readonly (string | StoredFile)[],
+  onMissingStep: OnMissingStep,
+): StoredDefinitions {
   try {
     const all = (typeof schemas === 'string' ? [schemas] : schemas).flatMap(schemaOf);
     const isOfLog = typeof schemas !== 'string' && schemas.every((one) => typeof one !== 'string');
     if (all.every(({ record }) => record === undefined))
-      return joinedDefinitions(isOfLog ? all.map(withoutFormerKeys) : all);
+      return joinedDefinitions(isOfLog ? all.map(withoutFormerKeys) : all, onMissingStep);
     const history = inferHistory(all);
     const definitionsOf = (kind: Kind): readonly RecordedDefinition[] =>
       history[kind]
@@ -70,6 +81,7 @@ export function storedDefinitions(schemas: string | readonly (string | StoredFil
     return fromSchemas(
       definitionsOf('tables') as readonly (TableSchema & RecordedDefinition)[],
       definitionsOf('events'),
+      onMissingStep,
     );
   } catch (error) {
     throw toMemoirError(error, 'the schema');
@@ -96,11 +108,12 @@ function withoutFormerKeys(schema: StoreSchema, i: number, all: readonly StoreSc
   return { ...schema, tables: schema.tables.filter((table) => !isReplaced(table)) };
 }
 
-function joinedDefinitions(all: readonly StoreSchema[]): StoredDefinitions {
+function joinedDefinitions(all: readonly StoreSchema[], onMissingStep: OnMissingStep): StoredDefinitions {
   const tables = byName(all.flatMap((schema) => withoutTimers(schema.tables))).map(joinTables);
   return fromSchemas(
     tables,
     byName(all.flatMap((schema) => schema.events ?? [])).map((types) => joinVersions(types, [])),
+    onMissingStep,
   );
 }
 
@@ -109,11 +122,13 @@ type Dropped = Partial<Pick<RecordedDefinition, 'dropped'>>;
 function fromSchemas(
   tables: readonly (TableSchema & Dropped)[],
   events: readonly (RowSchema & Dropped)[],
+  onMissingStep: OnMissingStep,
 ): StoredDefinitions {
+  const migrated = tables.filter(({ version }) => version !== 1);
   return {
     tables: Object.fromEntries(tables.map((one) => [one.name, tableOf(one)])),
-    events: Object.fromEntries(events.map((one) => [one.name, eventOf(one)])),
-    migrate: Object.fromEntries(tables.flatMap((one) => (one.version === 1 ? [] : [[one.name, stepsOf(one)]]))),
+    events: Object.fromEntries(events.map((one) => [one.name, eventOf(one, onMissingStep)])),
+    migrate: Object.fromEntries(migrated.map((one) => [one.name, stepsOf('tables', one, onMissingStep)])),
   };
 }
 
@@ -134,17 +149,23 @@ function tableOf({ row, primaryKey, bare }: TableSchema): Table {
   return made;
 }
 
-function eventOf(type: RowSchema & Dropped): Codec {
+function eventOf(type: RowSchema & Dropped, onMissingStep: OnMissingStep): Codec {
   const codec = codecFromShape(type.row);
-  return type.version === 1 ? codec : event(codec, { migrate: stepsOf(type) });
+  return type.version === 1 ? codec : event(codec, { migrate: stepsOf('events', type, onMissingStep) });
 }
 
 /** Steps that leave rows as they were written, but for the fields that are dropped. */
-function stepsOf({ version, dropped }: RowSchema & Dropped): Readonly<Record<number, (row: Row) => Row>> {
+function stepsOf(
+  kind: Kind,
+  { name: root, version, dropped }: RowSchema & Dropped,
+  onMissingStep: OnMissingStep,
+): Readonly<Record<number, (row: Row) => Row>> {
   if (!Number.isInteger(version) || version < 1 || version > VERSION_MAX)
     throw new ValueError('Damaged', `has the version ${version}`);
-  const stepAfter = (older: number) => (row: Row) =>
-    Object.fromEntries(Object.entries(row).filter(([name]) => dropped?.get(older)?.includes(name) !== true));
+  const stepAfter = (older: number) => (row: Row) => {
+    onMissingStep(kind, root, older + 1);
+    return Object.fromEntries(Object.entries(row).filter(([name]) => dropped?.get(older)?.includes(name) !== true));
+  };
   return Object.fromEntries(Array.from({ length: version - 1 }, (_, i) => [i + 2, stepAfter(i + 1)]));
 }
 

@@ -12,6 +12,7 @@ import type { FullSettings } from '../full-settings.js';
 import { checkNewRelease } from '../planning/check-release.js';
 import type { Recovery } from '../recovery/recover-store.js';
 import { initializeLog } from './initialize-log.js';
+import { checkToolDefinitions } from './tool-definitions.js';
 
 /** Closes a resource if the phases fail. The caller gets their error, even if closing fails, too. */
 export async function closeOnError<A>(resource: { close(): Promise<void> }, phases: () => Promise<A>): Promise<A> {
@@ -48,6 +49,7 @@ export function commitToQueue({ idWindow }: FullSettings, options: QueueOptions)
 
 /** Refuses definitions that would lose data of an exclusive log, and warns of likely mistakes in a new release. */
 export async function checkDefinitions(parts: FullParts, log: ReadableLog): Promise<void> {
+  await checkToolDefinitions(parts, log);
   parts.streamState.checkOption();
   await checkNewRelease(parts, log);
 }
