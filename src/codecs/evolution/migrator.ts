@@ -52,7 +52,7 @@ export function migrator(mapping: SchemaMapping, writer: ResolvedDefinition, now
     }
     return finish({ row, unknown });
   };
-  const { releases, codecCheck } = mapping.current;
+  const { releases } = mapping.current;
   if (releases === undefined) return (row, unknown, origin) => migrate({ row, unknown }, origin, true);
   return (row, unknown, origin) => {
     try {
