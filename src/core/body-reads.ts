@@ -127,14 +127,30 @@ export class BodyReads {
     return this.#parts.transactions.open === undefined ? query : (view) => query(this.checked(view));
   }
 
-  /** For a body's read of the present: returns a function that throws for a table that the body has written. */
+  /**
+   * For a body's read of the present: returns a function that throws for a table that the body has written, and for a
+   * projection whose input it has written.
+   */
   tableCheck(until?: Bound): ((table: string) => void) | undefined {
     const { transactions } = this.#parts;
     const tx = transactions.open;
     if (tx === undefined || tx.rulesVersion < 1 || !this.#isPresent(tx, until)) return undefined;
     return (table) => {
-      if (transactions.open === tx && !tx.allowsStaleReads && tx.hasWritten(table)) throw readAfterWrite(table);
+      if (transactions.open !== tx || tx.allowsStaleReads) return;
+      if (tx.hasWritten(table)) throw readAfterWrite(table);
+      tx.checkRead(table);
     };
+  }
+
+  /** For a body that starts a live query, which reads views of its own: tries the query on a checked view. */
+  checkLive(query: (view: ViewFacade) => unknown): void {
+    if (this.tableCheck() === undefined) return;
+    try {
+      this.#parts.views.read(this.checkedQuery(query));
+    } catch (error) {
+      // The subscriber gets any other error from the query's own run.
+      if (error instanceof MemoirError && error.reason === 'ReadAfterWrite') throw error;
+    }
   }
 
   /** An offset from elsewhere, or a time before the body, names a fixed state, even if that is still the newest. */
@@ -272,7 +288,10 @@ export class BodyReads {
 const UNTRACKED = {
   fold: 'in a fold, and would not show the state of the folded batch: list the table in `sources`, and read `tx`',
   past: 'in a query of the past, and would show another state: read the view that the query gets, or one opened before',
-  async: 'in the body of `transactAsync`, and would not be checked for conflicts: read through `tx`',
+  async:
+    'in the body of `transactAsync`, and would not be checked for conflicts: read through `tx`. For a fixed offset, ' +
+    'open its view before the body, or do not read `store.head` in the body. If a shared queue runs this call for ' +
+    'another request, wrap the job in `AsyncLocalStorage.bind` when you add it',
 };
 
 function untrackedRead(method: string, place: keyof typeof UNTRACKED): MemoirError {

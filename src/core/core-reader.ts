@@ -103,7 +103,10 @@ export abstract class CoreReader<S extends Tables, E extends Events> implements 
     checkFunction(query);
     checkOptions('live', options, ['stamped', 'equal', 'label']);
     if (options.equal !== undefined) checkFunction(options.equal);
-    const noteRead = (): void => this.#parts.bodyReads.noteRead('live');
+    const noteRead = (): void => {
+      this.#parts.bodyReads.noteRead('live');
+      this.#parts.bodyReads.checkLive(query as (view: ViewFacade) => unknown);
+    };
     noteRead();
     return this.#parts.liveQueries.observe(query, options, noteRead) as Observable<A>;
   }

@@ -116,7 +116,7 @@ export interface TransactOptions<S extends Tables = Tables> {
   /**
    * Appends a batch even if nothing changed, so that subscribers see it and its id is remembered. With `false`, an
    * empty transaction that is retried with the same id runs again.
-   * Default: true with an `id`, and otherwise false.
+   * Default: true with an `id`, unless the body returns a `Left`, and otherwise false.
    */
   readonly evenEmpty?: boolean;
   /**

@@ -9,6 +9,7 @@ import { LoggedStream } from './event-stream.js';
 import type { EventParts } from './events-feature.js';
 import type { AnyStream } from './stream-state/state-stream.js';
 import { visibleRows, type ReadRow } from './stream-state/stream-tables.js';
+import { refuseWrittenStream } from './transaction-events.js';
 
 export interface StreamMethods<E extends Events> {
   /** The events of a stream whose batches are still in the log. @throws `OptionInvalid` */
@@ -24,6 +25,7 @@ export interface StreamMethods<E extends Events> {
 export function newestStream(parts: EventParts, name: unknown): AnyStream {
   const { bodyReads } = parts;
   bodyReads.noteRead('stream');
+  refuseWrittenStream(parts.transactions.open, name);
   return bodyReads.seesPending() ? openPendingStream(parts, name) : openStream(parts, name).stream;
 }
 

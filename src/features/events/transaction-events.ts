@@ -99,6 +99,18 @@ export function eventsOf(tx: OpenTransaction): TransactionEvents {
   return tx.openEvents() as TransactionEvents;
 }
 
+/** Refuses to open a stream through the store after the running body has emitted into it or truncated it. */
+export function refuseWrittenStream(tx: OpenTransaction | undefined, stream: unknown): void {
+  if (tx?.batchEvents === undefined || tx.rulesVersion < 1 || tx.allowsStaleReads) return;
+  checkStream(stream);
+  const { emitted, truncations } = eventsOf(tx);
+  if (emitted.inStream(stream, tx).length === 0 && truncations?.has(stream) !== true) return;
+  const message =
+    `a transaction reads the stream ${show(stream)} through the store, which does not show its writes to that ` +
+    'stream. Use `tx.stream`. For the events from before, use `readStale`';
+  throw new MemoirError('OptionInvalid', message, { reason: 'ReadAfterWrite', stream });
+}
+
 /** The streams that a transaction truncates, each with the first position that stays. */
 export function truncationsOf(tx: OpenTransaction): Iterable<readonly [string, number]> {
   return (tx.batchEvents as TransactionEvents | undefined)?.truncations ?? [];

@@ -6,7 +6,7 @@ import { MemoirError, show } from '../../platform/errors.js';
 import type { Pacer } from '../../platform/scheduling/pacer.js';
 import type { Steps } from '../../platform/async/steps.js';
 import type { PastStateParts } from './past-states-feature.js';
-import { evaluate, StateWalk } from './partial/state-walk.js';
+import { evaluate, StateWalk, type Evaluation } from './partial/state-walk.js';
 
 /** A function of a view. Any truthy result counts, as in `Array.prototype.find`. */
 export type Condition = (view: never) => unknown;
@@ -35,7 +35,8 @@ export function* firstWhere(
   if (found !== undefined) return found;
   for (const { batch, version } of pending) {
     const { offset } = batch;
-    if (offset >= from && evaluate(parts, condition, { version, offset, tables: engine.tables, release() {} }).value)
+    const state = { version, offset, tables: engine.tables, release() {} };
+    if (offset >= from && holds(parts, evaluate(parts, condition, state)))
       return { offset, batch: offset === from ? undefined : batchForCaller(batch, settings.development) };
   }
   return undefined;
@@ -51,10 +52,9 @@ function* firstCommitted(
   const { head } = retained;
   const walk = new StateWalk(parts, condition, from, { label: 'firstWhere()' }, pacer);
   try {
-    if ((yield* walk.evaluate()).value) return { offset: from, batch: undefined };
+    if (holds(parts, yield* walk.evaluate())) return { offset: from, batch: undefined };
     for (let batch = yield* walk.toNextChange(head); batch !== undefined; batch = yield* walk.toNextChange(head)) {
-      const { value } = yield* walk.evaluate();
-      if (!value) continue;
+      if (!holds(parts, yield* walk.evaluate())) continue;
       // The walk's batch may be partial. Try memory first, since retention could remove it during a pause.
       const whole = retained.memory.find(batch.offset) ?? (yield* retained.reader(pacer).at(batch.offset));
       return { offset: batch.offset, batch: batchForCaller(whole, parts.settings.development) };
@@ -63,6 +63,13 @@ function* firstCommitted(
   } finally {
     walk.close();
   }
+}
+
+/** @throws in a body, if the condition has read a table that lacks the body's writes */
+function holds({ bodyReads }: PastStateParts, { value, opened }: Evaluation): boolean {
+  const check = bodyReads.tableCheck();
+  if (check !== undefined) for (const table of opened) check(table);
+  return Boolean(value);
 }
 
 function checkCondition(condition: unknown): void {

@@ -8,6 +8,7 @@ import type { Abort } from '../../platform/async/abort.js';
 import { checkOptions } from '../../platform/errors.js';
 import { SYNC, type Pacer } from '../../platform/scheduling/pacer.js';
 import { runStepsNow, type Steps } from '../../platform/async/steps.js';
+import { checkedView } from '../../txn/reads/body-view.js';
 import type { PastStateParts } from './past-states-feature.js';
 import { invertChange } from '../../engine/tables/diff.js';
 import { PartialState } from './partial/partial-state.js';
@@ -33,6 +34,7 @@ export function stepsOf(parts: PastStateParts, range: AnyStepsRange): Iterable<A
   for (const end of [range.from ?? 0, range.to]) parts.bodyReads.noteRead('steps', end);
   const offsets = runStepsNow(offsetsOf(parts, range, SYNC));
   const pendingStep = pendingStepper(parts);
+  const check = parts.bodyReads.tableCheck(range.from ?? 0) ?? parts.bodyReads.tableCheck(range.to);
   return {
     *[Symbol.iterator]() {
       const { lineage } = parts.log;
@@ -40,7 +42,8 @@ export function stepsOf(parts: PastStateParts, range: AnyStepsRange): Iterable<A
       const stepTo = stepper(parts, offsets, SYNC);
       for (const offset of each(offsets)) {
         if (stamp.hasDiverged) throw lineageChangedError(parts.log, lineage);
-        yield* closingAfter(pendingStep(offset) ?? runStepsNow(stepTo(offset)));
+        const step = pendingStep(offset) ?? runStepsNow(stepTo(offset));
+        yield* closingAfter(check ? { ...step, view: checkedView(parts.engine, step.view, check) } : step);
       }
     },
   };

@@ -9,9 +9,17 @@ export const CANCEL = Symbol.for('memoir.cancel');
 
 /** True for `Left` as the module `Either` of fp-ts declares it. */
 export function isLeft(value: unknown): value is { readonly left: unknown } {
+  return isSide(value, 'Left', 'left');
+}
+
+export function isRight(value: unknown): value is { readonly right: unknown } {
+  return isSide(value, 'Right', 'right');
+}
+
+function isSide(value: unknown, tag: string, field: string): boolean {
   if (typeof value !== 'object' || value === null) return false;
   try {
-    return (value as { readonly _tag?: unknown })._tag === 'Left' && 'left' in value;
+    return (value as { readonly _tag?: unknown })._tag === tag && field in value;
   } catch {
     return false;
   }
@@ -42,34 +50,72 @@ export function describeLazy(value: unknown): string | undefined {
   return isGenerator ? 'a generator, which nobody ran' : undefined;
 }
 
-function describeWork(value: unknown): string | undefined {
-  return typeof value === 'function' ? 'a function, such as a Task, which nobody called' : describeLazy(value);
-}
-
-/** Describes a result if it is work that has not started, or an array with such an element. */
-export function describeUnstarted(result: unknown): string | undefined {
+/** Describes a value if it is work that has not started. */
+export function describeUnstarted(value: unknown): string | undefined {
   try {
-    if (!Array.isArray(result)) return describeWork(result);
-    const work: unknown = result.find(describeWork);
-    return work === undefined ? undefined : `an array with ${describeWork(work)}`;
+    return typeof value === 'function' ? 'a function, such as a Task, which nobody called' : describeLazy(value);
   } catch {
     return undefined;
   }
 }
 
+/** Why a result is not a success. */
+export interface Unfinished {
+  readonly description: string;
+  /** Undefined for work that has not started. */
+  readonly failure?: { readonly cause: unknown };
+}
+
+/** Finds work that has not started, or else a `Left`: the result itself, or in its arrays and `Right`s at any depth. */
+export function findUnfinished(result: unknown): Unfinished | undefined {
+  try {
+    if (!isContainer(result)) return asUnfinished(result);
+    const found = findInside(result);
+    const container = Array.isArray(result) ? 'an array' : 'a Right';
+    return found && { ...found, description: `${container} with ${found.description}` };
+  } catch {
+    return undefined;
+  }
+}
+
+type Container = readonly unknown[] | { readonly right: unknown };
+
+function isContainer(value: unknown): value is Container {
+  return Array.isArray(value) || isRight(value);
+}
+
+function asUnfinished(value: unknown): Unfinished | undefined {
+  if (isLeft(value)) return { description: 'a Left', failure: { cause: value.left } };
+  const description = describeUnstarted(value);
+  return description === undefined ? undefined : { description };
+}
+
+function findInside(outermost: Container): Unfinished | undefined {
+  let firstLeft: Unfinished | undefined;
+  // A set, since the containers may form a cycle.
+  const containers = new Set<Container>().add(outermost);
+  for (const container of containers) {
+    for (const value of 'right' in container ? [container.right] : container) {
+      if (isContainer(value)) containers.add(value);
+      const found = asUnfinished(value);
+      if (found !== undefined && found.failure === undefined) return found;
+      firstLeft ??= found;
+    }
+  }
+  return firstLeft;
+}
+
 /**
- * Fails a handler whose result is a `Left`, work that has not started, or an array with one of these at any depth.
+ * Fails a handler whose result is unfinished.
  *
  * @param adapter the function of `memoir/fp` that runs such a result
  * @throws `ResultRefused`
  */
 export function checkHandled(result: unknown, adapter: string): void {
-  const values = Array.isArray(result) ? elementsOf(result) : [result];
-  const left = values.find(isLeft);
-  const found = left === undefined ? values.map(describeUnstarted).find(Boolean) : 'a Left';
+  const found = findUnfinished(result);
   if (found === undefined) return;
   const message =
-    `the handler returned ${Array.isArray(result) ? 'an array with ' : ''}${found}, so it has failed. Use ` +
-    `\`${adapter}\` from memoir/fp, or await the work and return nothing`;
-  throw new MemoirError('ResultRefused', message, left && { cause: left.left });
+    `the handler returned ${found.description}, so it has failed. Use \`${adapter}\` from memoir/fp, with ` +
+    '`flatMap` for a step that returns a Task or an Either, or await the work and return nothing';
+  throw new MemoirError('ResultRefused', message, found.failure);
 }

@@ -5,6 +5,7 @@ import {
   describeUnstarted,
   elementsOf,
   isLeft,
+  isRight,
   isPlainObject,
   MemoirError,
   showOutline,
@@ -129,12 +130,8 @@ function valueOf(result: unknown): unknown {
 function checkElements(array: readonly unknown[]): readonly unknown[] {
   const elements = elementsOf(array);
   elements.forEach(valueOf);
-  const work = describeUnstarted(elements);
+  const work = elements.map(describeUnstarted).find(Boolean);
   if (work === undefined) return elements;
-  const message = `the handler produced ${work}. Combine the elements, for example with sequenceArray or forkJoin`;
+  const message = `the handler produced an array with ${work}. Combine the elements with sequenceArray or forkJoin`;
   throw new MemoirError('OptionInvalid', message);
-}
-
-function isRight(value: unknown): value is { readonly right: unknown } {
-  return (value as { readonly _tag?: unknown } | null | undefined)?._tag === 'Right';
 }

@@ -1,5 +1,6 @@
 import type { Engine } from '../../engine/tables/engine.js';
 import type { TableState } from '../../engine/tables/table-state.js';
+import type { UntypedTableReader } from '../../engine/views/table-reader.js';
 import { PinnedView, ViewFacade } from '../../engine/views/view.js';
 import { CheckedReader } from './checked-reader.js';
 
@@ -16,6 +17,13 @@ class BodyView extends PinnedView {
     super(engine, { readerOf, ...base.state }, base.lineage);
     this.#base = base;
     this.checkTable = base.checkTable;
+  }
+
+  override reader(name: string): UntypedTableReader {
+    const reader = super.reader(name);
+    // A reconstructed or recomputed table has its own reader, which does not check.
+    if (!(reader instanceof CheckedReader)) this.checkRead(name);
+    return reader;
   }
 
   override assertOpen(): void {

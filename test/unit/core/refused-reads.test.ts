@@ -43,8 +43,19 @@ const READS = Object.entries<(store: Shop) => unknown>({
   snapshotThenFollow: (store) => store.snapshotThenFollow((db) => db.stock.has('ink')),
 });
 
+const BODY_READS = [
+  ...READS,
+  ...Object.entries<(store: Shop) => unknown>({
+    live: (store) => void store.live((db) => db.stock.size),
+    'live with a query': (store) => void store.live(queryOn(tables)('stock')),
+    steps: (store) => Array.from(store.steps({ from: store.head }), ({ view }) => view.stock.size),
+    'steps from the start': (store) => Array.from(store.steps(), ({ view }) => view.stock.size),
+    firstWhere: (store) => store.firstWhere((db) => db.stock.has('pen')),
+  }),
+];
+
 describe('a read through the store in a body', () => {
-  it.each(READS)('throws for a table that the body has written: %s', async (_, read) => {
+  it.each(BODY_READS)('throws for a table that the body has written: %s', async (_, read) => {
     await using stored = await openStore({ tables, events, log: new MemoryMedium().plan() });
     const pending = stored.transact((tx) => tx.stock.put({ id: 'ink', n: 1 }));
     for (const store of [shop(), shop({ mode: 'production' }), await shop().fork(), stored] as unknown as Shop[]) {
@@ -60,10 +71,53 @@ describe('a read through the store in a body', () => {
     await pending;
   });
 
-  it.each(READS)('gives the state before the body under the rules of 0.12: %s', (_, read) => {
+  it.each(BODY_READS)('gives the state before the body under the rules of 0.12: %s', (_, read) => {
     const store = shop(olderRules({}));
     const before = read(store);
     expect(store.transact((tx) => tx.stock.delete('ink') && read(store)).result).toEqual(before);
+  });
+
+  it.each(BODY_READS)('throws for a projection whose input the body has written: %s', (_, read) => {
+    const stock = projection({
+      name: 'sales',
+      events,
+      tables: { stock: tables.stock },
+      on: { Sold: (tx) => tx.stock.put({ id: 'ink', n: 1 }) },
+    });
+    const store = createStore({ events, projections: [stock] }) as unknown as Shop;
+    store.transact((tx) => tx.emit('Sold', {}));
+    store.transact((tx) => {
+      const before = read(store);
+      tx.emit('Sold', {});
+      expect(() => read(store)).toThrow(AFTER_WRITE);
+      expect(readStale(tx, () => read(store))).toEqual(before);
+    });
+  });
+
+  it('throws for a stream that the body has emitted into or truncated, except under the rules of 0.12', () => {
+    const store = shop({ streamsAsState: true });
+    const refused = expect.objectContaining({ reason: 'ReadAfterWrite', stream: 'ink' });
+    store.transact((tx) => {
+      tx.emit('Sold', {}, { stream: 'ink' });
+      expect(() => store.stream('ink')).toThrow(refused);
+      expect([store.stream('pen').head, readStale(tx, () => store.stream('ink').head)]).toEqual([0, 0]);
+    });
+    store.transact((tx) => {
+      tx.stream('ink').delete();
+      expect(() => store.stream('ink')).toThrow(refused);
+    });
+    const older = shop(olderRules({}));
+    const { result } = older.transact((tx) => [tx.emit('Sold', {}, { stream: 'ink' }), older.stream('ink').head]);
+    expect(result[1]).toBe(0);
+  });
+
+  it('fails a subscription to an earlier live query of a written table', () => {
+    const store = shop();
+    const size = store.live((db) => db.stock.size);
+    const seen: unknown[] = [];
+    const note = (value: unknown) => seen.push(value);
+    store.transact((tx) => tx.stock.delete('ink') && size.subscribe({ next: note, error: note }).closed);
+    expect(seen).toEqual([AFTER_WRITE]);
   });
 
   it('refuses a diff of all tables only if it has changes of a written one', () => {

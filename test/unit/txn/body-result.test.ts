@@ -10,6 +10,7 @@ import {
   decideOn,
   decider,
   openStore,
+  projection,
   table,
   type FactOf,
   type Store,
@@ -41,8 +42,15 @@ const UNSTARTED: Record<string, () => unknown> = {
   async *'an async generator'() {},
   'a transpiled generator': () => ({ next() {}, throw() {}, [Symbol.iterator]() {} }),
   'an array with a Task': () => [1, TE.right(1)],
+  'a Right with a Task': () => E.right(TE.right(1)),
+  'a Task after a Left, nested': () => [E.left(1), [E.right([of(1)])]],
 };
-const RESULTS = Object.entries({ 'a Left': () => E.left('full'), ...UNSTARTED });
+const LEFTS = {
+  'a Left': () => E.left('full'),
+  'an array with a Left': () => [E.right(1), E.left('full')],
+  'a Right with a Left': () => E.right(E.left('full')),
+};
+const RESULTS = Object.entries({ ...LEFTS, ...UNSTARTED });
 
 const shared = (writers: 'one' | 'many') =>
   sharedLog(() => Promise.resolve(new BlockMedium().open()), { name: 'test', writers });
@@ -94,10 +102,36 @@ describe('the result of a body', () => {
     expect(store.transact(body)).toMatchObject({ appended: false, result: E.left(true) });
   });
 
+  it.each(Object.entries(STORES))('does not use up the id if it is a Left: %s', async (_, open) => {
+    const store = (await open()) as Seats;
+    onTestFinished(() => store.close());
+    const options = { id: 'r1' };
+    for (const left of Object.values<() => unknown>(LEFTS)) {
+      expect(await Promise.resolve(store.transact(left, options))).toMatchObject({ appended: false, result: left() });
+      expect(await store.transactAsync(() => Promise.resolve(left()), options)).toMatchObject({ appended: false });
+    }
+    await Promise.resolve(store.transact((tx) => tx.seats.put({ id: 1 }), options));
+    expect([store.head, store.now().seats.size]).toEqual([1, 1]);
+  });
+
+  it('records the id of a Left with evenEmpty, and under the rules of 0.12', () => {
+    const older = createStore({ ...definitions, ...olderRules({}) });
+    expect(older.transact(LEFTS['a Left'], { id: 'r1' }).offset).toBe(1);
+    expect(createStore(definitions).transact(LEFTS['a Left'], { id: 'r1', evenEmpty: true }).offset).toBe(1);
+  });
+
   it('may hold failures and work, or only resemble them', () => {
     const store = createStore(definitions);
     const unreadable = Object.defineProperty({}, 'next', { get: expect.unreachable });
-    const results = [{ later: TE.right(1) }, [E.left(1)], { _tag: 'Left' }, [1].values(), { next: 2 }, unreadable];
+    const results = [
+      { later: TE.right(1) },
+      { all: [E.left(1)] },
+      E.right([1]),
+      { _tag: 'Left' },
+      [1].values(),
+      { next: 2 },
+      unreadable,
+    ];
     for (const [id, result] of results.entries()) store.transact((tx) => afterWrite(tx, result, id));
     expect(store.head).toBe(results.length);
   });
@@ -116,6 +150,18 @@ describe('the result of a body', () => {
     const store = createStore({ ...definitions, ...olderRules({}) });
     store.transact((tx) => afterWrite(tx, result()));
     expect(store.now().seats.size).toBe(1);
+  });
+});
+
+describe('the result of a fold', () => {
+  it.each(RESULTS)('fails the transaction if it is %s, except under the rules of 0.12', (name, result) => {
+    const projections = [projection({ name: 'seating', events, tables, on: { Paid: result } })];
+    const pay = (options: object) =>
+      createStore({ events, projections, ...options }).transact((tx) => tx.emit('Paid', { cents: 1 }));
+    const code = name in LEFTS ? 'ProjectionFailed' : 'ImpureFold';
+    for (const mode of ['development', 'production'])
+      expect(() => pay({ mode })).toThrow(expect.objectContaining({ code, projection: 'seating' }));
+    expect(pay(olderRules({})).offset).toBe(1);
   });
 });
 

@@ -63,8 +63,8 @@ describe('a store prevents', () => {
           store.history('cash', 'c'),
           store.head,
         );
+        store.live(sums).subscribe((value) => seen.push(value));
       });
-      store.live(sums).subscribe((value) => seen.push(value));
     });
     const before = [[60, 40], 1, undefined, 1];
     expect(seen).toEqual([...before, ...before, ...before, 60, 'a', [60], [], 1, [60, 40], [0, 60, 40]]);

@@ -42,6 +42,7 @@ export function timelineOf(
   const zone = parseTimeZone(options.timeZone);
   const timesFrom = interval && ((start: number) => pointTimes(start, !(from instanceof Date), interval, zone));
   return new GuardedObservable<Point>(parts.settings.onError, (sink) => {
+    parts.bodyReads.noteRead('timeline', to);
     const timeline = new Timeline(parts, sink, further);
     detached(() => timeline.run(query, { from, to }, timesFrom)).then(
       () => sink.complete(),

@@ -1,5 +1,6 @@
 import {
   DEFINITION_OF,
+  detached,
   MemoirError,
   RECORDING,
   systemTable,
@@ -78,8 +79,8 @@ export class Policy {
       this.#served = like.#served;
       this.servedRelations = like.servedRelations;
       // The tables of each store have their own history of names and versions.
-      this.allTables = store.read(
-        (view) => new Map(Array.from(like.allTables.keys(), (name) => [name, tableOf(view, name)])),
+      this.allTables = detached(() =>
+        store.read((view) => new Map(Array.from(like.allTables.keys(), (name) => [name, tableOf(view, name)]))),
       );
       for (const name of like.tables.keys()) this.tables.set(name, this.allTables.get(name)!);
       return;
@@ -88,7 +89,7 @@ export class Policy {
     for (const [type, rule] of this.#eventRules)
       if (!['function', 'boolean'].includes(typeof rule))
         throw invalidOption(`events.${type}`, 'must be true, false or a function');
-    using view = store.asOf(store.head);
+    using view = detached(() => store.asOf(store.head));
     const isSyncable = (name: string): boolean => !systemTable({ name, primaryKey: tableOf(view, name).primaryKey });
     const names = Object.keys(store.stats().tables).filter(isSyncable);
     for (const [name, rule] of Object.entries(access)) {

@@ -1,6 +1,6 @@
 import type { AnyCommand } from '../../../commands/command-types.js';
 import { createRecorders } from '../../../store/facade.js';
-import { platform, SESSIONS } from '../../../core/facade.js';
+import { detached, platform, SESSIONS } from '../../../core/facade.js';
 import { ENCODE_CALL, type ReplicatedFsm } from '../../../fsm/replicated-fsm.js';
 import { tableOf } from '../access/policy.js';
 import type { Reply } from '../http/exchange.js';
@@ -52,7 +52,7 @@ export function commandsRoute(served: object, parts: ReadParts, options: AnyServ
   const { store, limits, policy, onError, warn } = parts;
   const own = servedCommands(options.commands);
   const executor = executorOf(served, own, options, parts);
-  if (executor !== undefined && !store.read((view) => SESSIONS in view))
+  if (executor !== undefined && !detached(() => store.read((view) => SESSIONS in view)))
     throw invalidOption(
       'commands',
       'need tables for their outcomes: add ...sessionTables() to the tables of the store',
@@ -129,7 +129,7 @@ function recordersOf(
   const described = commands.map(({ name, version, definition: { codec, options }, stack }) => {
     return { ...options, name, version, codec, isBuiltIn: stack !== undefined };
   });
-  const definitionOf = (table: string) => store.read((view) => tableOf(view, table));
+  const definitionOf = (table: string) => detached(() => store.read((view) => tableOf(view, table)));
   return createRecorders(described, record, { definitionOf, onError });
 }
 

@@ -1,4 +1,4 @@
-import { isPlainObject, readStale } from '../../../core/facade.js';
+import { detached, isPlainObject, readStale } from '../../../core/facade.js';
 import type { User } from '../../../features/sessions/caller.js';
 import type { Refusal } from '../../../features/sessions/outcomes.js';
 import type { Path } from '../../../query/facade.js';
@@ -50,7 +50,8 @@ export function resultFilters(policy: Policy, options: AnyServeOptions): ResultF
 function finder(store: ServedStore, tx: object | undefined): FindRows {
   return (table, key) => {
     const rowIn = (view: object) => (Reflect.get(view, table) as { get(key: unknown): Row | undefined }).get(key);
-    return tx === undefined ? [store.read(rowIn), undefined] : readStale(tx, () => [store.read(rowIn), rowIn(tx)]);
+    if (tx === undefined) return [detached(() => store.read(rowIn)), undefined];
+    return readStale(tx, () => [store.read(rowIn), rowIn(tx)]);
   };
 }
 

@@ -1,3 +1,4 @@
+import { detached } from '../../../core/facade.js';
 import type { ViolatedIndex } from '../../../commands/rejection.js';
 import type { User } from '../../../features/sessions/caller.js';
 import type { Refusal } from '../../../features/sessions/outcomes.js';
@@ -13,7 +14,7 @@ export function uniqueFieldNamer(store: ServedStore, policy: Policy): NameFields
   return (refusal, violated, user) => {
     if (violated === undefined || refusal.code !== 'UniqueViolation' || refusal.data !== undefined) return refusal;
     try {
-      const data = store.read((view) => violatedKey(view, policy, violated));
+      const data = detached(() => store.read((view) => violatedKey(view, policy, violated)));
       if (data === undefined) return refusal;
       const { hidden } = policy.grant(data.table, user);
       return data.fields.some((field) => hidden.fields.includes(field)) ? refusal : { ...refusal, data };

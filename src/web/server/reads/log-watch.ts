@@ -49,7 +49,7 @@ export class LogWatch {
       },
     };
     const { listeners } = StoreStates.of(this.#store);
-    const subscription = StoreStates.observe(this.#store).subscribe({
+    const subscription = StoreStates.observe(this.#store, {
       complete: () => {
         this.isStoreClosed = true;
         void this.#wakeSoon();

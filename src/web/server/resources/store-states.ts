@@ -1,6 +1,7 @@
-import type { Observable } from 'rxjs';
+import type { Observer, Subscription } from 'rxjs';
 
 import {
+  detached,
   MAINTAINER,
   MemoirError,
   type EventSchemas,
@@ -34,15 +35,14 @@ export class StoreStates implements Maintainer {
 
   static of(store: ServedStore): StoreStates {
     let found: StoreStates | undefined;
-    StoreStates.observe(store)
-      .subscribe((states) => (found = states))
-      .unsubscribe();
+    StoreStates.observe(store, { next: (states) => (found = states) }).unsubscribe();
     return found!;
   }
 
   /** Emits the states of a store at once, and completes when the store closes. */
-  static observe(store: ServedStore): Observable<StoreStates> {
-    return store.live(QUERY, { label: LABEL });
+  static observe(store: ServedStore, observer: Partial<Observer<StoreStates>>): Subscription {
+    // The first request may come from the body of `transactAsync`, in which the store refuses reads.
+    return detached(() => store.live(QUERY, { label: LABEL }).subscribe(observer));
   }
 
   constructor(host: MaintainerHost) {

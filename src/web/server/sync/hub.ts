@@ -83,7 +83,7 @@ export class Hub implements FeedListener {
   enter(context: RequestContext): void {
     this.#requests.add(context);
     context.signal.addEventListener('abort', () => this.#leave(context));
-    this.#store ??= StoreStates.observe(this.#parts.store).subscribe({ complete: () => this.onEnd(closedError()) });
+    this.#store ??= StoreStates.observe(this.#parts.store, { complete: () => this.onEnd(closedError()) });
   }
 
   /** Sends the first update, and later ones until the request ends. @param held what the client has, if known */

@@ -1,8 +1,8 @@
 import * as t from 'io-ts';
-import { firstValueFrom } from 'rxjs';
+import { concatMap, firstValueFrom, Subject } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 
-import { createStore, readAt, table, timeline } from '../../../../src/entries/index.js';
+import { createStore, projection, readAt, table, timeline } from '../../../../src/entries/index.js';
 
 const tables = { rooms: table(t.strict({ id: t.string }), { primaryKey: 'id' }) };
 const events = { Booked: t.strict({}) };
@@ -96,6 +96,57 @@ describe.runIf('process' in globalThis)('a call through the store in the body of
     const { store } = create();
     const size = store.live((db) => db.rooms.size);
     await expect(store.transactAsync(() => firstValueFrom(size))).rejects.toMatchObject({ code: 'UntrackedRead' });
+  });
+
+  it('refuses to subscribe to a timeline from before the body, unless it has a fixed end', async () => {
+    const { store, put } = create();
+    put('blue');
+    const [open, fixed] = [timeline(store, () => 1), timeline(store, () => 1, { to: 1 })];
+    await expect(store.transactAsync(() => firstValueFrom(open))).rejects.toMatchObject({ code: 'UntrackedRead' });
+    expect((await store.transactAsync(() => firstValueFrom(fixed))).result).toMatchObject({ offset: 1 });
+  });
+
+  it('shows no later events in a stream from before the body', async () => {
+    const { store } = create();
+    const stream = store.stream('room');
+    store.transact((tx) => tx.emit('Booked', {}, { stream: 'room' }));
+    const { result } = await store.transactAsync(() => Promise.resolve([stream.head, ...stream.read()]));
+    expect(result).toEqual([0]);
+  });
+
+  it('lets a body start a background projection and a subscription', async () => {
+    const { store, put, warnings } = create();
+    put('blue');
+    const copies = projection({ name: 'copies', events, tables: { copies: tables.rooms }, on: { Booked() {} } });
+    await store.transactAsync(async () => {
+      (await store.project(copies)).close();
+      await firstValueFrom(store.changes({ from: 1, after: () => undefined }));
+      store.stats();
+    });
+    expect(warnings).toEqual([]);
+  });
+
+  it('names ways out that work, for a job of a shared queue and for a fixed offset', async () => {
+    const { AsyncLocalStorage } = process.getBuiltinModule('node:async_hooks');
+    const { store, put } = create();
+    const { offset } = put('blue');
+    const jobs = new Subject<() => Promise<unknown>>();
+    jobs.pipe(concatMap((job) => job())).subscribe();
+    const queued = (job: () => Promise<unknown>) =>
+      new Promise((resolve) => jobs.next(() => job().then(resolve, resolve)));
+    const size = () => Promise.resolve().then(() => store.now().rooms.size);
+    const before = store.asOf(offset);
+    const body = store.transactAsync(async () => {
+      await queued(() => pause().then(pause));
+      await pause();
+      expect(store.head).toBe(offset);
+      expect(() => store.asOf(offset)).toThrow('open its view before the body');
+      return before.rooms.size;
+    });
+    await pause();
+    const outcomes = await Promise.all([queued(size), queued(AsyncLocalStorage.bind(size))]);
+    expect(outcomes).toMatchObject([{ message: expect.stringContaining('AsyncLocalStorage.bind') }, 1]);
+    expect((await body).result).toBe(1);
   });
 
   it('refuses the head that the body has read, also after later commits', async () => {

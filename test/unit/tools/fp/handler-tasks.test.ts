@@ -172,6 +172,8 @@ describe('a plain handler', () => {
     ['a promise of a Left', TE.left(1)],
     ['a promise of a Task', T.of(T.of(1))],
     ['an array with a Left', () => [E.right(1), E.left(1)]],
+    ['a Right with a Task', () => E.right(T.of(1))],
+    ['a Right with a Left', () => E.right(E.left(1))],
     ['an array with a cycle and a Task', () => cycle],
   ])('that returns %s fails', async (_, handler) => {
     const { effect, isStopped, errors } = await deliver(handler);

@@ -59,6 +59,16 @@ describe('run', () => {
     expect((await post({ id: 'u', name: 'memoir.undo' })).body.value).toEqual({ command: 'put' });
   });
 
+  it.each(['development', 'production'] as const)('works first in the body of transactAsync: %s', async (mode) => {
+    const store = createStore({ tables: servedTables, mode, onError() {} });
+    const { result } = await store.transactAsync(async () => {
+      const handler = serve(store, { authenticate, commands, record: true, access: { accounts: { read: true } } });
+      await expect(handler.run('full', null, { user })).rejects.toBeInstanceOf(Rejection);
+      return handler.run('put', 'a', { user });
+    });
+    expect(result).toEqual({ id: 'a', owner: 'ada', balance: 1 });
+  });
+
   it('takes its input at once and in the current version, and returns any plain data', async () => {
     const { handler } = setUp({ prefix: '/api' });
     const input = { at: new Date(7), big: 1n, text: 'é'.repeat(100_000) };
