@@ -14,6 +14,7 @@ import { readSchema, type ReadSchema } from '../standard-schema/read-schema.js';
 import type { Schema, StandardInput, Takes } from '../standard-schema/standard-types.js';
 import { checkMigrationSteps, type EventOrigin } from '../evolution/migration-steps.js';
 import { keySorter, sortingKeys } from '../shapes/key-order.js';
+import { keySizer, type KeySize } from '../shapes/key-size.js';
 
 /** The result of `event`: the codec of an event's data, with its options. */
 export interface EventCodec<D, W = unknown> extends Codec, Takes<W> {
@@ -56,6 +57,7 @@ export interface EventDefinition extends EventSchema {
   readonly validate: Normalize;
   /** Undefined if the type does not declare its personal fields. */
   readonly personal: readonly PersonalRule[] | undefined;
+  readonly keySize: KeySize | undefined;
 }
 
 type AnyEventOptions = Omit<EventOptions<unknown>, 'personal'> & { readonly personal?: unknown };
@@ -159,6 +161,7 @@ function compile({ codec, schema, validate }: ReadSchema, options: AnyEventOptio
       normalize,
       validate: validate === undefined ? normalize : sortingKeys(validate, sortKeys),
       shape: withFieldOptions(shape, fields, known),
+      keySize: keySizer(shape),
       aliases: checkAliases('aliases', aliases),
       migrations: checkMigrationSteps('migrate', migrate),
       personal: personalRules('personal', personal, [...known.byName.keys()]),

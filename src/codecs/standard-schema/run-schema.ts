@@ -6,11 +6,15 @@ import { equalPlain } from '../values/equality.js';
 import { cloneData, isPlainObject } from '../values/plain-data.js';
 import type { TraversalLimits } from '../values/traversal-limits.js';
 import { normalizerOf, type Normalize } from '../values/validate-and-copy.js';
+import { firstIssue } from './first-issue.js';
 import type { StandardIssue, StandardSchema } from './standard-schema.js';
 import { isMapAt, type Structure } from './structural-codecs.js';
 import { refuseHuge } from '../values/input-limits.js';
 
 type Data = Readonly<Record<string, unknown>>;
+
+/** A larger value may have too many issues for the heap. An item counts as at least 8 bytes. */
+const ALL_ISSUES_BYTES_MAX = 2 ** 17;
 
 /**
  * Returns the function that runs a schema, and copies its output by `codec`. Its `base` is the stored row that
@@ -28,8 +32,10 @@ export function schemaRunner(
   const standard = schema['~standard'];
   const normalize = normalizerOf(codec);
   const run: Normalize = (value, limits, base) => {
-    refuseHuge(value, limits.sizeLimit);
+    const isLarge = refuseHuge(value, limits.sizeLimit) > ALL_ISSUES_BYTES_MAX;
     const input = base !== undefined && isPlainObject(value) ? detached(value, base) : value;
+    const issue = isLarge ? firstIssue(schema, input) : undefined;
+    if (issue !== undefined) throw refusal([issue]);
     const result = standard.validate(input);
     if (isThenable(result)) {
       ignoreRejection(result);

@@ -41,6 +41,9 @@ const INPUT_LIMIT: SizeLimit = {
   message: 'has more than 32 MiB: split the work, or pass less',
 };
 
+/** For new input whose size the caller limits. It is measured, and may have any size. */
+export const ANY_SIZE: SizeLimit = { bytes: Infinity, code: 'BatchTooLarge', message: '' };
+
 /** The limits of a traversal that refuses invalid data with `code`, and stops at `sizeLimit`. */
 export function limitedTo(sizeLimit: SizeLimit | undefined, code: ErrorCode): TraversalLimits {
   const limits = new TraversalLimits(code);
@@ -48,9 +51,16 @@ export function limitedTo(sizeLimit: SizeLimit | undefined, code: ErrorCode): Tr
   return limits;
 }
 
-/** Measures a value for code that does not count as it goes, such as a Standard Schema. @throws `ValueError` */
-export function refuseHuge(value: unknown, sizeLimit: SizeLimit | undefined): void {
-  if (sizeLimit !== undefined) measure(value, limitedTo(sizeLimit, sizeLimit.code), 0);
+/**
+ * Measures a value for code that does not count as it goes, such as a Standard Schema.
+ *
+ * @returns its size; 0 if there is no limit, or if the value may be cyclic
+ * @throws `ValueError`
+ */
+export function refuseHuge(value: unknown, sizeLimit: SizeLimit | undefined): number {
+  if (sizeLimit === undefined) return 0;
+  const limits = limitedTo(sizeLimit, sizeLimit.code);
+  return measure(value, limits, 0) ? limits.size : 0;
 }
 
 /** As `refuseHuge`, for a whole argument, which `subject` names in the error. */

@@ -22,11 +22,11 @@ export function followingError(name: string, where: 'already' | 'in another proc
   );
 }
 
-/** @param name undefined for a subscription with `after` and no name */
+/** @param name undefined for a subscription without a name */
 export function noStartError(name: string | undefined): MemoirError {
-  const what = name === undefined ? 'a subscription with `after` and no `name`' : `the new subscription ${show(name)}`;
+  const what = name === undefined ? 'a subscription without a `name`' : `the new subscription ${show(name)}`;
   const message =
     `${what} must say where it starts: pass \`from: 1\` for the whole log, \`from: 'now'\` to skip the batches so ` +
-    'far, or `initial: true` for a copy of the rows';
+    'far, or `initial: true` for a copy of the rows, if it selects tables';
   return new MemoirError('OptionInvalid', message, { path: 'from', ...(name !== undefined && { holder: name }) });
 }

@@ -21,6 +21,8 @@ export interface SubscriptionSettings {
   readonly initial: boolean;
   /** True if `from` or `initial` says where the subscription starts while it has no position. */
   readonly hasStart: boolean;
+  /** True for `from: 'now'`. */
+  readonly startsNow: boolean;
   /** True if the subscriber stores its own position, and passes it as `after`. */
   readonly hasAfter: boolean;
   /** True if the position is stored, so that another process can continue from it. */
@@ -81,10 +83,12 @@ export function subscriptionSettings(parts: ProjectionParts, options: AnyChanges
   const hasAfter = 'after' in options;
   if (hasAfter && name !== undefined && typeof after !== 'function')
     throw invalid('with `name`, `after` must be a function, since another process may move the position');
-  const hasStart = initial || given !== undefined;
-  if (hasAfter && name === undefined && !hasStart) throw noStartError(undefined);
   const label = name ?? stream.label ?? 'changes()';
   const selection = new Selection(parts, stream, label);
+  // `initial` copies rows, so it gives no start to a subscription that has only events.
+  const hasOnlyEvents = selection.eventTypes.length > 0 && selection.tables.length === 0;
+  const hasStart = given !== undefined || (initial && !hasOnlyEvents);
+  if ((hasAfter || initial) && name === undefined && !hasStart) throw noStartError(undefined);
   const needsBatches = !initial || selection.eventTypes.length > 0;
   const continues = initial || continuesAfterErasure(stream);
   const start = parts.streams.committedStart(continues ? parts.streams.continuedStart(from) : from);
@@ -97,6 +101,7 @@ export function subscriptionSettings(parts: ProjectionParts, options: AnyChanges
     needsOrder: !checkFlag('anyOrder', anyOrder) && initial,
     initial,
     hasStart,
+    startsNow: given === 'now',
     hasAfter,
     isDurable: isDurable(options),
     after,

@@ -13,7 +13,7 @@ interface SubscriptionFields<Time = Date> {
   /**
    * Where the subscription starts while it has no position: at an offset, such as 1 for the whole log, at a Date, or
    * with `'now'` after the newest batch. Without `from` or `initial`, a subscription fails with `OptionInvalid` if the
-   * log does not know its `name`, or if it has `after` and no `name`.
+   * log does not know its `name`, or if it has `after` and no `name`. With only events, it needs `from`.
    */
   readonly from?: SubscriptionStart<Time>;
   /**

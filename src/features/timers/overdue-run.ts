@@ -19,10 +19,10 @@ type Stored = Scheduled & { readonly timerKey: string };
  * @throws `OptionInvalid` if it postpones the job. With `at: tx.at + DAY` at each start, daily deploys never run it
  */
 export function withOverdueRun<T extends Scheduled>(tx: OpenTransaction, timer: T, old: Stored | undefined): T {
-  const isSameJob = old?.repeat !== undefined && timer.repeat !== undefined && timer.type === old.type;
-  if (!isSameJob || timer.at <= tx.at || tx.rules.version < 1) return timer;
+  const bothRepeat = old?.repeat !== undefined && timer.repeat !== undefined;
+  if (!bothRepeat || timer.at <= tx.at || tx.rules.version < 1) return timer;
   if (old.at <= tx.at) return { ...timer, at: old.at, meta: { ...timer.meta, timer: { [NEXT]: timer.at } } };
-  if (timer.at <= old.at || timer.repeat !== old.repeat) return timer;
+  if (timer.at <= old.at || timer.repeat !== old.repeat || timer.type !== old.type) return timer;
   const message =
     `scheduling the repeating timer ${show(old.timerKey)} again would postpone its next run. Schedule it only if ` +
     'getTimer does not find it, or call unschedule first to move it';

@@ -1,5 +1,6 @@
 import { toMemoirError } from '../../codecs/bytes/value-error.js';
 import { sortPlain } from '../../codecs/shapes/key-order.js';
+import { plainKeySize } from '../../codecs/shapes/key-size.js';
 import { checkInputSize, copyLimit, limitedTo, valueBytesMax } from '../../codecs/values/input-limits.js';
 import { copyPlain, isPlainObject, sizeOf } from '../../codecs/values/plain-data.js';
 import { lockDates } from '../../codecs/values/read-only-dates.js';
@@ -22,7 +23,7 @@ export function copyMeta(given: unknown, input: unknown, { rules, rowBytesMax }:
   } catch (error) {
     throw toMemoirError(error, 'meta');
   }
-  if (isCurrent) checkSize(sizeOf(withoutRecording(meta)), valueBytesMax(rowBytesMax));
+  if (isCurrent) checkSize(withoutRecording(meta), valueBytesMax(rowBytesMax));
   if (rules.readOnlyDates) lockDates(meta);
   if (input !== undefined) {
     checkInputSize('input', input);
@@ -31,7 +32,8 @@ export function copyMeta(given: unknown, input: unknown, { rules, rowBytesMax }:
   return isCurrent ? sortPlain(meta) : meta;
 }
 
-function checkSize(actual: number, limit: number): void {
+function checkSize(meta: Meta, limit: number): void {
+  const actual = sizeOf(meta) + plainKeySize(meta);
   if (actual <= limit) return;
   const message = `meta has ${actual} bytes, and the limit is ${limit}: store less in it, or raise rowBytesMax`;
   throw new MemoirError('MetaInvalid', message, { limit, actual });

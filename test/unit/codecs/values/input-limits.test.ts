@@ -125,3 +125,65 @@ it('refuses the huge input of a command before it is encoded', () => {
   });
   expect(errorOf(() => fsm.encode('put', note(hugeList))).code).toBe('BatchTooLarge');
 });
+
+describe('the keys of a value', () => {
+  const keyed = { [LARGE]: 1 };
+  const Counts = t.record(t.string, t.number);
+
+  it.each<[string, t.Mixed, unknown]>([
+    ['a record', Counts, keyed],
+    ['unknown data', t.unknown, [{ inner: keyed }]],
+    [
+      'nested records',
+      t.array(t.union([t.null, t.tuple([t.number, t.record(t.string, Counts)])])),
+      [null, [1, { keyed }]],
+    ],
+  ])('count in %s of a row or an event, except in version 0', (_, codec, value) => {
+    const Row = t.strict({ id: t.number, value: codec }) as unknown as typeof Note;
+    const own = { tables: { notes: table(Row, { primaryKey: 'id' }) }, events: { Noted: Row } };
+    const store = storeWith(own);
+    expect(errorOf(() => store.transact((tx) => tx.notes.put(note(value)))).code).toBe('RowTooLarge');
+    expect(errorOf(() => store.transact((tx) => tx.emit('Noted', note(value)))).code).toBe('RowTooLarge');
+    const old = storeWith({ ...own, ...olderRules({}), rowBytesMax: 1000, batchBytesMax: 1000 });
+    expect(old.transact((tx) => [tx.notes.put(note(value)), tx.emit('Noted', note(value))]).offset).toBe(1);
+  });
+
+  it('count in meta, except in version 0', () => {
+    expect(errorOf(() => storeWith({}).transact(() => {}, { meta: keyed })).code).toBe('MetaInvalid');
+    expect(() => storeWith(olderRules({})).transact(() => {}, { meta: keyed })).not.toThrow();
+  });
+});
+
+describe('a large value with invalid items', () => {
+  const texts = Array.from({ length: 50_000 }, (_, i) => (i < 7 ? 'a' : ''));
+  const Tagged = z.discriminatedUnion('is', [
+    z.object({ is: z.literal('a') }),
+    z.object({ is: z.literal('b'), list: z.array(z.string().min(1)) }),
+  ]);
+  const ofZod = (value: z.ZodType) => z.object({ id: z.number(), value });
+
+  it.each<[string, object, unknown]>([
+    ['value.0', ofZod(z.array(z.number())), texts],
+    ['value.0.7', ofZod(z.array(z.array(z.string().min(1))).nullable()), [texts]],
+    ['value.7', ofZod(z.record(z.string(), z.string().min(1))), Object.fromEntries(texts.entries())],
+    ['value.list.7', ofZod(Tagged), { is: 'b', list: texts }],
+    ['value.7', v.object({ id: v.number(), value: v.array(v.pipe(v.string(), v.minLength(1))) }), texts],
+  ])('has one issue, at %s, as a row, an event and an input', (path, schema, value) => {
+    const Row = schema as typeof Note;
+    const tables = { notes: table(Row, { primaryKey: 'id' }) };
+    const store = createStore({ tables, events: { Noted: Row } });
+    const fsm = createFsm({ tables, commands: { put: commandOn(tables)(Row, () => {}) } });
+    const errors = [
+      errorOf(() => store.transact((tx) => tx.notes.put(note(value)))),
+      errorOf(() => store.transact((tx) => tx.emit('Noted', note(value)))),
+      errorOf(() => fsm.encode('put', note(value))),
+    ];
+    for (const error of errors) expect([error.path, error.message.split('is invalid').length]).toEqual([path, 2]);
+  });
+
+  it('is accepted if its schema repairs them', () => {
+    const Row = ofZod(z.array(z.number()).catch([]));
+    const store = createStore({ events: { Noted: Row } });
+    expect(store.transact((tx) => tx.emit('Noted', note(texts))).result.data).toEqual(note([]));
+  });
+});

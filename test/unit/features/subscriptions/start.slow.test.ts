@@ -7,6 +7,7 @@ import { fileLog } from '../../../../src/entries/log-file.js';
 import { testFolder } from '../../../support/folders/temporary-folders.js';
 import { BlockMedium } from '../../../support/logs/memory-block-store.js';
 import { testCluster, v1 } from '../../../support/state-machines/nodes.js';
+import { events } from '../../../support/stores/reminders.js';
 import { TestSubscriber, type Subscribable } from '../../../support/stores/subscribers.js';
 
 interface Deployment {
@@ -56,6 +57,14 @@ describe.each([
     },
   );
 
+  it("skips the batches so far with `from: 'now'`", async () => {
+    const deployment = await open();
+    await deployment.add('a');
+    const subscriber = new TestSubscriber(changes(deployment.store, { name: 'broker', from: 'now' }));
+    await deployment.add('b');
+    await gets(subscriber, ['b']);
+  });
+
   it('starts at `from`, and then continues without it', async () => {
     const deployment = await open();
     await deployment.add('a');
@@ -84,3 +93,15 @@ it.each([undefined, null, 'a position', () => undefined])('`after: %s` without a
   for (const store of [createStore({ tables }), deployment.store, reader, (await onNode([])).store])
     expect(() => changes(store, { after })).toThrow(expect.objectContaining(NO_START));
 });
+
+it.each([{ name: 'broker' }, { after: undefined }, {}])(
+  '`initial` is no start for only events: %o',
+  async (options) => {
+    await using store = await openStore({ tables, events, environment, log: fileLog({ dir: testFolder() }) });
+    const selection = { ...options, initial: true, events: ['Reminded'] };
+    const first = async (more: object) => firstValueFrom(changes(store, { ...selection, ...more }));
+    await store.transact((tx) => tx.emit('Reminded', { text: 'a' }));
+    await expect(first({ tables: undefined })).rejects.toMatchObject(NO_START);
+    await expect(first({ tables: undefined, from: 1 })).resolves.toBeDefined();
+  },
+);

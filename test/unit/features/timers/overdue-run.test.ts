@@ -39,6 +39,19 @@ describe('a repeating timer that is scheduled again while it is overdue', () => 
     expect([await store.fireTimers(), job()?.at]).toEqual([{ fired: 1, parked: 0 }, 4500]);
   });
 
+  it.each([
+    ['Reminded', 7000],
+    ['Renamed', 1000],
+  ] as const)('fires as %s with the interval %i', async (type, repeat) => {
+    const { clock, manual } = reminders();
+    const store = createStore({ ...manual, events: { ...manual.events, Renamed: manual.events.Reminded } });
+    store.transact((tx) => schedule(tx, 'Reminded', { text: '' }, { key: 'job', at: 2000, repeat: 1000 }));
+    clock.now = 2050;
+    store.transact((tx) => schedule(tx, type, { text: '' }, { key: 'job', at: 9000, repeat }));
+    expect(await store.fireTimers()).toEqual({ fired: 1, parked: 0 });
+    expect([store.lastBatch()?.events[0]?.type, getTimer(store.now(), 'job')?.at]).toEqual([type, 9000]);
+  });
+
   it('is replaced by one that does not repeat, and after unschedule', () => {
     const [once, cancelled] = [overdue(), overdue()];
     once.set('new', { at: 3000 });

@@ -118,11 +118,11 @@ describe('a subscription of the cluster', () => {
     await soon(() => target.got).toEqual(['n2:a', 'n1:b']);
   });
 
-  it('gets what was written between its activation and its first subscriber', async () => {
+  it('gets what was written between its activation and a first subscriber with an offset', async () => {
     const node = await testCluster({ hasFolders: true }).open('n1', shared);
     const target = new Target();
     await add(node, 'a');
-    target.subscribe(node);
+    target.subscribe(node, { from: 1 });
     await soon(() => target.got).toEqual(['n1:a']);
   });
 
@@ -192,7 +192,7 @@ describe('a subscription of the cluster', () => {
     await add(first, 'a');
     await first.close();
     const second = await open('n1', { ...unlisted, previous: shared, activation: 'manual' });
-    const subscription = target.subscribe(second);
+    const subscription = target.subscribe(second, { from: 1 });
     await soon(async () => [target.got, await lagOf(second)]).toEqual([['n1:a'], 0]);
     await second.activate();
     await add(second, 'b');
