@@ -28,7 +28,7 @@ export class Targets {
   isBrokerDown = false;
 
   subscribe({ store }: AppNode, process: Process): void {
-    const lines = store.changes({ name: 'broker', from: 'now', tables: ['journal'] });
+    const lines = store.changes({ name: 'broker', from: 1, tables: ['journal'] });
     consume(lines, process, async (message) => {
       do await process.sleep(this.isBrokerDown ? 400 : 40);
       while (this.isBrokerDown && !process.stopped.aborted);
