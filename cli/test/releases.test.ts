@@ -6,7 +6,7 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { testFolder } from '../../test/support/folders/temporary-folders.js';
 import { NO_OVERLAP_VARIABLE } from '../src/supervisor/release-plan.js';
 import { memoir, valuesIn } from './support/memoir.js';
-import { drop, modulePath, tables } from './support/renamed-store.js';
+import { drop, modulePath, retired, tables } from './support/renamed-store.js';
 
 const optional = t.union([t.string, t.undefined]);
 
@@ -29,11 +29,10 @@ describe('memoir plan', () => {
       '  renames the field tasks.name to title',
       '  adds the field tasks.level',
       '  removes the field tasks.note',
-      '      its values are kept; if it is rename',
+      '      its values are kept',
       '  drops the field tasks.secret',
       '      unsafe: its values are gone for good',
       '',
-      'warning      this release removes the fiel',
       'tried        rows: 1, batches: 1, events: ',
       'not compared the checks in schemas and the',
       'going back   unsafe',
@@ -50,6 +49,15 @@ describe('memoir plan', () => {
     expect(await memoir(...plan, '--require-equal-projections')).toMatchObject({ code: 0 });
   });
 
+  it('refuses a release that omits stored data, and prints the options to paste', async () => {
+    const dir = testFolder();
+    const more = table(t.strict({ id: t.string }), { primaryKey: 'id' });
+    await using store = await openStore({ tables: { ...tables, more }, log: fileLog({ dir }) });
+    await store.transact((tx) => tx.more.insert({ id: 'a' }));
+    const { code, out } = await memoir('plan', dir, '--definitions', modulePath);
+    expect([code, out]).toEqual([3, expect.stringContaining('retired: ["tasks.note","more"]')]);
+  });
+
   it('exits with 7 if --require-safe fails, and with 3 if the release cannot read the data', async () => {
     const unsafe = await memoir('plan', await olderFolder(), '--definitions', modulePath, '--require-safe', '--json');
     expect([unsafe.code, valuesIn(unsafe)[0]!['goingBack']]).toEqual([7, 'unsafe']);
@@ -64,8 +72,8 @@ describe('memoir plan', () => {
 describe.each([false, true])('without definitions, with a snapshot: %s', (hasSnapshot) => {
   async function folderOf(release: object): Promise<string> {
     const dir = await olderFolder();
-    await (await openStore({ tables, drop, log: fileLog({ dir }) })).close();
-    await using store = await openStore({ tables, ...release, log: fileLog({ dir }) });
+    await (await openStore({ tables, drop, retired, log: fileLog({ dir }) })).close();
+    await using store = await openStore({ tables, retired, ...release, log: fileLog({ dir }) });
     if (hasSnapshot) await store.saveSnapshot();
     return dir;
   }

@@ -10,7 +10,8 @@ import { createMemoryParts } from './memory-parts.js';
 import { checkStoredReferences } from '../features/references/check-stored-references.js';
 import { ProjectionRebuilder } from '../projections/projection-rebuilder.js';
 import { resolveStoreOptions } from './full-settings.js';
-import { checkRelease } from './planning/check-release.js';
+import { checkReleaseOfSnapshot } from './planning/check-release.js';
+import { droppedWorkAppends, workStateOf } from './planning/waiting-work.js';
 import { pendingUpgrades } from '../features/upgrades/pending-upgrades.js';
 import { runUpgradesNow } from '../features/upgrades/run-upgrades.js';
 import type { NoTables, OptionalTables, StoreOptions } from './types/options.js';
@@ -52,13 +53,14 @@ export function createStore<
   parts.streamState.checkOption();
   const writer = new MemoryWriter(parts);
   if (snapshot !== undefined) {
-    checkRelease(settings, snapshot.schema, pendingUpgrades(parts));
+    checkReleaseOfSnapshot(settings, snapshot, workStateOf(parts), pendingUpgrades(parts));
     runUpgradesNow(parts, writer, snapshot);
     for (const _ of checkStoredReferences(parts.engine.tables, references, onError));
     for (const _ of settings.codecCheck.checkRows(parts));
   }
   settings.releases?.open();
   new ProjectionRebuilder(parts, writer).rebuildStaleNow();
+  for (const append of droppedWorkAppends(parts)) append();
   const store = memoryStore<S & TablesOf<P>, E>(parts, writer);
   settings.machine?.attach(new MachineSetup(parts));
   return store;

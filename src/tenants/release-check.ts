@@ -1,4 +1,4 @@
-// Refuses a new release that cannot read the stores, before the catalog lists it. See ADR 095.
+// Refuses a new release that cannot read the stores, or omits their data, before the catalog lists it. See ADR 095.
 
 import { currentSchema } from '../codecs/evolution/current-schema.js';
 import { schemaIncompatibilities } from '../codecs/evolution/incompatibilities.js';
@@ -11,6 +11,7 @@ import { MemoirError, show } from '../platform/errors.js';
 import { commitToMemory } from '../store/full-parts.js';
 import type { FullSettings } from '../store/full-settings.js';
 import { settingsWith } from '../store/opening/open-log.js';
+import { nameCheckWithoutState } from '../store/planning/check-release.js';
 import { defaultWindow, startingEmpty } from '../store/recovery/history-window.js';
 import { replayLog } from '../store/recovery/recover-store.js';
 import type { CatalogReader } from './catalog.js';
@@ -52,10 +53,14 @@ export class ReleaseCheck {
 
   /** Changes nothing. @throws (rejects) `SchemaIncompatible` */
   async run(): Promise<void> {
-    if (await this.#readsPredecessors()) return;
+    const isReadable = await this.#readsPredecessors();
+    const omitsNames = await this.#omitsNames();
+    if (isReadable && !omitsNames) return;
     const catalog = await this.#options.logs.read();
     try {
-      for (const store of unreadableAmong(await this.#sample(catalog))) await this.#tryToLoad(store);
+      const sample = await this.#sample(catalog);
+      if (!isReadable) for (const store of unreadableAmong(sample)) await this.#try(store, load);
+      if (omitsNames) for (const store of sample.filter((one) => one.isReadable)) await this.#try(store, searchNames);
     } finally {
       await catalog.close();
     }
@@ -72,6 +77,14 @@ export class ReleaseCheck {
       if (this.#recorded.has('accepted', release)) break;
     }
     return true;
+  }
+
+  /** True if the new release does not account for a name of its predecessors, which a store may have data for. */
+  async #omitsNames(): Promise<boolean> {
+    if (this.#predecessors.length === 0) return false;
+    const log = unlessIncompatible(() => logOfReleases(this.#listed.slice(0, -1)));
+    const omits = (settings: FullSettings) => unlessIncompatible(() => nameCheckWithoutState(settings)) !== undefined;
+    return log !== undefined && (await this.#reading(log, omits));
   }
 
   /** Compares a sample of stores with the new release. Skips empty, damaged or unavailable ones. */
@@ -102,13 +115,9 @@ export class ReleaseCheck {
     });
   }
 
-  /** Loads a store to confirm that it cannot open: its incompatible schema may have no data written under it. */
-  async #tryToLoad({ name, log: plan }: SampledStore): Promise<void> {
+  async #try({ name, log: plan }: SampledStore, read: (settings: FullSettings, log: FollowedLog) => Promise<unknown>) {
     try {
-      await this.#reading(plan, (settings, log) => {
-        const history = startingEmpty(defaultWindow(settings, log), log);
-        return replayLog(settings, log, { history, createCommitter: commitToMemory });
-      });
+      await this.#reading(plan, read);
     } catch (error) {
       if (!(error instanceof MemoirError) || error.code !== 'SchemaIncompatible') return;
       const { reason, reasons } = error;
@@ -128,6 +137,18 @@ export class ReleaseCheck {
       await log.close();
     }
   }
+}
+
+/** Loads a store to confirm that it cannot open: its incompatible schema may have no data written under it. */
+function load(settings: FullSettings, log: FollowedLog): Promise<unknown> {
+  const history = startingEmpty(defaultWindow(settings, log), log);
+  return replayLog(settings, log, { history, createCommitter: commitToMemory });
+}
+
+async function searchNames(settings: FullSettings, log: FollowedLog): Promise<void> {
+  const check = nameCheckWithoutState(settings);
+  await check?.search.searchLog(log, settings.codec);
+  check?.finish();
 }
 
 /**

@@ -9,3 +9,4 @@ export const tables = { tasks: table(Task, { primaryKey: 'id', aliases: ['jobs']
 export const drop = ['tasks.secret'];
 
 export const modulePath = import.meta.filename;
+export const retired = ['tasks.note'];

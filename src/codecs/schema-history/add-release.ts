@@ -26,9 +26,9 @@ const historyTexts = new WeakMap<SchemaHistory, string>();
  * @throws `SchemaIncompatible` if a later release has merged two names that this one defines
  */
 export function addRelease(before: SchemaHistory, definitions: Definitions, isIncomplete = false): RecordedRelease {
-  const { tables, events = [], drop, handlers, nodeRelease, isInferred, prefersOwnNames } = definitions;
+  const { tables, events = [], drop, retired, handlers, nodeRelease, isInferred, prefersOwnNames } = definitions;
   const flags = [isInferred, prefersOwnNames, isIncomplete];
-  const options = [[...tables, ...events].map(optionsOf), drop, handlers, nodeRelease, flags];
+  const options = [[...tables, ...events].map(optionsOf), drop, retired, handlers, nodeRelease, flags];
   const history = getOrInsert(historyTexts, before, () => JSON.stringify(before));
   return results.get([history, schemaText(definitions), JSON.stringify(options)].join('\n'), () => {
     const result = activated(before, definitions) ?? withRelease(before, definitions, isIncomplete);
@@ -60,7 +60,7 @@ function laterRelease(newest: number, own: number): MemoirError {
 
 function withRelease(before: SchemaHistory, definitions: Definitions, isIncomplete: boolean): RecordedRelease {
   const { schema, options } = releaseDigests(definitions);
-  const { drop = [], nodeRelease: number } = definitions;
+  const { drop = [], retired = [], nodeRelease: number } = definitions;
   const isSame = (one: Release): boolean => one.schema === schema && one.options === options;
   const earlier = number === undefined ? before.releases : [];
   const known = earlier.findLast(isSame);
@@ -85,7 +85,7 @@ function withRelease(before: SchemaHistory, definitions: Definitions, isIncomple
   const last = before.releases.at(-1);
   if (!isUnchanged && last?.isInferred === true && last.schema === schema && Object.keys(ids).length === 0)
     history.needsIds = before.needsIds;
-  if (known === undefined) dropNames(drop, { history, defined: recorder.defined, isIncomplete });
+  if (known === undefined) dropNames(drop, { history, defined: recorder.defined, retired, isIncomplete });
   if (number !== undefined) return activated(history, definitions)!;
   const firstWithSchema = history.releases.findIndex((one) => one.schema === schema);
   return { history, ids, firstWithSchema, release: history.releases.findIndex(isSame) };
@@ -143,9 +143,11 @@ function optionsOf({ name, aliases = [], row }: Definition): readonly unknown[] 
   ];
 }
 
-function optionsDigest({ tables, events = [], drop = [], handlers = [] }: Definitions): string | undefined {
+function optionsDigest(definitions: Definitions): string | undefined {
+  const { tables, events = [], drop = [], retired, handlers = [] } = definitions;
   const options = [...tables, ...events].flatMap(optionsOf);
   const all = [...options, ...(drop === 'all' ? [true] : new Set(drop)), ...handlers];
+  for (const name of new Set(retired)) all.push({ retired: name });
   const texts = all.map((one) => JSON.stringify(one)).sort();
   return texts.length === 0 ? undefined : digestOf(texts.join());
 }

@@ -1,13 +1,34 @@
-import { findIdentity, findNamed, type Identity, type SchemaHistory } from './schema-history.js';
+import { findIdentity, findNamed, hasName, type Identity, type SchemaHistory } from './schema-history.js';
 
 /** The option `drop`: paths of tables, event types and fields, or all tables and fields of tables. */
 export type Drop = readonly string[] | 'all';
+
+/** A name in `drop` for waiting work, such as `deliveries:mails` or `timers:TrialEnded`. */
+const WORK_NAME = /^(?:deliveries|timers):/;
+
+export function workNamesIn(drop: Drop | undefined): readonly string[] {
+  return typeof drop === 'object' ? drop.filter((name) => WORK_NAME.test(name)) : [];
+}
+
+/** The tables, event types and fields that have or had one of these paths. A name can contain dots. */
+export function identitiesNamed({ tables, events }: SchemaHistory, paths: readonly string[]): readonly Identity[] {
+  const find = (siblings: readonly Identity[], path: string): readonly Identity[] => {
+    const named = (name: string): Identity[] => siblings.filter((one) => one.version > 0 && hasName(one, name));
+    const inner = [...path.matchAll(/\./g)].flatMap(({ index }) =>
+      named(path.slice(0, index)).flatMap(({ fields = [] }) => find(fields, path.slice(index + 1))),
+    );
+    return [...named(path), ...inner];
+  };
+  return paths.flatMap((path) => find([...tables, ...events], path));
+}
 
 export interface DropParts {
   /** The history to mutate. Its newest release is the one with the `drop` option. */
   readonly history: SchemaHistory;
   /** The identities that the dropping release still defines. They are never dropped. */
   readonly defined: ReadonlySet<Identity>;
+  /** The names that `'all'` spares. */
+  readonly retired: readonly string[];
   /** True if the log has files whose schemas the history may lack. */
   readonly isIncomplete: boolean;
 }
@@ -15,17 +36,17 @@ export interface DropParts {
 /** Marks the identities that a release's `drop` option names as dropped. */
 export function dropNames(drop: Drop, parts: DropParts): void {
   const { tables, events } = parts.history;
-  if (drop === 'all') return dropUndefined(tables, parts);
-  for (const path of drop) {
+  if (drop === 'all') return dropUndefined(tables, parts, identitiesNamed(parts.history, parts.retired));
+  for (const path of drop.filter((name) => !WORK_NAME.test(name))) {
     const isFound = [dropPath(path, tables, parts), dropPath(path, events, parts)].includes(true);
     if (!isFound && parts.isIncomplete) dropUnseen(path, parts);
   }
 }
 
-function dropUndefined(siblings: readonly Identity[], parts: DropParts): void {
+function dropUndefined(siblings: readonly Identity[], parts: DropParts, spared: readonly Identity[]): void {
   for (const identity of siblings) {
-    if (parts.defined.has(identity)) dropUndefined(identity.fields ?? [], parts);
-    else end(identity, parts);
+    if (parts.defined.has(identity)) dropUndefined(identity.fields ?? [], parts, spared);
+    else if (!spared.includes(identity)) end(identity, parts);
   }
 }
 

@@ -98,11 +98,11 @@ const MEMBERS = ['name', 'version', 'aliases', 'primaryKey', 'bare', 'isDerived'
 
 /** See "Many stores" in docs/internals/format.md. */
 export function releaseToJson(release: ListedRelease): string {
-  const { number, wakes, drop, handlers, writer, reads, repeats, expires } = release;
+  const { number, wakes, drop, retired, handlers, writer, reads, repeats, expires } = release;
   const plain = (one: Definition | TableSchema): object =>
     Object.fromEntries(Object.entries(one).filter(([name]) => MEMBERS.includes(name)));
   const schema = { tables: release.tables.map(plain), events: release.events?.map(plain) };
-  const data = { number, wakes, drop, handlers, writer, reads, repeats, expires, ...schema };
+  const data = { number, wakes, drop, retired, handlers, writer, reads, repeats, expires, ...schema };
   // Defaults need their own encoding, because they can contain Dates, bytes and bigints.
   return JSON.stringify(data, function (this: Readonly<Record<string, unknown>>, name, value: unknown) {
     return name === 'fallback' && value !== undefined ? plainToJson(this[name]) : value;

@@ -23,11 +23,21 @@ import { getOrInsert } from '../../platform/collections/maps.js';
 
 export type Definition = (RowSchema | TableSchema) & { readonly aliases?: readonly string[] };
 
+/** A projection, with the names of the event types that it folds. */
+export interface FoldingProjection {
+  readonly name: string;
+  readonly version: number;
+  readonly keepRows: boolean;
+  readonly events: ReadonlyMap<string, unknown>;
+}
+
 /** The definitions of a release. If you add a member, also add it to the cache key in `addRelease`. */
 export interface Definitions extends StoreSchema {
-  readonly tables: readonly (TableSchema & Definition)[];
+  readonly tables: readonly (TableSchema & Definition & { readonly isDerived?: boolean })[];
   readonly events: readonly Definition[] | undefined;
   readonly drop?: Drop | undefined;
+  /** Undefined if it retires nothing. */
+  readonly retired?: readonly string[] | undefined;
   /** The number of a node's release. It is recorded once, as a new release even if an earlier one was the same. */
   readonly nodeRelease?: number | undefined;
   /** True if the release has upgrades, which must have run before its `drop` is recorded. */
@@ -38,6 +48,9 @@ export interface Definitions extends StoreSchema {
   readonly prefersOwnNames?: boolean;
   /** The name of the effect and the event type of each handler. */
   readonly handlers?: readonly (readonly [effect: string, event: string])[] | undefined;
+  /** For the writer's note, not for the history: the projections, and the sorted names in `repeats`. */
+  readonly projections?: readonly FoldingProjection[];
+  readonly repeats?: readonly string[] | undefined;
 }
 
 /** Resolves the names of a release to identities, treating it as the next release in the history. */

@@ -21,7 +21,7 @@ export interface SchemaHistory {
 export interface Release {
   /** A digest of its tables and event types. */
   readonly schema: string;
-  /** A digest of its aliases, defaults, `drop` and effects; absent if it has none, or if they are not known. */
+  /** A digest of its aliases, defaults, `drop`, `retired` and effects; absent if none are known. */
   readonly options?: string;
   /** Its number in a cluster, if a node has activated it. */
   readonly number?: number;

@@ -10,6 +10,12 @@ export interface WriterNote {
   /** The names of its upgrades. */
   readonly upgrades: readonly string[];
   readonly codecs?: readonly CustomCodec[];
+  /** The ids of the tables that its projections write, or that earlier ones wrote last. */
+  readonly derived?: readonly string[];
+  /** For each of its projections and of the removed ones: the ids of the event types that the rows have folded. */
+  readonly folds?: readonly (readonly [projection: string, version: number, events: readonly string[]])[];
+  /** The names in `repeats`, for this release and each earlier one that had others. */
+  readonly repeats?: readonly (readonly string[])[];
 }
 
 /** The name of the codec of a field whose stored shape is `plain`. */
@@ -44,5 +50,7 @@ export function writerNoteFromJson(text: string | undefined): WriterNote | undef
   const constraints = t.array(t.type({ table: t.string, name: t.string, fields: texts }));
   const kind = t.keyof({ tables: null, events: null });
   const codecs = t.array(t.type({ kind, root: t.string, path: t.string, name: t.string }));
-  return t.intersection([t.type({ constraints, upgrades: texts }), t.partial({ codecs })]).is(data) ? data : undefined;
+  const folds = t.array(t.tuple([t.string, t.number, texts]));
+  const optional = t.partial({ codecs, derived: texts, folds, repeats: t.array(texts) });
+  return t.intersection([t.type({ constraints, upgrades: texts }), optional]).is(data) ? data : undefined;
 }

@@ -1,23 +1,20 @@
 import type { Releases } from '../../codecs/schema-history/releases.js';
 import { findIdentity } from '../../codecs/schema-history/schema-history.js';
-import { releaseTooOld, show } from '../../platform/errors.js';
-import type { Warn } from '../../platform/warnings.js';
+import type { OutcomeRules } from '../../core/outcome-rules.js';
+import { MemoirError, releaseTooOld, show } from '../../platform/errors.js';
 import type { SkippedEvents } from '../encoding/skipped-events.js';
 
 export interface SkippedCheckSettings {
   readonly releases: Releases | undefined;
   readonly skippedEvents: SkippedEvents;
-  readonly warn: Warn;
+  readonly rules: OutcomeRules;
 }
 
 /** Checks a stream that was read from a position on for events that were skipped. @throws `SchemaIncompatible` */
 export type CheckSkipped = (stream: string, from: number) => void;
 
-/**
- * Returns a check that refuses to decide on a stream with events that only a newer release defines. Other undefined
- * event types are not refused, since they may have been removed on purpose.
- */
-export function skippedCheck({ releases, skippedEvents, warn }: SkippedCheckSettings): CheckSkipped {
+/** Returns a check that refuses to decide on a stream with events that the release neither defines nor has dropped. */
+export function skippedCheck({ releases, skippedEvents, rules }: SkippedCheckSettings): CheckSkipped {
   return (stream, from) => {
     if (releases === undefined) return;
     for (const id of skippedEvents.typesIn(stream, from)) {
@@ -31,8 +28,9 @@ export function skippedCheck({ releases, skippedEvents, warn }: SkippedCheckSett
           'release; to ignore such events for good, name the type in `drop`';
         throw releaseTooOld(message, reason, { stream, event });
       }
-      const advice = 'Define it, give its name as an alias, or name it in `drop`';
-      warn('EventsSkipped', { stream, event }, () => `${reason}, so decisions are made without them. ${advice}`);
+      if (rules.version === 0) continue;
+      const advice = 'To decide on it, define the type; to ignore such events for good, name it in `drop`';
+      throw new MemoirError('SchemaIncompatible', `${reason}. ${advice}`, { reason: 'EventsRetired', stream, event });
     }
   };
 }

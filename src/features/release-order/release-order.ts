@@ -91,6 +91,12 @@ export class ReleaseOrder {
     return program && { schema: placedIn(history, program), history };
   }
 
+  /** True if a later release is listed, or if the running one has only a part of a listed release. */
+  get isOlderOrScript(): boolean {
+    const listed = this.listed.find(({ number }) => number === this.number);
+    return listed !== undefined && (listed !== this.listed.at(-1) || !isSameRelease(listed, this.own));
+  }
+
   /** The releases that were the target of a rollback. */
   rollbacksIn(history: SchemaHistory): readonly StoreSchema[] {
     const abandoned = this.listed.map((one) => this.#isAbandoned(one));
@@ -117,18 +123,17 @@ export class ReleaseOrder {
     const hasData = found.newest !== undefined;
     let result: CaughtUp = { history: found.history, missed: [] };
     let stopped: CaughtUp | undefined;
-    let written = found.newest;
-    let followed = written;
+    let followed = found.newest;
     for (const release of unseen) {
       const isNewer = release.number > this.number;
       const isNew = (upgrade: string): boolean => this.releaseOf(upgrade) === release.number;
       if (isNewer && release.upgrades.some(isNew)) stopped ??= { ...result, waitsFor: release };
-      const upgraded = release.reads.filter((_, i) => isNew(release.upgrades[i]!)).flat();
       const rollbacks = this.rollbacksIn(result.history);
-      if (isRefused(release, result.history, { data: found.newest, written, upgraded, rollbacks })) continue;
+      if (isRefused(release, result.history, { data: found.newest, rollbacks })) continue;
       const isTakenBack = this.#isAbandoned(release) || release.wasRefused === true;
       // Data that the running release defines must survive a rollback, and an import, which can be newer than the list.
-      const sparesOwn = hasData && (isNewer || isTakenBack || !isOfSet);
+      // They also survive the `'all'` that 0.12 and older can have listed, which drops a name whose alias came later.
+      const sparesOwn = hasData && (isNewer || isTakenBack || !isOfSet || release.drop === 'all');
       // All drops are skipped if their extent is unknown: with the `'all'` that 0.12 and older can have listed, or
       // with a script's partial definitions.
       const sparesAll = hasData && isTakenBack && (release.drop === 'all' || this.number === Infinity);
@@ -136,7 +141,7 @@ export class ReleaseOrder {
       const { history, ...place } = this.#withRelease(result.history, applied, isIncomplete(found), sparesOwn);
       if (stopped !== undefined && this.#ownIds(history) === undefined) break;
       // The history stays empty here, or the schema would be treated as one that the log has recorded.
-      written = { ...release, record: { ...place, history: emptyHistory() } };
+      const written = { ...release, record: { ...place, history: emptyHistory() } };
       if (!this.#isAbandoned(release)) followed = written;
       // The store records the running release itself, in two steps if the release has upgrades.
       const isOwn = release.number === this.number && digestsOf(release)[0] === digestsOf(this.own)[0];
@@ -145,7 +150,8 @@ export class ReleaseOrder {
         ...result,
         missed: [...result.missed, release],
         ...(!isLeftToStore && { history }),
-        ...(release.number < this.number && { previous: { schema: followed ?? written, history } }),
+        // A store that comes from elsewhere has not followed these releases.
+        ...(isOfSet && release.number < this.number && { previous: { schema: followed ?? written, history } }),
       };
     }
     return stopped === undefined ? result : { ...stopped, ahead: result.history };

@@ -2,8 +2,8 @@ import type { CurrentRowSchema } from '../../codecs/evolution/current-schema.js'
 import type { SchemaMapping } from '../../codecs/evolution/schema-mapping.js';
 import { defaultText, notesOf } from '../../codecs/schema-history/field-notes.js';
 import type { FieldNode } from '../../codecs/schema-history/field-node.js';
+import { identitiesNamed, workNamesIn } from '../../codecs/schema-history/drop-names.js';
 import {
-  findIdentity,
   findNamed,
   hasName,
   nameOfId,
@@ -15,15 +15,10 @@ import type { ErrorFields } from '../../platform/errors.js';
 
 /** Something in a release that looks like a mistake. */
 export interface ReleaseWarning {
-  readonly reason: 'LikelyRename' | 'NameSuspicious' | 'StepLosesField';
   /** Only `plan` shows a `hint`: it is normal in some logs, such as one that began after a rename. */
-  readonly level: 'hint' | 'warning' | 'refusal';
-  /** The table, event type or field, as `drop` would name it. */
-  readonly path: string;
+  readonly level: 'hint' | 'warning';
   readonly fields: ErrorFields;
   readonly message: string;
-  /** True for an alias that matches nothing. */
-  readonly isUnmatched?: boolean;
 }
 
 /** @param field such as `.address.zip`; empty for the table or event type itself */
@@ -32,24 +27,19 @@ export function fieldsOf(kind: Kind, root: string, field: string): ErrorFields {
 }
 
 /**
- * The names, aliases, defaults and names in `drop` that may not do what they are meant to.
+ * The aliases, defaults and names in `drop` that may not do what they are meant to.
  *
  * @param stored the history without this release
- * @param added the paths that the release before it has not defined
  */
-export function nameWarnings(
-  mapping: SchemaMapping,
-  stored: SchemaHistory,
-  added: ReadonlySet<string>,
-): ReleaseWarning[] {
+export function nameWarnings(mapping: SchemaMapping, stored: SchemaHistory): ReleaseWarning[] {
   const { current, history } = mapping;
   const warnings = (['tables', 'events'] as const).flatMap((kind) =>
-    (current[kind] ?? []).flatMap((now) => new NameCheck({ mapping, stored, added }, kind, now).run()),
+    (current[kind] ?? []).flatMap((now) => new NameCheck({ mapping, stored }, kind, now).run()),
   );
   for (const path of current.drop === 'all' ? [] : (current.drop ?? [])) {
-    if (hasPath([...history.tables, ...history.events], path)) continue;
+    if (identitiesNamed(history, [path]).length > 0 || workNamesIn([path]).length > 0) continue;
     const message = `${path} in \`drop\` matches nothing in the log`;
-    warnings.push({ reason: 'NameSuspicious', level: 'hint', path, fields: { path }, message });
+    warnings.push({ level: 'hint', fields: { path }, message });
   }
   return warnings;
 }
@@ -57,7 +47,6 @@ export function nameWarnings(
 interface NameContext {
   readonly mapping: SchemaMapping;
   readonly stored: SchemaHistory;
-  readonly added: ReadonlySet<string>;
 }
 
 /** Checks one table or event type. */
@@ -83,12 +72,11 @@ class NameCheck {
 
   /** Checks the fields of `owner`. @param siblings the stored identities at the level of `owner`, including its own */
   #checkFields(owner: FieldNode, siblings: readonly Identity[]): void {
-    const { mapping, stored, added } = this.#context;
+    const { mapping } = this.#context;
     const reader = mapping.asDefined(this.#now);
     const ids = reader.identityAt(owner)?.ids ?? [];
     const owners = siblings.filter((one) => one.ids.some((id) => ids.includes(id)));
     const fields = owners.flatMap((one) => one.fields ?? []);
-    const isNewRelease = reader.usedBy >= stored.releases.length;
     for (const node of owner.fields.values()) {
       const { path } = node;
       const what = this.#now.name + path;
@@ -98,9 +86,6 @@ class NameCheck {
       if (reader.copiedIdsAt(node).length > 0)
         for (const alias of aliases.filter((one) => owner.fields.has(one)))
           this.#add('hint', path, `the alias ${alias} of ${what} is still defined, so it is copied, not renamed`);
-      const last = findIdentity(fields, reader.idAt(node))?.last ?? Infinity;
-      if (isNewRelease && added.has(what) && owners.some((one) => (one.last ?? -1) > last))
-        this.#add('warning', path, returnsMessage(what));
       const given = defaultText(notes);
       const recorded = reader.defaultAt(node)?.value;
       if (given !== undefined && recorded !== undefined && given !== recorded)
@@ -128,14 +113,12 @@ class NameCheck {
       const former = path === '' || isDropped ? undefined : replacedAlias(name, aliases, alias, siblings);
       if (former !== undefined) this.#add('warning', path, replacedMessage(what, former, alias));
       if (!siblings.some((sibling) => hasName(sibling, alias)))
-        this.#add('hint', path, `the alias ${alias} of ${what} matches nothing in the log`, true);
+        this.#add('hint', path, `the alias ${alias} of ${what} matches nothing in the log`);
     }
   }
 
-  #add(level: ReleaseWarning['level'], field: string, message: string, isUnmatched = false): void {
-    const { name } = this.#now;
-    const fields = fieldsOf(this.#kind, name, field);
-    this.#warnings.push({ reason: 'NameSuspicious', level, path: name + field, fields, message, isUnmatched });
+  #add(level: ReleaseWarning['level'], field: string, message: string): void {
+    this.#warnings.push({ level, fields: fieldsOf(this.#kind, this.#now.name, field), message });
   }
 }
 
@@ -154,25 +137,9 @@ function replacedMessage(field: string, former: string, alias: string): string {
   );
 }
 
-function returnsMessage(field: string): string {
-  return (
-    `an earlier release removed the field ${field}, and this one shows its old values again: if it is a new field, ` +
-    'give it another name, or drop it in a release before this one'
-  );
-}
-
 function defaultMessage(field: string, given: string, recorded: string): string {
   return (
     `the default of ${field} is ${given}, but rows without the field keep its first default, ${recorded}: set it ` +
     'back, and change these rows with `migrate` if they are wrong'
-  );
-}
-
-/** True if a release has defined a path. A name can contain dots. */
-function hasPath(siblings: readonly Identity[], path: string): boolean {
-  const named = (name: string): Identity[] => siblings.filter((one) => one.version > 0 && hasName(one, name));
-  if (named(path).length > 0) return true;
-  return [...path.matchAll(/\./g)].some(({ index }) =>
-    named(path.slice(0, index)).some(({ fields = [] }) => hasPath(fields, path.slice(index + 1))),
   );
 }

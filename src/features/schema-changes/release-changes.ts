@@ -1,11 +1,9 @@
 import type { CurrentRowSchema, CurrentTableSchema } from '../../codecs/evolution/current-schema.js';
 import type { SchemaMapping } from '../../codecs/evolution/schema-mapping.js';
-import { stepMayRead } from '../../codecs/evolution/source-reads.js';
 import { definedPart } from '../../codecs/schema-history/digests.js';
-import { notesOf } from '../../codecs/schema-history/field-notes.js';
 import type { ResolvedDefinition } from '../../codecs/schema-history/resolved-definition.js';
-import { FieldNode } from '../../codecs/schema-history/field-node.js';
-import { nameOfId, type Identity, type Kind } from '../../codecs/schema-history/schema-history.js';
+import type { FieldNode } from '../../codecs/schema-history/field-node.js';
+import type { Identity, Kind } from '../../codecs/schema-history/schema-history.js';
 import type { RowSchema } from '../../codecs/schema/store-schema.js';
 import { EVENTS_TABLE, systemTable } from '../../codecs/schema/table-roles.js';
 import { lostInBranches } from './branch-changes.js';
@@ -34,37 +32,6 @@ export function changeOf(description: string, safety: Safety = 'safe', note?: st
   return { description, goingBack: safety, overlapping: safety, ...(note !== undefined && { note }) };
 }
 
-/** The tables, event types or fields of one object that were added or removed between two releases. */
-export interface Turnover {
-  readonly kind: Kind;
-  readonly noun: string;
-  readonly removed: readonly Removed[];
-  readonly added: readonly Added[];
-  /** True for the fields of rows that a step converts. */
-  readonly isMigrated?: boolean;
-}
-
-/** A table, an event type or a field. */
-export interface Member {
-  /** The name of the table or event type, in the newer release if that has it. */
-  readonly root: string;
-  /** Such as `.address.zip`; empty for the table or event type itself. */
-  readonly field: string;
-  readonly node: FieldNode;
-}
-
-export interface Removed extends Member {
-  /** The name that `root` had in the older release. */
-  readonly oldRoot: string;
-  /** The release that drops it. */
-  readonly dropped: number | undefined;
-  readonly isReadByStep?: boolean;
-}
-
-export interface Added extends Member {
-  readonly hasAliases: boolean;
-}
-
 const DROP_NOTE = 'its values are gone for good: the older release finds it empty, and stops if it is running';
 const NEEDED_NOTE = 'the older release needs it, and is refused once a row lacks it';
 const MERGE_NOTE = 'the older release defines both, and is refused';
@@ -74,10 +41,7 @@ const MERGE_NOTE = 'the older release defines both, and is refused';
  *
  * @param since the first release of the history that the log does not have yet
  */
-export function releaseChanges(
-  mapping: SchemaMapping,
-  since: number,
-): { readonly changes: readonly ReleaseChange[]; readonly turnovers: readonly Turnover[] } {
+export function releaseChanges(mapping: SchemaMapping, since: number): readonly ReleaseChange[] {
   const { written, current } = mapping;
   const hasStreams = ({ tables }: typeof written): boolean =>
     tables.some((one) => systemTable(one)?.name === EVENTS_TABLE);
@@ -86,12 +50,11 @@ export function releaseChanges(
   comparison.compare('tables', 'table');
   comparison.compare('events', 'event type');
   if (hasStreams(current) && !hasStreams(written)) comparison.changes.push(streams);
-  return comparison;
+  return comparison.changes;
 }
 
 class Comparison {
   readonly changes: ReleaseChange[] = [];
-  readonly turnovers: Turnover[] = [];
   readonly #mapping: SchemaMapping;
   readonly #since: number;
 
@@ -106,59 +69,41 @@ class Comparison {
       kind === 'events' || !(systemTable(one as CurrentTableSchema) ?? (one as CurrentTableSchema).isDerived);
     const successorOf = ({ name }: RowSchema) => (kind === 'tables' ? mapping.tableOf(name) : mapping.eventOf(name));
     const stored: readonly RowSchema[] = mapping.written[kind] ?? [];
-    const added: Added[] = [];
     for (const now of (mapping.current[kind] ?? []).filter(isOwn)) {
       const olds = stored.filter((old) => successorOf(old) === now);
       const [old] = olds;
-      if (old === undefined) added.push({ ...rootMember(now), hasAliases: now.aliases.length > 0 });
       if (old === undefined && kind === 'tables') this.#add(`adds the table ${now.name}`);
       else if (old === undefined)
         this.#add(`adds the event type ${now.name}`, 'limited', 'the older release does not decide on streams with it');
       else if (olds.length > 1) this.#add(`merges ${namesOf(olds)} into the ${noun} ${now.name}`, 'unsafe', MERGE_NOTE);
-      else this.#definition(kind, old, now, noun);
+      else this.#definition(old, now, noun);
     }
     const gone = stored.filter((old) => isOwn(old) && successorOf(old) === undefined);
     for (const { name } of gone) {
       if (mapping.isDropped(kind, name)) this.#add(`drops the ${noun} ${name}`, 'unsafe', DROP_NOTE);
-      else this.#add(`removes the ${noun} ${name}`, 'safe', 'its data are kept; if it is renamed, give `aliases`');
+      else this.#add(`removes the ${noun} ${name}`, 'safe', 'its data are kept');
     }
-    const removed = gone.map((old) => ({
-      ...rootMember(old),
-      oldRoot: old.name,
-      dropped: mapping.identityOf(kind, old.name)?.dropped,
-    }));
-    this.turnovers.push({ kind, noun, removed, added });
     const listed = new Set(gone.map(({ name }) => mapping.identityOf(kind, name)));
     this.#otherDrops(mapping.history[kind], listed, `the ${noun} `);
   }
 
-  #definition(kind: Kind, old: RowSchema, now: CurrentRowSchema, noun: string): void {
+  #definition(old: RowSchema, now: CurrentRowSchema, noun: string): void {
     if (old.name !== now.name) this.#add(`renames the ${noun} ${old.name} to ${now.name}`);
     if (old.version > now.version) return;
     const writer = this.#mapping.asWritten({ ...old, row: definedPart(old.row) });
     const reader = this.#mapping.asDefined(now);
-    const sides = { kind, name: now.name, oldName: old.name, writer, reader, notes: notesOf(now.row, now.name) };
+    const sides = { name: now.name, writer, reader };
     if (old.version === now.version) return this.#fields(sides, writer.root, reader.root);
     const note = 'the older release is refused once this one has written a batch or a snapshot';
     this.#add(`migrates the ${noun} ${now.name} from version ${old.version} to ${now.version}`, 'unsafe', note);
-    // Report the migration instead of each field change, but still record the added and removed fields.
-    const ofFields = new Comparison(this.#mapping, this.#since);
-    ofFields.#fields(sides, writer.root, reader.root);
-    for (const turnover of ofFields.turnovers) {
-      const removed = turnover.removed.map((one) => ({ ...one, isReadByStep: isReadByStep(one, writer, now) }));
-      this.turnovers.push({ ...turnover, removed, isMigrated: true });
-    }
   }
 
   #fields(sides: Sides, outer: FieldNode, own: FieldNode): void {
-    const { kind, name, oldName, writer, reader, notes } = sides;
-    const added: Added[] = [];
+    const { name, writer, reader } = sides;
     const left = new Set(outer.fields.values());
     for (const now of own.fields.values()) {
       const olds = [...left].filter((old) => reader.idsAt(now).includes(writer.idAt(old)));
       for (const old of olds) left.delete(old);
-      const hasAliases = (notes.get(now.path)?.aliases ?? []).length > 0;
-      if (olds.length === 0) added.push({ ...memberAt(name, now), hasAliases });
       if (olds.length === 0) this.#add(`adds the field ${name}${now.path}`);
       else if (olds.length === 1) this.#field(sides, olds[0]!, now);
       else this.#add(`merges ${namesOf(olds)} into the field ${name}${now.path}`, 'unsafe', MERGE_NOTE);
@@ -167,17 +112,11 @@ class Comparison {
       const field = `the field ${name}${old.path}`;
       if (writer.identityAt(old)?.dropped !== undefined) this.#add(`drops ${field}`, 'unsafe', DROP_NOTE);
       else if (isRequired(old, writer)) this.#add(`removes ${field}`, 'limited', NEEDED_NOTE);
-      else this.#add(`removes ${field}`, 'safe', 'its values are kept; if it is renamed, give `aliases`');
+      else this.#add(`removes ${field}`, 'safe', 'its values are kept');
     }
     for (const old of lostInBranches(writer, outer, reader, own))
       if (!left.has(old) && isRequired(old, writer))
         this.#add(`no longer requires the field ${name}${old.path} in a branch of its union`, 'limited', NEEDED_NOTE);
-    const removed = Array.from(left, (old) => ({
-      ...memberAt(name, old),
-      oldRoot: oldName,
-      dropped: writer.identityAt(old)?.dropped,
-    }));
-    this.turnovers.push({ kind, noun: 'field', removed, added });
     const listed = new Set(Array.from(left, (old) => writer.identityAt(old)));
     this.#otherDrops(reader.identityAt(own)?.fields ?? [], listed, `the field ${name}${own.path}.`);
   }
@@ -206,27 +145,9 @@ class Comparison {
 }
 
 interface Sides {
-  readonly kind: Kind;
   readonly name: string;
-  readonly oldName: string;
   readonly writer: ResolvedDefinition;
   readonly reader: ResolvedDefinition;
-  readonly notes: ReturnType<typeof notesOf>;
-}
-
-function rootMember({ name, row }: RowSchema): Member {
-  return memberAt(name, FieldNode.ofRow(definedPart(row)));
-}
-
-function memberAt(root: string, node: FieldNode): Member {
-  return { root, field: node.path, node };
-}
-
-/** True if a migration step may read the field. Assumed for a release from the tenants' list, which has no code. */
-function isReadByStep({ node }: Member, writer: ResolvedDefinition, { upcasts }: Partial<CurrentRowSchema>): boolean {
-  const names: string[] = [];
-  for (let one = node; one.parent !== undefined; one = one.parent) names.push(...writer.idsAt(one).map(nameOfId));
-  return upcasts?.slice(writer.version - 1).some((step) => stepMayRead(step, names)) ?? true;
 }
 
 function namesOf(all: readonly { readonly name: string }[]): string {

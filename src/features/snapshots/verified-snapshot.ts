@@ -67,6 +67,11 @@ export class VerifiedSnapshotFile implements VerifiedSnapshot {
     return this.#file.dependencies;
   }
 
+  /** Runs steps that read the file as it was written. */
+  readWith(read: (file: SnapshotFile) => Generator<undefined>): Generator<undefined> {
+    return read(this.#file);
+  }
+
   /** See `EncodedState`. @throws `SchemaIncompatible` with all reasons, before `sink` receives anything */
   decode(current: CurrentSchema, sink: SnapshotSink): Generator<undefined> {
     const { codec, schema } = this.#file;

@@ -1,18 +1,19 @@
-// Checks of a cluster's next release that read no rows. A node runs them when it starts, and so does a plan.
+// Checks of a cluster's next release that read no rows. A node runs them when it starts, the leader before it proposes
+// the activation, and so does a plan.
 
 import { currentSchema } from '../../codecs/evolution/current-schema.js';
 import { schemaIncompatibilities } from '../../codecs/evolution/incompatibilities.js';
 import { SchemaMapping } from '../../codecs/evolution/schema-mapping.js';
-import type { Drop } from '../../codecs/schema-history/drop-names.js';
+import { schemaDigest } from '../../codecs/schema-history/digests.js';
 import { Releases } from '../../codecs/schema-history/releases.js';
 import type { StoreSchema } from '../../codecs/schema/store-schema.js';
 import type { Digests } from '../../log/system-catalog/active-release.js';
-import { MemoirError } from '../../platform/errors.js';
+import { refuseRetiredFolds } from '../../projections/building/retired-events.js';
+import type { ProjectionDefinition } from '../../projections/definition/projection.js';
 import type { EncodingParts } from '../encoding/encoding-feature.js';
-import { releaseWarnings } from '../schema-changes/release-warnings.js';
-import { newlyDroppedParts } from './dropped-data.js';
+import { refuseNames, unaccountedNames } from '../schema-changes/stored-names.js';
 
-type Settings = EncodingParts['settings'];
+type Settings = EncodingParts['settings'] & { readonly projections: readonly ProjectionDefinition[] };
 
 /** Checks the conversion from a cluster's active release to the next one. */
 export class ConversionChecks {
@@ -24,7 +25,9 @@ export class ConversionChecks {
   /** @param written the schema of the active release, with as much of its history as is known */
   constructor(written: StoreSchema, next: Settings) {
     this.named = typeof next.drop === 'object' ? next.drop : [];
-    this.#next = following(written, next, this.named);
+    const releases = new Releases({ ...next.releases!.own, drop: this.named });
+    releases.start([written]);
+    this.#next = { ...next, drop: this.named, releases };
     this.mapping = SchemaMapping.of(written, currentSchema(this.#next));
   }
 
@@ -34,38 +37,27 @@ export class ConversionChecks {
   }
 
   /**
-   * The refusal of a release that would lose a table or a field which its `drop` does not name.
+   * Refuses a release that does not account for a name. Any name counts as stored, since commands run until the
+   * activation. A rollback need account only for tables and their fields, which the activation would drop.
    *
    * @param digests of the active release, which tell the program's tables from those of projections
+   * @param mayRollBack true if the history is not known well enough to rule out a rollback
+   * @throws `SchemaIncompatible`
    */
-  lossError(digests: Digests): MemoirError | undefined {
-    const { written } = this.mapping;
-    const droppedBy = (settings: Settings): readonly string[] =>
-      newlyDroppedParts(settings, written)
-        .filter(({ table }) => `table.${table}` in digests)
-        .map(({ table, path }) => (path === undefined ? table : `${table}.${path}`));
-    const intended = droppedBy(this.#next);
-    const unintended = droppedBy(following(written, this.#next, 'all')).filter((name) => !intended.includes(name));
-    const lost = [...unintended, ...this.#likelyRenamesInEvents()];
-    if (lost.length === 0) return undefined;
-    const message =
-      `release ${this.#next.releases!.own.nodeRelease} would lose the data of ${lost.join(', ')} on all nodes. If ` +
-      'that is a rename, give the former name in `aliases`. In a rollback, keep the newer tables, and keep the newer ' +
-      'fields as optional: a drop also removes their past values, and no later release brings them back. To remove ' +
-      `them permanently, pass drop: ${JSON.stringify([...this.named, ...lost])}`;
-    return new MemoirError('SchemaIncompatible', message, { reasons: lost.map((name) => `drops ${name}`) });
+  checkNames(digests: Digests, mayRollBack = false): void {
+    const { mapping } = this;
+    const { written, current } = mapping;
+    const { projections, releases } = this.#next;
+    const stored = releases!.found.history;
+    const derived = [
+      ...written.tables.flatMap(({ name }) => (`table.${name}` in digests ? [] : mapping.storedId('tables', name))),
+      ...current.tables.flatMap((one) => (one.isDerived === true ? mapping.asDefined(one).identity!.ids : [])),
+    ];
+    const names = unaccountedNames(mapping, { stored, derived });
+    const isRollback = mayRollBack || stored.releases.some(({ schema }) => schema === schemaDigest(current));
+    const dropped = names.filter(({ kind, problem }) => kind === 'tables' && problem === 'omitted');
+    refuseNames(isRollback ? dropped : names, mapping);
+    if (written.writer?.folds === undefined) return;
+    for (const projection of projections) if (!projection.keepRows) refuseRetiredFolds(projection, releases!);
   }
-
-  #likelyRenamesInEvents(): readonly string[] {
-    return releaseWarnings(this.mapping, { stored: this.#next.releases!.found.history, upgraded: [] })
-      .filter(({ reason, level }) => reason === 'LikelyRename' && level !== 'hint')
-      .flatMap(({ fields, path }) => (fields.event === undefined ? [] : path));
-  }
-}
-
-/** Returns `settings` with another `drop`, as a release that succeeds the one which wrote `written`. */
-function following(written: StoreSchema, settings: Settings, drop: Drop): Settings {
-  const releases = new Releases({ ...settings.releases!.own, drop });
-  releases.start([written]);
-  return { ...settings, drop, releases };
 }

@@ -43,7 +43,7 @@ export function partsLostFromStore(settings: EncodingParts['settings'], written:
 }
 
 /** The stored tables and fields that a machine drops, except fields that earlier drops or migrations have removed. */
-export function newlyDroppedParts(settings: EncodingParts['settings'], written: StoreSchema): readonly DroppedPart[] {
+function newlyDroppedParts(settings: EncodingParts['settings'], written: StoreSchema): readonly DroppedPart[] {
   const since = written.record?.history.releases.length ?? 0;
   return droppedParts(settings, written, ({ dropped = -1, version }, stored) => dropped >= since && version === stored);
 }

@@ -8,10 +8,10 @@ import { MemoirError, show } from '../../platform/errors.js';
 import type { StoredMetadata } from '../encoding/stored-metadata.js';
 import type { TimerParts } from './timers-feature.js';
 
-export type StrandedTimerParts = TimerParts & { readonly metadata: StoredMetadata };
+type StrandedTimerParts = TimerParts & { readonly metadata: StoredMetadata };
 
 /** Describes the waiting timers of a release without `events`; undefined if there are none. */
-export function describeStrandedTimers({ metadata }: StrandedTimerParts): string | undefined {
+function describeStrandedTimers({ metadata }: StrandedTimerParts): string | undefined {
   const rows = metadata.capture().unknown.rowsOf(TIMERS_TABLE) ?? [];
   const waiting = rows.filter((row) => TIMER_KEY in row && withUnknownFields(row)['parked'] === undefined);
   if (waiting.length === 0) return undefined;

@@ -4,7 +4,6 @@ import type { Row } from '../../codecs/definitions/index-definition.js';
 import { definitionOf, type TableDefinition } from '../../codecs/definitions/table.js';
 import type { RowOf, Tables } from '../../codecs/definitions/table-types.js';
 import { currentSchema, type Migrate } from '../../codecs/evolution/current-schema.js';
-import { upgradeMayRead } from '../../codecs/evolution/source-reads.js';
 import { allFieldNodes, FieldNode } from '../../codecs/schema-history/field-node.js';
 import { isObject } from '../../codecs/values/codec.js';
 import { invalidDefinition as invalid, refuseUnknownOptions, show } from '../../platform/errors.js';
@@ -140,9 +139,7 @@ export function upgrade<const F extends Tables, const T extends Tables, const N 
   const definition = Object.freeze({ name, from: Object.freeze({ ...from }), to: Object.freeze({ ...to }) });
   const call = run as unknown as UpgradeDefinition['run'];
   const reads = [...old].flatMap(([table, { shape }]) =>
-    allFieldNodes(FieldNode.ofRow(shape))
-      .filter(({ path }) => upgradeMayRead(call, table, path.split('.').slice(1), portions?.of))
-      .map(({ path }) => table + path),
+    allFieldNodes(FieldNode.ofRow(shape)).map(({ path }) => table + path),
   );
   definitions.set(definition, {
     name,

@@ -15,7 +15,7 @@ import type { StoreOptions } from '../types/options.js';
 export type GivenOptions = Partial<StoreOptions<Tables, Events>>;
 
 /** The options that accompany `tables`: a fork inherits either all of them from its parent, or none. */
-const DEFINITIONS = ['events', 'projections', 'effects', 'migrate', 'upgrades', 'drop'] as const;
+const DEFINITIONS = ['events', 'projections', 'effects', 'migrate', 'upgrades', 'drop', 'retired'] as const;
 
 /** The settings of a fork: those of its parent, except for the given ones. @throws `DefinitionInvalid` */
 export function forkSettings(parent: FullParts, given: GivenOptions, clock: () => number): FullSettings {

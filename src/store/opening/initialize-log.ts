@@ -14,7 +14,7 @@ import { missingUpgrades } from '../../features/upgrades/pending-upgrades.js';
 import { checkReferencesInSlices } from '../../features/references/check-stored-references.js';
 import type { FullSettings } from '../full-settings.js';
 import { createMemoryParts } from '../memory-parts.js';
-import { checkRelease } from '../planning/check-release.js';
+import { checkReleaseOfSnapshot } from '../planning/check-release.js';
 import { MemoryWriter } from '../writers/memory-writer.js';
 
 /** Writes a snapshot to an empty log. @throws `LogNotEmpty`, and errors for rows that do not fit the tables */
@@ -37,7 +37,7 @@ export async function initializeLog(
   const options = { current, guards: settings.rules, stateHash: false, sliceMs: SLICE_MS, scheduler: platform };
   const loaded = await LoadedState.loadInSlices(snapshot, new Engine(definitions, filterRows), options);
   const upgrades = missingUpgrades(settings.upgrades, loaded);
-  checkRelease(settings, snapshot.schema, upgrades);
+  checkReleaseOfSnapshot(settings, snapshot, loaded, upgrades);
   if (upgrades.length > 0) {
     const upgraded = upgradedSnapshot(settings, snapshot);
     return durableLog.begin({ lineage, offset: upgraded.offset, snapshot: upgraded.chunks() });

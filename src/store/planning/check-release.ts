@@ -1,44 +1,86 @@
+// The checks of a release that is new to a log or a snapshot. They run before anything is written.
+
 import { currentSchema } from '../../codecs/evolution/current-schema.js';
 import { SchemaMapping } from '../../codecs/evolution/schema-mapping.js';
+import { hasSeenRepeats } from '../../codecs/schema-history/carried-note.js';
 import type { StoreSchema } from '../../codecs/schema/store-schema.js';
 import { newestStoredSchema } from '../../features/encoding/log-history.js';
-import { releaseWarnings } from '../../features/schema-changes/release-warnings.js';
+import { forEachInSlices } from '../../features/erasure/storage/history.js';
+import { NameSearch } from '../../features/schema-changes/name-search.js';
+import { nameWarnings } from '../../features/schema-changes/name-warnings.js';
+import { refuseNames, unaccountedNames } from '../../features/schema-changes/stored-names.js';
+import type { VerifiedSnapshotFile } from '../../features/snapshots/verified-snapshot.js';
 import { pendingUpgrades } from '../../features/upgrades/pending-upgrades.js';
 import type { UpgradeDefinition } from '../../features/upgrades/upgrade.js';
 import type { ReadableLog } from '../../log/byte-log.js';
-import { MemoirError } from '../../platform/errors.js';
+import { checkRefold } from '../../projections/building/retired-events.js';
 import type { FullParts } from '../full-parts.js';
 import type { FullSettings } from '../full-settings.js';
+import { StrandedWork, waitingWork, workStateOf, type WorkState } from './waiting-work.js';
 
-/** Checks a release that is new to a recovered log. Call it before any write. @throws as `checkRelease` */
+/** Checks a release against a recovered log. @throws (rejects) `SchemaIncompatible` */
 export async function checkNewRelease(parts: FullParts, log: ReadableLog): Promise<void> {
-  if (log.head === 0 || !isNew(parts.settings)) return;
-  const written = await newestStoredSchema(log);
-  if (written !== undefined) checkRelease(parts.settings, written, pendingUpgrades(parts));
+  const { settings, metadata } = parts;
+  if (log.head === 0) return;
+  const written = isNew(settings) ? await newestStoredSchema(log) : undefined;
+  if (written !== undefined) {
+    const { search, finish } = nameCheck(settings, written, pendingUpgrades(parts));
+    await search.searchLog(log, settings.codec);
+    finish();
+  }
+  if (!mustAccount(settings)) return;
+  // The schema history records neither `keepRows` nor `repeats`, so a known release can differ in them.
+  for (const one of settings.projections) if (!one.keepRows) checkRefold(one, settings, metadata.sequences);
+  if (written === undefined && hasSeenRepeats(settings.releases!) !== false) return;
+  const stranded = new StrandedWork(settings);
+  await forEachInSlices(waitingWork(workStateOf(parts), settings), stranded.add);
+  stranded.refuse();
 }
 
 /**
- * Warns of likely mistakes in a release, unless it is already in the stored schema history.
+ * Checks a release that starts from a snapshot.
  *
+ * @param state the loaded snapshot
  * @param upgrades those that the data still need
- * @throws `SchemaIncompatible` if a state machine would drop what is likely renamed
+ * @throws `SchemaIncompatible`
  */
-export function checkRelease(
+export function checkReleaseOfSnapshot(
   settings: FullSettings,
-  written: StoreSchema,
+  snapshot: VerifiedSnapshotFile,
+  state: WorkState,
   upgrades: readonly UpgradeDefinition[],
 ): void {
   if (!isNew(settings)) return;
+  const { search, finish } = nameCheck(settings, snapshot.schema, upgrades);
+  for (const _ of snapshot.readWith((file) => search.searchSnapshot(file)));
+  finish();
+  if (!mustAccount(settings)) return;
+  const stranded = new StrandedWork(settings);
+  for (const work of waitingWork(state, settings)) stranded.add(work);
+  stranded.refuse();
+}
+
+/** For a check that does not load the state, and so takes all upgrades as pending. Undefined if no name is in doubt. */
+export function nameCheckWithoutState(settings: FullSettings) {
+  const { newest } = settings.releases!.found;
+  const check = newest !== undefined && isNew(settings) ? nameCheck(settings, newest, settings.upgrades) : undefined;
+  return check?.names.length === 0 ? undefined : check;
+}
+
+/** Returns a search for the names that the release does not account for. `finish` refuses those that it has found. */
+function nameCheck(settings: FullSettings, written: StoreSchema, pending: readonly UpgradeDefinition[]) {
   const { mapping, stored } = comparisonOf(settings, written);
-  const found = releaseWarnings(mapping, { stored, upgraded: upgrades.flatMap(({ reads }) => reads) });
-  const refusals = found.filter(({ level }) => level === 'refusal');
-  if (refusals.length > 0) {
-    const reasons = refusals.map(({ message }) => message);
-    const { reason, fields } = refusals[0]!;
-    throw new MemoirError('SchemaIncompatible', reasons.join('; '), { ...fields, reason, reasons });
-  }
-  for (const { level, reason, fields, message } of found)
-    if (level === 'warning') settings.warn(reason, fields, () => message);
+  const done = settings.upgrades.filter((one) => !pending.includes(one));
+  const upgraded = { pending: pending.flatMap(({ reads }) => reads), done: done.flatMap(({ reads }) => reads) };
+  const derived = written.writer?.derived ?? [];
+  const names = mustAccount(settings) ? unaccountedNames(mapping, { stored, upgraded, derived }) : [];
+  const search = new NameSearch(names, mapping.current);
+  const finish = (): void => {
+    refuseNames(search.found, mapping);
+    for (const { level, fields, message } of nameWarnings(mapping, stored))
+      if (level === 'warning') settings.warn('NameSuspicious', fields, () => message);
+  };
+  return { names, search, finish };
 }
 
 /**
@@ -53,4 +95,8 @@ export function comparisonOf(settings: FullSettings, written: StoreSchema) {
 
 function isNew({ releases }: FullSettings): boolean {
   return releases !== undefined && releases.of().release >= releases.storedCount;
+}
+
+function mustAccount({ checksRelease, releaseOrder }: FullSettings): boolean {
+  return checksRelease && releaseOrder?.isOlderOrScript !== true;
 }

@@ -15,13 +15,13 @@ import { codecChanges } from '../../features/schema-changes/codec-changes.js';
 import { constraintChanges } from '../../features/schema-changes/constraint-changes.js';
 import { effectChanges } from '../../features/schema-changes/effect-changes.js';
 import { emptyTableChanges } from '../../features/schema-changes/empty-tables.js';
+import { nameWarnings } from '../../features/schema-changes/name-warnings.js';
 import {
   changeOf,
   releaseChanges,
   type ReleaseChange,
   type Safety,
 } from '../../features/schema-changes/release-changes.js';
-import { releaseWarnings } from '../../features/schema-changes/release-warnings.js';
 import { MACHINE } from '../../features/state-machines/machine-settings.js';
 import type { AnyBatch } from '../../log/batch.js';
 import type { FollowedLog, LogPlan } from '../../log/byte-log.js';
@@ -40,12 +40,12 @@ import { comparisonOf } from './check-release.js';
 import { checkedLogOf, checkPlanned, skippedCheck, type ProjectionCheck } from './projection-checks.js';
 import { RehearsalLog } from './rehearsal-log.js';
 import { plannedMachine, rehearseActivation } from './rehearse-activation.js';
-import { timerProblems } from './timer-problems.js';
+import { StrandedWork, waitingTimers, workStateOf } from './waiting-work.js';
 import { isExpired } from '../../features/merge/expired-changes.js';
 
 /** The result of `planRelease`: what would happen if a new release of your application opened the log. */
 export interface ReleasePlan {
-  /** Why the release cannot open the log, read part of its history, or fire a waiting timer; empty if it can. */
+  /** Why the release cannot open the log, read part of its history, or do the waiting work; empty if it can. */
   readonly problems: readonly string[];
   /** Likely mistakes, and rows that have expired or are not upgraded. They do not affect the verdicts. */
   readonly warnings: readonly string[];
@@ -170,7 +170,9 @@ class Rehearsal {
 
   constructor(settings: FullSettings, plan: LogPlan, source: FollowedLog, warnings: Set<string>) {
     // Force blocking rebuilds, so that the plan finds build failures even if the release builds online.
-    this.#settings = { ...settings, rebuild: 'blocking', retain: 'all', keep: { batches: 1 } };
+    const forced = { rebuild: 'blocking', retain: 'all', keep: { batches: 1 } } as const;
+    // The command line plans for the program, so its own exemption from the checks does not apply.
+    this.#settings = { ...settings, ...forced, checksRelease: settings.machine === undefined };
     this.#warnings = warnings;
     this.#plan = plan;
     this.#log = new RehearsalLog(source);
@@ -199,21 +201,19 @@ class Rehearsal {
   }
 
   async #compare(): Promise<void> {
-    const { releases, upgrades } = this.#settings;
+    const { releases } = this.#settings;
     await loadHistory(releases, this.#log);
     const written = await newestStoredSchema(this.#log);
     if (written === undefined) return;
     const { mapping, stored } = comparisonOf(this.#settings, written);
     this.#changes.push(
-      ...releaseChanges(mapping, stored.releases.length).changes,
+      ...releaseChanges(mapping, stored.releases.length),
       ...constraintChanges(mapping, releases!.own.writer!.constraints),
       ...codecChanges(mapping, releases!.own.writer!.codecs!),
       ...effectChanges(releases!.of(), mapping.written.record?.release ?? 0),
     );
     if (releases!.ignoresEmptyTables(written)) this.#ofEmptyTables = emptyTableChanges(mapping);
-    // Only opening knows which upgrades have run, so it reports the refusals and the warnings that depend on upgrades.
-    const found = releaseWarnings(mapping, { stored, upgraded: upgrades.flatMap(({ reads }) => reads) });
-    for (const { level, message } of found) if (level !== 'refusal') this.#warnings.add(message);
+    for (const { message } of nameWarnings(mapping, stored)) this.#warnings.add(message);
   }
 
   async #open(): Promise<void> {
@@ -247,7 +247,10 @@ class Rehearsal {
       if (due > 0)
         this.#warnings.add(`${due} rows of ${name} have expired, and are deleted when the release opens the log`);
     }
-    for (const problem of await timerProblems(parts, PROBLEMS_MAX)) this.#problems.add(problem);
+    // A rollback and a cluster leave such timers waiting, so opening has not refused them.
+    const stranded = new StrandedWork(this.#settings);
+    await forEachInSlices(waitingTimers(workStateOf(parts), this.#settings), stranded.add);
+    for (const problem of stranded.problems) this.#problems.add(problem);
     await this.#settings.codecCheck.checkAllRows(parts);
     // Unless the results are asked for, a comparison that fails is no problem of the release.
     await this.#checkProjections(parts).catch((error: unknown) => this.#listsChecks && this.#note(error));
@@ -312,6 +315,9 @@ class Rehearsal {
     if (['Damaged', 'FormatUnknown', 'OffsetCompacted', 'LineageChanged', 'LogRefused'].includes(error.code))
       throw error;
     if (isRowMismatch(error)) return this.#noteRow(error);
+    // These messages end with the options to paste.
+    if (error.reason === 'NameUnaccounted' || error.reason === 'WorkStranded')
+      return void this.#problems.add(error.message);
     for (const problem of error.reasons ?? [error.message]) this.#problems.add(problem);
   }
 

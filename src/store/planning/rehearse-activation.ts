@@ -104,7 +104,5 @@ function checkDrops(checks: ConversionChecks, digests: Digests, { warn }: FullSe
     const advice = 'If that is intended, name it in `drop`, without which nodes refuse to remove a pipeline of events';
     warn('SnapshotPartDropped', { table }, () => `the release removes the table ${table} of a projection. ${advice}`);
   }
-  const loss = checks.lossError(digests);
-  // Rethrow without `reasons`, or the plan would list those instead of the message, which has the advice.
-  if (loss !== undefined) throw new MemoirError(loss.code, loss.message);
+  checks.checkNames(digests);
 }

@@ -9,6 +9,7 @@ import type { AnyBody, AnyTransactOptions } from '../../txn/transaction-runner.j
 import type { HeadConfirmation } from '../../txn/commit/log-sharing.js';
 import { PublicTransaction } from '../../txn/transaction.js';
 import type { ErasureLog } from '../../features/erasure/storage/erasure-log.js';
+import { droppedWorkAppends } from '../planning/waiting-work.js';
 import { rebuildOrDefer } from '../rebuilds/rebuild-or-defer.js';
 import type { RestoreOptions } from '../types/options.js';
 import { missingUpgrades } from '../../features/upgrades/pending-upgrades.js';
@@ -109,6 +110,7 @@ export class SharedWriter implements FullWriter {
       if (log.mayWrite) parts.rebuilds.recordBlockingFailure(error);
       throw error;
     }
+    for (const append of droppedWorkAppends(parts)) await this.whilePreparing.commit(append);
     // The previous writer may have had other folds.
     parts.scrub.reset();
     await parts.scrub.waitIfNeeded();

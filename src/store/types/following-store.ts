@@ -23,6 +23,7 @@ export interface FollowingOptions<S extends Tables, E extends Events = NoEvents>
   | 'idWindow'
   | 'pinnedBytesMax'
   | 'migrate'
+  | 'retired'
   | 'personalMeta'
   | 'upgrades'
   | 'codec'

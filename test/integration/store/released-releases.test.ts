@@ -17,6 +17,9 @@ const cases = folders.flatMap((folder) =>
   [avro, json].flatMap((codec) => [true, false].map((hasSnapshot) => ({ folder, codec, hasSnapshot }))),
 );
 
+/** What the releases with a step no longer define. */
+const retired = ['tasks.tel', 'tasks.note', 'tasks.old', 'Paid', 'Settled'];
+
 function copiedLog({ folder, codec, hasSnapshot }: (typeof cases)[number]) {
   const { dir } = releaseFolder();
   cpSync(join(root, 'test/golden', folder, codec.name), dir, { recursive: true });
@@ -45,7 +48,7 @@ describe.each(cases)('$folder with rows as $codec.name, with its snapshot: $hasS
     const Task = t.strict({ id: t.string, both: t.string });
     const tasks = table(Task, { primaryKey: 'id', aliases: ['jobs'] });
     const migrate = { tasks: { 2: ({ id, tel, phone }: Row) => ({ id, both: tel ?? phone ?? '' }) } };
-    await using store = await openRelease({ tables: { tasks }, migrate }, copiedLog(stored));
+    await using store = await openRelease({ tables: { tasks }, migrate, retired }, copiedLog(stored));
     expect(rowsOf('tasks')(store).map(({ both }) => both)).toEqual(['tel of a', 'phone of b']);
   });
 });
@@ -58,7 +61,7 @@ it("an existing migration step that spreads a row sees removed fields, but not i
     return { id, level: 100 * Number(level), seen: note };
   };
   await using store = await openRelease(
-    { tables: { tasks }, migrate: { tasks: { 2: step } } },
+    { tables: { tasks }, migrate: { tasks: { 2: step } }, retired },
     copiedLog({ folder: 'releases-50a5953', codec: json, hasSnapshot: false }),
   );
   expect(rowsOf('tasks')(store)).toEqual([

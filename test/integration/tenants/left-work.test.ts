@@ -94,14 +94,14 @@ describe.each(kinds)('a closed store in %s wakes up when the newer release is ba
 });
 
 describe.each(kinds)('a script on stores in %s', (_kind, newLogs) => {
-  it.each([
-    ['the effect', { events }],
-    ['the events', {}],
-  ])('leaves a due timer to the program if it lacks %s', async (_, script) => {
+  it('leaves a due timer to the program if it lacks the effect, and is refused if it lacks the events', async () => {
     const { deploy, start } = deployer(newLogs());
     const { sent, release } = mailing();
     await deploy({ ...release, ...ago(2) }, ['a'], dueInAnHour);
-    await deploy({ tables, ...script, wake: false }, ['a'], () => sleep(400));
+    await deploy({ tables, events, wake: false }, ['a'], () => sleep(400));
+    await expect(deploy({ tables, retired: ['Due'], wake: false }, ['a'])).rejects.toMatchObject({
+      reason: 'WorkStranded',
+    });
     await start(release);
     await until(() => expect(sent).toEqual(['Due a']));
   });
@@ -157,7 +157,7 @@ describe.each(kinds)('a script on stores in %s', (_kind, newLogs) => {
       write((tx) => tx['tasks']!.insert({ id: 't1', note: 'n' })),
     );
     await deploy(
-      { tables, wake: false },
+      { tables, retired: ['tasks.note'], wake: false },
       ['a'],
       write((tx) => tx['tasks']!.insert({ id: 't2' })),
     );
@@ -235,9 +235,23 @@ describe.each(kinds)('a closed store in %s with deliveries of an effect that is 
   const first = { tables, events, effects: [failing], onError: () => undefined };
   const removed = { tables, events, onError: () => undefined };
 
+  it('refuses a new release, until that drops them', async () => {
+    const { deploy } = deployer(newLogs());
+    await deploy(first, ['a'], pay);
+    await expect(deploy(removed, ['a'])).rejects.toMatchObject({ reason: 'WorkStranded' });
+    await deploy({ ...removed, drop: ['deliveries:mails'] }, ['a']);
+    expect(await deploy(first, ['a'], (store) => store.effects.due())).toEqual([[]]);
+  });
+
   it('wakes up for a release that defines it again', async () => {
     const { deploy, start } = deployer(newLogs());
     const { sent, release } = mailing();
+    await deploy(
+      first,
+      ['a'],
+      write((tx) => tx['tasks']!.insert({ id: 't1' })),
+    );
+    await deploy(removed, ['a']);
     await deploy(first, ['a'], pay);
     await deploy(removed, ['a']);
     await start(release);
@@ -248,6 +262,12 @@ describe.each(kinds)('a closed store in %s with deliveries of an effect that is 
     const { deploy, start } = deployer(newLogs());
     const sent: string[] = [];
     const errors: unknown[] = [];
+    await deploy(
+      { ...first, ...ago(2) },
+      ['a'],
+      write((tx) => tx['tasks']!.insert({ id: 't1' })),
+    );
+    await deploy({ ...removed, ...ago(2) }, ['a']);
     await deploy({ ...first, ...ago(2) }, ['a'], pay);
     await deploy({ ...removed, ...ago(2) }, ['a']);
     const later = await start({ ...removed, ...ago(1), onError: (error: unknown) => void errors.push(error) });

@@ -22,7 +22,7 @@ const addAda = write((tx) => tx['customers']!.insert({ id: 'ada', street: 'Mill 
 describe.each(kinds)('the list of releases in %s', (_kind, newLogs) => {
   it('does not count a script as a release, unless no process wakes stores', async () => {
     const renamed = { tables: { customers: rowsWith({ road: text }, { fields: { road: { aliases: ['street'] } } }) } };
-    const last = { tables: { customers: rowsWith({ road: text }) } };
+    const last = { tables: { customers: rowsWith({ road: text }) }, retired: ['customers.street'] };
     for (const wake of [true, false]) {
       const { deploy } = deployer(newLogs());
       await deploy({ tables: withStreets, wake }, ['quiet'], addAda);
@@ -49,7 +49,7 @@ describe.each(kinds)('the list of releases in %s', (_kind, newLogs) => {
   it('does not report a field that was in use again after a rollback', async () => {
     const { deploy, errors } = deployer(newLogs());
     await deploy({ tables: withStreets }, BOTH, addAda);
-    await deploy({ tables: { customers: rowsWith() } }, ['busy']);
+    await deploy({ tables: { customers: rowsWith() }, retired: ['customers.street'] }, ['busy']);
     await deploy({ tables: withStreets }, ['busy']);
     await deploy({ tables: { customers: rowsWith({ street: text, note: text }) } }, BOTH);
     expect(errors).toEqual([]);

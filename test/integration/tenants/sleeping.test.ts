@@ -88,21 +88,21 @@ describe.each(kinds)('a store in %s that stays closed throughout a release', (_k
     expect(await deploy({ tables, migrate }, BOTH, rowsOf('customers'))).toEqual(twice([{ id: 'ada', street: 9 }]));
   });
 
-  it('keeps a field whose alias the missed release has forgotten', async () => {
-    const { deploy, errors } = deployer(newLogs());
+  it('does not start a release that has forgotten an alias', async () => {
+    const { deploy } = deployer(newLogs());
     await deploy({ tables: withStreets }, BOTH, addAda);
     const renamed = (options?: object) => ({ tables: { customers: rowsWith({ road: text }, options) } });
-    await deploy(renamed(), ['busy']);
-    expect(errors).toMatchObject([{ reason: 'LikelyRename' }]);
+    await expect(deploy(renamed())).rejects.toMatchObject({ reason: 'NameUnaccounted' });
     const mended = renamed({ fields: { road: { aliases: ['street'] } } });
     expect(await deploy(mended, BOTH, rowsOf('customers'))).toEqual(twice([{ id: 'ada', road: 'Mill Lane' }]));
   });
 
-  it('does not infer a rename if the missed release removes a field and the next one adds one', async () => {
+  it('accepts a field that the missed release has retired, beside a new one', async () => {
     const { deploy, errors } = deployer(newLogs());
     await deploy({ tables: withStreets }, BOTH, addAda);
-    await deploy({ tables: { customers: rowsWith() } }, ['busy']);
-    const third = { tables: { customers: rowsWith({ note: text }) } };
+    const retired = ['customers.street'];
+    await deploy({ tables: { customers: rowsWith() }, retired }, ['busy']);
+    const third = { tables: { customers: rowsWith({ note: text }) }, retired };
     expect([await deploy(third, BOTH, rowsOf('customers')), errors]).toEqual([twice([{ id: 'ada' }]), []]);
   });
 
@@ -311,7 +311,8 @@ describe.each(kinds)('a store in %s that stays closed throughout a release', (_k
     await deploy({ tables: withStreets }, BOTH, addAda);
     await deploy({ tables: { customers: rowsWith() }, drop: ['customers.street'] }, ['busy']);
     await deploy({ tables: withStreets });
-    await deploy({ tables: { customers: rowsWith({ note: text }) }, wake: false }, ['quiet']);
+    const script = { tables: { customers: rowsWith({ note: text }) }, retired: ['customers.street'], wake: false };
+    await deploy(script, ['quiet']);
     const rows = await deploy({ tables: { ...withStreets, tags: rowsWith() } }, BOTH, rowsOf('customers'));
     expect(rows).toEqual([[{ id: 'ada' }], [{ id: 'ada', street: 'Mill Lane' }]]);
   });
@@ -339,7 +340,7 @@ describe.each(kinds)('a store in %s that stays closed throughout a release', (_k
   it('loses a field whose drop was rolled back if the next release does not define it', async () => {
     const { deploy } = deployer(newLogs());
     const tables = { customers: rowsWith() };
-    await deploy({ tables: withStreets }, BOTH, addAda);
+    await deploy({ tables: withStreets }, ['quiet'], addAda);
     await deploy({ tables, drop: ['customers.street'] });
     await deploy({ tables: withStreets });
     await deploy({ tables: { ...tables, tags: rowsWith() } }, ['quiet']);
@@ -361,7 +362,7 @@ describe.each(kinds)('a store in %s that stays closed throughout a release', (_k
 
   it('loses the dropped fields that the target of a rollback does not define', async () => {
     const { deploy } = deployer(newLogs());
-    const second = { tables: { customers: rowsWith(), notes: rowsWith() } };
+    const second = { tables: { customers: rowsWith(), notes: rowsWith() }, retired: ['customers.street'] };
     await deploy({ tables: withStreets }, BOTH, addAda);
     await deploy(second);
     await deploy({ tables: { customers: rowsWith() }, drop: ['notes', 'customers.street'] }, ['busy']);

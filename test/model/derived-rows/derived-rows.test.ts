@@ -5,6 +5,9 @@ import { OwnedFolder } from '../../support/folders/temporary-folders.js';
 import { TestRandom } from '../../support/random/test-random.js';
 import { CASES, type Case } from './cases.js';
 import { Life, type Kind } from './life.js';
+import { openAsRollbacks } from '../../support/stores/omissions.js';
+
+openAsRollbacks();
 
 /** Enough lives to reach every case. */
 const LIVES = 27;

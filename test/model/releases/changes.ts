@@ -112,6 +112,8 @@ const restore =
     const found = takeFormer(draft, dice, level, 'removed');
     if (found === undefined) return undefined;
     if (found.parent !== draft.root) allowOlderRows(found.former, dice);
+    const { name, aliases } = found.former;
+    if (!aliases.includes(name)) aliases.push(name);
     found.parent.fields.push(found.former);
     return found.former;
   };

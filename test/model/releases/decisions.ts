@@ -17,15 +17,6 @@ function typesLacking(world: World, { bound }: Process, stream: string): Identit
   return [...all].filter(({ ids }) => unknown.some(({ event }) => ids.includes(event.type)));
 }
 
-function checkWarnings(process: Process, stream: string, lacking: readonly Identity[]): void {
-  const warnings = process.errors.splice(0).map(String);
-  const news = lacking.map(({ ids }) => `${ids[0]} in ${stream}`).filter((one) => !process.skipped.has(one));
-  const isFirst = news.length > 0 && process.skipped.size === 0;
-  expectTrue('`decideOn` skips events without a warning', !isFirst || warnings.length > 0, news);
-  expectTrue('`decideOn` warns too often', warnings.length <= news.length, warnings);
-  for (const one of news) process.skipped.add(one);
-}
-
 export async function decide(world: World, dice: Dice): Promise<void> {
   const process = pickWriter(world, dice);
   const event = process && drawEvent(world, process, dice);
@@ -47,17 +38,11 @@ export async function decide(world: World, dice: Dice): Promise<void> {
   const outcome = await attemptAsync(() => process.store.transactAsync(body, { meta: { actor: 'decider' } }));
 
   const lacking = typesLacking(world, process, stream);
-  const hasNewer = lacking.some(({ since }) => since !== undefined && since > process.release.number);
-  const mayHaveNewer = hasNewer || lacking.some(({ since }) => since === undefined);
-  // It can warn of one type before it fails on another.
-  if (outcome.code !== undefined && lacking.length > 0 && process.errors.splice(0).length > 0)
-    process.skipped.add('a type');
-  if (outcome.code === 'SchemaIncompatible' && mayHaveNewer) return world.noteRefusal('a decision is refused');
+  if (outcome.code === 'SchemaIncompatible' && lacking.length > 0) return world.noteRefusal('a decision is refused');
   if (world.isRefused('`decideOn`', process, outcome)) return world.noteRefusal('a read is refused: a decision');
-  expectTrue('`decideOn` decides without the events of a newer type', !hasNewer, stream);
+  expectTrue('`decideOn` decides without some events', lacking.length === 0, stream);
   const expected = world.model.events(process.bound, stream).map((one) => ({ type: one.type, data: one.data }));
   expectMatch('the events that `decideOn` folds', seen, expected);
-  checkWarnings(process, stream, lacking);
   acknowledge(world, process, outcome.value, [], [emitted]);
-  world.effects.push(lacking.length > 0 ? 'decide without some events' : 'decide');
+  world.effects.push('decide');
 }

@@ -37,6 +37,8 @@ export interface Release {
   /** Counts the releases in the order in which they were recorded. */
   readonly number: number;
   readonly root: Definition;
+  /** For a script, or a patch after a rollback: the names of other releases, which it retires unless it has them. */
+  readonly others?: readonly string[];
 }
 
 export function define(name: string, kind: Kind, more: Partial<Definition> = {}): Definition {
@@ -100,6 +102,16 @@ export function dropListOf(root: Definition): string[] {
     definition.drop.map((name) => `${nameOf(path)}.${name}`),
   );
   return [...root.drop, ...inner].toSorted();
+}
+
+/** What a release has removed. That includes dropped names, to which a rollback can have written again. */
+export function retiredListOf({ root, others = [] }: Release): string[] {
+  const places = placesIn(root);
+  const removed = [{ definition: root, path: [] }, ...places].flatMap(({ definition, path }) =>
+    [...definition.removed, ...definition.dropped].map((one) => nameOf([...path, one])),
+  );
+  const defined = places.map(({ path }) => nameOf(path));
+  return [...removed, ...others].filter((name) => !defined.includes(name));
 }
 
 /** One line, which is the same for equal definitions. It leaves out `drop`. */

@@ -2,10 +2,11 @@
 import { expectTrue } from '../harness/match.js';
 import { attemptAsync } from '../harness/outcome.js';
 import { changes } from './changes.js';
-import { define, describe, dropListOf, nameOf, type Release } from './definitions.js';
+import { define, describe, dropListOf, nameOf, placesIn, type Release } from './definitions.js';
 import type { Dice } from './dice.js';
 import { Draft } from './draft.js';
 import { tablesOf } from './model.js';
+import { tryOmissions } from './omissions.js';
 import type { Process, World } from './world.js';
 
 /** A change that waits for the next deployment. */
@@ -20,6 +21,7 @@ async function start(world: World, dice: Dice, release: Release, made: readonly 
   const overlaps = world.setup.log !== 'folder' && dice.chance('overlaps', 60);
   if (!overlaps) await world.closeAll();
   if (world.running.length > 1) await world.close(world.running.at(-1)!);
+  if (!world.releases.includes(release)) await tryOmissions(world, release);
   const hasOpened = await world.open(release, made);
   if (new Set(world.running.map((process) => process.release)).size > 1) world.effects.push('run two releases');
   // After a refusal, the checks that follow show that nothing has changed.
@@ -46,10 +48,16 @@ export async function deploy(world: World, dice: Dice, planned: readonly Planned
   await startDraft(world, dice, draft, made);
 }
 
-async function startDraft(world: World, dice: Dice, draft: Draft, made: readonly string[]): Promise<boolean> {
+async function startDraft(
+  world: World,
+  dice: Dice,
+  draft: Draft,
+  made: readonly string[],
+  others: readonly string[] = [],
+): Promise<boolean> {
   const known = equalRelease(world, draft);
   if (known !== undefined) return start(world, dice, known);
-  const release = { number: world.newest.number + 1, root: draft.root };
+  const release = { number: world.newest.number + 1, root: draft.root, others };
   const before = world.newest.root.fields.map(describe);
   const lines = draft.root.fields.map(describe).filter((line) => !before.includes(line));
   world.trace.push(`release ${release.number}: ${made.join(', ')}; drop [${dropListOf(draft.root).join(', ')}]`);
@@ -76,7 +84,8 @@ export async function patchAfterRollback(world: World, dice: Dice): Promise<void
   const draft = new Draft(base.root);
   for (const { fields, isFixed } of draft.root.fields)
     if (!isFixed) fields.push(define(`p${dice.step}`, 'text', { isOptional: true }));
-  const hasOpened = await startDraft(world, dice.for('patch'), draft, ['patch after a rollback']);
+  const others = placesIn(world.newest.root).map(({ path }) => nameOf(path));
+  const hasOpened = await startDraft(world, dice.for('patch'), draft, ['patch after a rollback'], others);
   expectTrue('a patch is refused, although its release has opened the log', hasOpened, base.number);
 }
 

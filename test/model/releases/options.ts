@@ -2,7 +2,15 @@
 import * as z from 'zod';
 
 import { event, projection, table } from '../../../src/entries/index.js';
-import { dropListOf, nameOf, placesIn, SIGNATURE, type Definition, type Release } from './definitions.js';
+import {
+  dropListOf,
+  nameOf,
+  placesIn,
+  retiredListOf,
+  SIGNATURE,
+  type Definition,
+  type Release,
+} from './definitions.js';
 import { migrate, type BatchFacts, type Data } from './migration.js';
 import type { Change, Tx } from '../harness/store-types.js';
 
@@ -82,5 +90,12 @@ export function optionsOf(release: Release, mirror: Mirror = 'none') {
     if (owner.migrations.length > 0) steps[owner.name] = stepsOf(owner);
   }
   const projections = projectionsOf(release, tables, mirror);
-  return { tables, events, migrate: steps, drop: dropListOf(release.root), projections };
+  return {
+    tables,
+    events,
+    migrate: steps,
+    drop: dropListOf(release.root),
+    retired: retiredListOf(release),
+    projections,
+  };
 }

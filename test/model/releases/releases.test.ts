@@ -18,7 +18,7 @@ const REQUIRED = [
   'emit an event',
   'expect a stale position',
   'decide',
-  'decide without some events',
+  'refuse an omitted name',
   'save a snapshot',
   'reload the log',
   'go back',

@@ -18,8 +18,6 @@ export interface Process {
   readonly errors: MemoirError[];
   /** What `onError` has got about subscribers. */
   readonly warnings: MemoirError[];
-  /** The event types and streams for which `decideOn` has skipped events. */
-  readonly skipped: Set<string>;
   bound: Bound;
   /** Whether another release has dropped or merged something that it defines. */
   hasLostNames: boolean;
@@ -101,7 +99,6 @@ export class World {
       store: outcome.value as unknown as Process['store'],
       errors,
       warnings,
-      skipped: new Set(),
       bound,
       ...flags,
     });
@@ -111,15 +108,25 @@ export class World {
     return true;
   }
 
+  /** Opens a release with other options, and returns the error. The checks that follow show that nothing is written. */
+  async refusalOf(release: Release, options: object): Promise<MemoirError | undefined> {
+    try {
+      await (await openStore({ ...this.#optionsOf(release, [], []), ...options } as never)).close();
+      return undefined;
+    } catch (error) {
+      return error as MemoirError;
+    }
+  }
+
   /** Takes the warnings of an opening out of its errors. */
   #checkWarnings(release: Release, errors: MemoirError[]): void {
-    const warnings = errors.filter(({ reason }) => reason === 'LikelyRename' || reason === 'NameSuspicious');
+    const warnings = errors.filter(({ reason }) => reason === 'NameSuspicious');
     for (const warning of warnings) errors.splice(errors.indexOf(warning), 1);
     if (this.releases.includes(release) || this.model.head === 0)
       return expectMatch('the warnings of a known release, or of an empty log', warnings.map(String), []);
     this.effects.push(...warnings.map(({ reason }) => `warn of ${reason}`));
     // After going back, the log compares the release with an older one than it was made from.
-    if (!this.#hasGoneBack) checkWarnings(this.newest, release, this.preview(release)!, warnings);
+    if (!this.#hasGoneBack) checkWarnings(this.preview(release)!, warnings);
   }
 
   #optionsOf(release: Release, errors: unknown[], warnings: unknown[]): object {

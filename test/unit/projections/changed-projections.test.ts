@@ -154,7 +154,8 @@ describe('a projection added to an existing log', () => {
     const options = { tables: { orders }, projections: [totals], projectionPast: 'recorded' } as const;
     const first = createStore(options);
     first.transact((tx) => tx.orders.insert({ id: 'o1', customer: 'ada', cents: 1 }));
-    const second = createStore({ tables: { orders }, snapshot: await readSnapshot(await first.snapshot().toBytes()) });
+    const snapshot = await readSnapshot(await first.snapshot().toBytes());
+    const second = createStore({ tables: { orders }, retired: ['totals'], snapshot });
     second.transact((tx) => tx.orders.insert({ id: 'o2', customer: 'ada', cents: 1 }));
     const third = createStore({ ...options, snapshot: await readSnapshot(await second.snapshot().toBytes()) });
     expect(third.now().totals.get('ada')?.orders).toBe(2);

@@ -4,9 +4,6 @@ import * as z from 'zod';
 import { avro } from '../../../src/entries/avro.js';
 import { createStore, json, table } from '../../../src/entries/index.js';
 import { openRelease, put, releaseFolder, rowsOf, rowsWith, text } from '../../support/stores/releases.js';
-import { allowWarnings } from '../../support/assertions/warnings.js';
-
-allowWarnings('LikelyRename');
 
 const itemsWith = (...given: Parameters<typeof rowsWith>) => ({ tables: { items: rowsWith(...given) } });
 const items = rowsOf('items');
@@ -37,7 +34,7 @@ describe('stores with equal definitions', () => {
 
   it('each decode the same stored schema according to their own history of renames', async () => {
     const [renamed, replaced] = [releaseFolder(), releaseFolder()];
-    const now = itemsWith({ title: text });
+    const now = { ...itemsWith({ title: text }), retired: ['items.name'] };
     for (const folder of [renamed, replaced])
       await folder.run(itemsWith({ name: text }), put('items', { id: 'a', name: 'x' }));
     await renamed.run(itemsWith({ title: text }, { fields: { title: { aliases: ['name'] } } }));
@@ -55,7 +52,11 @@ describe('stores with equal definitions', () => {
     ] as const) {
       const folder = releaseFolder();
       await folder.run(old, put('items', { id: 'a', name: 'x' }));
-      const next = { ...itemsWith({ title: z.string() }, { fields: { title: { default: title } } }), drop };
+      const next = {
+        ...itemsWith({ title: z.string() }, { fields: { title: { default: title } } }),
+        drop,
+        retired: ['items.name'],
+      };
       expect(await folder.run(next, items)).toEqual([{ id: 'a', title }]);
       expect(await folder.run(old, items)).toEqual([{ id: 'a', name: drop.length === 0 ? 'x' : undefined }]);
     }

@@ -175,9 +175,12 @@ export class Activator {
     }
   }
 
-  /** Converts the state, but throws for an impure step, or if the leader lacks the history for a rebuild. */
+  /** Converts the state, but throws for a name that is not accounted for, an impure step, or missing history. */
   async #convert(release: NodeRelease): Promise<LoadedMachine> {
     const { machines } = this.#parts;
+    const { fsm, isActive } = machines.current;
+    const { hosted } = fsm.setup;
+    if (isActive) release.encoder.setup.hosted.conversionFrom(hosted.schema).checkNames(hosted.release.digests);
     const next = await convertState(machines, release);
     const error = next.fsm.setup.hosted.purityWatch?.stepError() ?? missingHistory(machines.current, next);
     if (error === undefined) return next;

@@ -182,7 +182,7 @@ it('forks a moment before a table was removed', async () => {
     await older.transact((tx) => [1, id].map((one) => tx.notes.put({ id: one, customer: `${id}` })));
   const hash = older.stateHash(2);
   await older.close();
-  const open = () => openStore({ tables: { orders }, log: logIn('data'), stateHash: true });
+  const open = () => openStore({ tables: { orders }, retired: ['notes'], log: logIn('data'), stateHash: true });
   const newer = await open();
   await newer.transact((tx) => tx.orders.put({ id: 1, customer: 'ada' }));
   await newer.saveSnapshot();

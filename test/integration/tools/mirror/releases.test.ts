@@ -9,6 +9,9 @@ import { postgresLog } from '../../../../src/entries/log-postgres.js';
 import { createDatabase } from '../../../support/databases/shared-postgres.js';
 import { suiteFolder } from '../../../support/folders/temporary-folders.js';
 import { mirrorSite } from '../../../support/mirror/mirror-site.js';
+import { openAsRollbacks } from '../../../support/stores/omissions.js';
+
+openAsRollbacks();
 
 const databaseUrl = await createDatabase();
 const dir = suiteFolder();

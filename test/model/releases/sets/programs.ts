@@ -3,7 +3,16 @@ import { effects, upgrade } from '../../../../src/entries/index.js';
 import { getOrInsert } from '../../../../src/platform/collections/maps.js';
 import type { Db, Event, Store, Tx } from '../../harness/store-types.js';
 import { changes } from '../changes.js';
-import { define, describe, dropListOf, firstRelease, keyField, type Definition, type Release } from '../definitions.js';
+import {
+  define,
+  describe,
+  dropListOf,
+  firstRelease,
+  keyField,
+  retiredListOf,
+  type Definition,
+  type Release,
+} from '../definitions.js';
 import type { Planned } from '../deployments.js';
 import type { Dice } from '../dice.js';
 import { Draft } from '../draft.js';
@@ -94,7 +103,8 @@ export function linesOf(program: Program): string[] {
 /** The definitions of a report or a script that needs only some tables. */
 export function partOf(program: Program, dice: Dice): Program {
   const part = ownersIn(program, 'table').filter((one) => one.isFixed || dice.chance(one.tag, 50));
-  return { number: program.number, root: define('', 'root', { fields: part }), upgrades: [], handled: [] };
+  const others = [...program.root.fields.map(({ name }) => name), ...retiredListOf(program)];
+  return { number: program.number, root: define('', 'root', { fields: part }), others, upgrades: [], handled: [] };
 }
 
 /** A release that no tenant with data can open. */

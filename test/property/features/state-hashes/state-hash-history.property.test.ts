@@ -14,7 +14,9 @@ import { OwnedFolder } from '../../../support/folders/temporary-folders.js';
 import { fastDisk } from '../../../support/logs/fast-disk.js';
 import { runs } from '../../../support/setup/runs.js';
 import { allowWarnings } from '../../../support/assertions/warnings.js';
+import { openAsRollbacks } from '../../../support/stores/omissions.js';
 
+openAsRollbacks();
 allowWarnings('NameSuspicious');
 
 type Row = Readonly<Record<string, unknown>>;

@@ -13,6 +13,9 @@ import {
   type Tables,
 } from '../../../../src/entries/index.js';
 import { MemoryMedium } from '../../../support/logs/memory-byte-log.js';
+import { openAsRollbacks } from '../../../support/stores/omissions.js';
+
+openAsRollbacks();
 
 const Old = t.strict({ id: t.string, name: t.string, size: t.Int });
 const oldTables = {

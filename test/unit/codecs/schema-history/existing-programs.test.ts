@@ -47,7 +47,7 @@ it('replaces a list whose items have a field that an earlier release had', async
   const lines = (more = {}) => users({ lines: z.array(z.object({ text, ...more })) });
   await run(lines({ color: text }), put('users', { id: 'a', lines: [{ text: 'a', color: 'red' }] }));
   const row = { id: 'a', lines: [{ text: 'b' }, { text: 'c' }] };
-  await run(lines(), put('users', row));
+  await run({ ...lines(), retired: ['users.lines.color'] }, put('users', row));
   expect(await run(lines({ color: text }), rowsOf('users'))).toEqual([row]);
 });
 

@@ -14,7 +14,9 @@ import {
 } from '../../../support/stores/releases.js';
 import type { Row } from '../../../model/harness/store-types.js';
 import { allowWarnings } from '../../../support/assertions/warnings.js';
+import { openAsRollbacks } from '../../../support/stores/omissions.js';
 
+openAsRollbacks();
 allowWarnings('NameSuspicious');
 
 const users = (fields: z.ZodRawShape, options?: object) => ({ tables: { users: rowsWith(fields, options) } });

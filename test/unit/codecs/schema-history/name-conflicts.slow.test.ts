@@ -4,8 +4,10 @@ import * as z from 'zod';
 import { projection } from '../../../../src/entries/index.js';
 import { put, releaseFolder, rowsOf, rowsWith, text } from '../../../support/stores/releases.js';
 import { allowWarnings } from '../../../support/assertions/warnings.js';
+import { openAsRollbacks } from '../../../support/stores/omissions.js';
 
-allowWarnings('LikelyRename', 'NameSuspicious');
+openAsRollbacks();
+allowWarnings('NameSuspicious');
 
 const users = (fields: z.ZodRawShape, renames: Record<string, string> = {}) => {
   const options = Object.entries(renames).map(([name, alias]) => [name, { aliases: [alias] }] as const);

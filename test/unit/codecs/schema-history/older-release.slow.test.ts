@@ -17,6 +17,9 @@ import {
   type Release,
 } from '../../../support/stores/releases.js';
 import type { Store } from '../../../model/harness/store-types.js';
+import { openAsRollbacks } from '../../../support/stores/omissions.js';
+
+openAsRollbacks();
 
 const users = (fields: z.ZodRawShape, options?: object) => ({ tables: { users: rowsWith(fields, options) } });
 const Sum = z.object({ n: z.int() });
@@ -138,15 +141,12 @@ describe.each([
       expect(await run(older, withdraw('other'))).toMatchObject({ events: [{ position: 2 }] });
     });
 
-    it.each([
-      [[], 1],
-      [['Moved'], 0],
-    ])('is accepted if a later deploy removed the type: with drop %j, it warns %i times', async (drop, warnings) => {
+    it('is refused if a later deploy has retired the type, and accepted if it has dropped it', async () => {
       const { run } = releaseFolder(snapshots);
-      const onError = vi.fn();
       await run(newer, ...write);
-      await run({ ...older, drop, onError }, withdraw('s'), withdraw('s'));
-      expect(onError.mock.calls.map(([{ code }]) => code)).toEqual(Array(warnings).fill('EventUnknown'));
+      const refusal = { reason: 'EventsRetired', event: 'Moved' };
+      await expect(run({ ...older, retired: ['Moved'] }, withdraw('s'))).rejects.toMatchObject(refusal);
+      expect(await run({ ...older, drop: ['Moved'] }, withdraw('s'))).toMatchObject({ events: [{ stream: 's' }] });
     });
   });
 });

@@ -5,8 +5,10 @@ import { event, projection, upgrade } from '../../../../src/entries/index.js';
 import { dataIn, emit, put, releaseFolder, rowsOf, rowsWith, text } from '../../../support/stores/releases.js';
 import type { Row, Store, Tx } from '../../../model/harness/store-types.js';
 import { allowWarnings } from '../../../support/assertions/warnings.js';
+import { openAsRollbacks } from '../../../support/stores/omissions.js';
 
-allowWarnings('LikelyRename', 'NameSuspicious');
+openAsRollbacks();
+allowWarnings('NameSuspicious');
 
 const users = (fields: z.ZodRawShape, options?: object) => ({ tables: { users: rowsWith(fields, options) } });
 const aliases = (...names: string[]) => ({ aliases: names });

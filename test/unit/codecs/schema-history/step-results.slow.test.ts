@@ -4,7 +4,9 @@ import * as z from 'zod';
 import type { Row } from '../../../model/harness/store-types.js';
 import { allowWarnings } from '../../../support/assertions/warnings.js';
 import { openRelease, put, releaseFolder, rowsOf, rowsWith, text } from '../../../support/stores/releases.js';
+import { openAsRollbacks } from '../../../support/stores/omissions.js';
 
+openAsRollbacks();
 allowWarnings('NameSuspicious');
 
 const same = (row: Row): Row => ({ ...row });

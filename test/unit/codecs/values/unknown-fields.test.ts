@@ -3,6 +3,9 @@ import * as z from 'zod';
 
 import type { Store } from '../../../model/harness/store-types.js';
 import { put, releaseFolder, rowsOf, rowsWith, text } from '../../../support/stores/releases.js';
+import { openAsRollbacks } from '../../../support/stores/omissions.js';
+
+openAsRollbacks();
 
 const older = { tables: { users: rowsWith({ n: z.int() }) } };
 const newer = { tables: { users: rowsWith({ n: z.int(), token: text }) } };

@@ -5,6 +5,9 @@ import { FOR_TOOL } from '../../../../src/entries/internal.js';
 import { sharedLog, type Writers } from '../../../../src/storage/blocks/shared-log.js';
 import { events, mailsTo, settle, tables } from '../../../support/effects/mail-effects.js';
 import { BlockMedium } from '../../../support/logs/memory-block-store.js';
+import { openAsRollbacks } from '../../../support/stores/omissions.js';
+
+openAsRollbacks();
 
 const logOn = (medium: BlockMedium, writers: Writers = 'many') =>
   sharedLog(() => Promise.resolve(medium.open()), { name: 'test', takeoverMs: 120, writers });

@@ -7,6 +7,9 @@ import { fakeMinutes } from '../../../support/async/fake-time.js';
 import { events, mailsTo, tables } from '../../../support/effects/mail-effects.js';
 import { BlockMedium } from '../../../support/logs/memory-block-store.js';
 import { MemoryMedium } from '../../../support/logs/memory-byte-log.js';
+import { openAsRollbacks } from '../../../support/stores/omissions.js';
+
+openAsRollbacks();
 
 const failing = mailsTo(() => Promise.reject(new Error('down')), { retry: { firstMs: 1e7, maxMs: 1e7 } });
 const old = { tables, events, effects: [failing], retain: 'all', environment: 'test', onError() {} } as const;

@@ -7,6 +7,9 @@ import { sharedLog, type SharedLogPlan } from '../../../../src/entries/log-share
 import { platform } from '../../../../src/platform/platform.js';
 import { testFolder } from '../../../support/folders/temporary-folders.js';
 import { BlockMedium } from '../../../support/logs/memory-block-store.js';
+import { openAsRollbacks } from '../../../support/stores/omissions.js';
+
+openAsRollbacks();
 
 const Ticket = t.strict({ id: t.string });
 const tables = { tickets: table(Ticket, { primaryKey: 'id' }) };

@@ -14,6 +14,9 @@ import {
 import { bytes, date } from '../../../../src/entries/index.js';
 import { events, gate, mailsTo, settle, tables, type Handler } from '../../../support/effects/mail-effects.js';
 import { MemoryMedium } from '../../../support/logs/memory-byte-log.js';
+import { openAsRollbacks } from '../../../support/stores/omissions.js';
+
+openAsRollbacks();
 
 const errors: unknown[] = [];
 const onError = (error: unknown) => void errors.push(error);

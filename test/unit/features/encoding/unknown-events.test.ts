@@ -4,6 +4,9 @@ import { beforeEach, describe, expect, it } from 'vitest';
 import { openStore, table } from '../../../../src/entries/index.js';
 import { fileLog, type FileLogOptions } from '../../../../src/entries/log-file.js';
 import { testFolder } from '../../../support/folders/temporary-folders.js';
+import { openAsRollbacks } from '../../../support/stores/omissions.js';
+
+openAsRollbacks();
 
 const tables = { tasks: table(t.strict({ id: t.string }), { primaryKey: 'id' }) };
 const events = { Done: t.strict({ by: t.string }) };

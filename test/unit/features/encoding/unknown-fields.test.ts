@@ -5,6 +5,9 @@ import { avro } from '../../../../src/entries/avro.js';
 import { openStore, readSnapshot, table } from '../../../../src/entries/index.js';
 import { fileLog } from '../../../../src/entries/log-file.js';
 import { testFolder } from '../../../support/folders/temporary-folders.js';
+import { openAsRollbacks } from '../../../support/stores/omissions.js';
+
+openAsRollbacks();
 
 const Level = t.keyof({ high: null, low: null });
 const Older = t.strict({ id: t.string, was: Level });

@@ -5,6 +5,9 @@ import { createStore, openStore, readSnapshot, table } from '../../../../src/ent
 import { avro } from '../../../../src/entries/avro.js';
 import { fileLog } from '../../../../src/entries/log-file.js';
 import { testFolder } from '../../../support/folders/temporary-folders.js';
+import { openAsRollbacks } from '../../../support/stores/omissions.js';
+
+openAsRollbacks();
 
 const tasks = table(t.strict({ id: t.string, n: t.number }), { primaryKey: 'id' });
 const notes = table(t.strict({ task: t.string, at: t.Int, text: t.string }), { primaryKey: ['task', 'at'] });

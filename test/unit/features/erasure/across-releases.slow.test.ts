@@ -6,6 +6,9 @@ import { event } from '../../../../src/entries/index.js';
 import { dataIn, emit, put, releaseFolder, rowsOf, rowsWith, text } from '../../../support/stores/releases.js';
 import type { Row, Store } from '../../../model/harness/store-types.js';
 import { allowWarnings } from '../../../support/assertions/warnings.js';
+import { openAsRollbacks } from '../../../support/stores/omissions.js';
+
+openAsRollbacks();
 
 // A stored field that is added again, to declare it as personal, causes `NameSuspicious`.
 allowWarnings('ErasureIncomplete', 'NameSuspicious');

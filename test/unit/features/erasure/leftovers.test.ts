@@ -15,6 +15,9 @@ import {
 import { serve, sessionTables } from '../../../../src/entries/server.js';
 import type { Store } from '../../../model/harness/store-types.js';
 import { dataIn, emit, put, releaseFolder, rowsWith, text } from '../../../support/stores/releases.js';
+import { openAsRollbacks } from '../../../support/stores/omissions.js';
+
+openAsRollbacks();
 
 const customers = table(t.strict({ id: t.number, name: t.string, born: t.number }), { primaryKey: 'id' });
 const orders = table(t.strict({ id: t.string, customer: t.number, street: t.string, product: t.string }), {

@@ -134,7 +134,7 @@ it('names rows of tables that the program no longer defines, if they have an old
   const older = await openStore({ tables: { rows, notes }, log: logOf() });
   await older.transact((tx) => tx.notes.insert({ id: 'n1', text: 'about Ada Lovelace' }));
   await older.close();
-  await using store = await openStore({ tables: { rows }, log: logOf() });
+  await using store = await openStore({ tables: { rows }, retired: ['notes'], log: logOf() });
   await store.transact((tx) => tx.rows.insert({ id: 'r1', a: 'Ada Lovelace' }));
   const { remaining } = await store.erase({ table: 'rows', key: 'r1' });
   expect(remaining).toEqual([{ table: 'notes', key: 'n1' }]);

@@ -216,8 +216,8 @@ describe.each([json, avro])('a log with events and the codec $name', (codec) => 
     await store.close();
     return medium;
   };
-  const openWith = async <const E extends Events>(medium: MemoryMedium, now: E) =>
-    openStore({ tables, events: now, log: medium.plan({}, codec), clock: () => 5 });
+  const openWith = async <const E extends Events>(medium: MemoryMedium, now: E, retired: string[] = []) =>
+    openStore({ tables, events: now, retired, log: medium.plan({}, codec), clock: () => 5 });
 
   it('decodes to what was encoded', async () => {
     const store = await openWith(await writeLog(), events);
@@ -230,7 +230,7 @@ describe.each([json, avro])('a log with events and the codec $name', (codec) => 
 
   it('skips events of removed types, but keeps the positions', async () => {
     const medium = await writeLog();
-    const store = await openWith(medium, { Counted: events.Counted });
+    const store = await openWith(medium, { Counted: events.Counted }, ['Named']);
     expect(store.batch(2).events).toEqual([]);
     expect(store.stream('s').head).toBe(2);
     expect(data(store.stream('s').read())).toEqual([{ n: 1 }]);
@@ -238,7 +238,7 @@ describe.each([json, avro])('a log with events and the codec $name', (codec) => 
     expect(result).toBe(3);
     expect(data(store.stream('s').read({ from: 2, reverse: true }))).toEqual([{ n: 3 }]);
     await store.close();
-    const without = await openStore({ tables, log: medium.plan({}, codec) });
+    const without = await openStore({ tables, retired: ['Counted', 'Named'], log: medium.plan({}, codec) });
     await without.saveSnapshot();
     await without.close();
     medium.entries.splice(0);

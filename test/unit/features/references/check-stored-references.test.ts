@@ -11,6 +11,9 @@ import {
 } from '../../../../src/entries/index.js';
 import { errorOf } from '../../../support/assertions/thrown-errors.js';
 import { MemoryMedium } from '../../../support/logs/memory-byte-log.js';
+import { openAsRollbacks } from '../../../support/stores/omissions.js';
+
+openAsRollbacks();
 
 const customers = table(t.strict({ id: t.string }), { primaryKey: 'id' });
 const Ticket = t.strict({ id: t.string, customer: t.string });

@@ -17,7 +17,7 @@ import {
   type Work,
 } from '../../../support/stores/releases.js';
 
-allowWarnings('LikelyRename', 'ErasureIncomplete');
+allowWarnings('ErasureIncomplete');
 
 const rooms = rowsWith();
 const withTools = (fields: z.ZodRawShape, options = {}) => ({ tables: { rooms, tools: rowsWith(fields, options) } });
@@ -43,7 +43,7 @@ describe.each([false, true])('a table in a folder (snapshots: %s)', (savesSnapsh
     await run(after, put('tools', row));
     expect(valuesIn(await memoir('rows', dir, 'tools', '--json'))).toEqual([row]);
     // A script that lacks the table.
-    await run({ tables: { rooms } }, addRoom('b'));
+    await run({ tables: { rooms }, retired: ['tools'] }, addRoom('b'));
     expect(await run(after, (store) => store.erase({ table: 'rooms', key: 'a' }), rowsOf('tools'))).toEqual([row]);
     expect(valuesIn(await memoir('rows', dir, 'tools', '--at', '2', '--json'))).toEqual([row]);
     await using reader = await openRelease({ ...after, readOnly: true }, log);

@@ -40,7 +40,6 @@ describe('a step after a rollback', () => {
   const spreading = step((row) => ({ ...row, seats: Number(row['seats']) }));
 
   it.each([
-    ['loses', { ...rooms({ seats: z.number() }), ...picking }, [{ reason: 'StepLosesField', path: 'note' }]],
     ['drops', { ...rooms({ seats: z.number() }), ...picking, drop: ['rooms.note'] }, []],
     ['returns', { ...rooms({ seats: z.number(), note: text }), ...spreading }, []],
   ])('that %s a field preserved from the newer release', async (_, next, warnings) => {
@@ -51,6 +50,8 @@ describe('a step after a rollback', () => {
     await expect(run({ ...rooms({ seats: z.number() }), ...spreading })).rejects.toThrow(
       'values of note, which are lost',
     );
+    const losing = { ...rooms({ seats: z.number() }), ...picking, retired: ['rooms.note'] };
+    await expect(run(losing)).rejects.toMatchObject({ reason: 'NameUnaccounted', path: 'note' });
     expect(await deploy(next)).toMatchObject({ warnings });
   });
 });
@@ -83,8 +84,8 @@ it.each([
 ])('an alias that is corrected %s', async (_, next, row, texts) => {
   const { run, deploy } = folder();
   await run(rooms({ tel: text, fax: text }), put('rooms', { id: 'a', tel: 'TEL', fax: 'FAX' }));
-  await run(rooms({ phone: text }, { phone: { aliases: ['fax'] } }));
-  const { rows, warnings } = await deploy(next);
+  await run({ ...rooms({ phone: text }, { phone: { aliases: ['fax'] } }), retired: ['rooms.tel'] });
+  const { rows, warnings } = await deploy({ ...next, retired: ['rooms.fax'] });
   expect(rows).toMatchObject([row]);
   const ofAliases = warnings.map(({ message }) => message).filter((message) => message.includes('alias'));
   expect(ofAliases).toEqual(texts.map((one) => expect.stringContaining(one)));

@@ -102,10 +102,10 @@ describe('a fold that was changed without its version', () => {
     ['widens a field', Order.extend({ tax: z.number().nullable() }), {}],
     ['removes a field', Order.omit({ tax: true }), {}],
     ['renames a field', Order.omit({ tax: true }).extend({ vat: z.number() }), { vat: { aliases: ['tax'] } }],
-  ])('is repaired if the release also %s', async (_, row, fields) => {
+  ])('is repaired if the release also %s', async (change, row, fields) => {
     await run(revenue(), insert(1));
     const source = table(row, { primaryKey: 'id', fields } as never) as never;
-    const options = { tables: { orders: source, notes } };
+    const options = { tables: { orders: source, notes }, retired: change === 'removes a field' ? ['orders.tax'] : [] };
     const doubled = revenue((order) => order.net * 2, { source });
     const { warnings } = await planRelease({ ...options, events, projections: [doubled], log: fileLog({ dir }) });
     expect(warnings).toContainEqual(expect.stringMatching(/will rebuild/));

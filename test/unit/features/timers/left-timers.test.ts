@@ -7,6 +7,9 @@ import { eventually } from '../../../support/async/eventually.js';
 import { BlockMedium } from '../../../support/logs/memory-block-store.js';
 import { MemoryMedium } from '../../../support/logs/memory-byte-log.js';
 import { rowsWith } from '../../../support/stores/releases.js';
+import { openAsRollbacks } from '../../../support/stores/omissions.js';
+
+openAsRollbacks();
 
 const older = { tables: { tasks: rowsWith() }, events: { Added: z.object({}) }, onError() {} };
 const newer = { ...older, events: { ...older.events, Due: z.object({}) } };

@@ -13,6 +13,9 @@ import {
 } from '../../../../src/entries/index.js';
 import { MemoryMedium } from '../../../support/logs/memory-byte-log.js';
 import { events, reminders, tables, textsOf } from '../../../support/stores/reminders.js';
+import { openAsRollbacks } from '../../../support/stores/omissions.js';
+
+openAsRollbacks();
 
 const textOf = (bytes: Uint8Array): string => new TextDecoder().decode(bytes);
 

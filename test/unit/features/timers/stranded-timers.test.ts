@@ -16,7 +16,7 @@ describe('a release without events', () => {
     await full.transact((tx) => schedule(tx, 'Reminded', { text: 'a' }, { at: 1, key: 'a' }));
     await full.transact((tx) => schedule(tx, 'Reminded', { text: 'b' }, { at: 1, repeat: 'unknown' }));
     expect(await planRelease(release)).toMatchObject({
-      problems: [expect.stringMatching(/and 1 more cannot fire.*no `events`/)],
+      problems: [expect.stringMatching(/and 1 more would be parked.*Reminded/)],
       goingBack: 'unsafe',
     });
     await running.sync();

@@ -26,7 +26,7 @@ it('refuses the undo even after the upgrade is removed from `upgrades` and the t
   const run = await beforeUpgrade();
   await run(newer);
   const tables = { ...withoutCustomers.tables, clients: rowsWith({}, { aliases: ['customers'] }) };
-  await expect(run({ tables }, undo(2))).rejects.toMatchObject(refusal);
+  await expect(run({ tables, retired: ['clients.street'] }, undo(2))).rejects.toMatchObject(refusal);
 });
 
 it('refuses the undo even after the table that the upgrade has read is dropped', async () => {

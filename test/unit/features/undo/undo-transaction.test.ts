@@ -4,6 +4,9 @@ import { describe, expect, it } from 'vitest';
 import { createStore, openStore, table } from '../../../../src/entries/index.js';
 import { errorOf } from '../../../support/assertions/thrown-errors.js';
 import { MemoryMedium } from '../../../support/logs/memory-byte-log.js';
+import { openAsRollbacks } from '../../../support/stores/omissions.js';
+
+openAsRollbacks();
 
 const tables = { orders: table(t.strict({ id: t.string, paid: t.boolean }), { primaryKey: 'id' }) };
 const events = { Paid: t.strict({ id: t.string }), Refunded: t.strict({ id: t.string }) };

@@ -6,7 +6,7 @@ import type { OpenOptions, Tables, Upgrade } from '../../../../src/entries/index
 import { MemoryMedium } from '../../../support/logs/memory-byte-log.js';
 import { allowWarnings } from '../../../support/assertions/warnings.js';
 
-allowWarnings('LikelyRename', 'NameSuspicious', 'QuotaNearlyReached', 'QuotaReached');
+allowWarnings('NameSuspicious', 'QuotaNearlyReached', 'QuotaReached');
 
 const oldCustomers = table(t.strict({ id: t.string, name: t.string, street: t.string }), { primaryKey: 'id' });
 const oldTables = { customers: oldCustomers, notes: table(t.strict({ no: t.Int }), { primaryKey: 'no' }) };
@@ -293,7 +293,7 @@ describe('an upgrade in portions', () => {
     await older.transact((tx) => tx.notes.insert({ no: 1 }));
     await older.close();
     const { one, calls } = split(portions);
-    expect(await reopen(medium, { tables, upgrades: [one] })).toBe(2);
+    expect(await reopen(medium, { tables, upgrades: [one], retired: ['notes'] })).toBe(2);
     expect(calls).toEqual([]);
   });
 
@@ -326,10 +326,10 @@ describe('an upgrade in portions', () => {
 
   it('starts again if a program without the upgrade has written since', async () => {
     const medium = await interrupted();
-    const loose = table(t.intersection([t.strict({ id: t.string }), t.partial({ name: t.string, street: t.string })]), {
-      primaryKey: 'id',
-    });
-    const older = await openStore({ tables: { customers: loose }, log: medium.plan() });
+    const Loose = t.intersection([t.strict({ id: t.string }), t.partial({ name: t.string, street: t.string })]);
+    const loose = table(Loose, { primaryKey: 'id', fields: { street: { aliases: ['street'] } } });
+    const retired = ['customers.address', 'addresses'];
+    const older = await openStore({ tables: { customers: loose }, retired, log: medium.plan() });
     await older.transact((tx) => tx.customers.update('a', { street: 'another' }));
     await older.close();
     const ids: string[][] = [];

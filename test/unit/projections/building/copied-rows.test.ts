@@ -18,6 +18,9 @@ import { sharedLog } from '../../../../src/entries/log-shared.js';
 import type { LogPlan } from '../../../../src/log/byte-log.js';
 import { testFolder } from '../../../support/folders/temporary-folders.js';
 import { BlockMedium } from '../../../support/logs/memory-block-store.js';
+import { openAsRollbacks } from '../../../support/stores/omissions.js';
+
+openAsRollbacks();
 
 const Plain = z.object({ id: z.string(), points: z.number() });
 const Card = Plain.extend({ note: z.string().optional(), text: z.string().optional() });

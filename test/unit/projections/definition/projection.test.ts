@@ -14,6 +14,9 @@ import { commandOn } from '../../../../src/entries/commands.js';
 import { createFsm } from '../../../../src/entries/fsm.js';
 import { base, debts, events, orders, paid, totals } from '../../../support/stores/order-projections.js';
 import { MemoryMedium } from '../../../support/logs/memory-byte-log.js';
+import { openAsRollbacks } from '../../../support/stores/omissions.js';
+
+openAsRollbacks();
 
 const projections = [debts(), totals(), paid()] as const;
 const make = () => createStore({ tables: base, events, projections });

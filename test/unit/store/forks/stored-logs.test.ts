@@ -82,7 +82,7 @@ describe('after a restart', () => {
     const wide = await openStore({ tables: { accounts }, log });
     await wide.transact((tx) => tx.accounts.put({ id: 'a', owner: 'ada', cents: 1 }));
     await wide.close();
-    const open = () => openStore({ tables: narrow, log, stateHash: true });
+    const open = () => openStore({ tables: narrow, retired: ['accounts.owner'], log, stateHash: true });
     const writer = await open();
     await writer.transact((tx) => tx.accounts.update('a', { cents: 2 }));
     const hash = writer.stateHash();

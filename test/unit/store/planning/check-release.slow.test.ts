@@ -1,11 +1,20 @@
-import { expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import * as z from 'zod';
 
-import { createStore, readSnapshot, upgrade, type MemoirError } from '../../../../src/entries/index.js';
+import {
+  createStore,
+  planRelease,
+  projection,
+  readSnapshot,
+  upgrade,
+  type MemoirError,
+} from '../../../../src/entries/index.js';
 import { sharedLog } from '../../../../src/entries/log-shared.js';
-import type { Row } from '../../../model/harness/store-types.js';
+import { FOR_TOOL } from '../../../../src/store/full-settings.js';
+import type { Row, Store, Tx } from '../../../model/harness/store-types.js';
 import { BlockMedium } from '../../../support/logs/memory-block-store.js';
 import {
+  emit,
   openRelease,
   put,
   releaseFolder,
@@ -13,142 +22,185 @@ import {
   rowsWith,
   text,
   type Release,
+  type Work,
 } from '../../../support/stores/releases.js';
 
 const users = (fields: z.ZodRawShape, options?: object) => ({ tables: { users: rowsWith(fields, options) } });
 const first = users({ tel: text });
 const forgetful = users({ phone: text });
 const renamed = users({ phone: text }, { fields: { phone: { aliases: ['tel'] } } });
-const ada = put('users', { id: 'ada' });
+const ada = put('users', { id: 'ada', tel: '1' });
 const reading = (name: string) =>
   upgrade({ name, from: first.tables, to: { users: forgetful.tables.users }, run() {} });
 const withStep = (step: (row: Row) => unknown) => ({ ...forgetful, migrate: { users: { 2: step } } });
-const copying = (readsTel: boolean) => {
-  const to = { ...forgetful.tables, calls: rowsWith({ tel: text }) };
-  const options = { name: 'calls', from: first.tables, to };
-  const whole = upgrade({
-    ...options,
-    run(old, tx) {
-      for (const row of old.users.scan()) tx.calls.put(row);
-    },
-  });
-  const idsOnly = upgrade({
-    ...options,
-    run(old, tx) {
-      for (const { id } of old.users.scan()) tx.calls.put({ id });
-    },
-  });
-  return { tables: to, upgrades: [readsTel ? whole : idsOnly] };
-};
 const moving = withStep(({ id, tel }) => ({ id, phone: tel }));
-
-/** Opens a new folder with each release in turn, and returns what the last one reports. */
-async function warningsOf(...releases: Release[]) {
-  const { run } = releaseFolder();
-  const errors: MemoirError[] = [];
-  for (const [i, release] of releases.entries()) {
-    errors.length = 0;
-    await run({ ...release, onError: (error: MemoirError) => errors.push(error) }, put('users', { id: `u${i}` }));
-  }
-  return errors.map(({ reason, table, event: type, path }) => [reason, table ?? type, path].join(' ').trim());
-}
 
 const Paid = z.object({ sum: z.int() });
 const withLevel = (level: number) => users({ level: z.int().optional() }, { fields: { level: { default: level } } });
-const withTable = (name: string, fields: z.ZodRawShape) => ({ tables: { ...first.tables, [name]: rowsWith(fields) } });
+const withTable = (name: string, options?: object) => ({ tables: { ...first.tables, [name]: rowsWith({}, options) } });
+const withEvents = (events: object) => ({ ...first, events });
+const cars = (item: z.ZodRawShape) => users({ cars: z.array(z.object({ id: z.string(), ...item })) });
+const unaccounted = (part: string) => ({ reason: 'NameUnaccounted', message: expect.stringContaining(part) });
+const note = put('notes', { id: 'n' });
 
 it("refuses a release in which a field's new type does not allow its original default", async () => {
   const { run } = releaseFolder();
-  await run(users({}), ada);
+  await run(users({}), put('users', { id: 'ada' }));
   await run(withLevel(1), rowsOf('users'));
   const asText = users({ level: z.string() }, { fields: { level: { default: 'low' } } });
   await expect(run(asText, rowsOf('users'))).rejects.toThrow('its first default');
 });
 
-it.each<[string, string, Release[]]>([
-  ['a field', 'LikelyRename users tel', [first, forgetful]],
-  ['a moved field', 'LikelyRename users tel', [first, users({ contact: z.object({ tel: text }).optional() })]],
-  ['a table', 'LikelyRename notes', [withTable('notes', { text }), withTable('memos', { text })]],
+describe.each<[string, Release, Work, Release]>([
+  ['users.tel', first, ada, forgetful],
+  ['users.tel', first, ada, users({ phone: text }, { fields: { phone: { aliases: ['tell'] } } })],
+  ['users.cars.plate', cars({ plate: text }), put('users', { id: 'a', cars: [{ id: 'c', plate: 'p' }] }), cars({})],
+  ['notes', withTable('notes'), note, withTable('memos')],
+  ['Paid', withEvents({ Paid }), emit('Paid', { sum: 1 }), withEvents({ Settled: Paid })],
   [
-    'an event type',
-    'LikelyRename Paid',
-    [
-      { ...first, events: { Paid } },
-      { ...first, events: { Settled: Paid } },
-    ],
+    'Paid.memo',
+    withEvents({ Paid: Paid.extend({ memo: text }) }),
+    emit('Paid', { sum: 1, memo: 'm' }),
+    withEvents({ Paid }),
   ],
-  [
-    'a misspelled alias',
-    'LikelyRename users tel',
-    [first, users({ phone: text }, { fields: { phone: { aliases: ['tell'] } } })],
-  ],
-  [
-    'a field that an upgrade has read before',
-    'LikelyRename users tel',
-    [
-      { ...first, upgrades: [upgrade({ name: 'u', from: first.tables, to: first.tables, run() {} })] },
-      { ...forgetful, upgrades: [reading('u')] },
-    ],
-  ],
-  ['a field that a step does not read', 'LikelyRename users tel', [first, withStep(({ id }) => ({ id }))]],
-  ['a field that a step only passes on', 'LikelyRename users tel', [first, withStep((row) => ({ ...row }))]],
-  ['a field that an upgrade does not read', 'LikelyRename users tel', [first, copying(false)]],
-  ['a field that also allows null', 'LikelyRename users tel', [first, users({ phone: text.nullable() })]],
-  [
-    'a list that also allows more',
-    'LikelyRename users tags',
-    [users({ tags: z.array(z.enum(['a'])).optional() }), users({ labels: z.array(z.string()).optional() })],
-  ],
-  [
-    'a table that also gains an optional field',
-    'LikelyRename notes',
-    [withTable('notes', { text }), withTable('memos', { text, title: text })],
-  ],
-  ['a field that comes back', 'NameSuspicious users tel', [first, users({}), users({ tel: text, age: text })]],
-  ['a changed default', 'NameSuspicious users level', [withLevel(1), withLevel(2)]],
-])('warns at opening of %s', async (_, warning, releases) => {
-  expect(await warningsOf(...releases)).toEqual([warning]);
+])('a release without %s', (name, older, write, newer) => {
+  it.each([false, true])('is refused until it retires or drops it (snapshot: %s)', async (savesSnapshots) => {
+    const { run, log, bytes } = releaseFolder(savesSnapshots);
+    await run(older, write);
+    const before = bytes();
+    const refusal = unaccounted(`pass retired: ["${name}"]. To delete them, pass drop: ["${name}"]`);
+    await expect(run(newer)).rejects.toMatchObject(refusal);
+    expect((await planRelease({ ...newer, log })).problems).toEqual([refusal.message]);
+    expect(bytes()).toBe(before);
+    await run({ ...newer, retired: [name] });
+    await expect(run(newer)).rejects.toMatchObject(refusal);
+    await run(older);
+    await run({ ...newer, drop: [name] });
+    await run(newer);
+  });
+
+  it('opens if nothing is stored under that name', async () => {
+    const { run } = releaseFolder();
+    const other = (release: Release) => ({ ...release, tables: { ...(release['tables'] as object), o: rowsWith() } });
+    await run(other(older), put('o', { id: 'a' }));
+    expect(await run(other(newer), rowsOf('o'))).toHaveLength(1);
+  });
 });
 
-it.each<[string, Release[]]>([
-  ['a rename with an alias', [first, renamed]],
-  ['a second start', [first, forgetful, forgetful]],
-  ['going back', [first, forgetful, first]],
-  ['a field of another type', [first, users({ age: z.int().optional() })]],
-  ['a table with other fields', [withTable('notes', { text }), withTable('memos', { title: text })]],
-  ['a field that is dropped by name', [first, { ...forgetful, drop: ['users.tel'] }]],
-  ['a field that an upgrade reads', [first, { ...forgetful, upgrades: [reading('u')] }]],
-  ['a field that a step reads', [first, moving]],
-  ['a field that an upgrade copies with its row', [first, copying(true)]],
-  ['a field that allows less', [users({ tel: text.nullable() }), forgetful]],
-  ['a table that needs more', [withTable('notes', {}), withTable('memos', { title: z.string() })]],
-  ['a removal and an addition in two releases', [first, users({}), forgetful]],
-  [
-    'a dropped name that is used again',
-    [first, { ...users({}), drop: ['users.tel'] }, users({ tel: text, age: text })],
-  ],
-  ['an alias and a drop that match nothing', [users({}), { ...renamed, drop: ['notes'] }]],
-])('does not warn of %s', async (_, releases) => {
-  expect(await warningsOf(...releases)).toEqual([]);
+it('lists all names in one error, and keeps the given ones in the options to paste', async () => {
+  const { run } = releaseFolder();
+  await run({ ...withTable('notes'), events: { Paid } }, ada, note, emit('Paid', { sum: 1 }));
+  await expect(run({ ...forgetful, retired: ['notes'] })).rejects.toMatchObject({
+    ...unaccounted('retired: ["notes","users.tel","Paid"]'),
+    reasons: [expect.stringContaining('the field users.tel'), expect.stringContaining('the event type Paid')],
+  });
 });
 
-it('checks a release on a shared log', async () => {
+it.each<[string, Release]>([
+  ['an alias', renamed],
+  ['a step', moving],
+  ['an upgrade', { ...forgetful, upgrades: [reading('u')] }],
+])('accepts a field that %s takes, also in the release after it', async (_, release) => {
+  const { run } = releaseFolder();
+  await run(first, ada);
+  await run(release);
+  const tables = { ...(release['tables'] as object), notes: rowsWith() };
+  expect(await run({ ...release, tables }, rowsOf('users'))).toHaveLength(1);
+});
+
+it('does not count an upgrade that ran while the field was still in use', async () => {
+  const { run } = releaseFolder();
+  await run({ ...first, upgrades: [upgrade({ name: 'u', from: first.tables, to: first.tables, run() {} })] }, ada);
+  await expect(run({ ...forgetful, upgrades: [reading('u')] })).rejects.toMatchObject(unaccounted('users.tel'));
+});
+
+it('keeps a field retired through a later step', async () => {
+  const { run } = releaseFolder(true);
+  await run(first, ada);
+  await run({ ...forgetful, retired: ['users.tel'] });
+  const stepping = withStep((row) => row);
+  await expect(run(stepping)).rejects.toMatchObject(unaccounted('users.tel'));
+  await run({ ...stepping, retired: ['users.tel'] });
+  const back = users({ phone: text, tel: text }, { fields: { tel: { aliases: ['tel'] } } });
+  expect(await run({ ...stepping, ...back }, rowsOf('users'))).toEqual([{ id: 'ada', tel: '1' }]);
+});
+
+it.each<[string, Release, Release]>([
+  ['notes', first, withTable('notes', { aliases: ['notes'] })],
+  [
+    'users.tel',
+    { tables: { ...withTable('notes').tables, ...users({}).tables } },
+    users({ tel: text }, { fields: { tel: { aliases: ['tel'] } } }),
+  ],
+])('defines the retired name %s again only as its own alias', async (name, without, wanted) => {
+  const { run } = releaseFolder();
+  await run(withTable('notes'), ada, note);
+  await run({ ...without, retired: [name] });
+  const again = { tables: { ...withTable('notes').tables, more: rowsWith() } };
+  await expect(run({ ...again, retired: [name] })).rejects.toMatchObject({ code: 'DefinitionInvalid' });
+  await expect(run(again)).rejects.toMatchObject(unaccounted(`${name} was retired`));
+  const tables = { ...again.tables, ...(wanted['tables'] as object) };
+  const both = (store: Store) => [rowsOf('users')(store), rowsOf('notes')(store)];
+  expect(await run({ tables }, both)).toEqual([[{ id: 'ada', tel: '1' }], [{ id: 'n' }]]);
+});
+
+it('opens a rollback, a read-only store and the command line, but not a patch that omits newer data', async () => {
+  const { run, log } = releaseFolder();
+  await run(first, ada);
+  await run(withTable('notes'), note);
+  await run(first);
+  await expect(run(withTable('memos'))).rejects.toMatchObject(unaccounted('notes'));
+  await (await openRelease({ ...forgetful, readOnly: true }, log)).close();
+  expect(await run({ tables: { ...withTable('notes').tables, more: rowsWith() } }, rowsOf('notes'))).toHaveLength(1);
+  await run({ ...withTable('memos'), [FOR_TOOL]: true });
+});
+
+it('needs no mention of the tables of a removed projection', async () => {
+  const { run } = releaseFolder();
+  const on = {
+    changes: { users: (tx: Tx) => void tx['seen']!.put({ id: 'x' }) },
+  };
+  const seen = projection({ name: 'p', sources: first.tables, tables: { seen: rowsWith() }, on });
+  await run({ ...first, projections: [seen] }, ada);
+  await run(withTable('notes'));
+  await run(withTable('memos'));
+  await expect(run({ ...withTable('seen'), events: { Paid } })).rejects.toMatchObject(unaccounted('seen was retired'));
+  expect(await run({ ...withTable('more'), projections: [seen] }, rowsOf('seen'))).toHaveLength(1);
+});
+
+it('warns of a changed default', async () => {
+  const { run } = releaseFolder();
+  await run(withLevel(1), put('users', { id: 'ada' }));
+  const errors: MemoirError[] = [];
+  await run({ ...withLevel(2), onError: (error: MemoirError) => errors.push(error) });
+  expect(errors).toMatchObject([{ reason: 'NameSuspicious', table: 'users', path: 'level' }]);
+});
+
+it('checks a release on a shared log, while the older one goes on', async () => {
   const medium = new BlockMedium();
   const log = sharedLog(() => Promise.resolve(medium.open()), { name: 'n' });
   await using older = await openRelease(first, log);
   await ada(older);
-  const errors: unknown[] = [];
-  await using _ = await openRelease({ ...forgetful, onError: (error: unknown) => errors.push(error) }, log);
-  expect(errors).toMatchObject([{ reason: 'LikelyRename', isWarning: true }]);
+  await expect(openRelease(forgetful, log)).rejects.toMatchObject(unaccounted('users.tel'));
+  await using _ = await openRelease({ ...forgetful, retired: ['users.tel'] }, log);
+  await put('users', { id: 'bob', tel: '2' })(older);
+  expect(rowsOf('users')(older)).toMatchObject([{ tel: '1' }, { tel: '2' }]);
+});
+
+it('checks a standby while the writer still runs', async () => {
+  const { log } = releaseFolder();
+  await using older = await openRelease(first, log);
+  await ada(older);
+  await expect(openRelease({ ...forgetful, standby: true }, log)).rejects.toMatchObject(unaccounted('users.tel'));
 });
 
 it('checks a release that starts from a snapshot', async () => {
   const older = createStore(first);
-  older.transact((tx) => tx.users.insert({ id: 'ada' }));
-  const errors: unknown[] = [];
-  const onError = (error: unknown) => errors.push(error);
-  const release = { ...forgetful, onError, snapshot: await readSnapshot(await older.snapshot().toBytes()) };
-  createStore(release);
-  await releaseFolder().run(release);
-  expect(errors).toMatchObject([{ reason: 'LikelyRename' }, { reason: 'LikelyRename' }]);
+  older.transact((tx) => tx.users.insert({ id: 'ada', tel: '1' } as never));
+  const release = { ...forgetful, snapshot: await readSnapshot(await older.snapshot().toBytes()) };
+  expect(() => createStore(release)).toThrow('retired: ["users.tel"]');
+  const { run } = releaseFolder();
+  await expect(run(release)).rejects.toMatchObject(unaccounted('users.tel'));
+  await run({ ...release, retired: ['users.tel'] });
+  expect(await run(first, rowsOf('users'))).toEqual([{ id: 'ada', tel: '1' }]);
 });

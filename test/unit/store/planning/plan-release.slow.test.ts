@@ -70,7 +70,7 @@ it.each<[string, string, Release]>([
   ],
   ['renames the event type Paid to Settled', 'safe', { events: { Settled: event(Paid, { aliases: ['Paid'] }) } }],
   ['removes the field users.tel', 'safe', withUsers(withoutTel)],
-  ['removes the field users.name', 'limited', withUsers(withoutName)],
+  ['removes the field users.name', 'limited', { ...withUsers(withoutName), retired: ['users.name'] }],
   ['makes the field users.name optional', 'limited', withUsers({ ...fields, name: text })],
   [
     'changes the field users.state from "a" | "b" to "a" | "b" | "c"',
@@ -83,7 +83,7 @@ it.each<[string, string, Release]>([
   [
     'merges notes and users into the table users',
     'unsafe',
-    { tables: { users: rowsWith({}, { aliases: ['notes'] }) } },
+    { tables: { users: rowsWith({}, { aliases: ['notes'] }) }, retired: ['users.name', 'users.state', 'users.home'] },
   ],
   ['migrates the table notes from version 1 to 2', 'unsafe', { migrate: { notes: { 2: (row: object) => row } } }],
   ['keeps streams as state', 'unsafe', { streamsAsState: true }],
@@ -106,7 +106,7 @@ it.each<[string, string, Release]>([
 it('warns of a rename to a name that was removed, unless that is dropped', async () => {
   const { run, log } = releaseFolder();
   await run({ tables: { users: rowsWith({ tel: text, tel2: text }) } }, put('users', { id: 'a', tel: 'old' }));
-  await run({ tables: { users: rowsWith({ tel2: text }) } });
+  await run({ tables: { users: rowsWith({ tel2: text }) }, retired: ['users.tel'] });
   const tables = { users: rowsWith({ tel: text }, { fields: { tel: { aliases: ['tel2'] } } }) };
   expect((await planRelease({ tables, log })).warnings).toEqual([expect.stringContaining('users.tel was removed')]);
   expect((await planRelease({ tables, log, drop: ['users.tel'] })).warnings).toEqual([]);
@@ -180,7 +180,7 @@ it('names an effect that a release lacks, even after a rollback', async () => {
   };
   const changesOf = async (release: Release) => (await planRelease({ ...first, ...release, log })).changes;
   const lacks = (goingBack: string) => ({ description: 'lacks the effect books', goingBack });
-  const patch = withUsers({ ...fields, team: text });
+  const patch = { ...withUsers({ ...fields, team: text }), drop: ['deliveries:books'] };
   for (const release of [first, second]) await run(release, emit('Paid', { sum: 1 }));
   expect(await changesOf(second)).toEqual([]);
   expect(await changesOf(first)).toMatchObject([lacks('safe')]);
@@ -199,9 +199,6 @@ it.each<[string, Release]>([
   ['the alias tell of users.phone matches nothing', withPhone(withoutTel, 'tell')],
   ['the alias Payed of Settled matches nothing', { events: { Settled: event(Paid, { aliases: ['Payed'] }) } }],
   ['the alias tel of users.phone is still defined', withPhone(fields, 'tel')],
-  ['users.tel and adds users.phone: if this is a rename, add an alias', withUsers({ ...withoutTel, phone: text })],
-  ['the table notes and adds memos: if this', { tables: { users: first.tables.users, memos: rowsWith() } }],
-  ['the event type Paid and adds Settled: if this', { events: { Settled: Paid } }],
 ])('warns that %s', async (warning, release) => {
   expect((await planOf(release)).warnings).toEqual([expect.stringContaining(warning)]);
 });

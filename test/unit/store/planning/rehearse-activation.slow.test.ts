@@ -68,7 +68,7 @@ it.each<[string, object, readonly string[]]>([
 it.each<[string, object, string]>([
   ['a changed projection', { projections: [paid(2)] }, 'skipBackfill'],
   ['kept rows that do not fit', { projections: [paid(2, String, z.string())], skipBackfill: ['paid'] }, 'cannot keep'],
-  ['an unnamed drop', { tables: tablesWith(Order.pick({ id: true })) }, 'the data of orders.customer'],
+  ['an unnamed drop', { tables: tablesWith(Order.pick({ id: true })) }, 'drop: ["orders.customer"]'],
   [
     'another key of an empty table',
     { tables: { ...tables, unused: table(Order, { primaryKey: 'customer' }) } },

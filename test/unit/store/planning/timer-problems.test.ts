@@ -25,7 +25,11 @@ async function problemsOf(release: object, written: object = {}) {
 }
 
 it.each([
-  ['a removed type', { events: { Other: Due } }, /timer "once" and 1 more .* no longer has the event type/],
+  [
+    'a removed type',
+    { events: { Other: Due }, retired: ['Due'] },
+    /timer "once" and 1 more .* no longer has the event type/,
+  ],
   ['a failing step', { events: { Due: event(Due, { migrate: { 2: fail } }) } }, /timer "once" and 1 more .*no luck/],
   ['a missing repeat', { repeats: {} }, /timer "job" would .* no function "nightly"/],
   ['a failing repeat', { repeats: { nightly: fail } }, /timer "job" would .*no luck/],

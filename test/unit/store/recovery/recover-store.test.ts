@@ -4,6 +4,9 @@ import { afterEach, describe, expect, it } from 'vitest';
 import { MemoirError, openStore, table } from '../../../../src/entries/index.js';
 import { errors, fill, openOn, put, tables } from '../../../support/stores/durable-items.js';
 import { MemoryMedium } from '../../../support/logs/memory-byte-log.js';
+import { openAsRollbacks } from '../../../support/stores/omissions.js';
+
+openAsRollbacks();
 
 afterEach(() => expect(errors.splice(0)).toEqual([]));
 

@@ -5,8 +5,10 @@ import { event, table } from '../../../../../src/entries/index.js';
 import type { Row, Store } from '../../../../model/harness/store-types.js';
 import { dataIn, emit, put, releaseFolder, rowsOf, rowsWith, text } from '../../../../support/stores/releases.js';
 import { allowWarnings } from '../../../../support/assertions/warnings.js';
+import { openAsRollbacks } from '../../../../support/stores/omissions.js';
 
-allowWarnings('ErasureIncomplete', 'LikelyRename');
+openAsRollbacks();
+allowWarnings('ErasureIncomplete');
 
 /** Shows that a release without `users` belongs to the same program. */
 const events = { Noted: event(z.object({}), { personal: [] }) };

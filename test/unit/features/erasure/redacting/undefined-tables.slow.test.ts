@@ -5,7 +5,9 @@ import { createStore, effects, event, projection, readSnapshot, table } from '..
 import { emit, put, releaseFolder, rowsOf, rowsWith, text } from '../../../../support/stores/releases.js';
 import type { Store } from '../../../../model/harness/store-types.js';
 import { allowWarnings } from '../../../../support/assertions/warnings.js';
+import { openAsRollbacks } from '../../../../support/stores/omissions.js';
 
+openAsRollbacks();
 allowWarnings('ErasureIncomplete', 'EffectMissing');
 
 const users = table(z.object({ id: z.string(), mail: z.string() }), { primaryKey: 'id' });

@@ -5,7 +5,9 @@ import { event, projection } from '../../../../../src/entries/index.js';
 import type { Row, Store } from '../../../../model/harness/store-types.js';
 import { dataIn, emit, put, releaseFolder, rowsWith, text } from '../../../../support/stores/releases.js';
 import { allowWarnings } from '../../../../support/assertions/warnings.js';
+import { openAsRollbacks } from '../../../../support/stores/omissions.js';
 
+openAsRollbacks();
 allowWarnings('ErasureIncomplete');
 
 const tables = { users: rowsWith({ mail: text }) };

@@ -18,8 +18,10 @@ import { MemoryMedium } from '../../../../support/logs/memory-byte-log.js';
 import { account, events, tables } from '../../../../support/state-machines/paying-machine.js';
 import { errorOf, rejectionOf } from '../../../../support/assertions/thrown-errors.js';
 import { allowWarnings } from '../../../../support/assertions/warnings.js';
+import { openAsRollbacks } from '../../../../support/stores/omissions.js';
 
-allowWarnings('CallOutsideTransaction', 'LikelyRename', 'QuotaNearlyReached', 'QuotaReached');
+openAsRollbacks();
+allowWarnings('CallOutsideTransaction', 'QuotaNearlyReached', 'QuotaReached');
 
 const base = { tables, events, stateHash: true };
 const on = { ...base, streamsAsState: true };

@@ -11,6 +11,9 @@ import { collectWarnings } from '../../../../support/assertions/warnings.js';
 import { idle } from '../../../../support/async/background-work.js';
 import { emit, put, releaseFolder, rowsWith, text } from '../../../../support/stores/releases.js';
 import { subscribe } from '../../../../support/stores/subscribers.js';
+import { openAsRollbacks } from '../../../../support/stores/omissions.js';
+
+openAsRollbacks();
 
 const a = rowsWith({ text });
 const b = rowsWith();

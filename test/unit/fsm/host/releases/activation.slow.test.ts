@@ -171,8 +171,8 @@ describe('the definitions of the active release', () => {
       commands: v1.commands,
       previous: v2,
     };
-    await expect(open('n1', next)).rejects.toThrow('would lose the data of jobs.name, jobs.urgent, tokens');
-    await expect(open('n1', { ...next, drop: ['jobs.name', 'tokens'] })).rejects.toThrow('data of jobs.urgent on');
+    await expect(open('n1', next)).rejects.toThrow('drop: ["jobs.name","jobs.urgent","tokens"]');
+    await expect(open('n1', { ...next, drop: ['jobs.name', 'tokens'] })).rejects.toThrow('retired: ["jobs.urgent"]');
     await (await open('n1', { ...next, drop: ['jobs.name', 'jobs.urgent', 'tokens'] })).run('count', null);
     await expect(open('n2', { ...v1, activaton: 'manual' })).rejects.toThrow(/use consensus, previous, activation/);
     await expect(open('n2', { ...v1, previous: v2 })).rejects.toThrow('release must be higher');
@@ -189,8 +189,8 @@ describe('the definitions of the active release', () => {
       commands: v1.commands,
     });
     const next = { ...release(2, 'remark'), previous: release(1, 'note') };
-    await expect(open('n1', next)).rejects.toThrow('data of a.note, b.note, Paid.note on');
-    await expect(open('n1', { ...next, drop: ['a.note'] })).rejects.toThrow('data of b.note, Paid.note on');
+    await expect(open('n1', next)).rejects.toThrow('drop: ["a.note","b.note","Paid.note"]');
+    await expect(open('n1', { ...next, drop: ['a.note'] })).rejects.toThrow('retired: ["b.note","Paid.note"]');
     await (await open('n1', { ...next, drop: ['a.note', 'b.note', 'Paid.note'] })).run('count', null);
   });
 

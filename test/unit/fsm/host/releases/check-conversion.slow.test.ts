@@ -48,13 +48,13 @@ it.each([
   await expect(deploy(jobsWith({ state: z.enum(['new']) }))).rejects.toThrow(message);
 });
 
-it('recommends keeping a newer field as optional, which keeps its values and its past', async () => {
+it('lets a rollback retire a newer field, which keeps its values and its past', async () => {
   const { deploy } = deployingCluster();
   const approved = jobsWith({ by: z.string() }, { fields: { by: { default: 'nobody' } } });
   await deploy(jobsWith({}));
   const { offset } = await (await deploy(approved)).run('put', { id: 'a', by: 'ada' });
-  await expect(deploy(jobsWith({}))).rejects.toThrow(/jobs\.by.*as optional: a drop also removes their past values/);
-  await (await deploy(jobsWith({ by: z.string().optional() }))).run('put', { id: 'b' });
+  await expect(deploy(jobsWith({}))).rejects.toThrow('retired: ["jobs.by"]');
+  await (await deploy({ ...jobsWith({}), retired: ['jobs.by'] })).run('put', { id: 'b' });
   const node = await deploy(approved);
   expect(await node.read((db) => [...db.jobs.scan()])).toMatchObject([{ by: 'ada' }, { by: 'nobody' }]);
   expect(await readAt(node.store, offset, (db) => db.jobs.get('a'))).toEqual({ id: 'a', by: 'ada' });

@@ -180,7 +180,7 @@ describe('undo after the log has changed', () => {
       const commands = { put: { ...boardCommands.put, handler: putAndStar } };
       await serveBoard(store, { commands }).run('ada', put('b', 'two'));
     }
-    await using store = await openStore({ tables: boardOptions.tables, log });
+    await using store = await openStore({ tables: boardOptions.tables, retired: ['Starred'], log });
     expect(await serveBoard(store).run('ada', undo, undo)).toEqual(['SchemaIncompatible', PUT]);
   });
 

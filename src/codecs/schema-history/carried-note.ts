@@ -1,0 +1,65 @@
+// Projections and `repeats` are no part of the schema history. So each writer's note carries on what a later release
+// has to know about them.
+
+import type { WriterNote } from '../schema/writer-note.js';
+import type { Definitions, FoldingProjection } from './release-recorder.js';
+import type { Releases } from './releases.js';
+import { rootIdOf } from './resolved-definition.js';
+import { findIdentity, hasName } from './schema-history.js';
+
+/** The note that a store writes: that of its own release, and what it carries on. */
+export function writerNoteOf(releases: Releases): WriterNote | undefined {
+  const { writer, tables, projections = [], repeats } = releases.own;
+  const previous = releases.found.newest?.writer;
+  const { ids } = releases.of();
+  const idOf = ({ name }: Definitions['tables'][number]): string => rootIdOf(name, 'tables', ids);
+  const defined = new Set(tables.map(idOf));
+  const derived = [
+    ...(previous?.derived ?? []).filter((id) => !defined.has(id)),
+    ...tables.filter(({ isDerived }) => isDerived).map(idOf),
+  ];
+  const folds = [
+    ...(previous?.folds ?? []).filter(([name]) => !projections.some((one) => one.name === name)),
+    ...projections.map((one) => {
+      const own = Array.from(one.events.keys(), (type) => rootIdOf(type, 'events', ids));
+      // Rows that are kept still have the effect of the folds that the projection no longer has.
+      const all = new Set([...own, ...(one.keepRows ? foldedBefore(releases, one) : [])]);
+      return [one.name, one.version, [...all].sort()] as const;
+    }),
+  ];
+  const ownRepeats = repeats === undefined || hasSeenRepeats(releases) === true ? [] : [repeats];
+  const allRepeats = [...(previous?.repeats ?? []), ...ownRepeats];
+  return (
+    writer && {
+      ...writer,
+      ...(derived.length > 0 && { derived: derived.sort() }),
+      ...(folds.length > 0 && { folds: folds.sort(([a], [b]) => (a < b ? -1 : 1)) }),
+      ...(allRepeats.length > 0 && { repeats: allRepeats }),
+    }
+  );
+}
+
+/** True if a release with the same names in `repeats` has opened the log. Undefined if the log does not say. */
+export function hasSeenRepeats({ own, found }: Releases): boolean | undefined {
+  if (own.events === undefined) return true;
+  return found.newest?.writer?.repeats?.some((one) => JSON.stringify(one) === JSON.stringify(own.repeats ?? []));
+}
+
+/** The names of the retired event types that the stored rows of a projection's version have folded. */
+export function retiredFoldedBy(releases: Releases, projection: FoldingProjection): readonly string[] {
+  const { retired = [] } = releases.own;
+  const { history, release } = releases.of();
+  return foldedBefore(releases, projection).flatMap((id) => {
+    const type = findIdentity(history.events, id);
+    // A release that defines the type is this one, by an alias, or one from which the program was rolled back.
+    const isRetired = type !== undefined && type.dropped === undefined && (type.last ?? -1) < release;
+    return isRetired && retired.some((name) => hasName(type, name)) ? type.name : [];
+  });
+}
+
+/** The ids of the event types that a projection has folded. If the log does not say, that can be any of its writer. */
+function foldedBefore({ found: { newest } }: Releases, { name, version }: FoldingProjection): readonly string[] {
+  const folds = newest?.writer?.folds;
+  if (folds === undefined) return newest?.events?.map((one) => rootIdOf(one.name, 'events', newest.record?.ids)) ?? [];
+  return folds.find((one) => one[0] === name && one[1] === version)?.[2] ?? [];
+}

@@ -1,0 +1,223 @@
+// A new release accounts for every stored name: it defines it, also by an alias, converts it, drops it or retires it.
+// This file compares definitions only. name-search.ts finds out which of the names have data. See ADR 035.
+
+import type { CurrentRowSchema, CurrentTableSchema } from '../../codecs/evolution/current-schema.js';
+import type { SchemaMapping } from '../../codecs/evolution/schema-mapping.js';
+import { schemaDigest } from '../../codecs/schema-history/digests.js';
+import { identitiesNamed } from '../../codecs/schema-history/drop-names.js';
+import { allFieldNodes, type FieldNode } from '../../codecs/schema-history/field-node.js';
+import { notesOf } from '../../codecs/schema-history/field-notes.js';
+import { ResolvedDefinition } from '../../codecs/schema-history/resolved-definition.js';
+import {
+  hasName,
+  type Identity,
+  type Kind,
+  type RootIdentity,
+  type SchemaHistory,
+} from '../../codecs/schema-history/schema-history.js';
+import { systemTable } from '../../codecs/schema/table-roles.js';
+import { MemoirError } from '../../platform/errors.js';
+import { fieldsOf } from './name-warnings.js';
+
+/** A table, an event type or a field that a release does not account for. */
+export interface UnaccountedName {
+  readonly kind: Kind;
+  /** The table or event type, and then the fields that lead to the name. */
+  readonly identities: readonly Identity[];
+  /** The current name of the table or event type. */
+  readonly root: string;
+  /** Such as `.address.zip`; empty for the table or event type itself. */
+  readonly field: string;
+  readonly problem: keyof typeof PROBLEMS;
+}
+
+const PROBLEMS = {
+  omitted: 'is stored, but this release does not define it',
+  returned: 'was retired, and this release would show its old data again',
+  lost: 'was kept for a newer release, and the new `migrate` step loses its values',
+};
+
+export interface NameContext {
+  /** The history without the release. */
+  readonly stored: SchemaHistory;
+  /** What the release's upgrades read, such as `users` and `users.address.zip`. */
+  readonly upgraded?: { readonly pending: readonly string[]; readonly done: readonly string[] };
+  /** The ids of the tables that projections have written. They hold no data of their own. */
+  readonly derived: readonly string[];
+}
+
+/** @param mapping from the preceding release to the new one */
+export function unaccountedNames(mapping: SchemaMapping, context: NameContext): readonly UnaccountedName[] {
+  const account = new Account(mapping, context);
+  account.checkRoots('tables');
+  account.checkRoots('events');
+  return account.names;
+}
+
+class Account {
+  readonly names: UnaccountedName[] = [];
+  readonly #mapping: SchemaMapping;
+  readonly #context: NameContext;
+  /** The index of the preceding release in the history. After a rollback, that is not the last one. */
+  readonly #previous: number;
+  /** What the release retires, or converts by an upgrade. */
+  readonly #listed: ReadonlySet<Identity>;
+
+  constructor(mapping: SchemaMapping, context: NameContext) {
+    const { history, written, current } = mapping;
+    const { stored, upgraded = { pending: [], done: [] } } = context;
+    this.#mapping = mapping;
+    this.#context = context;
+    const digest = schemaDigest(written);
+    this.#previous = written.record?.release ?? stored.releases.findIndex(({ schema }) => schema === digest);
+    // An upgrade that has run has not converted what a later release went on to write.
+    const newest = Math.max(...[...stored.tables, ...stored.events].map(({ last = -1 }) => last));
+    const converted = identitiesNamed(history, upgraded.done).filter(({ last = -1 }) => last < newest);
+    const named = identitiesNamed(history, [...(current.releases?.own.retired ?? []), ...upgraded.pending]);
+    this.#listed = new Set([...named, ...converted]);
+  }
+
+  checkRoots(kind: Kind): void {
+    const mapping = this.#mapping;
+    const { stored, derived } = this.#context;
+    const all: readonly CurrentRowSchema[] = mapping.current[kind] ?? [];
+    const defined = new Map(all.map((now) => [mapping.asDefined(now).identity, now]));
+    for (const root of mapping.history[kind].filter((one) => isLive(one) && !isOfSystem(one))) {
+      const now = defined.get(root);
+      const name = { kind, identities: [root], root: root.name, field: '' };
+      const wasDerived = kind === 'tables' && root.ids.some((id) => derived.includes(id));
+      if (now === undefined) {
+        if (!wasDerived && !this.#listed.has(root)) this.names.push({ ...name, problem: 'omitted' });
+        continue;
+      }
+      const isDerived = (now as CurrentTableSchema).isDerived === true;
+      const before = sameIn(stored[kind], root);
+      if (!(isDerived && wasDerived) && returns(before, now.aliases, this.#previous))
+        this.names.push({ ...name, problem: 'returned' });
+      else if (!isDerived && before.length > 0) this.#checkFields(now, mapping.asDefined(now).root, name, before);
+    }
+  }
+
+  /** @param before the owner as the stored history has it: several identities if this release merges them */
+  #checkFields(now: CurrentRowSchema, node: FieldNode, owner: Place, before: readonly Identity[]): void {
+    // Plain data show all the fields that they have.
+    if (node.isPlain) return;
+    const reader = this.#mapping.asDefined(now);
+    const root = reader.identity!;
+    const defined = new Map(Array.from(node.fields.values(), (one) => [reader.identityAt(one), one]));
+    // The fields of an owner that returns come back with it.
+    const previous = Math.min(this.#previous, ...before.map(({ last = Infinity }) => last));
+    const isMigrated = !this.#context.stored[owner.kind].some(
+      (one) => one.version >= now.version && root.ids.includes(one.ids[0]!),
+    );
+    for (const field of (owner.identities.at(-1)!.fields ?? []).filter(isLive)) {
+      const name = { ...owner, identities: [...owner.identities, field], field: `${owner.field}.${field.name}` };
+      const old = sameIn(
+        before.flatMap(({ fields = [] }) => fields),
+        field,
+      );
+      const own = defined.get(field);
+      if (own === undefined) {
+        const problem = this.#problemOfUndefined(field, root);
+        if (problem !== undefined) this.names.push({ ...name, problem });
+        continue;
+      }
+      // A step can set the value of a field, so that the old one does not show.
+      const isReplaced = isMigrated || old.every(({ version }) => isGivenToStep(field, version, root));
+      const aliases = notesOf(now.row, now.name).get(own.path)?.aliases ?? [];
+      if (!isReplaced && returns(old, aliases, previous)) this.names.push({ ...name, problem: 'returned' });
+      else this.#checkFields(now, own, name, old);
+    }
+  }
+
+  #problemOfUndefined(field: Identity, root: RootIdentity): UnaccountedName['problem'] | undefined {
+    if (!isGivenToStep(field, field.version, root)) return this.#listed.has(field) ? undefined : 'omitted';
+    // After a rollback, a step that was written for the older release still gets the fields of the newer one.
+    const { stored } = this.#context;
+    const isStepNew = root.versions.every((one) => one.version <= field.version || one.since >= stored.releases.length);
+    return isStepNew && !this.#isOfPrevious(field, root) ? 'lost' : undefined;
+  }
+
+  #isOfPrevious(field: Identity, root: RootIdentity): boolean {
+    const mapping = this.#mapping;
+    const all = [...mapping.written.tables, ...(mapping.written.events ?? [])].map((one) => mapping.asWritten(one));
+    const previous = all.find(({ identity }) => identity === root);
+    return previous === undefined || previous.version !== field.version || defines(previous, field);
+  }
+}
+
+type Place = Omit<UnaccountedName, 'problem'>;
+
+/** True if the release `previous` no longer defined a name, and no alias asks for its data. */
+function returns(before: readonly Identity[], aliases: readonly string[], previous: number): boolean {
+  const isRetired = ({ last = Infinity }: Identity): boolean => last < previous;
+  const isWanted = (one: Identity): boolean => aliases.some((alias) => hasName(one, alias));
+  return before.length > 0 && before.every((one) => isRetired(one) && !isWanted(one));
+}
+
+function isLive({ version, dropped }: Identity): boolean {
+  return version > 0 && dropped === undefined;
+}
+
+function isOfSystem({ name, versions }: RootIdentity): boolean {
+  return versions.some(({ primaryKey }) => primaryKey !== undefined && systemTable({ name, primaryKey }) !== undefined);
+}
+
+function sameIn(siblings: readonly Identity[], { ids }: Identity): readonly Identity[] {
+  return siblings.filter((one) => one.ids.some((id) => ids.includes(id)));
+}
+
+/** True if the step after `version` gets a field as part of its row. Other values are carried past the step. */
+function isGivenToStep(field: Identity, version: number, root: RootIdentity): boolean {
+  const input = root.versions.find((one) => one.version === version);
+  if (input === undefined || root.version <= version) return false;
+  return defines(new ResolvedDefinition({ ...input, identity: root, release: Infinity }), field);
+}
+
+function defines(definition: ResolvedDefinition, field: Identity): boolean {
+  const own = allFieldNodes(definition.root).filter(({ definitions }) => definitions[0]!.isUnknown !== true);
+  return own.some((node) => definition.identityAt(node) === field);
+}
+
+/** Throws one error for all the names, with the options that account for them. @throws `SchemaIncompatible` */
+export function refuseNames(names: readonly UnaccountedName[], { current }: SchemaMapping): void {
+  const [first] = names;
+  if (first === undefined) return;
+  const { retired = [], drop = [] } = current.releases!.own;
+  const pathsOf = (problem: UnaccountedName['problem']): readonly string[] =>
+    names.filter((one) => one.problem === problem).map(({ root, field }) => root + field);
+  const dropping = (paths: readonly string[]): string => optionText('drop', drop === 'all' ? [] : drop, paths);
+  const omitted = pathsOf('omitted');
+  const lost = pathsOf('lost');
+  const returned = names.find(({ problem }) => problem === 'returned')?.identities.at(-1)!.name;
+  const reasons = names.map((one) => `the ${nounOf(one)} ${one.root}${one.field} ${PROBLEMS[one.problem]}`);
+  const sentences = [reasons.join('; ')];
+  if (omitted.length > 0)
+    sentences.push(
+      'For a rename, give the former name in `aliases`',
+      `To keep the data without defining them, pass ${optionText('retired', retired, omitted)}`,
+      `To delete them, pass ${dropping(omitted)}`,
+    );
+  if (returned !== undefined)
+    sentences.push(
+      `To get its data back, give a name as its own alias, such as ${optionText('aliases', [], [returned])}`,
+      'To start without them, choose another name, or drop the name in a release before this one',
+    );
+  if (lost.length > 0)
+    sentences.push(
+      'To keep a field through a step, define it, and return it from the step',
+      `If the step converts it, or it is not needed, pass ${dropping(lost)}`,
+    );
+  const fields = { ...fieldsOf(first.kind, first.root, first.field), reason: 'NameUnaccounted', reasons } as const;
+  throw new MemoirError('SchemaIncompatible', sentences.join('. '), fields);
+}
+
+/** An option as it can be pasted into a program. */
+export function optionText(option: string, given: readonly string[], added: readonly string[]): string {
+  return `${option}: ${JSON.stringify([...new Set([...given, ...added])])}`;
+}
+
+function nounOf({ kind, field }: UnaccountedName): string {
+  if (field !== '') return 'field';
+  return kind === 'tables' ? 'table' : 'event type';
+}

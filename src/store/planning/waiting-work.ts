@@ -1,0 +1,165 @@
+// A new release must be able to do the deliveries and timers that are waiting. If it cannot, its `drop` has to name
+// them, as `deliveries:<effect>` or `timers:<event type>`, and they are deleted when it has opened the log.
+
+import type { Row } from '../../codecs/definitions/index-definition.js';
+import { idOfKeptType } from '../../codecs/evolution/event-rows.js';
+import { workNamesIn } from '../../codecs/schema-history/drop-names.js';
+import { findIdentity, nameOfId } from '../../codecs/schema-history/schema-history.js';
+import { DELIVERIES_TABLE, systemTableOfRow, TIMERS_TABLE } from '../../codecs/schema/table-roles.js';
+import { withUnknownFields } from '../../codecs/values/unknown-fields.js';
+import type { Engine } from '../../engine/tables/engine.js';
+import { eventToDeliver } from '../../features/effects/effect-runner.js';
+import { NO_LIMITS } from '../../features/effects/outbox-change.js';
+import type { DeliveryRow } from '../../features/effects/outbox-tables.js';
+import { optionText } from '../../features/schema-changes/stored-names.js';
+import { eventOfTimer } from '../../features/timers/fire-timer.js';
+import { nextTimeOf } from '../../features/timers/next-time.js';
+import type { TimerRow } from '../../features/timers/timer-row.js';
+import type { UnknownTables } from '../../log/format/unknown-tables.js';
+import { getOrInsert } from '../../platform/collections/maps.js';
+import { messageOf } from '../../platform/error-message.js';
+import { MemoirError, show } from '../../platform/errors.js';
+import type { OpenTransaction } from '../../txn/transaction.js';
+import { changeOf } from '../../txn/writes/row-change.js';
+import type { FullParts } from '../full-parts.js';
+import type { FullSettings } from '../full-settings.js';
+
+/** The most causes that are described. A migration step that fails can have another message for each event. */
+const CAUSES_MAX = 20;
+
+/** The most rows that one batch deletes. */
+const DELETED_MAX = 1000;
+
+/** A waiting delivery or timer. */
+export interface Work {
+  readonly table: string;
+  readonly key: string;
+  readonly type: string;
+  /** Its name in `drop`. */
+  readonly name: string;
+  /** Throws why the release cannot do it. */
+  readonly check: () => unknown;
+}
+
+export interface WorkState {
+  readonly engine: Engine;
+  /** Has the deliveries of a release without effects, and the timers of one without event types. */
+  readonly unknown: UnknownTables;
+}
+
+export function workStateOf({ engine, metadata }: FullParts): WorkState {
+  return { engine, unknown: metadata.capture().unknown };
+}
+
+export function* waitingWork(state: WorkState, settings: FullSettings): Generator<Work> {
+  yield* waitingTimers(state, settings);
+  const { outbox, releases } = settings;
+  for (const row of waitingRows(state, DELIVERIES_TABLE) as Iterable<DeliveryRow>) {
+    const { key, type, effect } = row;
+    // Of a set of stores, a release that this log has not recorded yet can have the handler.
+    if (releases!.newerEffects().get(effect)?.has(type) === true) continue;
+    const check = (): unknown => {
+      const definition = outbox?.effects.find(({ name }) => name === effect);
+      if (definition !== undefined) return eventToDeliver(definition, outbox!, row);
+      throw new MemoirError('DefinitionInvalid', `this release has no effect ${effect}`);
+    };
+    yield { table: DELIVERIES_TABLE, key, type, name: `deliveries:${effect}`, check };
+  }
+}
+
+/** Projections and limits are not tried, because they depend on the state at the due time. */
+export function* waitingTimers(state: WorkState, { events, repeats, clock }: FullSettings): Generator<Work> {
+  let now: number | undefined;
+  for (const row of waitingRows(state, TIMERS_TABLE) as Iterable<TimerRow>) {
+    const { timerKey: key, type, at } = row;
+    const time = Math.max((now ??= clock()), at);
+    const check = (): unknown => [eventOfTimer(row, events), nextTimeOf(row, time, repeats)];
+    yield { table: TIMERS_TABLE, key, type, name: `timers:${nameOfId(type)}`, check };
+  }
+}
+
+function* waitingRows({ engine, unknown }: WorkState, table: string): Generator<Row> {
+  const rows = engine.tables.get(table)?.rows ?? unknown.rowsOf(table) ?? [];
+  for (let slot = 0; slot < rows.length; slot++) {
+    const stored = rows.at(slot);
+    if (stored === undefined || systemTableOfRow(table, stored) === undefined) continue;
+    const row = engine.tables.has(table) ? stored : withUnknownFields(stored);
+    if (row['parked'] === undefined) yield row;
+  }
+}
+
+/** Why a release cannot do the work; undefined if it can. */
+function obstacleOf({ check }: Work): string | undefined {
+  try {
+    check();
+    return undefined;
+  } catch (error) {
+    return messageOf(error);
+  }
+}
+
+/** Collects the work that a release can neither do nor drop. */
+export class StrandedWork {
+  readonly #settings: FullSettings;
+  readonly #dropped: readonly string[];
+  readonly #names = new Set<string>();
+  readonly #byCause = new Map<string, { readonly first: Work; readonly cause: string; count: number }>();
+
+  constructor(settings: FullSettings) {
+    this.#settings = settings;
+    this.#dropped = workNamesIn(settings.drop);
+  }
+
+  readonly add = (work: Work): void => {
+    const cause = this.#dropped.includes(work.name) ? undefined : obstacleOf(work);
+    if (cause === undefined || this.#isOfDroppedType(work)) return;
+    this.#names.add(work.name);
+    const key = `${work.table} ${cause}`;
+    if (this.#byCause.size < CAUSES_MAX || this.#byCause.has(key))
+      getOrInsert(this.#byCause, key, () => ({ first: work, cause, count: 0 })).count++;
+  };
+
+  /** One for each cause. */
+  get problems(): readonly string[] {
+    return Array.from(this.#byCause.values(), ({ first, cause, count }) => {
+      const which = `${show(first.key)}${count > 1 ? ` and ${count - 1} more` : ''}`;
+      const isTimer = first.table === TIMERS_TABLE;
+      return `${isTimer ? `the timer ${which} would be parked` : `the delivery ${which} cannot be made`}: ${cause}`;
+    });
+  }
+
+  /** @throws `SchemaIncompatible` if there is any */
+  refuse(): void {
+    const { problems: reasons } = this;
+    if (reasons.length === 0) return;
+    const { drop } = this.#settings;
+    const message =
+      `${reasons.join('; ')}. Keep what this work needs in the release, or let the previous release finish it. To ` +
+      `delete it, pass ${optionText('drop', drop === 'all' ? [] : drop, [...this.#names])}`;
+    throw new MemoirError('SchemaIncompatible', message, { reason: 'WorkStranded', reasons });
+  }
+
+  #isOfDroppedType({ type }: Work): boolean {
+    return findIdentity(this.#settings.releases!.of().history.events, idOfKeptType(type))?.dropped !== undefined;
+  }
+}
+
+/** Returns the appends that delete the work which the release drops. After a rollback to it, it drops nothing. */
+export function droppedWorkAppends(parts: FullParts): readonly (() => unknown)[] {
+  const { settings, transactions } = parts;
+  const names = workNamesIn(settings.drop);
+  if (names.length === 0 || !settings.checksRelease) return [];
+  const { history, release } = settings.releases!.of();
+  if (release < history.releases.length - 1) return [];
+  const dropped: Work[] = [];
+  for (const work of waitingWork(workStateOf(parts), settings))
+    if (names.includes(work.name) && obstacleOf(work) !== undefined) dropped.push(work);
+  return Array.from({ length: Math.ceil(dropped.length / DELETED_MAX) }, (_, i) => {
+    const remove = (tx: OpenTransaction) => {
+      tx.limits = NO_LIMITS;
+      for (const { table, key } of dropped.slice(i * DELETED_MAX, (i + 1) * DELETED_MAX)) tx.writer(table).delete(key);
+      return tx.engine.changes(changeOf);
+    };
+    return () => transactions.append(remove, { dropped: names });
+  });
+}

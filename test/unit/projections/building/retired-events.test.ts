@@ -1,0 +1,66 @@
+import { expect, it } from 'vitest';
+import * as z from 'zod';
+
+import { decideOn, decider, projection } from '../../../../src/entries/index.js';
+import type { Event, Store, Tx } from '../../../model/harness/store-types.js';
+import { emit, releaseFolder, rowsOf, rowsWith } from '../../../support/stores/releases.js';
+
+const Member = z.object({ id: z.string() });
+const folds = {
+  Joined: (tx: Tx, { data }: Event) => void tx['members']!.put(data),
+  Banned: (tx: Tx, { data }: Event) => void tx['members']!.delete(data['id'] as string),
+};
+
+function release(retired: readonly string[], options: object = {}) {
+  const kept = <A>(all: Record<string, A>) =>
+    Object.fromEntries(Object.entries(all).filter(([type]) => !retired.includes(type)));
+  const events = kept({ Joined: Member, Banned: Member, Waved: Member });
+  const definition = { name: 'members', events, tables: { members: rowsWith() }, on: kept(folds), ...options };
+  return { events, retired, projections: [projection(definition as never)], onError() {} };
+}
+
+async function withBannedMember() {
+  const folder = releaseFolder();
+  const works = ['Joined', 'Waved', 'Banned'].map((type) => emit(type, { id: 'eve' }, 'eve'));
+  await folder.run(release([]), ...works, emit('Joined', { id: 'ada' }, 'ada'));
+  return folder;
+}
+
+const members = rowsOf('members');
+const refusal = { code: 'SchemaIncompatible', reason: 'EventsRetired', event: 'Banned' };
+
+it('refuses a rebuild without a retired type that was folded, until the version is raised', async () => {
+  const { run, bytes } = await withBannedMember();
+  const before = bytes();
+  await expect(run(release(['Banned']))).rejects.toMatchObject({ ...refusal, projection: 'members' });
+  expect(bytes()).toBe(before);
+  expect(await run(release(['Banned'], { version: 2 }), members)).toHaveLength(2);
+  expect(await run(release(['Banned'], { version: 2 }), members)).toHaveLength(2);
+  expect(await run(release([]), members)).toEqual([{ id: 'ada' }]);
+});
+
+it('keeps the rows with `keepRows`, and remembers why in later releases', async () => {
+  const { run } = await withBannedMember();
+  const keeping = release(['Banned'], { keepRows: true });
+  expect(await run(keeping, emit('Waved', { id: 'ada' }), members)).toEqual([{ id: 'ada' }]);
+  await run({ ...keeping, tables: { other: rowsWith(), more: rowsWith() } }, emit('Waved', { id: 'ada' }));
+  await expect(run(keeping, (store) => store.rebuild(keeping.projections[0] as never))).rejects.toMatchObject(refusal);
+  await expect(run(release(['Banned']))).rejects.toMatchObject(refusal);
+  expect(await run(keeping, members)).toEqual([{ id: 'ada' }]);
+});
+
+it('accepts a retired type that the projection has not folded, and a dropped one', async () => {
+  const { run } = await withBannedMember();
+  expect(await run(release(['Waved']), members)).toEqual([{ id: 'ada' }]);
+  expect(await run({ ...release(['Waved', 'Banned']), drop: ['Banned'] }, members)).toHaveLength(2);
+});
+
+it('refuses to decide on a stream with a retired event, until its type is dropped', async () => {
+  const { run } = await withBannedMember();
+  const rules = decider({ initialState: () => 0, evolve: (count: number) => count + 1, decide: () => [] });
+  const decide = (stream: string) => (store: Store) =>
+    store.transactAsync((tx) => Promise.resolve(void decideOn(tx as never, stream, rules as never, null as never)));
+  await run(release(['Waved']), decide('ada'));
+  await expect(run(release(['Waved']), decide('eve'))).rejects.toMatchObject({ ...refusal, event: 'Waved' });
+  await run({ ...release(['Waved']), drop: ['Waved'] }, decide('eve'));
+});
