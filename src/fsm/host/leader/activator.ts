@@ -175,9 +175,12 @@ export class Activator {
     }
   }
 
-  /** Converts the state, but throws for an impure step, a row that does not fit, or a rebuild without history. */
+  /** Converts the state, but throws for an unaccounted name, an impure step, an invalid row, or missing history. */
   async #convert(release: NodeRelease): Promise<LoadedMachine> {
     const { machines } = this.#parts;
+    const { fsm, isActive } = machines.current;
+    const { hosted } = fsm.setup;
+    if (isActive) release.encoder.setup.hosted.conversionFrom(hosted.schema).checkNames(hosted.release.digests);
     const next = await convertState(machines, release);
     try {
       const error = next.fsm.setup.hosted.purityWatch?.stepError() ?? missingHistory(machines.current, next);
