@@ -1,7 +1,8 @@
 // A schema builds an issue for each invalid item, and a million issues fill the heap. So a large value is first
-// searched for one issue.
+// searched for one issue. The search validates copies, since a schema may modify its input.
 
 import { ignoreRejection, isThenable } from '../../platform/async/promises.js';
+import { copyGraph } from '../values/copy-graph.js';
 import { getOwn, isPlainObject } from '../values/plain-data.js';
 import type { StandardIssue, StandardSchema } from './standard-schema.js';
 
@@ -31,7 +32,7 @@ interface ValibotSchema extends StandardSchema {
 export function firstIssue(schema: StandardSchema, value: unknown): StandardIssue | undefined {
   if ('_zod' in schema) return inParts(schema as ZodSchema, value);
   if (!('~run' in schema) || (schema as ValibotSchema).async === true) return undefined;
-  return (schema as ValibotSchema)['~run']({ value }, { abortEarly: true }).issues?.[0];
+  return (schema as ValibotSchema)['~run']({ value: copyGraph(value) }, { abortEarly: true }).issues?.[0];
 }
 
 /** Validates the items of lists and records one by one. Zod's own `abortEarly` continues after a failed check. */
@@ -62,7 +63,7 @@ function innerSchema({ _zod: { def } }: ZodSchema, value: object): ZodSchema | u
 }
 
 function inWhole(schema: ZodSchema, value: unknown): StandardIssue | undefined {
-  const result = schema['~standard'].validate(value);
+  const result = schema['~standard'].validate(copyGraph(value));
   if (!isThenable(result)) return result.issues?.[0];
   ignoreRejection(result);
   return undefined;

@@ -154,6 +154,15 @@ describe('the keys of a value', () => {
   });
 });
 
+it('transforms a large value once, even if the schema modifies its input', () => {
+  const toCents = (line: unknown) => Object.assign(line as object, { sum: (line as { sum: number }).sum * 100 });
+  const Lines = z.array(z.preprocess(toCents, z.object({ sum: z.number().max(100) })));
+  const store = createStore({ events: { Imported: z.object({ pages: z.array(Lines) }) } });
+  const pages = [Array.from({ length: 20_000 }, () => ({ sum: 1 }))];
+  const { events } = store.transact((tx) => void tx.emit('Imported', { pages }));
+  expect(new Set(events[0]!.data.pages[0]!.map(({ sum }) => sum))).toEqual(new Set([100]));
+});
+
 describe('a large value with invalid items', () => {
   const texts = Array.from({ length: 50_000 }, (_, i) => (i < 7 ? 'a' : ''));
   const Tagged = z.discriminatedUnion('is', [

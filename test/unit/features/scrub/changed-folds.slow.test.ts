@@ -185,15 +185,9 @@ describe.each(['development', 'production'])('a fold over nested values, in %s',
   it.each<[string, Label]>([
     ['its input', (after) => Object.values(after.options).join()],
     ['a row that it reads', (_, __, stored) => Object.values(stored.options).join()],
-  ])('is repaired if it depends on the order of keys in %s', async (_, label) => {
+  ])('needs no repair if it depends on the order of keys in %s', async (_, label) => {
     await openWith(label);
-    expect((await openWith(label)).errors).toMatchObject([{ reason: 'ProjectionRepaired' }]);
-  });
-
-  it('is not repaired if it sorts the keys', async () => {
-    const sorted: Label = (after) => Object.keys(after.options).sort().join();
-    await openWith(sorted);
-    expect((await openWith(sorted)).errors).toEqual([]);
+    expect((await openWith(label)).errors).toEqual([]);
   });
 
   it('is repaired if it has changed', async () => {

@@ -10,6 +10,7 @@ import { describe, expect, it } from 'vitest';
 
 import { seededRandom } from '../../../../src/txn/seeded-random.js';
 import { testFolder } from '../../../support/folders/temporary-folders.js';
+import { eventually } from '../../../support/async/eventually.js';
 
 const SEEDS = Array.from({ length: Number(process.env['MEMOIR_SEEDS'] ?? 12) }, (_, i) => i + 1);
 
@@ -182,6 +183,8 @@ async function trial(seed: number, family: Family, mode: 'development' | 'produc
     else if (action < 12) {
       const who = `u${below(3)}`;
       await store.erase({ table: 'users', key: who }, { fields: { name: 'erased' } });
+      // Whether the next transaction overtakes the scrub would depend on timing, and decides when state is found.
+      await eventually(() => expect(store.stats().scrub!.map(({ state }) => state)).not.toContain('pending'));
       for (const one of committed)
         if (one.type === 'Sold' && one.data.who === who) one.data = { ...one.data, name: 'erased' };
     } else if (await succeeds(() => store.transact(emit))) committed.push(...batch);
