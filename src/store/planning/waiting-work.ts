@@ -5,7 +5,7 @@ import type { Row } from '../../codecs/definitions/index-definition.js';
 import { idOfKeptType } from '../../codecs/evolution/event-rows.js';
 import { workNamesIn } from '../../codecs/schema-history/drop-names.js';
 import { findIdentity, nameOfId } from '../../codecs/schema-history/schema-history.js';
-import { DELIVERIES_TABLE, systemTableOfRow, TIMERS_TABLE } from '../../codecs/schema/table-roles.js';
+import { DELIVERIES_TABLE, systemTableOf, systemTableOfRow, TIMERS_TABLE } from '../../codecs/schema/table-roles.js';
 import { withUnknownFields } from '../../codecs/values/unknown-fields.js';
 import type { Engine } from '../../engine/tables/engine.js';
 import { eventToDeliver } from '../../features/effects/effect-runner.js';
@@ -79,11 +79,13 @@ export function* waitingTimers(state: WorkState, { events, repeats, clock }: Ful
 }
 
 function* waitingRows({ engine, unknown }: WorkState, table: string): Generator<Row> {
-  const rows = engine.tables.get(table)?.rows ?? unknown.rowsOf(table) ?? [];
+  const defined = engine.tables.get(table);
+  if (defined !== undefined && systemTableOf(defined) === undefined) return;
+  const rows = defined?.rows ?? unknown.rowsOf(table) ?? [];
   for (let slot = 0; slot < rows.length; slot++) {
     const stored = rows.at(slot);
     if (stored === undefined || systemTableOfRow(table, stored) === undefined) continue;
-    const row = engine.tables.has(table) ? stored : withUnknownFields(stored);
+    const row = defined === undefined ? withUnknownFields(stored) : stored;
     if (row['parked'] === undefined) yield row;
   }
 }

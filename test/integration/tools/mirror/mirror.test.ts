@@ -165,7 +165,8 @@ describe.each(['PostgreSQL', 'SQLite'])('a mirror in %s', (kind) => {
       fields: { level: { default: 4 } },
     });
     const snapshot = await readSnapshot(await before.snapshot().toBytes());
-    await site.once(createStore({ ...bank, tables: { users }, snapshot, lineage: before.lineage }), ALL);
+    const retired = ['users.email', 'users.cents'];
+    await site.once(createStore({ ...bank, tables: { users }, retired, snapshot, lineage: before.lineage }), ALL);
     expect(await site.sql('select * from users')).toEqual(['ada|["ada"]|4']);
     expect(await site.sql('select _offset from "Paid"')).toEqual([]);
   });
