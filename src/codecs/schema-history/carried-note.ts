@@ -45,15 +45,15 @@ export function hasSeenRepeats({ own, found }: Releases): boolean | undefined {
   return found.newest?.writer?.repeats?.some((one) => JSON.stringify(one) === JSON.stringify(own.repeats ?? []));
 }
 
-/** The names of the retired event types that the stored rows of a projection's version have folded. */
+/** The names of the retired or dropped event types that the stored rows of a projection's version have folded. */
 export function retiredFoldedBy(releases: Releases, projection: FoldingProjection): readonly string[] {
   const { retired = [] } = releases.own;
   const { history, release } = releases.of();
   return foldedBefore(releases, projection).flatMap((id) => {
     const type = findIdentity(history.events, id);
     // A release that defines the type is this one, by an alias, or one from which the program was rolled back.
-    const isRetired = type !== undefined && type.dropped === undefined && (type.last ?? -1) < release;
-    return isRetired && retired.some((name) => hasName(type, name)) ? type.name : [];
+    if (type === undefined || (type.last ?? -1) >= release) return [];
+    return type.dropped !== undefined || retired.some((name) => hasName(type, name)) ? type.name : [];
   });
 }
 

@@ -1,4 +1,5 @@
-// A new fold skips the events of a retired type. So it replaces rows that have folded them only for a new `version`.
+// A new fold skips the events of a retired or dropped type. So it replaces rows that have folded them only for a new
+// `version`.
 
 import { retiredFoldedBy } from '../../codecs/schema-history/carried-note.js';
 import type { Releases } from '../../codecs/schema-history/releases.js';
@@ -11,21 +12,22 @@ import { DependencyRecord, type DependencySources } from './dependency-record.js
 /** Call before a projection is folded again, or before the scrub may do that. @throws `SchemaIncompatible` */
 export function checkRefold(projection: ProjectionDefinition, store: DependencySources, sequences: Sequences): void {
   const { releases } = store;
-  if (releases?.own.retired === undefined || storedVersion(sequences, projection.name) !== projection.version) return;
+  if (releases === undefined || storedVersion(sequences, projection.name) !== projection.version) return;
   // Older logs do not list what was folded. But if a projection's dependencies are the same, it has lost no fold.
   const isListed = releases.found.newest?.writer?.folds !== undefined;
   if (!isListed && new DependencyRecord(projection, store).changeSince(sequences) === undefined) return;
   refuseRetiredFolds(projection, releases);
 }
 
-/** @throws `SchemaIncompatible` if this version of the projection has folded an event type that is retired */
+/** @throws `SchemaIncompatible` if this version of the projection has folded a retired or dropped event type */
 export function refuseRetiredFolds(definition: ProjectionDefinition, releases: Releases): void {
   const types = definition.from === 'log' ? retiredFoldedBy(releases, definition) : [];
   if (types.length === 0) return;
   const { name: projection, keepRows } = definition;
-  const advice = keepRows ? 'To fold them, define them again' : 'To keep the rows, give it `keepRows: true`';
+  const advice = keepRows ? 'To fold retired events, define them again' : 'To keep the rows, give it `keepRows: true`';
   const message =
-    `the rows of the projection ${projection} can depend on the retired events of ${types.join(', ')}, which a ` +
-    `rebuild would leave out. ${advice}. To rebuild it without those events, raise its \`version\``;
+    `the rows of the projection ${projection} can depend on the events of ${types.join(', ')}, which are ` +
+    `retired or dropped, so a rebuild would leave them out. ${advice}. To rebuild it without them, raise its ` +
+    '`version`';
   throw new MemoirError('SchemaIncompatible', message, { reason: 'EventsRetired', projection, event: types[0]! });
 }

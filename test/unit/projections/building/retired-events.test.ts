@@ -49,10 +49,29 @@ it('keeps the rows with `keepRows`, and remembers why in later releases', async 
   expect(await run(keeping, members)).toEqual([{ id: 'ada' }]);
 });
 
-it('accepts a retired type that the projection has not folded, and a dropped one', async () => {
+it('accepts a retired type that the projection has not folded', async () => {
   const { run } = await withBannedMember();
   expect(await run(release(['Waved']), members)).toEqual([{ id: 'ada' }]);
-  expect(await run({ ...release(['Waved', 'Banned']), drop: ['Banned'] }, members)).toHaveLength(2);
+});
+
+it('refuses a rebuild without a dropped type that was folded, until the version is raised', async () => {
+  const { run, bytes } = await withBannedMember();
+  const dropping = (options?: object) => ({ ...release(['Banned'], options), retired: [], drop: ['Banned'] });
+  const before = bytes();
+  await expect(run(dropping())).rejects.toMatchObject(refusal);
+  expect(bytes()).toBe(before);
+  expect(await run(dropping({ keepRows: true }), members)).toEqual([{ id: 'ada' }]);
+  await expect(run({ ...dropping(), drop: [] })).rejects.toMatchObject(refusal);
+  expect(await run(dropping({ version: 2 }), members)).toHaveLength(2);
+  expect(await run({ ...dropping({ version: 2 }), drop: [] }, members)).toHaveLength(2);
+});
+
+it('opens a store whose projection was rebuilt without a dropped type, and has its old version again', async () => {
+  const { run } = await withBannedMember();
+  const dropping = { ...release(['Banned']), retired: [], drop: ['Banned'] };
+  await run({ ...dropping, projections: release(['Banned'], { version: 2 }).projections });
+  expect(await run(dropping, members)).toHaveLength(2);
+  expect(await run({ ...dropping, tables: { more: rowsWith() } }, members)).toHaveLength(2);
 });
 
 it('refuses to decide on a stream with a retired event, until its type is dropped', async () => {

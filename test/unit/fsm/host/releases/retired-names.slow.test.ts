@@ -1,6 +1,9 @@
 import { expect, it } from 'vitest';
+import * as z from 'zod';
 
-import { table } from '../../../../../src/entries/index.js';
+import { commandOn } from '../../../../../src/entries/commands.js';
+import { projection, table } from '../../../../../src/entries/index.js';
+import type { Event, Tx } from '../../../../model/harness/store-types.js';
 import { Job, testCluster, v1, v2 } from '../../../../support/state-machines/nodes.js';
 
 it('keeps what a release retires, until a later release accounts for it in another way', async () => {
@@ -27,4 +30,31 @@ it('keeps what a release retires, until a later release accounts for it in anoth
   await deploy({ ...first, release: 4, previous: second });
   const rows = await node.read((db) => [db.jobs.get('a'), db.tokens.get('t')]);
   expect(rows).toEqual([{ id: 'a', name: 'web' }, { id: 't' }]);
+});
+
+it.each(['retired', 'drop'])('does not fold a projection again without an event type in `%s`', async (option) => {
+  const { open } = testCluster({ hasFolders: true });
+  const Member = z.object({ id: z.string() });
+  const Joined = (tx: Tx, { data }: Event) => void tx['members']!.put(data);
+  const Banned = (tx: Tx, { data }: Event) => void tx['members']!.delete(data['id'] as string);
+  const tables = { members: table(Member, { primaryKey: 'id' }) };
+  const folding = (events: object, options: object) => ({
+    ...v1,
+    events,
+    projections: [projection({ name: 'members', events, tables, ...options } as never)],
+  });
+  const events = { Joined: Member, Banned: Member };
+  const ban = commandOn(v1.tables, events)(Member, (tx, eve) => void [tx.emit('Joined', eve), tx.emit('Banned', eve)]);
+  const first = { ...folding(events, { on: { Joined, Banned } }), commands: { ban } };
+  const old = await open('n1', first);
+  await old.run('ban', { id: 'eve' });
+  await old.close();
+  const deploy = (options: object) => {
+    const second = folding({ Joined: Member }, { on: { Joined }, ...options });
+    return open('n1', { ...second, release: 2, previous: first, rebuild: 'online', [option]: ['Banned'] });
+  };
+  await expect(deploy({})).rejects.toMatchObject({ reason: 'EventsRetired', event: 'Banned' });
+  const node = await deploy({ keepRows: true });
+  await node.waitForRelease();
+  expect(await node.read((db) => (db as unknown as Tx)['members']!.get('eve'))).toBeUndefined();
 });
