@@ -128,3 +128,4 @@ export {
 export { IS_PAUSED, REGISTRY } from '../features/subscriptions/subscription.js';
 export type { SharedLogPlan } from '../storage/blocks/shared-log.js';
 export type { StandbyOptions } from './standby/standby-options.js';
+export { strandedTimerSearch } from './planning/activation-timers.js';

@@ -41,6 +41,12 @@ export class ConversionChecks {
     return schemaIncompatibilities(this.mapping).length === 0;
   }
 
+  /** True if an earlier release had the same tables and event types. */
+  get hasKnownSchema(): boolean {
+    const digest = schemaDigest(this.mapping.current);
+    return this.#next.releases!.found.history.releases.some(({ schema }) => schema === digest);
+  }
+
   /**
    * Refuses a release that does not account for a name. Any name counts as stored, since commands run until the
    * activation. A rollback need account only for tables and their fields, which the activation would drop.
@@ -59,7 +65,7 @@ export class ConversionChecks {
       ...current.tables.flatMap((one) => (one.isDerived === true ? mapping.asDefined(one).identity!.ids : [])),
     ];
     const names = unaccountedNames(mapping, { stored, derived });
-    const isRollback = mayRollBack || stored.releases.some(({ schema }) => schema === schemaDigest(current));
+    const isRollback = mayRollBack || this.hasKnownSchema;
     const dropped = names.filter(({ kind, problem }) => kind === 'tables' && problem === 'omitted');
     refuseNames(isRollback ? dropped : names, mapping);
     if (written.writer?.folds === undefined) return;

@@ -251,7 +251,7 @@ class Rehearsal {
       if (due > 0)
         this.#warnings.add(`${due} rows of ${name} have expired, and are deleted when the release opens the log`);
     }
-    // A rollback and a cluster leave such timers waiting, so opening has not refused them.
+    // A rollback leaves such timers waiting, and a cluster waits for them, so opening has not refused them.
     const stranded = new StrandedWork(this.#settings);
     await forEachInSlices(waitingTimers(workStateOf(parts), this.#settings), stranded.add);
     for (const problem of stranded.problems) this.#problems.add(problem);

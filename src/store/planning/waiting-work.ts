@@ -68,17 +68,19 @@ export function* waitingWork(state: WorkState, settings: FullSettings): Generato
 }
 
 /** Projections and limits are not tried, because they depend on the state at the due time. */
-export function* waitingTimers(state: WorkState, { events, repeats, clock }: FullSettings): Generator<Work> {
-  let now: number | undefined;
-  for (const row of waitingRows(state, TIMERS_TABLE) as Iterable<TimerRow>) {
-    const { timerKey: key, type, at } = row;
-    const time = Math.max((now ??= clock()), at);
-    const check = (): unknown => [eventOfTimer(row, events), nextTimeOf(row, time, repeats)];
-    yield { table: TIMERS_TABLE, key, type, name: `timers:${nameOfId(type)}`, check };
-  }
+export function timerWork(row: TimerRow, now: number, settings: Pick<FullSettings, 'events' | 'repeats'>): Work {
+  const { timerKey: key, type, at } = row;
+  const check = () => [eventOfTimer(row, settings.events), nextTimeOf(row, Math.max(now, at), settings.repeats)];
+  return { table: TIMERS_TABLE, key, type, name: `timers:${nameOfId(type)}`, check };
 }
 
-function* waitingRows({ engine, unknown }: WorkState, table: string): Generator<Row> {
+export function* waitingTimers(state: WorkState, settings: FullSettings): Generator<Work> {
+  let now: number | undefined;
+  for (const row of waitingRows(state, TIMERS_TABLE) as Iterable<TimerRow>)
+    yield timerWork(row, (now ??= settings.clock()), settings);
+}
+
+export function* waitingRows({ engine, unknown }: WorkState, table: string): Generator<Row> {
   const rows = engine.tables.get(table)?.rows ?? unknown.rowsOf(table) ?? [];
   for (let slot = 0; slot < rows.length; slot++) {
     const stored = rows.at(slot);
@@ -100,12 +102,12 @@ function obstacleOf({ check }: Work): string | undefined {
 
 /** Collects the work that a release can neither do nor drop. */
 export class StrandedWork {
-  readonly #settings: FullSettings;
+  readonly #settings: Pick<FullSettings, 'drop' | 'releases'>;
   readonly #dropped: readonly string[];
   readonly #names = new Set<string>();
   readonly #byCause = new Map<string, { readonly first: Work; readonly cause: string; count: number }>();
 
-  constructor(settings: FullSettings) {
+  constructor(settings: Pick<FullSettings, 'drop' | 'releases'>) {
     this.#settings = settings;
     this.#dropped = workNamesIn(settings.drop);
   }

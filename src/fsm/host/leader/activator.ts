@@ -1,4 +1,5 @@
 import { MemoirError, messageOf } from '../../../core/facade.js';
+import { strandedTimerSearch } from '../../../store/facade.js';
 import type { Activate } from '../envelope.js';
 import { convertState } from '../releases/activation.js';
 import { checksumConflicts, checksumDigest } from '../releases/checksums.js';
@@ -13,8 +14,8 @@ import { CLOCK_UNCONFIRMED, REPORT_MS } from './members.js';
 import type { LoadedMachine } from '../state/node-machines.js';
 import { missingHistory } from './rebuilds.js';
 
-/** How long an activation waits for deliveries before that is reported, in ms. */
-const DELIVERIES_MS = 10_000;
+/** How long an activation waits for deliveries or timers before that is reported, in ms. */
+const WORK_WAIT_MS = 10_000;
 
 /**
  * Decides when the leader proposes to activate a release. It does a dry run of the conversion first: a failed entry
@@ -29,6 +30,10 @@ export class Activator {
   #failure: ActivationStatus | undefined;
   #proposing: number | undefined;
   #reportAt: number | undefined;
+  /** The search for timers that the next release cannot fire. It remembers those that it has checked. */
+  #timers:
+    | { readonly of: LoadedMachine; readonly release: NodeRelease; find(now: number): string | undefined }
+    | undefined;
 
   /** @param stopCommands resolves when the leader has applied the entries that it has accepted */
   constructor(parts: TaskParts, stopCommands: () => Promise<void>) {
@@ -63,7 +68,7 @@ export class Activator {
     const { releases, machines, members, settings, state } = this.#parts;
     const release = releases.all.find((one) => one.number === number);
     const delays = [...this.#knownBlockers(release ?? { number })];
-    const loss = release !== undefined && state.isSettled ? this.#lostDeliveries(release) : undefined;
+    const loss = release !== undefined && state.isSettled ? this.#lostWork(release)?.loss : undefined;
     if (loss !== undefined) delays.push(loss);
     if (state.waiting !== undefined) delays.push(`the leader waits for ${state.waiting.what}`);
     if (members.compareClocks(settings.clockSkewMax) !== 'agreed') delays.push(CLOCK_UNCONFIRMED);
@@ -87,7 +92,7 @@ export class Activator {
     if (isActive && (release === running || settings.activation === 'manual')) return false;
     if (!isEmpty) {
       const known = this.#knownBlockers(release);
-      if (known.length === 0 && this.#waitsForDeliveries(release)) return false;
+      if (known.length === 0 && this.#waitsForWork(release)) return false;
       const blockers = known.length > 0 ? known : await this.#blockersOf(release);
       this.blockers = isActive ? [] : blockers;
       if (blockers.length > 0) return false;
@@ -108,24 +113,34 @@ export class Activator {
   }
 
   #refuseIfAny(release: NodeRelease, blockers: readonly string[]): void {
-    const all = [...blockers, this.#lostDeliveries(release) ?? []].flat();
+    const all = [...blockers, this.#lostWork(release)?.loss ?? []].flat();
     if (all.length > 0) throw refused(all.join(', and '));
   }
 
-  #lostDeliveries({ encoder }: NodeRelease): string | undefined {
-    return this.#parts.machines.current.fsm.setup.effects?.lossIn(encoder.setup.effects);
+  /** Describes the deliveries or the timer that an activation would lose, with the reason to report. */
+  #lostWork(release: NodeRelease) {
+    const { machines, runtime } = this.#parts;
+    const { current } = machines;
+    const { setup } = release.encoder;
+    const deliveries = current.fsm.setup.effects?.lossIn(setup.effects);
+    if (deliveries !== undefined) return { loss: deliveries, reason: 'ReleaseInactive' } as const;
+    if (!current.isActive || current.release === release) return undefined;
+    if (this.#timers?.of !== current || this.#timers.release !== release)
+      this.#timers = { of: current, release, find: strandedTimerSearch(current.fsm.setup, setup) };
+    const timer = this.#timers.find(runtime.clock());
+    return timer === undefined ? undefined : ({ loss: timer, reason: 'WorkStranded' } as const);
   }
 
-  /** True while activating would lose pending deliveries of effects. A long wait is reported once. */
-  #waitsForDeliveries(release: NodeRelease): boolean {
+  /** True while activating would lose deliveries or timers. A long wait is reported once. */
+  #waitsForWork(release: NodeRelease): boolean {
     const { runtime, state } = this.#parts;
-    const loss = this.#lostDeliveries(release);
-    if (loss === undefined) return false;
-    this.#reportAt ??= runtime.elapsed() + DELIVERIES_MS;
+    const lost = this.#lostWork(release);
+    if (lost === undefined) return false;
+    this.#reportAt ??= runtime.elapsed() + WORK_WAIT_MS;
     if (runtime.elapsed() < this.#reportAt) return true;
     this.#reportAt = Infinity;
-    const message = `release ${release.number} is not activated yet: ${loss}`;
-    state.report(new MemoirError('SchemaIncompatible', message, { reason: 'ReleaseInactive' }));
+    const message = `release ${release.number} is not activated yet: ${lost.loss}`;
+    state.report(new MemoirError('SchemaIncompatible', message, { reason: lost.reason }));
     return true;
   }
 
@@ -171,6 +186,7 @@ export class Activator {
         throw refused('the state has changed meanwhile');
     } finally {
       this.#proposing = undefined;
+      this.#timers = undefined;
       state.changed.notify();
     }
   }

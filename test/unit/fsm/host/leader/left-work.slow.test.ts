@@ -39,6 +39,7 @@ it('fires a timer parked by a rollback once its release is redeployed', async ()
   const { deploy, nodes, skews } = deployingCluster(['n1', 'n2']);
   const sent: string[] = [];
   const release = reminding((id) => sent.push(id));
+  await deploy(rollback);
   await (await deploy(release)).run('remindLater', 'a');
   const rolledBack = await deploy(rollback);
   for (const id of ['n1', 'n2']) skews.set(id, HOUR_MS);
@@ -53,6 +54,7 @@ it('fires a timer parked by a rollback once its release is redeployed', async ()
 
 it('retries deliveries parked by a rollback on redeploy, but not those parked by a failing handler', async () => {
   const { deploy } = deployingCluster();
+  await deploy(rollback);
   const failing = await deploy(reminding((id) => expect.unreachable(id)));
   await failing.run('remind', 'bounces');
   await expect.poll(() => failing.effects.parked()).toHaveLength(1);
