@@ -6,7 +6,7 @@ import { streamPrefixesIn } from '../log/system-catalog/streams.js';
 import { checkFlag, checkOptions, MemoirError, show } from '../platform/errors.js';
 import { definitionsOf, hasSameDefinitions } from '../engine/tables/engine-definitions.js';
 import { Engine } from '../engine/tables/engine.js';
-import { inSlices } from '../platform/scheduling/time-slices.js';
+import { inSlices, SLICE_MS } from '../platform/scheduling/time-slices.js';
 import { LoadedState, type SlicedLoadOptions } from '../features/snapshots/snapshot-loader.js';
 import { sliceMsOf } from '../features/snapshots/snapshot.js';
 import { VerifiedSnapshotFile, type VerifiedSnapshot } from '../features/snapshots/verified-snapshot.js';
@@ -22,6 +22,7 @@ import { warnOfDroppedData } from '../features/state-machines/dropped-data.js';
 import { missingUpgrades, refuseMissingUpgrades } from '../features/upgrades/pending-upgrades.js';
 import { rebuildOutdated } from '../projections/building/offline-build.js';
 import type { FullParts } from './full-parts.js';
+import { checkRestoredNames } from './planning/check-release.js';
 import type { ReloadedState } from './recovery/reload-state.js';
 import type { RestoreOptions } from './types/options.js';
 import { DependencyRecord } from '../projections/building/dependency-record.js';
@@ -192,13 +193,15 @@ export function schemaOfLoaded({ engine, releases }: ConvertedState, { settings 
   return currentSchema({ ...settings, definitions: definitionsOf(engine), releases });
 }
 
-/** Refuses a state with streams that the store would lose, without its upgrades, or with rows that do not fit. */
+/** Refuses a state whose streams or names the store would lose, that lacks an upgrade, or whose rows do not fit. */
 async function checkState(loaded: LoadedState, snapshot: VerifiedSnapshotFile, parts: FullParts): Promise<void> {
   const { settings, streamState } = parts;
   streamState.checkOption(streamPrefixesIn(loaded.sequences));
   const advice =
     'create a store from it with the option `snapshot`, which runs the upgrade, and restore a snapshot of that store';
   refuseMissingUpgrades(missingUpgrades(settings.upgrades, loaded), 'the snapshot', advice);
+  const asLoaded = { ...settings, definitions: definitionsOf(loaded.engine), releases: loaded.releases };
+  for await (const _ of inSlices(checkRestoredNames(asLoaded, snapshot), SLICE_MS, platform));
   if (settings.machine?.warnsOfDrops === true) warnOfDroppedData(settings, snapshot.schema, loaded.sequences);
   // In a cluster, the leader checks the rows before it proposes a release.
   if (settings.machine === undefined) await checkLoadedRows(loaded, settings);

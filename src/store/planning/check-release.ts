@@ -51,13 +51,34 @@ export function checkReleaseOfSnapshot(
   upgrades: readonly UpgradeDefinition[],
 ): void {
   if (!isNew(settings)) return;
-  const { search, finish } = nameCheck(settings, snapshot.schema, upgrades);
-  for (const _ of snapshot.readWith((file) => search.searchSnapshot(file)));
-  finish();
+  for (const _ of checkNamesIn(snapshot, settings, upgrades));
   if (!mustAccount(settings)) return;
   const stranded = new StrandedWork(settings);
   for (const work of waitingWork(state, settings)) stranded.add(work);
   stranded.refuse();
+}
+
+/**
+ * Checks the names of a snapshot that replaces the state of a running store, if the release is new to the snapshot.
+ *
+ * @param settings with the history that the snapshot was loaded with, which can have the log's renames and drops
+ * @throws `SchemaIncompatible`
+ */
+export function* checkRestoredNames(settings: FullSettings, snapshot: VerifiedSnapshotFile): Generator<undefined> {
+  if (!mustAccount(settings)) return;
+  const releases = settings.releases?.fork();
+  releases?.start([snapshot.schema]);
+  if (isNew({ ...settings, releases })) yield* checkNamesIn(snapshot, settings, []);
+}
+
+function* checkNamesIn(
+  snapshot: VerifiedSnapshotFile,
+  settings: FullSettings,
+  upgrades: readonly UpgradeDefinition[],
+): Generator<undefined> {
+  const { search, finish } = nameCheck(settings, snapshot.schema, upgrades);
+  yield* snapshot.readWith((file) => search.searchSnapshot(file));
+  finish();
 }
 
 /** For a check that does not load the state, and so takes all upgrades as pending. Undefined if no name is in doubt. */
