@@ -1,4 +1,5 @@
-// Refuses a new release that cannot read the stores, or omits their data, before the catalog lists it. See ADR 095.
+// Refuses a new release that cannot read the stores, or omits their data or their waiting work, before the catalog
+// lists it. See ADR 095.
 
 import { currentSchema } from '../codecs/evolution/current-schema.js';
 import { schemaIncompatibilities } from '../codecs/evolution/incompatibilities.js';
@@ -11,7 +12,7 @@ import { MemoirError, show } from '../platform/errors.js';
 import { commitToMemory } from '../store/full-parts.js';
 import type { FullSettings } from '../store/full-settings.js';
 import { settingsWith } from '../store/opening/open-log.js';
-import { nameCheckWithoutState } from '../store/planning/check-release.js';
+import { checkNewRelease, nameCheckWithoutState } from '../store/planning/check-release.js';
 import { defaultWindow, startingEmpty } from '../store/recovery/history-window.js';
 import { replayLog } from '../store/recovery/recover-store.js';
 import type { CatalogReader } from './catalog.js';
@@ -55,12 +56,15 @@ export class ReleaseCheck {
   async run(): Promise<void> {
     const isReadable = await this.#readsPredecessors();
     const omitsNames = await this.#omitsNames();
-    if (isReadable && !omitsNames) return;
+    const mayStrandWork = this.#mayStrandWork();
+    if (isReadable && !omitsNames && !mayStrandWork) return;
     const catalog = await this.#options.logs.read();
     try {
       const sample = await this.#sample(catalog);
       if (!isReadable) for (const store of unreadableAmong(sample)) await this.#try(store, load);
-      if (omitsNames) for (const store of sample.filter((one) => one.isReadable)) await this.#try(store, searchNames);
+      if (!omitsNames && !mayStrandWork) return;
+      for (const store of sample)
+        if (store.isReadable) await this.#try(store, mayStrandWork ? checkState : searchNames);
     } finally {
       await catalog.close();
     }
@@ -85,6 +89,15 @@ export class ReleaseCheck {
     const log = unlessIncompatible(() => logOfReleases(this.#listed.slice(0, -1)));
     const omits = (settings: FullSettings) => unlessIncompatible(() => nameCheckWithoutState(settings)) !== undefined;
     return log !== undefined && (await this.#reading(log, omits));
+  }
+
+  /** True if the new release lacks something that the deliveries and timers of the program before it may need. */
+  #mayStrandWork(): boolean {
+    const own = this.#listed.at(-1)!;
+    const previous = this.#predecessors.findLast(({ wakes }) => wakes) ?? this.#predecessors.at(-1);
+    if (previous === undefined) return false;
+    const kept = new Set(needsOfWork(own));
+    return needsOfWork(previous).some((one) => !kept.has(one));
   }
 
   /** Compares a sample of stores with the new release. Skips empty, damaged or unavailable ones. */
@@ -140,9 +153,22 @@ export class ReleaseCheck {
 }
 
 /** Loads a store to confirm that it cannot open: its incompatible schema may have no data written under it. */
-function load(settings: FullSettings, log: FollowedLog): Promise<unknown> {
+function load(settings: FullSettings, log: FollowedLog) {
   const history = startingEmpty(defaultWindow(settings, log), log);
   return replayLog(settings, log, { history, createCommitter: commitToMemory });
+}
+
+/** Checks the names, too. The waiting work is known only after the store has been loaded. */
+async function checkState(settings: FullSettings, log: FollowedLog): Promise<void> {
+  const { parts } = await load(settings, log);
+  await checkNewRelease(parts, log);
+}
+
+/** A text for each effect handler, version of an event type and function in `repeats`. */
+function needsOfWork({ handlers = [], events = [], repeats }: ListedRelease): readonly string[] {
+  return [...handlers, ...events.map(({ name, version }) => [name, version]), ...repeats].map((one) =>
+    JSON.stringify(one),
+  );
 }
 
 async function searchNames(settings: FullSettings, log: FollowedLog): Promise<void> {

@@ -1,6 +1,5 @@
 import {
   isSameRelease,
-  primaryKeysOf,
   releaseToJson,
   type DescribedRelease,
   type ListedRelease,
@@ -52,8 +51,8 @@ export class ReleaseList {
     await this.refresh();
     if (options.readOnly) return;
     const record = this.#startRecord(options.wake);
-    const { listed, number, own } = this.order;
-    const isUnlisted = !listed.some((one) => one.number === number && primaryKeysOf(one) === primaryKeysOf(own));
+    const { listed, own } = this.order;
+    const isUnlisted = !listed.some((one) => isSameRelease(one, own));
     if (record !== undefined && isUnlisted)
       await checkNew(new RecordedReleases(new Map(this.#texts).set(this.#next, record)));
     await this.#add(() => this.#startRecord(options.wake));

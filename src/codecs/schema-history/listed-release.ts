@@ -72,7 +72,7 @@ export function isSameRelease(a: DescribedRelease, b: DescribedRelease): boolean
 }
 
 /** Returns a release's primary keys as text. They are compared separately, because the digests omit them. */
-export const primaryKeysOf = ({ tables }: DescribedRelease): string =>
+const primaryKeysOf = ({ tables }: DescribedRelease): string =>
   JSON.stringify(tables.filter((table) => systemTable(table) === undefined).map(({ primaryKey }) => primaryKey));
 
 /**

@@ -230,6 +230,13 @@ describe.each(kinds)('a closed store in %s wakes up in its own environment', (_k
   });
 });
 
+it('does not start a release that lacks the function in `repeats` of a waiting timer', async () => {
+  const { deploy } = deployer(kinds[0]![1]());
+  await deploy({ tables, events, repeats: { never: () => null } }, ['a'], scheduleIn(HOUR, { repeat: 'never' }));
+  await expect(deploy({ tables, events })).rejects.toMatchObject({ reason: 'WorkStranded' });
+  await deploy({ tables, events, drop: ['timers:Due'] }, ['a']);
+});
+
 describe.each(kinds)('a closed store in %s with deliveries of an effect that is gone', (_kind, newLogs) => {
   const failing = effects({ name: 'mails', events, on: { Paid: () => Promise.reject(new Error('down')) } });
   const first = { tables, events, effects: [failing], onError: () => undefined };
@@ -238,7 +245,8 @@ describe.each(kinds)('a closed store in %s with deliveries of an effect that is 
   it('refuses a new release, until that drops them', async () => {
     const { deploy } = deployer(newLogs());
     await deploy(first, ['a'], pay);
-    await expect(deploy(removed, ['a'])).rejects.toMatchObject({ reason: 'WorkStranded' });
+    const message = expect.stringContaining('this release does not start');
+    await expect(deploy(removed)).rejects.toMatchObject({ reason: 'WorkStranded', message });
     await deploy({ ...removed, drop: ['deliveries:mails'] }, ['a']);
     expect(await deploy(first, ['a'], (store) => store.effects.due())).toEqual([[]]);
   });
