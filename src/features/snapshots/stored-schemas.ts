@@ -1,6 +1,7 @@
 import type { CurrentSchema } from '../../codecs/evolution/current-schema.js';
 import { SchemaMapping } from '../../codecs/evolution/schema-mapping.js';
 import type { StoreSchema } from '../../codecs/schema/store-schema.js';
+import { systemTable } from '../../codecs/schema/table-roles.js';
 import { MemoirError } from '../../platform/errors.js';
 
 /** The schema of a snapshot that recovery has loaded, or of the batches that it has read from an offset on. */
@@ -44,7 +45,10 @@ export class StoredSchemas {
     const mappings = this.#all.map(({ schema }) => SchemaMapping.of(schema, this.current));
     const names = new Set(
       mappings.flatMap((mapping) =>
-        mapping.written.tables.map(({ name }) => name).filter((name) => !mapping.isDropped('tables', name)),
+        mapping.written.tables
+          .filter((one) => systemTable(one) === undefined)
+          .map(({ name }) => name)
+          .filter((name) => !mapping.isDropped('tables', name)),
       ),
     );
     const isShared = mappings.some(

@@ -118,3 +118,10 @@ it('checks a release that starts from a snapshot', async () => {
   await expect(releaseFolder().run({ ...next, tables: {} })).rejects.toMatchObject({ reason: 'WorkStranded' });
   expect(timers(createStore({ ...next, drop: ['timers:Placed'] } as never) as never)).toBe(0);
 });
+
+it('does not take a log that has only a timer for that of another program', async () => {
+  const { run } = releaseFolder();
+  await run({ ...repeating, tables: {} }, remind);
+  const next = { tables: { other: rowsWith() }, retired: ['Placed'] };
+  await expect(run(next)).rejects.toMatchObject({ reason: 'WorkStranded' });
+});
