@@ -110,7 +110,11 @@ function adviceOn(error: unknown, { identity, version }: ResolvedDefinition): st
   let field: Identity | undefined = identity;
   for (const name of names) field = findNamed(field?.fields ?? [], String(name));
   if (field === undefined || field.version >= version) return '';
-  return `. The log has values of ${field.name}, which are lost if the step leaves it out. To keep them, define it`;
+  return (
+    `. The log has values of ${field.name}, which are lost if the step leaves it out. To keep them, define it, give ` +
+    "it in the `aliases` of its new name, or list it in `retired` in a release before the step's. To delete them, " +
+    'name it in `drop`'
+  );
 }
 
 /** Describes a row by its key, or else in outline, to keep its data out of logged error messages. */

@@ -11,6 +11,7 @@ import { entryDecoder, logReadOptions } from '../encoding/stored-batches.js';
 import type { LoadedState } from '../snapshots/snapshot-loader.js';
 import { hasNewCodecs } from './codec-changes.js';
 import type { CodecCheck } from './codec-check.js';
+import { checkMigratedEvents, migratedEventTypes } from './migrated-events.js';
 import { checkMigratedRows, type MigratedSettings } from './migrated-rows.js';
 
 type Settings = MigratedSettings & { readonly codecCheck: CodecCheck };
@@ -33,23 +34,34 @@ export async function checkLoadedRows({ engine, releases }: LoadedState, setting
   for await (const _ of inSlices(checkMigratedRows(engine, { ...settings, releases }), SLICE_MS, platform));
 }
 
-/** Reads the whole log if a field has a new custom codec, since opening has read only the newest batches. */
-export async function checkPastValues({ settings }: CheckedParts, log: ReadableLog): Promise<void> {
+/**
+ * Reads the whole log if a field has a new custom codec or an event type a new step, since opening has read only the
+ * newest batches.
+ */
+export async function checkPastValues(
+  { settings }: CheckedParts,
+  log: ReadableLog,
+  hasCheckedCodecs: boolean,
+): Promise<void> {
   const { releases } = settings;
   const written = releases?.found.newest;
-  const codecs = releases?.own.writer?.codecs ?? [];
-  if (written === undefined || codecs.length === 0 || log.floor > log.head) return;
+  const codecs = hasCheckedCodecs ? [] : (releases?.own.writer?.codecs ?? []);
+  const hasSteps = [...settings.events.values()].some(({ migrations }) => migrations.length > 0);
+  if (written === undefined || (codecs.length === 0 && !hasSteps) || log.floor > log.head) return;
   const current = currentSchema(settings);
-  if (!hasNewCodecs(SchemaMapping.of(written, current), codecs)) return;
+  const mapping = SchemaMapping.of(written, current);
+  const migrated = migratedEventTypes(mapping, settings.events);
+  if (migrated.size === 0 && !hasNewCodecs(mapping, codecs)) return;
   const { skippedEvents: _, ...options } = logReadOptions(settings, log, current);
   const decode = entryDecoder(options);
   const slice = new TimeSlice(platform);
   for await (const entry of log.read(log.floor)) {
     try {
-      decode(entry);
+      checkMigratedEvents(decode(entry), migrated);
     } catch (error) {
       // Any other batch that cannot be converted fails only the reads that need it.
-      if (error instanceof MemoirError && error.reason === 'CodecChanged') throw error;
+      if (error instanceof MemoirError && (error.reason === 'CodecChanged' || error.reason === 'MigratedRowInvalid'))
+        throw error;
     }
     if (slice.isDue()) await slice.pause();
   }

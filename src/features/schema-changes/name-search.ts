@@ -2,6 +2,7 @@ import { toMemoirError } from '../../codecs/bytes/value-error.js';
 import type { Row } from '../../codecs/definitions/index-definition.js';
 import type { CurrentSchema } from '../../codecs/evolution/current-schema.js';
 import { storedEventOf } from '../../codecs/evolution/event-rows.js';
+import type { EventOrigin } from '../../codecs/evolution/migration-steps.js';
 import { SchemaMapping } from '../../codecs/evolution/schema-mapping.js';
 import { unconvertedReaders } from '../../codecs/evolution/schema-readers.js';
 import { toIds } from '../../codecs/evolution/to-ids.js';
@@ -14,6 +15,7 @@ import type { RowSchema, StoreSchema } from '../../codecs/schema/store-schema.js
 import { systemTable } from '../../codecs/schema/table-roles.js';
 import { getOwn, isPlainObject } from '../../codecs/values/plain-data.js';
 import { withUnknownFields } from '../../codecs/values/unknown-fields.js';
+import type { Engine } from '../../engine/tables/engine.js';
 import type { ReadableLog, WrittenSchema } from '../../log/byte-log.js';
 import { BatchDecoder } from '../../log/format/batch-coder.js';
 import { codecOf, schemaInNotes } from '../../log/format/schema-notes.js';
@@ -28,17 +30,19 @@ import { getOrInsert } from '../../platform/collections/maps.js';
 import { platform } from '../../platform/platform.js';
 import { inSlices, SLICE_MS } from '../../platform/scheduling/time-slices.js';
 import { NO_ROWS } from '../snapshots/snapshot-loader.js';
+import { stepProbe } from './step-probe.js';
 import type { UnaccountedName } from './stored-names.js';
 
 /** Looks at one stored row, or at the data of one stored event. */
-type Visit = (row: Row) => void;
+type Visit = (row: Row, origin?: EventOrigin) => void;
 
-/** Finds out which names have stored data. It ends as soon as all have. */
+/** Finds out which names have stored data that no step converts. It ends as soon as that is known of all. */
 export class NameSearch {
   readonly #names: readonly UnaccountedName[];
   readonly #current: CurrentSchema;
-  /** The names for which nothing was found yet. */
+  /** The names that are still in doubt. A field that a step gets is so until the step uses it for some row. */
   readonly #left: Set<UnaccountedName>;
+  readonly #stored = new Set<UnaccountedName>();
 
   constructor(names: readonly UnaccountedName[], current: CurrentSchema) {
     this.#names = names;
@@ -47,7 +51,7 @@ export class NameSearch {
   }
 
   get found(): readonly UnaccountedName[] {
-    return this.#names.filter((one) => !this.#left.has(one));
+    return this.#names.filter((one) => this.#stored.has(one) && (one.problem !== 'unused' || this.#left.has(one)));
   }
 
   /** Searches the newest snapshot and the retained batches. @throws (rejects) `Damaged` */
@@ -76,6 +80,18 @@ export class NameSearch {
     while (this.#left.size > 0 && steps.next().done !== true) yield;
   }
 
+  /** Searches the rows of a running store, which has the schema `written`. */
+  *searchRows(written: StoreSchema, engine: Engine): Generator<undefined> {
+    for (const [table, visit] of this.#visitsOf(written).tables) {
+      const rows = engine.tables.get(table)?.rows ?? [];
+      for (let slot = 0; slot < rows.length && this.#left.size > 0; slot++) {
+        const row = rows.at(slot);
+        if (row !== undefined) visit(row);
+        yield;
+      }
+    }
+  }
+
   async #searchBatches(log: ReadableLog, codec: ByteCodec): Promise<void> {
     const searches = new Map<string, (body: Uint8Array) => void>();
     for await (const { body, schema } of log.read(log.floor)) {
@@ -91,7 +107,7 @@ export class NameSearch {
     const decoder = new BatchDecoder(unconvertedReaders(codecOf(notes, codec), written));
     return (body) => {
       const batch = decoder.decode(body);
-      for (const { type, data } of batch.events) events.get(type)?.(data);
+      for (const { type, data } of batch.events) events.get(type)?.(data, batch);
       for (const { table, before, after } of batch.changes)
         for (const row of [before, after]) if (row !== undefined) tables.get(table)?.(row);
     };
@@ -103,7 +119,7 @@ export class NameSearch {
     const visitsOf = (kind: Kind, all: readonly RowSchema[] = []): Map<string, Visit> =>
       new Map(
         all.flatMap((one) => {
-          const visit = this.#visitOf(kind, mapping.storedId(kind, one.name), mapping.asWritten(one));
+          const visit = this.#visitOf(mapping, kind, mapping.storedId(kind, one.name), mapping.asWritten(one));
           return visit === undefined ? [] : [[one.name, visit] as const];
         }),
       );
@@ -121,19 +137,24 @@ export class NameSearch {
       if (typeof type !== 'string' || typeof version !== 'number' || !isPlainObject(data)) return;
       const visit = getOrInsert(visits, `${version} ${type}`, () => {
         const { id, writer } = storedEventOf(mapping, { type, version });
-        return this.#visitOf('events', id, writer);
+        return this.#visitOf(mapping, 'events', id, writer);
       });
-      visit?.(data);
+      visit?.(data, row as Row & EventOrigin);
     };
   }
 
-  #visitOf(kind: Kind, id: string, writer: ResolvedDefinition): Visit | undefined {
+  #visitOf(mapping: SchemaMapping, kind: Kind, id: string, writer: ResolvedDefinition): Visit | undefined {
     const names = [...this.#left].filter((one) => one.kind === kind && one.identities[0]!.ids.includes(id));
     if (names.length === 0) return undefined;
     const withIds = toIds(writer);
-    return (stored) => {
+    const given = names.filter(({ problem }) => problem === 'unused');
+    const probes = new Map(given.map((name) => [name, stepProbe(mapping, writer, name)]));
+    return (stored, origin) => {
       const row = withIds(stored, unknownValuesOf(stored));
-      for (const name of names) if (hasValue(row, name.identities.slice(1))) this.#left.delete(name);
+      for (const name of names.filter((one) => this.#left.has(one))) {
+        if (hasValue(row, name.identities.slice(1))) this.#stored.add(name);
+        if (probes.get(name)?.(stored, origin) ?? this.#stored.has(name)) this.#left.delete(name);
+      }
     };
   }
 }

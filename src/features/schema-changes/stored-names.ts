@@ -33,6 +33,7 @@ export interface UnaccountedName {
 
 const PROBLEMS = {
   omitted: 'is stored, but this release does not define it',
+  unused: 'is stored, but this release does not define it, and the new `migrate` step does not convert it',
   returned: 'was retired, and this release would show its old data again',
   lost: 'was kept for a newer release, and the new `migrate` step loses its values',
 };
@@ -62,6 +63,7 @@ class Account {
   readonly #previous: number;
   /** What the release retires, or converts by an upgrade. */
   readonly #listed: ReadonlySet<Identity>;
+  readonly #upgraded: ReadonlySet<Identity>;
 
   constructor(mapping: SchemaMapping, context: NameContext) {
     const { history, written, current } = mapping;
@@ -73,8 +75,8 @@ class Account {
     // An upgrade that has run has not converted what a later release went on to write.
     const newest = Math.max(...[...stored.tables, ...stored.events].map(({ last = -1 }) => last));
     const converted = identitiesNamed(history, upgraded.done).filter(({ last = -1 }) => last < newest);
-    const named = identitiesNamed(history, [...(current.releases?.own.retired ?? []), ...upgraded.pending]);
-    this.#listed = new Set([...named, ...converted]);
+    this.#upgraded = new Set([...identitiesNamed(history, upgraded.pending), ...converted]);
+    this.#listed = new Set([...identitiesNamed(history, current.releases?.own.retired ?? []), ...this.#upgraded]);
   }
 
   checkRoots(kind: Kind): void {
@@ -132,10 +134,13 @@ class Account {
 
   #problemOfUndefined(field: Identity, root: RootIdentity): UnaccountedName['problem'] | undefined {
     if (!isGivenToStep(field, field.version, root)) return this.#listed.has(field) ? undefined : 'omitted';
-    // After a rollback, a step that was written for the older release still gets the fields of the newer one.
     const { stored } = this.#context;
     const isStepNew = root.versions.every((one) => one.version <= field.version || one.since >= stored.releases.length);
-    return isStepNew && !this.#isOfPrevious(field, root) ? 'lost' : undefined;
+    if (!isStepNew) return undefined;
+    // After a rollback, a step that was written for the older release still gets the fields of the newer one.
+    if (!this.#isOfPrevious(field, root)) return 'lost';
+    // `retired` does not keep a field that a step gets. The search finds out whether the step converts it.
+    return this.#upgraded.has(field) ? undefined : 'unused';
   }
 
   #isOfPrevious(field: Identity, root: RootIdentity): boolean {
@@ -188,6 +193,7 @@ export function refuseNames(names: readonly UnaccountedName[], { current }: Sche
     names.filter((one) => one.problem === problem).map(({ root, field }) => root + field);
   const dropping = (paths: readonly string[]): string => optionText('drop', drop === 'all' ? [] : drop, paths);
   const omitted = pathsOf('omitted');
+  const unused = pathsOf('unused');
   const lost = pathsOf('lost');
   const returned = names.find(({ problem }) => problem === 'returned')?.identities.at(-1)!.name;
   const reasons = names.map((one) => `the ${nounOf(one)} ${one.root}${one.field} ${PROBLEMS[one.problem]}`);
@@ -197,6 +203,12 @@ export function refuseNames(names: readonly UnaccountedName[], { current }: Sche
       'For a rename, give the former name in `aliases`',
       `To keep the data without defining them, pass ${optionText('retired', retired, omitted)}`,
       `To delete them, pass ${dropping(omitted)}`,
+    );
+  if (unused.length > 0)
+    sentences.push(
+      'Let the step read such a field and leave it out of its result, or give the former name in `aliases`',
+      `To keep the data, deploy a release with ${optionText('retired', retired, unused)} before the one with the step`,
+      `To delete them, pass ${dropping(unused)}`,
     );
   if (returned !== undefined)
     sentences.push(

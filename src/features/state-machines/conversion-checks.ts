@@ -1,5 +1,5 @@
-// Checks of a cluster's next release that read no rows. A node runs them when it starts, the leader before it proposes
-// the activation, and so does a plan.
+// Checks of a cluster's next release. A node runs those that read no rows when it starts. The leader runs all before it
+// proposes the activation, and so does a plan.
 
 import { currentSchema } from '../../codecs/evolution/current-schema.js';
 import { schemaIncompatibilities } from '../../codecs/evolution/incompatibilities.js';
@@ -12,7 +12,8 @@ import type { Digests } from '../../log/system-catalog/active-release.js';
 import { refuseRetiredFolds } from '../../projections/building/retired-events.js';
 import type { ProjectionDefinition } from '../../projections/definition/projection.js';
 import type { EncodingParts } from '../encoding/encoding-feature.js';
-import { refuseNames, unaccountedNames } from '../schema-changes/stored-names.js';
+import { NameSearch } from '../schema-changes/name-search.js';
+import { refuseNames, unaccountedNames, type UnaccountedName } from '../schema-changes/stored-names.js';
 
 type Settings = EncodingParts['settings'] & { readonly projections: readonly ProjectionDefinition[] };
 
@@ -54,15 +55,34 @@ export class ConversionChecks {
     const { written, current } = mapping;
     const { projections, releases } = this.#next;
     const stored = releases!.found.history;
-    const derived = [
-      ...written.tables.flatMap(({ name }) => (`table.${name}` in digests ? [] : mapping.storedId('tables', name))),
-      ...current.tables.flatMap((one) => (one.isDerived === true ? mapping.asDefined(one).identity!.ids : [])),
-    ];
-    const names = unaccountedNames(mapping, { stored, derived });
+    const names = this.#unaccounted(digests).filter(({ problem }) => problem !== 'unused');
     const isRollback = mayRollBack || stored.releases.some(({ schema }) => schema === schemaDigest(current));
     const dropped = names.filter(({ kind, problem }) => kind === 'tables' && problem === 'omitted');
     refuseNames(isRollback ? dropped : names, mapping);
     if (written.writer?.folds === undefined) return;
     for (const projection of projections) if (!projection.keepRows) refuseRetiredFolds(projection, releases!);
+  }
+
+  /**
+   * Refuses a new step that does not convert a stored field, which the activation would drop.
+   *
+   * @param run lets the search see all stored rows
+   * @throws (rejects) `SchemaIncompatible`
+   */
+  async checkSteps(digests: Digests, run: (search: NameSearch) => Promise<void>): Promise<void> {
+    const names = this.#unaccounted(digests).filter(({ problem }) => problem === 'unused');
+    const search = new NameSearch(names, this.mapping.current);
+    if (names.length > 0) await run(search);
+    refuseNames(search.found, this.mapping);
+  }
+
+  #unaccounted(digests: Digests): readonly UnaccountedName[] {
+    const { mapping } = this;
+    const { written, current } = mapping;
+    const derived = [
+      ...written.tables.flatMap(({ name }) => (`table.${name}` in digests ? [] : mapping.storedId('tables', name))),
+      ...current.tables.flatMap((one) => (one.isDerived === true ? mapping.asDefined(one).identity!.ids : [])),
+    ];
+    return unaccountedNames(mapping, { stored: this.#next.releases!.found.history, derived });
   }
 }

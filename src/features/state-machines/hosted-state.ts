@@ -245,6 +245,14 @@ export class HostedState {
     for await (const _ of inSlices(checkRows(this.#parts), SLICE_MS, platform));
   }
 
+  /** As `ConversionChecks.checkSteps`, for the rows of this active release. */
+  checkSteps(checks: ConversionChecks): Promise<void> {
+    return checks.checkSteps(this.release.digests, async (search) => {
+      const steps = search.searchRows(checks.mapping.written, this.#parts.engine);
+      for await (const _ of inSlices(steps, SLICE_MS, platform));
+    });
+  }
+
   /** @throws (rejects) `RowInvalid` if a row refers to a missing one */
   checkReferences(): Promise<void> {
     return checkReferencesInSlices(this.#parts.engine, this.#parts.settings);

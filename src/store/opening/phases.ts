@@ -66,7 +66,7 @@ export async function checkDefinitions(parts: FullParts, log: ReadableLog): Prom
 export async function checkData(recovery: Recovery, log: ReadableLog, hasCheckedCodecs = false): Promise<void> {
   const { parts, schemas, snapshotHead } = recovery;
   await new LateWrites(parts).checkLog(log, schemas.list(snapshotHead));
-  if (hasCheckedCodecs) return forEachInSlices(checkMigratedRows(parts.engine, parts.settings));
-  await forEachInSlices(checkRows(parts, pendingUpgrades(parts).length > 0));
-  await checkPastValues(parts, log);
+  if (hasCheckedCodecs) await forEachInSlices(checkMigratedRows(parts.engine, parts.settings));
+  else await forEachInSlices(checkRows(parts, pendingUpgrades(parts).length > 0));
+  await checkPastValues(parts, log, hasCheckedCodecs);
 }

@@ -57,7 +57,9 @@ export async function rehearseActivation(settings: FullSettings, log: ReadableLo
   const impurity = settings.purityWatch?.stepError(['table']);
   if (impurity !== undefined) throw impurity;
   const checks = new ConversionChecks(schema, settings);
-  checkDrops(checks, activeReleaseIn(stored.sequences).digests, settings);
+  const { digests } = activeReleaseIn(stored.sequences);
+  checkDrops(checks, digests, settings);
+  await checks.checkSteps(digests, (search) => search.searchLog(log, settings.codec));
 
   const tables = new Set([...definitions.keys()].filter((name) => canReadTable(checks.mapping, name)));
   const state = { ...stored, rows: stored.rows, tables, releases };

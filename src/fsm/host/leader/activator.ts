@@ -180,11 +180,13 @@ export class Activator {
     const { machines } = this.#parts;
     const { fsm, isActive } = machines.current;
     const { hosted } = fsm.setup;
-    if (isActive) release.encoder.setup.hosted.conversionFrom(hosted.schema).checkNames(hosted.release.digests);
+    const checks = isActive ? release.encoder.setup.hosted.conversionFrom(hosted.schema) : undefined;
+    checks?.checkNames(hosted.release.digests);
     const next = await convertState(machines, release);
     try {
       const error = next.fsm.setup.hosted.purityWatch?.stepError() ?? missingHistory(machines.current, next);
       if (error !== undefined) throw error;
+      if (checks !== undefined) await hosted.checkSteps(checks);
       await next.fsm.setup.hosted.checkRows();
       return next;
     } catch (error) {

@@ -3,6 +3,7 @@ import * as z from 'zod';
 
 import {
   createStore,
+  event,
   planRelease,
   projection,
   readSnapshot,
@@ -106,6 +107,60 @@ it.each<[string, Release]>([
   await run(release);
   const tables = { ...(release['tables'] as object), notes: rowsWith() };
   expect(await run({ ...release, tables }, rowsOf('users'))).toHaveLength(1);
+});
+
+describe.each([false, true])('a new step (snapshot: %s)', (savesSnapshots) => {
+  const bob = put('users', { id: 'bob', tel: '2' });
+
+  it('does not account for a field that it never reads', async () => {
+    const { run, log } = releaseFolder(savesSnapshots);
+    await run(first, ada);
+    const blind = withStep(({ id, phone }) => ({ id, phone }));
+    await expect(run(blind)).rejects.toMatchObject(unaccounted('drop: ["users.tel"]'));
+    const migrate = { users: { 2: () => ({ id: 'ada' }) } };
+    expect((await planRelease({ ...forgetful, migrate, log })).problems).toEqual([
+      expect.stringContaining('users.tel'),
+    ]);
+    await expect(run({ ...blind, retired: ['users.tel'] })).rejects.toMatchObject(unaccounted('before the one'));
+    await expect(run(withStep((row) => row))).rejects.toThrow(/`aliases`.*`retired`.*`drop`/);
+    await run({ ...blind, drop: ['users.tel'] });
+  });
+
+  it.each<[string, Record<number, (row: Row) => unknown>]>([
+    ['for one row', { 2: (row) => (row['id'] === 'bob' ? { id: 'bob', phone: row['tel'] } : { id: row['id'] }) }],
+    ['from a copy', { 2: (row) => ({ id: row['id'], phone: structuredClone(row)['tel'] }) }],
+    ['after another step', { 2: (row) => ({ ...row }), 3: ({ tel: _, ...rest }) => rest }],
+  ])('accounts for a field that it reads %s', async (_, steps) => {
+    const { run } = releaseFolder(savesSnapshots);
+    await run(first, ada, bob);
+    expect(await run({ ...forgetful, migrate: { users: steps } }, rowsOf('users'))).toHaveLength(2);
+  });
+
+  it('must read a field in a list', async () => {
+    const { run } = releaseFolder(savesSnapshots);
+    await run(cars({ plate: text }), put('users', { id: 'a', cars: [{ id: 'c', plate: 'p' }] }));
+    const mapping = (car: (old: Row) => Row) => ({
+      ...cars({}),
+      migrate: { users: { 2: (row: Row) => ({ ...row, cars: (row['cars'] as Row[]).map(car) }) } },
+    });
+    await expect(run(mapping(({ id }) => ({ id })))).rejects.toMatchObject(unaccounted('users.cars.plate'));
+    await run(mapping(({ plate: _, ...rest }) => rest));
+  });
+
+  it('must read the fields of events, and give valid ones', async () => {
+    const { run, bytes } = releaseFolder(savesSnapshots);
+    await run(withEvents({ Paid }), emit('Paid', { sum: -5 }), ada);
+    const before = bytes();
+    const paying = (cents: (old: Row) => number) =>
+      withEvents({
+        Paid: event(z.object({ cents: z.int().min(0) }), { migrate: { 2: (old: Row) => ({ cents: cents(old) }) } }),
+      });
+    await expect(run(paying(() => 0))).rejects.toMatchObject(unaccounted('Paid.sum'));
+    const invalid = { reason: 'MigratedRowInvalid', event: 'Paid', path: 'cents' };
+    await expect(run(paying(({ sum }) => Number(sum) * 100))).rejects.toMatchObject(invalid);
+    expect(bytes()).toBe(before);
+    await run(paying(({ sum }) => Number(sum) * -100));
+  });
 });
 
 it('does not count an upgrade that ran while the field was still in use', async () => {

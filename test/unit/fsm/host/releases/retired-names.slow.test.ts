@@ -28,3 +28,18 @@ it('keeps what a release retires, until a later release accounts for it in anoth
   const rows = await node.read((db) => [db.jobs.get('a'), db.tokens.get('t')]);
   expect(rows).toEqual([{ id: 'a', name: 'web' }, { id: 't' }]);
 });
+
+it.each<[string, (row: { id: string; name?: string }) => object]>([
+  ['passes on', (row) => ({ ...row })],
+  ['reads and passes on', (row) => ({ ...row, id: row.name === '' ? '' : row.id })],
+  ['leaves out', ({ id }) => ({ id })],
+])('does not activate a release whose step %s a field that it lacks', async (_, step) => {
+  const { open } = testCluster();
+  const first = await open('n1', v1);
+  await first.run('add', { id: 'a', name: 'web' });
+  await first.close();
+  const jobs = table(Job.omit({ name: true }), { primaryKey: 'id' });
+  const second = { release: 2, tables: { jobs }, commands: { count: v1.commands.count }, previous: v1 };
+  const node = await open('n1', { ...second, migrate: { jobs: { 2: step } }, activation: 'manual' });
+  await expect(node.activate()).rejects.toThrow('drop: ["jobs.name"]');
+});
