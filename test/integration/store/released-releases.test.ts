@@ -48,7 +48,10 @@ describe.each(cases)('$folder with rows as $codec.name, with its snapshot: $hasS
     const Task = t.strict({ id: t.string, both: t.string });
     const tasks = table(Task, { primaryKey: 'id', aliases: ['jobs'] });
     const migrate = { tasks: { 2: ({ id, tel, phone }: Row) => ({ id, both: tel ?? phone ?? '' }) } };
-    await using store = await openRelease({ tables: { tasks }, migrate, retired }, copiedLog(stored));
+    await using store = await openRelease(
+      { tables: { tasks }, migrate, retired, drop: ['tasks.level'] },
+      copiedLog(stored),
+    );
     expect(rowsOf('tasks')(store).map(({ both }) => both)).toEqual(['tel of a', 'phone of b']);
   });
 });
@@ -61,7 +64,7 @@ it("an existing migration step that spreads a row sees removed fields, but not i
     return { id, level: 100 * Number(level), seen: note };
   };
   await using store = await openRelease(
-    { tables: { tasks }, migrate: { tasks: { 2: step } }, retired },
+    { tables: { tasks }, migrate: { tasks: { 2: step } }, retired, drop: ['tasks.phone'] },
     copiedLog({ folder: 'releases-50a5953', codec: json, hasSnapshot: false }),
   );
   expect(rowsOf('tasks')(store)).toEqual([

@@ -71,7 +71,8 @@ describe.each(Object.entries(libraries))('a changed schema of %s', (_, { fields,
   it('is migrated, and a result of another structure is refused', async () => {
     const tables = tablesOf({ at: text });
     const snapshot = await oldSnapshot();
-    const open = (at: unknown) => createStore({ tables, snapshot, migrate: { items: { 2: () => ({ id: 'a', at }) } } });
+    const open = (at: unknown) =>
+      createStore({ tables, snapshot, drop: ['items.n'], migrate: { items: { 2: () => ({ id: 'a', at }) } } });
     expect(open('noon').now().items.get('a')).toEqual({ id: 'a', at: 'noon' });
     expect(errorOf(() => open(12)).code).toBe('SchemaIncompatible');
   });

@@ -129,7 +129,7 @@ describe.each([false, true])('a new step (snapshot: %s)', (savesSnapshots) => {
   it.each<[string, Record<number, (row: Row) => unknown>]>([
     ['for one row', { 2: (row) => (row['id'] === 'bob' ? { id: 'bob', phone: row['tel'] } : { id: row['id'] }) }],
     ['from a copy', { 2: (row) => ({ id: row['id'], phone: structuredClone(row)['tel'] }) }],
-    ['after another step', { 2: (row) => ({ ...row }), 3: ({ tel: _, ...rest }) => rest }],
+    ['after another step', { 2: (row) => ({ ...row }), 3: ({ tel, ...rest }) => ({ ...rest, phone: tel }) }],
   ])('accounts for a field that it reads %s', async (_, steps) => {
     const { run } = releaseFolder(savesSnapshots);
     await run(first, ada, bob);
@@ -144,7 +144,7 @@ describe.each([false, true])('a new step (snapshot: %s)', (savesSnapshots) => {
       migrate: { users: { 2: (row: Row) => ({ ...row, cars: (row['cars'] as Row[]).map(car) }) } },
     });
     await expect(run(mapping(({ id }) => ({ id })))).rejects.toMatchObject(unaccounted('users.cars.plate'));
-    await run(mapping(({ plate: _, ...rest }) => rest));
+    await run(mapping(({ id, plate }) => ({ id: plate ?? id })));
   });
 
   it('must read the fields of events, and give valid ones', async () => {
