@@ -11,9 +11,8 @@ const tables = { rows: table(z.object({ id: z.string() }), { primaryKey: 'id' })
 const commands = { put: commandOn(tables)(z.string(), (tx, id) => void tx.rows.put({ id })) };
 
 it('names `previous` when it refuses an option of 0.12', () => {
-  expect(() => createFsm({ tables, commands, ...{ freezeRows: true } })).toThrow(
-    'unknown option: use commands, previous,',
-  );
+  const options = { tables, commands, freezeRows: true };
+  expect(() => createFsm(options)).toThrow('unknown option: use commands, previous,');
 });
 
 it('reads the rules of a snapshot in JSON on a machine with another codec', async () => {
