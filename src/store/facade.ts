@@ -128,4 +128,4 @@ export {
 export { IS_PAUSED, REGISTRY } from '../features/subscriptions/subscription.js';
 export type { SharedLogPlan } from '../storage/blocks/shared-log.js';
 export type { StandbyOptions } from './standby/standby-options.js';
-export { strandedTimerSearch } from './planning/activation-timers.js';
+export { strandedWorkSearch } from './planning/activation-work.js';

@@ -8,11 +8,14 @@ import { MemoirError } from '../../platform/errors.js';
 
 type EventTypes = ReadonlyMap<string, EventDefinition>;
 
-/** The event types with a Standard Schema that have a step which is new to the log. */
+/**
+ * The event types that have a step which is new to the log, and a Standard Schema that is known to accept its own
+ * output. Any other schema may refuse a correct event, since the log has its output and not its input.
+ */
 export function migratedEventTypes(mapping: SchemaMapping, types: EventTypes): EventTypes {
   const migrated = mapping.current.events?.filter((now) => (mapping.storedAs(now)?.version ?? Infinity) < now.version);
   const names = new Set(migrated?.map(({ name }) => name));
-  return new Map([...types].filter(([name, { validate, normalize }]) => names.has(name) && validate !== normalize));
+  return new Map([...types].filter(([name, { validate }]) => names.has(name) && validate.mayChangeValues === false));
 }
 
 /** As `checkMigratedRows`, for the converted events of a batch. @throws `SchemaIncompatible` */

@@ -41,11 +41,6 @@ export class MachineTimers {
     this.#isHosted = isHosted;
   }
 
-  /** What the check of a release's waiting timers reads. */
-  get parts(): Pick<TimerParts, 'engine' | 'settings'> {
-    return this.#parts;
-  }
-
   /** When the first timer is due, in ms since 1970; Infinity if none waits. */
   next(): number {
     return this.#parts.timerQueue.next();

@@ -53,18 +53,19 @@ export function workStateOf({ engine, metadata }: FullParts): WorkState {
 
 export function* waitingWork(state: WorkState, settings: FullSettings): Generator<Work> {
   yield* waitingTimers(state, settings);
-  const { outbox, releases } = settings;
-  for (const row of waitingRows(state, DELIVERIES_TABLE) as Iterable<DeliveryRow>) {
-    const { key, type, effect } = row;
+  for (const row of waitingRows(state, DELIVERIES_TABLE) as Iterable<DeliveryRow>)
     // Of a set of stores, a release that this log has not recorded yet can have the handler.
-    if (releases!.newerEffects().get(effect)?.has(type) === true) continue;
-    const check = (): unknown => {
-      const definition = outbox?.effects.find(({ name }) => name === effect);
-      if (definition !== undefined) return eventToDeliver(definition, outbox!, row);
-      throw new MemoirError('DefinitionInvalid', `this release has no effect ${effect}`);
-    };
-    yield { table: DELIVERIES_TABLE, key, type, name: `deliveries:${effect}`, check };
-  }
+    if (settings.releases!.newerEffects().get(row.effect)?.has(row.type) !== true) yield deliveryWork(row, settings);
+}
+
+export function deliveryWork(row: DeliveryRow, { outbox }: Pick<FullSettings, 'outbox'>): Work {
+  const { key, type, effect } = row;
+  const check = (): unknown => {
+    const definition = outbox?.effects.find(({ name }) => name === effect);
+    if (definition !== undefined) return eventToDeliver(definition, outbox!, row);
+    throw new MemoirError('DefinitionInvalid', `this release has no effect ${effect}`);
+  };
+  return { table: DELIVERIES_TABLE, key, type, name: `deliveries:${effect}`, check };
 }
 
 /** Projections and limits are not tried, because they depend on the state at the due time. */

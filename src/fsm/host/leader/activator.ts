@@ -1,5 +1,5 @@
 import { MemoirError, messageOf } from '../../../core/facade.js';
-import { strandedTimerSearch } from '../../../store/facade.js';
+import { strandedWorkSearch } from '../../../store/facade.js';
 import type { Activate } from '../envelope.js';
 import { convertState } from '../releases/activation.js';
 import { checksumConflicts, checksumDigest } from '../releases/checksums.js';
@@ -30,8 +30,8 @@ export class Activator {
   #failure: ActivationStatus | undefined;
   #proposing: number | undefined;
   #reportAt: number | undefined;
-  /** The search for timers that the next release cannot fire. It remembers those that it has checked. */
-  #timers:
+  /** The search for work that the next release cannot do. It remembers what it has checked. */
+  #work:
     | { readonly of: LoadedMachine; readonly release: NodeRelease; find(now: number): string | undefined }
     | undefined;
 
@@ -125,10 +125,10 @@ export class Activator {
     const deliveries = current.fsm.setup.effects?.lossIn(setup.effects);
     if (deliveries !== undefined) return { loss: deliveries, reason: 'ReleaseInactive' } as const;
     if (!current.isActive || current.release === release) return undefined;
-    if (this.#timers?.of !== current || this.#timers.release !== release)
-      this.#timers = { of: current, release, find: strandedTimerSearch(current.fsm.setup, setup) };
-    const timer = this.#timers.find(runtime.clock());
-    return timer === undefined ? undefined : ({ loss: timer, reason: 'WorkStranded' } as const);
+    if (this.#work?.of !== current || this.#work.release !== release)
+      this.#work = { of: current, release, find: strandedWorkSearch(current.fsm.setup, setup) };
+    const loss = this.#work.find(runtime.clock());
+    return loss === undefined ? undefined : ({ loss, reason: 'WorkStranded' } as const);
   }
 
   /** True while activating would lose deliveries or timers. A long wait is reported once. */
@@ -186,7 +186,7 @@ export class Activator {
         throw refused('the state has changed meanwhile');
     } finally {
       this.#proposing = undefined;
-      this.#timers = undefined;
+      this.#work = undefined;
       state.changed.notify();
     }
   }

@@ -170,7 +170,7 @@ describe('a disk that fills', () => {
     const writeWith = async (bytes: number) => {
       free = bytes;
       await store.transact((tx) => tx.accounts.put({ id: 1, cents: bytes }), {
-        meta: { text: 'x'.repeat(2 ** 20 - 18) },
+        meta: { text: 'x'.repeat(2 ** 20 - 22) },
       });
       await expect.poll(() => store.stats().stored?.disk?.free).toBe(bytes);
     };

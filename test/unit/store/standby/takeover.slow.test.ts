@@ -96,7 +96,7 @@ const SITUATIONS: Record<string, Situation> = {
   'a window that must be in memory': { old: windowed, next: windowed },
   'an added field': { next: withTasks({ done: z.boolean() }, { fields: { done: { default: false } } }) },
   'a removed table': {
-    next: { ...release, tables: { tasks } },
+    next: { ...release, tables: { tasks }, retired: ['users'] },
     during: (old) => old.transact((tx) => tx.users.insert({ id: 77 })),
   },
   'an added unique index': { next: unique('name') },

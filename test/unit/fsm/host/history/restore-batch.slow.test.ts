@@ -205,7 +205,11 @@ describe('a single store', () => {
     const store = await openStore({ tables: { ...v1.tables, jobs: wider }, events, effects: emails, environment, log });
     await store.transact((tx) => tx.jobs.put({ ...job('a'), old: 'x' }));
     await store.close();
-    const later = { environment, events, migrate: { jobs: { 2: ({ id }: { id: string }) => job(id) } } };
+    const later = {
+      environment,
+      events,
+      migrate: { jobs: { 2: ({ id, old: _ }: { id: string; old: string }) => job(id) } },
+    };
     await (await openStore({ tables: v1.tables, ...later, log, onError: () => undefined })).close();
     const node = await open('n1', { ...v1, ...later });
     await node.restore(log);

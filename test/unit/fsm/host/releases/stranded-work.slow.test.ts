@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import * as z from 'zod';
 
 import { commandOn } from '../../../../../src/entries/commands.js';
-import { event, listTimers, schedule, unschedule } from '../../../../../src/entries/index.js';
+import { effects, event, listTimers, schedule, unschedule } from '../../../../../src/entries/index.js';
 import { testCluster, v1, type TestNode } from '../../../../support/state-machines/nodes.js';
 
 const Trial = z.object({ plan: z.string().optional() });
@@ -54,6 +54,30 @@ it.each<[string, object]>([
   const { node } = await deployedWithTimer(changes);
   await node.waitForRelease();
   expect(await timers(node)).toBe(1);
+});
+
+it.each<[string, object, object]>([
+  ['lacks its handler', events, { Other() {} }],
+  ['has a step that fails on it', { ...others, Ended: event(Trial, { migrate: { 2: step } }) }, { Ended() {} }],
+])('waits for a due delivery if the next release %s', async (_, nextEvents, on) => {
+  const { open } = testCluster();
+  let isDown = true;
+  const Ended = () => (isDown ? Promise.reject(new Error('down')) : Promise.resolve());
+  const emails = (options: object) => [
+    effects({ name: 'emails', retry: { firstMs: 5, maxMs: 5, times: Infinity }, ...options } as never),
+  ];
+  const commands = { end: command(z.null(), (tx) => void tx.emit('Ended', {})) };
+  const previous = { ...first, commands, environment: 'test', effects: emails({ events, on: { Ended } }) };
+  const old = await open('n1', previous);
+  await old.run('end', null);
+  await old.close();
+  const next = { environment: 'test', previous, events: nextEvents, effects: emails({ events: nextEvents, on }) };
+  const node = await open('n1', second(next));
+  const problem = expect.stringContaining('cannot be made');
+  await expect.poll(() => node.status().activation).toMatchObject({ state: 'waiting', problem });
+  isDown = false;
+  await node.waitForRelease();
+  expect(node.status().release).toBe(2);
 });
 
 it.each(['timers:Ended', 'deliveries:emails'])('refuses %s in `drop`', async (name) => {
