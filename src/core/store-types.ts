@@ -239,7 +239,8 @@ export interface TransactMethods<S extends Tables, E extends Events, IsAsync ext
    * @param body reads and writes through `tx`, synchronously; if it throws, everything is rolled back, and the caller
    *   gets the error
    * @throws any error of the body; `Conflict` if `expect` does not hold; `NestedTransaction` inside another
-   *   transaction; `AsyncBody` if the body returns a promise; `HistoryFull` if readers pin more than `pinnedBytesMax`,
+   *   transaction; `AsyncBody` if the body returns a promise; `ResultRefused` if it returns work that has not run, or
+   *   a `Left` after writing; `HistoryFull` if readers pin more than `pinnedBytesMax`,
    *   or if the history of a store in memory would fill the heap; `MetaInvalid`; `StoreClosed`.
    *   With a durable log: `PendingFull` above `pendingBytesMax`; `LogRefused` if the
    *   batch is certainly not in the log; `OutcomeUnknown`, with the transaction's `id`, if it may be; `Aborted` if an
@@ -280,7 +281,7 @@ export interface WriteMethods<S extends Tables, E extends Events> {
    *
    * A stored log keeps the batches after its second newest snapshot, in case the newest is damaged. To move both
    * snapshots past the offset, commit a transaction and call `saveSnapshot()`, twice. A folder deletes only whole
-   * files.
+   * files. While a scrub needs the first batches, they stay until a later snapshot, or until `close` has finished it.
    *
    * @param before at most `head + 1`, which removes all history
    * @throws `OffsetInFuture` for a larger number, such as a time; `OffsetInvalid`, `LineageChanged`

@@ -112,6 +112,7 @@ export type { OpenFolder } from './node/open-folder.js';
 export { SUBSCRIPTIONS_TABLE } from '../codecs/schema/table-roles.js';
 export type { ConsumerPosition } from '../log/byte-log.js';
 export { schemaInNotes } from '../log/format/schema-notes.js';
+export { noStartError } from '../features/consumers/consumer-errors.js';
 export type {
   ConsumerClaim,
   ConsumerRequest,
@@ -127,3 +128,4 @@ export {
 export { IS_PAUSED, REGISTRY } from '../features/subscriptions/subscription.js';
 export type { SharedLogPlan } from '../storage/blocks/shared-log.js';
 export type { StandbyOptions } from './standby/standby-options.js';
+export { strandedWorkSearch } from './planning/activation-work.js';

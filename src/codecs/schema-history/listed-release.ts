@@ -65,12 +65,14 @@ export function digestText({ schema, options }: { readonly schema: string; reado
 
 /** Unlike a log's schema history, this distinguishes releases that differ only in their code or constraints. */
 export function isSameRelease(a: DescribedRelease, b: DescribedRelease): boolean {
-  const codeOf = ({ writer, repeats, expires }: DescribedRelease): string => JSON.stringify([writer, repeats, expires]);
+  // The text of a step differs between the builds of one release.
+  const codeOf = ({ writer, repeats, expires }: DescribedRelease): string =>
+    JSON.stringify([{ ...writer, steps: undefined }, repeats, expires]);
   return digestsOf(a)[0] === digestsOf(b)[0] && codeOf(a) === codeOf(b) && primaryKeysOf(a) === primaryKeysOf(b);
 }
 
 /** Returns a release's primary keys as text. They are compared separately, because the digests omit them. */
-export const primaryKeysOf = ({ tables }: DescribedRelease): string =>
+const primaryKeysOf = ({ tables }: DescribedRelease): string =>
   JSON.stringify(tables.filter((table) => systemTable(table) === undefined).map(({ primaryKey }) => primaryKey));
 
 /**
@@ -98,11 +100,11 @@ const MEMBERS = ['name', 'version', 'aliases', 'primaryKey', 'bare', 'isDerived'
 
 /** See "Many stores" in docs/internals/format.md. */
 export function releaseToJson(release: ListedRelease): string {
-  const { number, wakes, drop, handlers, writer, reads, repeats, expires } = release;
+  const { number, wakes, drop, retired, handlers, writer, reads, repeats, expires } = release;
   const plain = (one: Definition | TableSchema): object =>
     Object.fromEntries(Object.entries(one).filter(([name]) => MEMBERS.includes(name)));
   const schema = { tables: release.tables.map(plain), events: release.events?.map(plain) };
-  const data = { number, wakes, drop, handlers, writer, reads, repeats, expires, ...schema };
+  const data = { number, wakes, drop, retired, handlers, writer, reads, repeats, expires, ...schema };
   // Defaults need their own encoding, because they can contain Dates, bytes and bigints.
   return JSON.stringify(data, function (this: Readonly<Record<string, unknown>>, name, value: unknown) {
     return name === 'fallback' && value !== undefined ? plainToJson(this[name]) : value;

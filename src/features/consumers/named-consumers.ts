@@ -1,6 +1,6 @@
 import type { ConsumerPosition, PositionStore, ReadableLog } from '../../log/byte-log.js';
 import type { StoreParts } from '../../core/store-parts.js';
-import { noConsumerError, unsavedChangeError } from './consumer-errors.js';
+import { noConsumerError, noStartError, unsavedChangeError } from './consumer-errors.js';
 import {
   holdLimitOf,
   type ConsumerClaim,
@@ -12,6 +12,7 @@ import {
 import { localClaim } from './local-claim.js';
 import { NamedConsumer } from './named-consumer.js';
 import { PositionSaver } from './position-saver.js';
+import { isLongName, nameTooLong } from '../../codecs/values/input-limits.js';
 
 /** The named consumers of a log with one writer. Applies trims and restores to them, and saves their positions. */
 export class NamedConsumers implements ConsumerRegistry {
@@ -121,6 +122,7 @@ export class NamedConsumers implements ConsumerRegistry {
 
   claim(request: ConsumerRequest): ConsumerClaim {
     const isNew = !this.#consumers.has(request.name);
+    if (isNew && !request.hasStart) throw noStartError(request.name);
     const consumer = this.#begin(request, isNew ? this.#parts!.streams.firstOffset(request.stream) - 1 : 0);
     return localClaim(consumer, { saveLater: () => this.#saver?.saveLater(), save: () => this.save() });
   }
@@ -139,6 +141,7 @@ export class NamedConsumers implements ConsumerRegistry {
   #begin({ name, limit, hasAfter }: ConsumerRequest, offset: number): NamedConsumer {
     const parts = this.#parts!;
     const known = this.#consumers.get(name);
+    if (known === undefined && isLongName(name)) throw nameTooLong('name', name);
     const consumer = known ?? new NamedConsumer(parts, { name, lineage: parts.log.lineage, offset, ...limit });
     consumer.begin(limit);
     consumer.hasAfter = hasAfter;

@@ -8,14 +8,23 @@ import { PublicTransaction, type OpenTransaction } from '../../txn/transaction.j
 import type { UntypedTableWriter } from '../../txn/writes/table-writer.js';
 import { checkStream } from '../events/emitted-events.js';
 import { EmittingTransaction, eventsOf } from '../events/transaction-events.js';
-import { checkSchedule, checkTimerKey } from './check-schedule.js';
+import { checkMilliseconds, checkSchedule, checkTimerKey } from './check-schedule.js';
 import { withOverdueRun } from './overdue-run.js';
 import type { TimerRow } from './timer-row.js';
 import { timerTableIn } from './timer-table.js';
 import { platform } from '../../platform/platform.js';
+import { checkInputSize } from '../../codecs/values/input-limits.js';
+import type { SizeLimit } from '../../codecs/values/traversal-limits.js';
 
 /** The maximum size of a timer. The batch that parks it contains its row twice, and must fit in every log. */
 const TIMER_BYTES_MAX = 2 ** 16;
+
+/** Where the measuring of a timer's options stops, before they are copied. */
+const OPTIONS_LIMIT: SizeLimit = {
+  bytes: 2 ** 23,
+  code: 'RowTooLarge',
+  message: `has far more than ${TIMER_BYTES_MAX} bytes: keep large data in a row, and give the timer its key`,
+};
 
 type TimerTable = Pick<UntypedTableWriter, 'get' | 'has' | 'put' | 'update' | 'delete'>;
 
@@ -43,9 +52,11 @@ export class TimerWriter implements TimerStatements {
 
   schedule(type: unknown, data: unknown, options: unknown): void {
     const event = eventsOf(this.#tx).emitted.check(type, data);
+    if (this.#tx.guards.version >= 1) checkInputSize('a timer', options, OPTIONS_LIMIT);
     // Use a random key in `transactAsync`: concurrent transactions would get the same serial number, and conflict.
     const newKey = this.#applied && `memoir.${platform.lineage()}`;
     const { key: timerKey = newKey, ...fields } = checkSchedule(options);
+    if (this.#tx.rules.version >= 1) checkMilliseconds(fields.at, this.#tx.at);
     if (fields.stream !== undefined) checkStream(fields.stream);
     const timer = { timerKey, ...fields, ...event } as NewTimer;
     checkSize(timer);
@@ -87,9 +98,10 @@ function putTimer(tx: OpenTransaction, table: TimerTable, timer: NewTimer): void
   withNextSerial(tx, (serial) => {
     const timerKey = timer.timerKey ?? freeKey(table, serial);
     const replaced = table.get(timerKey) as TimerRow | undefined;
+    const kept = withOverdueRun(tx, timer, replaced);
     // Delete first: `put` would copy the old event's fields that only another release defines to the new event.
     if (replaced !== undefined && unknownFieldsOf(replaced) !== undefined) table.delete(timerKey);
-    table.put({ ...withOverdueRun(tx, timer, replaced), timerKey, offset: tx.offset, serial });
+    table.put({ ...kept, timerKey, offset: tx.offset, serial });
   });
 }
 

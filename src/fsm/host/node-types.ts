@@ -62,7 +62,8 @@ export interface Release<
    * leader delivers, and the position is replicated. All nodes need `log`. Default: none, so names are local to a node.
    *
    * A new leader can repeat the last messages. An added name waits for the activation, and continues where a local
-   * subscription of that name stopped. If there was none, it starts at `from`, or else at the activation. A removed
+   * subscription of that name stopped. If there was none, it needs `from` or `initial`, or fails on the leader.
+   * `from: 'now'` skips the batches that the node has when it subscribes, and those before the activation. A removed
    * name becomes local: delete it on each node.
    */
   readonly subscriptions?: readonly string[];
@@ -304,8 +305,9 @@ export interface ClusterNode<
   readonly effects: StoreEffects;
   status(): NodeStatus;
   /**
-   * Resolves when the node has caught up, and its own release is active. In a rolling upgrade, that is only after the
-   * last member has it. @throws (rejects) `WaitAborted`, `StoreClosed`; `LogRefused` if the node halts
+   * Resolves when the node has caught up, its own release is active, and it has the repairs of the scrub that commands
+   * wait for. In a rolling upgrade, that is only after the last member has the release.
+   * @throws (rejects) `WaitAborted`, `StoreClosed`; `LogRefused` if the node halts
    */
   waitForRelease(options?: WaitOptions): Promise<void>;
   /**

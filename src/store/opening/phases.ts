@@ -1,8 +1,12 @@
 // The steps that several kinds of store share when they open. ../README.md lists the phases that they belong to.
 
 import { StoredMetadata } from '../../features/encoding/stored-metadata.js';
+import { forEachInSlices } from '../../features/erasure/storage/history.js';
+import { checkPastValues, checkRows } from '../../features/schema-changes/check-rows.js';
+import { checkMigratedRows } from '../../features/schema-changes/migrated-rows.js';
 import { dropSnapshotsAfterHead } from '../../features/snapshots/newest-snapshot.js';
 import { LateWrites } from '../../features/upgrades/late-writes.js';
+import { pendingUpgrades } from '../../features/upgrades/pending-upgrades.js';
 import type { ByteLog, LogPlan, ReadableLog } from '../../log/byte-log.js';
 import { platform } from '../../platform/platform.js';
 import { CommitQueue, type CommitQueueParts } from '../../txn/commit/commit-queue.js';
@@ -12,6 +16,7 @@ import type { FullSettings } from '../full-settings.js';
 import { checkNewRelease } from '../planning/check-release.js';
 import type { Recovery } from '../recovery/recover-store.js';
 import { initializeLog } from './initialize-log.js';
+import { checkToolDefinitions } from './tool-definitions.js';
 
 /** Closes a resource if the phases fail. The caller gets their error, even if closing fails, too. */
 export async function closeOnError<A>(resource: { close(): Promise<void> }, phases: () => Promise<A>): Promise<A> {
@@ -48,11 +53,20 @@ export function commitToQueue({ idWindow }: FullSettings, options: QueueOptions)
 
 /** Refuses definitions that would lose data of an exclusive log, and warns of likely mistakes in a new release. */
 export async function checkDefinitions(parts: FullParts, log: ReadableLog): Promise<void> {
+  await checkToolDefinitions(parts, log);
   parts.streamState.checkOption();
   await checkNewRelease(parts, log);
 }
 
-/** Warns of rows that an older release has written after an upgrade. Call it when the upgrades have run. */
-export function checkLateWrites({ parts, schemas, snapshotHead }: Recovery, log: ByteLog): Promise<void> {
-  return new LateWrites(parts).checkLog(log, schemas.list(snapshotHead));
+/**
+ * Refuses a log whose data do not fit the program. Call it before anything is written.
+ *
+ * @param hasCheckedCodecs true if a standby has checked each value since it has loaded the state
+ */
+export async function checkData(recovery: Recovery, log: ReadableLog, hasCheckedCodecs = false): Promise<void> {
+  const { parts, schemas, snapshotHead } = recovery;
+  await new LateWrites(parts).checkLog(log, schemas.list(snapshotHead));
+  if (hasCheckedCodecs) await forEachInSlices(checkMigratedRows(parts.engine, parts.settings));
+  else await forEachInSlices(checkRows(parts, pendingUpgrades(parts).length > 0));
+  await checkPastValues(parts, log, hasCheckedCodecs);
 }

@@ -57,7 +57,9 @@ export async function rehearseActivation(settings: FullSettings, log: ReadableLo
   const impurity = settings.purityWatch?.stepError(['table']);
   if (impurity !== undefined) throw impurity;
   const checks = new ConversionChecks(schema, settings);
-  checkDrops(checks, activeReleaseIn(stored.sequences).digests, settings);
+  const { digests } = activeReleaseIn(stored.sequences);
+  checkDrops(checks, digests, settings);
+  await checks.checkSteps(digests, (search) => search.searchLog(log, settings.codec));
 
   const tables = new Set([...definitions.keys()].filter((name) => canReadTable(checks.mapping, name)));
   const state = { ...stored, rows: stored.rows, tables, releases };
@@ -104,7 +106,5 @@ function checkDrops(checks: ConversionChecks, digests: Digests, { warn }: FullSe
     const advice = 'If that is intended, name it in `drop`, without which nodes refuse to remove a pipeline of events';
     warn('SnapshotPartDropped', { table }, () => `the release removes the table ${table} of a projection. ${advice}`);
   }
-  const loss = checks.lossError(digests);
-  // Rethrow without `reasons`, or the plan would list those instead of the message, which has the advice.
-  if (loss !== undefined) throw new MemoirError(loss.code, loss.message);
+  checks.checkNames(digests);
 }

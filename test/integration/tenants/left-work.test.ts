@@ -94,14 +94,14 @@ describe.each(kinds)('a closed store in %s wakes up when the newer release is ba
 });
 
 describe.each(kinds)('a script on stores in %s', (_kind, newLogs) => {
-  it.each([
-    ['the effect', { events }],
-    ['the events', {}],
-  ])('leaves a due timer to the program if it lacks %s', async (_, script) => {
+  it('leaves a due timer to the program if it lacks the effect, and is refused if it lacks the events', async () => {
     const { deploy, start } = deployer(newLogs());
     const { sent, release } = mailing();
     await deploy({ ...release, ...ago(2) }, ['a'], dueInAnHour);
-    await deploy({ tables, ...script, wake: false }, ['a'], () => sleep(400));
+    await deploy({ tables, events, wake: false }, ['a'], () => sleep(400));
+    await expect(deploy({ tables, retired: ['Due'], wake: false }, ['a'])).rejects.toMatchObject({
+      reason: 'WorkStranded',
+    });
     await start(release);
     await until(() => expect(sent).toEqual(['Due a']));
   });
@@ -157,7 +157,7 @@ describe.each(kinds)('a script on stores in %s', (_kind, newLogs) => {
       write((tx) => tx['tasks']!.insert({ id: 't1', note: 'n' })),
     );
     await deploy(
-      { tables, wake: false },
+      { tables, retired: ['tasks.note'], wake: false },
       ['a'],
       write((tx) => tx['tasks']!.insert({ id: 't2' })),
     );
@@ -230,14 +230,36 @@ describe.each(kinds)('a closed store in %s wakes up in its own environment', (_k
   });
 });
 
+it('does not start a release that lacks the function in `repeats` of a waiting timer', async () => {
+  const { deploy } = deployer(kinds[0]![1]());
+  await deploy({ tables, events, repeats: { never: () => null } }, ['a'], scheduleIn(HOUR, { repeat: 'never' }));
+  await expect(deploy({ tables, events })).rejects.toMatchObject({ reason: 'WorkStranded' });
+  await deploy({ tables, events, drop: ['timers:Due'] }, ['a']);
+});
+
 describe.each(kinds)('a closed store in %s with deliveries of an effect that is gone', (_kind, newLogs) => {
   const failing = effects({ name: 'mails', events, on: { Paid: () => Promise.reject(new Error('down')) } });
   const first = { tables, events, effects: [failing], onError: () => undefined };
   const removed = { tables, events, onError: () => undefined };
 
+  it('refuses a new release, until that drops them', async () => {
+    const { deploy } = deployer(newLogs());
+    await deploy(first, ['a'], pay);
+    const message = expect.stringContaining('this release does not start');
+    await expect(deploy(removed)).rejects.toMatchObject({ reason: 'WorkStranded', message });
+    await deploy({ ...removed, drop: ['deliveries:mails'] }, ['a']);
+    expect(await deploy(first, ['a'], (store) => store.effects.due())).toEqual([[]]);
+  });
+
   it('wakes up for a release that defines it again', async () => {
     const { deploy, start } = deployer(newLogs());
     const { sent, release } = mailing();
+    await deploy(
+      first,
+      ['a'],
+      write((tx) => tx['tasks']!.insert({ id: 't1' })),
+    );
+    await deploy(removed, ['a']);
     await deploy(first, ['a'], pay);
     await deploy(removed, ['a']);
     await start(release);
@@ -248,6 +270,12 @@ describe.each(kinds)('a closed store in %s with deliveries of an effect that is 
     const { deploy, start } = deployer(newLogs());
     const sent: string[] = [];
     const errors: unknown[] = [];
+    await deploy(
+      { ...first, ...ago(2) },
+      ['a'],
+      write((tx) => tx['tasks']!.insert({ id: 't1' })),
+    );
+    await deploy({ ...removed, ...ago(2) }, ['a']);
     await deploy({ ...first, ...ago(2) }, ['a'], pay);
     await deploy({ ...removed, ...ago(2) }, ['a']);
     const later = await start({ ...removed, ...ago(1), onError: (error: unknown) => void errors.push(error) });

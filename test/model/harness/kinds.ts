@@ -50,7 +50,7 @@ export function deploymentOf(...opened: readonly unknown[]): Deployment {
     served: (store) => ({ served: store }),
     fireTimers: () => stores[0]!.fireTimers(),
     snapshot: () => stores[0]!.snapshot().toBytes(),
-    restore: (snapshot) => stores[0]!.restore(snapshot),
+    restore: (snapshot) => stores[0]!.restore(snapshot, { undoErasures: true }),
     async close(handover) {
       for (const store of stores.toReversed()) await store.close({ handover });
     },
@@ -60,7 +60,10 @@ export function deploymentOf(...opened: readonly unknown[]): Deployment {
 const inMemory: Open = async (site, bytes) => {
   const snapshot = bytes && (await readSnapshot(bytes));
   const store = createStore(Object.assign(site.options(), snapshot && { snapshot }) as never);
-  return { ...deploymentOf(store), restore: (other) => store.restore(other, { projections: 'build' }) };
+  return {
+    ...deploymentOf(store),
+    restore: (other) => store.restore(other, { projections: 'build', undoErasures: true }),
+  };
 };
 
 export function folderLog(site: Site, host: object = { disk: fastDisk }): FileLogPlan {
@@ -102,19 +105,29 @@ const withReplica: Open = async (site, snapshot) => {
   const source = await inMemory(site, snapshot);
   const [writer] = source.stores as [Store];
   const replica = openReplica(following(site.options()) as never);
-  await replica.restore(await source.snapshot());
   const follow = () =>
     writer.changes({ from: replica.store.head + 1, erasures: 'replicate' }).subscribe((batch) => replica.apply(batch));
-  let subscription = follow();
+  async function load() {
+    // The writer may commit more batches than it keeps while the snapshot is written and loaded.
+    const held = writer.follow({ from: writer.head + 1, hold: true });
+    try {
+      await replica.restore(await source.snapshot());
+      return follow();
+    } finally {
+      await held.return!();
+    }
+  }
+  let subscription = await load();
   return {
     ...deploymentOf(writer, replica.store),
     async restore(bytes) {
       subscription.unsubscribe();
       try {
         await source.restore(bytes);
-        await replica.restore(await source.snapshot());
-      } finally {
+        subscription = await load();
+      } catch (error) {
         subscription = follow();
+        throw error;
       }
     },
     async close() {

@@ -21,26 +21,11 @@ function folder() {
   return { run, deploy };
 }
 
-it('warns once for each field in which migrated rows fail their schema, and changes none', async () => {
-  const { run, deploy } = folder();
-  const stored = ['4', '0', '-1'].map((seats, i) => ({ id: `r${i}`, seats, name: ' x ' }));
-  await run(rooms({ seats: z.string(), name: z.string() }), put('rooms', ...stored));
-  const toNumber = (row: Row) => ({ ...row, seats: Number(row['seats']) });
-  const next = { ...rooms({ seats: z.number().min(1), name: z.string().trim() }), ...step(toNumber) };
-  expect(await deploy(next)).toMatchObject({
-    rows: stored.map(toNumber),
-    warnings: [{ reason: 'MigratedRowInvalid', table: 'rooms', key: ['r1'], path: 'seats' }],
-  });
-  // Without `onError`, a warning would fail the test.
-  await run(next);
-});
-
 describe('a step after a rollback', () => {
   const picking = step(({ id, seats }) => ({ id, seats: Number(seats) }));
   const spreading = step((row) => ({ ...row, seats: Number(row['seats']) }));
 
   it.each([
-    ['loses', { ...rooms({ seats: z.number() }), ...picking }, [{ reason: 'StepLosesField', path: 'note' }]],
     ['drops', { ...rooms({ seats: z.number() }), ...picking, drop: ['rooms.note'] }, []],
     ['returns', { ...rooms({ seats: z.number(), note: text }), ...spreading }, []],
   ])('that %s a field preserved from the newer release', async (_, next, warnings) => {
@@ -51,24 +36,9 @@ describe('a step after a rollback', () => {
     await expect(run({ ...rooms({ seats: z.number() }), ...spreading })).rejects.toThrow(
       'values of note, which are lost',
     );
+    const losing = { ...rooms({ seats: z.number() }), ...picking, retired: ['rooms.note'] };
+    await expect(run(losing)).rejects.toMatchObject({ reason: 'NameUnaccounted', path: 'note' });
     expect(await deploy(next)).toMatchObject({ warnings });
-  });
-});
-
-describe('a step in the release of a rename', () => {
-  it.each([
-    ['the old name', (row: Row) => ({ ...row, copy: row['tel'] }), []],
-    ['the new name', (row: Row) => ({ ...row, copy: row['phone'] }), []],
-    [
-      'a copy',
-      (row: Row) => ({ ...row, copy: structuredClone(row)['phone'] }),
-      [{ reason: 'StepAmbiguous', path: 'tel' }],
-    ],
-  ])('that reads %s', async (_, convert, warnings) => {
-    const { run, deploy } = folder();
-    await run(rooms({ tel: text }), put('rooms', { id: 'a', tel: '12' }));
-    const next = { ...rooms({ phone: text, copy: text }, { phone: { aliases: ['tel'] } }), ...step(convert) };
-    expect(await deploy(next)).toMatchObject({ rows: [{ phone: '12', copy: '12' }], warnings });
   });
 });
 
@@ -83,8 +53,8 @@ it.each([
 ])('an alias that is corrected %s', async (_, next, row, texts) => {
   const { run, deploy } = folder();
   await run(rooms({ tel: text, fax: text }), put('rooms', { id: 'a', tel: 'TEL', fax: 'FAX' }));
-  await run(rooms({ phone: text }, { phone: { aliases: ['fax'] } }));
-  const { rows, warnings } = await deploy(next);
+  await run({ ...rooms({ phone: text }, { phone: { aliases: ['fax'] } }), retired: ['rooms.tel'] });
+  const { rows, warnings } = await deploy({ ...next, retired: ['rooms.fax'] });
   expect(rows).toMatchObject([row]);
   const ofAliases = warnings.map(({ message }) => message).filter((message) => message.includes('alias'));
   expect(ofAliases).toEqual(texts.map((one) => expect.stringContaining(one)));

@@ -32,6 +32,7 @@ async function run(one: object, work?: (store: Store) => unknown, options: objec
 
 const insert = (total: number) => (store: Store) => insertOrders(store, total);
 
+const SKIPPED = [{ reason: 'CheckSkipped', projection: 'revenue', isWarning: true }];
 const CHANGED = [{ code: 'ProjectionStale', reason: 'ProjectionRepaired', projection: 'revenue', isWarning: true }];
 
 describe('a fold that was changed without its version', () => {
@@ -101,10 +102,10 @@ describe('a fold that was changed without its version', () => {
     ['widens a field', Order.extend({ tax: z.number().nullable() }), {}],
     ['removes a field', Order.omit({ tax: true }), {}],
     ['renames a field', Order.omit({ tax: true }).extend({ vat: z.number() }), { vat: { aliases: ['tax'] } }],
-  ])('is repaired if the release also %s', async (_, row, fields) => {
+  ])('is repaired if the release also %s', async (change, row, fields) => {
     await run(revenue(), insert(1));
     const source = table(row, { primaryKey: 'id', fields } as never) as never;
-    const options = { tables: { orders: source, notes } };
+    const options = { tables: { orders: source, notes }, retired: change === 'removes a field' ? ['orders.tax'] : [] };
     const doubled = revenue((order) => order.net * 2, { source });
     const { warnings } = await planRelease({ ...options, events, projections: [doubled], log: fileLog({ dir }) });
     expect(warnings).toContainEqual(expect.stringMatching(/will rebuild/));
@@ -146,7 +147,7 @@ describe('a fold that was changed without its version', () => {
       // The row is frozen, so the fold throws.
       expect(store.stats().scrub).toMatchObject([{ reason: 'FoldFailed' }]);
     };
-    expect(await run(revenue(modifying), check, { mode: 'production' })).toEqual([]);
+    expect(await run(revenue(modifying), check, { mode: 'production' })).toMatchObject(SKIPPED);
   });
 });
 
@@ -184,15 +185,9 @@ describe.each(['development', 'production'])('a fold over nested values, in %s',
   it.each<[string, Label]>([
     ['its input', (after) => Object.values(after.options).join()],
     ['a row that it reads', (_, __, stored) => Object.values(stored.options).join()],
-  ])('is repaired if it depends on the order of keys in %s', async (_, label) => {
+  ])('needs no repair if it depends on the order of keys in %s', async (_, label) => {
     await openWith(label);
-    expect((await openWith(label)).errors).toMatchObject([{ reason: 'ProjectionRepaired' }]);
-  });
-
-  it('is not repaired if it sorts the keys', async () => {
-    const sorted: Label = (after) => Object.keys(after.options).sort().join();
-    await openWith(sorted);
-    expect((await openWith(sorted)).errors).toEqual([]);
+    expect((await openWith(label)).errors).toEqual([]);
   });
 
   it('is repaired if it has changed', async () => {
@@ -232,12 +227,22 @@ describe('the scrub', () => {
     expect(await run(ranks)).toEqual([]);
   });
 
-  it('skips a fold that throws, and repairs one that is impure only once', async () => {
+  it('reports a fold that throws, and repairs one that is impure only once', async () => {
     await run(revenue(), insert(3));
     const failing = revenue(() => JSON.parse('') as number);
     const skipped = (store: Store) => expect(store.stats().scrub).toMatchObject([{ reason: 'FoldFailed' }]);
-    expect(await run(failing, skipped)).toEqual([]);
+    const errors = await run(failing, skipped);
+    expect(errors).toMatchObject(SKIPPED);
+    expect(errors[0]!.message).toMatch(/JSON.* accept all earlier batches.* `keepRows: true`/);
     expect(await run(revenue(Math.random.bind(Math)), undefined, { mode: 'production' })).toMatchObject(CHANGED);
+  });
+
+  it('reports a fold that throws after an erasure', async () => {
+    await run(revenue(), async (store) => {
+      await insert(3)(store);
+      await store.erase({ table: 'orders', key: 2 });
+    });
+    expect(await run(revenue(() => JSON.parse('') as number))).toMatchObject(SKIPPED);
   });
 
   it('accepts a projection that was rebuilt with the same version', async () => {

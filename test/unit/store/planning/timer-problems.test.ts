@@ -15,17 +15,21 @@ function fail(): never {
 async function problemsOf(release: object, written: object = {}) {
   const { log } = releaseFolder();
   await using store = await openStore({ ...first, ...written, log, timers: 'manual', onError: () => undefined });
-  await store.transact((tx) => schedule(tx, 'Due', { text: '' }, { at: 1, repeat: 'unknown' }));
+  await store.transact((tx) => schedule(tx, 'Due', { text: '' }, { at: 0, repeat: 'unknown' }));
   expect(await store.fireTimers()).toEqual({ fired: 0, parked: 1 });
   await store.transact((tx) => {
-    schedule(tx, 'Due', { text: '' }, { at: 1, key: 'once' });
+    schedule(tx, 'Due', { text: '' }, { at: 0, key: 'once' });
     schedule(tx, 'Due', { text: '' }, { at: tx.at + 60_000, key: 'job', repeat: 'nightly' });
   });
   return (await planRelease({ ...first, ...release, log })).problems;
 }
 
 it.each([
-  ['a removed type', { events: { Other: Due } }, /timer "once" and 1 more .* no longer has the event type/],
+  [
+    'a removed type',
+    { events: { Other: Due }, retired: ['Due'] },
+    /timer "once" and 1 more .* no longer has the event type/,
+  ],
   ['a failing step', { events: { Due: event(Due, { migrate: { 2: fail } }) } }, /timer "once" and 1 more .*no luck/],
   ['a missing repeat', { repeats: {} }, /timer "job" would .* no function "nightly"/],
   ['a failing repeat', { repeats: { nightly: fail } }, /timer "job" would .*no luck/],

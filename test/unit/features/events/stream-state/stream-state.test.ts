@@ -18,8 +18,10 @@ import { MemoryMedium } from '../../../../support/logs/memory-byte-log.js';
 import { account, events, tables } from '../../../../support/state-machines/paying-machine.js';
 import { errorOf, rejectionOf } from '../../../../support/assertions/thrown-errors.js';
 import { allowWarnings } from '../../../../support/assertions/warnings.js';
+import { openAsRollbacks } from '../../../../support/stores/omissions.js';
 
-allowWarnings('CallOutsideTransaction', 'LikelyRename', 'QuotaNearlyReached', 'QuotaReached');
+openAsRollbacks();
+allowWarnings('CallOutsideTransaction', 'QuotaNearlyReached', 'QuotaReached');
 
 const base = { tables, events, stateHash: true };
 const on = { ...base, streamsAsState: true };
@@ -176,11 +178,12 @@ describe('truncating and deleting', () => {
 describe('transactAsync', () => {
   it('reads, emits and truncates', async () => {
     const store = filled();
+    const before = store.stream('a');
     const { result } = await store.transactAsync(async (tx) => {
       decideOn(tx, 'a', account, 16);
       await Promise.resolve();
       tx.stream('a').truncate(4);
-      return [centsIn(tx.stream('a')), centsIn(store.stream('a')).length];
+      return [centsIn(tx.stream('a')), centsIn(before).length];
     });
     expect([result, centsIn(store.stream('a'))]).toEqual([
       [[8, 16], 4],

@@ -1,0 +1,75 @@
+import { expect, it } from 'vitest';
+import * as z from 'zod';
+
+import { commandOn } from '../../../../../src/entries/commands.js';
+import { projection, table } from '../../../../../src/entries/index.js';
+import type { Event, Tx } from '../../../../model/harness/store-types.js';
+import { Job, testCluster, v1, v2 } from '../../../../support/state-machines/nodes.js';
+
+it('keeps what a release retires, until a later release accounts for it in another way', async () => {
+  const { open } = testCluster();
+  const commands = { count: v1.commands.count };
+  const first = {
+    ...v1,
+    tables: { ...v1.tables, tokens: v2.tables.tokens },
+    commands: { ...v1.commands, grant: v2.commands.grant },
+  };
+  const jobs = table(Job.omit({ name: true }), { primaryKey: 'id' });
+  const second = { release: 2, tables: { jobs }, commands, retired: ['jobs.name', 'tokens'] };
+  let node = await open('n1', first);
+  await node.run('add', { id: 'a', name: 'web' });
+  await node.run('grant', 't');
+  const deploy = async (release: object) => {
+    await node.close();
+    node = await open('n1', { ...release, activation: 'manual' });
+    await node.activate();
+  };
+  await deploy({ ...second, previous: first });
+  const forgetful = { release: 3, tables: { jobs, more: jobs }, commands, previous: second };
+  await expect(deploy(forgetful)).rejects.toThrow('retired: ["jobs.name","tokens"]');
+  await deploy({ ...first, release: 4, previous: second });
+  const rows = await node.read((db) => [db.jobs.get('a'), db.tokens.get('t')]);
+  expect(rows).toEqual([{ id: 'a', name: 'web' }, { id: 't' }]);
+});
+
+it.each(['retired', 'drop'])('does not fold a projection again without an event type in `%s`', async (option) => {
+  const { open } = testCluster({ hasFolders: true });
+  const Member = z.object({ id: z.string() });
+  const Joined = (tx: Tx, { data }: Event) => void tx['members']!.put(data);
+  const Banned = (tx: Tx, { data }: Event) => void tx['members']!.delete(data['id'] as string);
+  const tables = { members: table(Member, { primaryKey: 'id' }) };
+  const folding = (events: object, options: object) => ({
+    ...v1,
+    events,
+    projections: [projection({ name: 'members', events, tables, ...options } as never)],
+  });
+  const events = { Joined: Member, Banned: Member };
+  const ban = commandOn(v1.tables, events)(Member, (tx, eve) => void [tx.emit('Joined', eve), tx.emit('Banned', eve)]);
+  const first = { ...folding(events, { on: { Joined, Banned } }), commands: { ban } };
+  const old = await open('n1', first);
+  await old.run('ban', { id: 'eve' });
+  await old.close();
+  const deploy = (options: object) => {
+    const second = folding({ Joined: Member }, { on: { Joined }, ...options });
+    return open('n1', { ...second, release: 2, previous: first, rebuild: 'online', [option]: ['Banned'] });
+  };
+  await expect(deploy({})).rejects.toMatchObject({ reason: 'EventsRetired', event: 'Banned' });
+  const node = await deploy({ keepRows: true });
+  await node.waitForRelease();
+  expect(await node.read((db) => (db as unknown as Tx)['members']!.get('eve'))).toBeUndefined();
+});
+
+it.each<[string, (row: { id: string; name?: string }) => object]>([
+  ['passes on', (row) => ({ ...row })],
+  ['reads and passes on', (row) => ({ ...row, id: row.name === '' ? '' : row.id })],
+  ['leaves out', ({ id }) => ({ id })],
+])('does not activate a release whose step %s a field that it lacks', async (_, step) => {
+  const { open } = testCluster();
+  const first = await open('n1', v1);
+  await first.run('add', { id: 'a', name: 'web' });
+  await first.close();
+  const jobs = table(Job.omit({ name: true }), { primaryKey: 'id' });
+  const second = { release: 2, tables: { jobs }, commands: { count: v1.commands.count }, previous: v1 };
+  const node = await open('n1', { ...second, migrate: { jobs: { 2: step } }, activation: 'manual' });
+  await expect(node.activate()).rejects.toThrow('drop: ["jobs.name"]');
+});
