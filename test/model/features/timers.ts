@@ -9,6 +9,7 @@ import { MINUTE } from '../harness/world.js';
 import { eventTypes, STREAMS } from './events.js';
 import { KEYS, TEXTS } from './rows.js';
 
+const NEW_RELEASES = ['migrations', 'added tables', 'online rebuilds', 'standard schemas'];
 const TIMER_KEYS = ['t1', 't2', 't3'];
 
 const inOrder = (all: ModelTimers) => sortBy(Object.values(all), 'at', 'order') as ModelTimer[];
@@ -66,6 +67,9 @@ export const timers = feature({
       model.append(draft.toEntry({ found: model.last.state, state: model.last.state }));
     }
 
+    /** A new release would be refused while a timer waits whose function it lacks. */
+    const unknownRepeat = () => (NEW_RELEASES.some((name) => world.features.has(name)) ? 'soon' : 'unknown');
+
     function expectDone(timer: ModelTimer, offset: number, now: number): void {
       const isParked = timer.repeat === 'unknown' && (timer.scheduledAt ?? now) <= now;
       (isParked ? expectParked : expectFired)(timer, offset, now);
@@ -107,7 +111,7 @@ export const timers = feature({
             at: world.time + random.between(-1, 3) * MINUTE,
             meta: { note: random.pick(TEXTS) },
             ...(random.bool(0.6) && { stream: random.pick(STREAMS) }),
-            ...(random.bool(0.4) && { repeat: random.pick([2 * MINUTE, 'soon', 'unknown']) }),
+            ...(random.bool(0.4) && { repeat: random.pick([2 * MINUTE, 'soon', unknownRepeat()]) }),
           }),
           run(tx, timer) {
             const draft = draftOf(tx);

@@ -117,7 +117,7 @@ export const undo = feature({
               () => stacks.get(writer)![stack](actor, options) as Committed | undefined,
               (outcome) => {
                 // A stack may have lost what is no longer in memory, and what an erasure has emptied.
-                const isInMemory = writer.floor === 1 && !world.features.has('history on disk');
+                const isInMemory = writer.stats().log.batches >= writer.head && !world.features.has('history on disk');
                 const isComplete = isInMemory && model.entries.every(({ erased }) => erased === undefined);
                 const undone = (outcome.value as { meta?: Row } | undefined)?.meta?.['undoes'] as number | undefined;
                 const offset = isComplete ? stacksOf(model, actor)[stack].at(-1) : undone;

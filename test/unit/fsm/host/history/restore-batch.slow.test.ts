@@ -208,7 +208,7 @@ describe('a single store', () => {
     const later = {
       environment,
       events,
-      migrate: { jobs: { 2: ({ id, old: _ }: { id: string; old: string }) => job(id) } },
+      migrate: { jobs: { 2: ({ id, old }: { id: string; old: string }) => job(old === '' ? old : id) } },
     };
     await (await openStore({ tables: v1.tables, ...later, log, onError: () => undefined })).close();
     const node = await open('n1', { ...v1, ...later });
