@@ -47,6 +47,8 @@ export class FollowerScrub {
   /** Identifies the scrub that runs. */
   #running: object | undefined;
   #rehearsal: Rehearsal | undefined;
+  /** Only the rows of a snapshot are repaired. After a correction, a new fold can differ while the sources change. */
+  #isOfSnapshot = false;
 
   constructor(start: ProjectedStart, scrubbed: Scrubbed) {
     this.#start = start;
@@ -57,9 +59,10 @@ export class FollowerScrub {
     return this.#running !== undefined && this.#start.source.scrub.code.isLogShort;
   }
 
-  begin(definition: ProjectionDefinition): void {
+  begin(definition: ProjectionDefinition, isOfSnapshot = true): void {
     const { source, older, parts } = this.#start;
     this.cancel();
+    this.#isOfSnapshot = isOfSnapshot;
     if (!source.settings.scrub || !parts.streams.isOpen || parts.log.head === 0) return;
     const isUseful = definition.pipeline === undefined ? this.#isComparable(definition) : definition.from === 'log';
     if (!isUseful || !hasRoomForCopy()) return;
@@ -77,7 +80,8 @@ export class FollowerScrub {
 
   /** Call after a replay or a correction, which end the subscription of a pipeline, and outdate a running scrub. */
   restart(definition: ProjectionDefinition): void {
-    if (definition.pipeline !== undefined || this.#running !== undefined) this.begin(definition);
+    const isRunning = this.#running !== undefined;
+    if (definition.pipeline !== undefined || isRunning) this.begin(definition, isRunning && this.#isOfSnapshot);
   }
 
   cancel(): void {
@@ -102,7 +106,7 @@ export class FollowerScrub {
       try {
         check();
         const finding = await (definition.from === 'rows' ? this.#ofRows(definition) : this.#ofLog(definition, check));
-        if (finding.differences.length > 0)
+        if (finding.differences.length > 0 && this.#isOfSnapshot)
           await this.#scrubbed.work.run(() => this.#repair(definition, finding, check));
       } catch (error) {
         if (!isRunning()) break;
