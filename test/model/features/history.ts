@@ -32,7 +32,9 @@ export async function readDiff<A>(world: World, diff: (options: DiffOptions) => 
   const outcome = await attemptAsync(() => diff({}));
   if (outcome.code === undefined) return outcome.value;
   const mayBeStale = world.redefinitions > 0 || world.model.entries.some(({ erased }) => erased !== undefined);
-  expectTrue('a diff fails', mayBeStale && outcome.code === 'ProjectionStale', outcome);
+  // To fold the earlier rows again, a synchronous diff would need batches that a shared log must load.
+  const isRefused = outcome.code === 'ProjectionStale' || outcome.reason === 'AsyncReadNeeded';
+  expectTrue('a diff fails', mayBeStale && isRefused, outcome);
   return await diff({ tables: Object.keys(world.tables) });
 }
 
