@@ -14,8 +14,6 @@ export interface ConsumerRequest {
   readonly stream: AnyStreamOptions;
   /** False if the reader has not said where it starts, so that the name must exist. */
   readonly hasStart: boolean;
-  /** True for `from: 'now'`. */
-  readonly startsNow?: boolean;
   /** True if the reader keeps its own position. */
   readonly hasAfter?: boolean;
 }

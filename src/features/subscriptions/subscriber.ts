@@ -157,8 +157,8 @@ export class ChangeSubscriber {
   #claimPosition(): ConsumerClaim {
     const source = this.#source;
     const { parts, settings, registry } = source;
-    const { label: name, limit, needsBatches, hasStart, startsNow, hasAfter, stream } = settings;
-    if (registry !== undefined) return registry.claim({ name, limit, stream, hasStart, startsNow, hasAfter });
+    const { label: name, limit, needsBatches, hasStart, hasAfter, stream } = settings;
+    if (registry !== undefined) return registry.claim({ name, limit, stream, hasStart, hasAfter });
     const first = source.first ?? firstPosition(parts.log, settings);
     if (needsBatches || hasAfter) {
       if (source.latest?.isEnded === false)

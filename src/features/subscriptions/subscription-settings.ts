@@ -21,8 +21,6 @@ export interface SubscriptionSettings {
   readonly initial: boolean;
   /** True if `from` or `initial` says where the subscription starts while it has no position. */
   readonly hasStart: boolean;
-  /** True for `from: 'now'`. */
-  readonly startsNow: boolean;
   /** True if the subscriber stores its own position, and passes it as `after`. */
   readonly hasAfter: boolean;
   /** True if the position is stored, so that another process can continue from it. */
@@ -101,7 +99,6 @@ export function subscriptionSettings(parts: ProjectionParts, options: AnyChanges
     needsOrder: !checkFlag('anyOrder', anyOrder) && initial,
     initial,
     hasStart,
-    startsNow: given === 'now',
     hasAfter,
     isDurable: isDurable(options),
     after,

@@ -63,8 +63,8 @@ export interface Release<
    *
    * A new leader can repeat the last messages. An added name waits for the activation, and continues where a local
    * subscription of that name stopped. If there was none, it needs `from` or `initial`, or fails on the leader.
-   * `from: 'now'` skips the batches that the node has when it subscribes, and those before the activation. A removed
-   * name becomes local: delete it on each node.
+   * `from: 'now'` starts at the activation that added the name, whenever the nodes subscribe. A removed name becomes
+   * local: delete it on each node.
    */
   readonly subscriptions?: readonly string[];
   /**

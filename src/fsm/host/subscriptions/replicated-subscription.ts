@@ -80,8 +80,6 @@ export class ReplicatedSubscription {
   /** The owner before this node, and the applied index when this node took over. Its verdict can come later. */
   #predecessor: { readonly id: string | null; readonly index: number } | undefined;
   #hasSubscriber = false;
-  /** The head when this node first got a subscriber with `from: 'now'`, until the name has a position. */
-  #subscribedAt: number | undefined;
   /** When to warn that the leader has no subscriber; Infinity once that is done. */
   #warnAt: number | undefined;
   /** The acknowledgements from earlier terms that the log does not know of yet. */
@@ -101,7 +99,6 @@ export class ReplicatedSubscription {
     const { lineage } = fsm.store;
     const before = this.#row;
     const row = (this.#row = rowOf(fsm, this.#name));
-    if (!row.isNew) this.#subscribedAt = undefined;
     if (this.#owned?.token === row.token && this.#owned.lineage !== lineage) this.#continueAfterErasure(this.#owned);
     if (this.#owned?.token !== row.token || this.#owned.lineage !== lineage) {
       this.#owned = row.token === this.#claimed ? { token: row.token, lineage, progress: {}, version: 0 } : undefined;
@@ -198,7 +195,6 @@ export class ReplicatedSubscription {
       );
     const released = new Cancellation();
     this.#hasSubscriber = true;
-    if (request.startsNow === true) this.#subscribedAt ??= this.#host.machines.current.fsm.store.head;
     this.limit = request.limit;
     this.#replication.hurry();
     return {
@@ -223,7 +219,6 @@ export class ReplicatedSubscription {
 
   #beginTerm(request: ConsumerRequest, ownership: Ownership, stored: PositionRow): ConsumerTerm {
     const { stream, hasStart, hasAfter = false } = request;
-    if (request.startsNow === true && (ownership.progress.isNew ?? stored.isNew)) this.#startNow(ownership, stored);
     const row = { ...stored, ...ownership.progress };
     // Only the owner can tell: a node that is catching up may not have the saved position yet.
     if (row.isNew && !hasStart) throw noStartError(this.#name);
@@ -261,13 +256,6 @@ export class ReplicatedSubscription {
         while (this.#unsaved.has(ownership) && !term.ending.aborted) await this.#host.state.changed.next(term.ending);
       },
     };
-  }
-
-  /** Skips the batches before the subscriber came. Saves that, so that a later subscriber does not skip more. */
-  #startNow(ownership: Ownership, { offset }: PositionRow): void {
-    const { head } = this.#host.machines.current.fsm.store;
-    ownership.progress = { offset: Math.max(offset, Math.min(this.#subscribedAt ?? 0, head)), isNew: false };
-    this.#markUnsaved(ownership, true);
   }
 
   /** True if this progress needs no save, because the stored row has already skipped the same position-only batches. */

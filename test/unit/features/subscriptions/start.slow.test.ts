@@ -42,39 +42,43 @@ const keysOf = ({ messages }: TestSubscriber) => messages.flatMap((one) => one.c
 const gets = (subscriber: TestSubscriber, keys: readonly string[]) =>
   expect.poll(() => subscriber.end ?? keysOf(subscriber), { timeout: 10_000 }).toEqual(keys);
 
-describe.each([
+const LOCAL = [
   ['a folder', () => onLog(fileLog({ dir: testFolder() }))],
   ['a shared log', onSharedLog],
   ['a node', () => onNode([])],
-  ['a node that lists it', () => onNode(['broker'])],
-])('a new name on %s', (_, open) => {
-  it.each([{}, { initial: false }, { from: undefined }, { after: () => undefined }])(
-    'is refused with %o, without a retry',
-    async (options) => {
-      const { store } = await open();
-      const handled = changes(store, { name: 'broker', ...options }).pipe(handleMessages(() => undefined));
-      await expect(firstValueFrom(handled)).rejects.toMatchObject(NO_START);
-    },
-  );
+] as const;
 
-  it("skips the batches so far with `from: 'now'`", async () => {
-    const deployment = await open();
-    await deployment.add('a');
-    const subscriber = new TestSubscriber(changes(deployment.store, { name: 'broker', from: 'now' }));
-    await deployment.add('b');
-    await gets(subscriber, ['b']);
-  });
-
-  it('starts at `from`, and then continues without it', async () => {
-    const deployment = await open();
-    await deployment.add('a');
-    const first = new TestSubscriber(changes(deployment.store, { name: 'broker', from: 1 }));
-    await gets(first, ['a']);
-    first.unsubscribe();
-    await deployment.add('b');
-    await gets(new TestSubscriber(changes(deployment.store, { name: 'broker' })), ['b']);
-  });
+it.each(LOCAL)("`from: 'now'` skips the batches so far on %s", async (_, open) => {
+  const deployment = await open();
+  await deployment.add('a');
+  const subscriber = new TestSubscriber(changes(deployment.store, { name: 'broker', from: 'now' }));
+  await deployment.add('b');
+  await gets(subscriber, ['b']);
 });
+
+describe.each([...LOCAL, ['a node that lists it', () => onNode(['broker'])] as const])(
+  'a new name on %s',
+  (_, open) => {
+    it.each([{}, { initial: false }, { from: undefined }, { after: () => undefined }])(
+      'is refused with %o, without a retry',
+      async (options) => {
+        const { store } = await open();
+        const handled = changes(store, { name: 'broker', ...options }).pipe(handleMessages(() => undefined));
+        await expect(firstValueFrom(handled)).rejects.toMatchObject(NO_START);
+      },
+    );
+
+    it('starts at `from`, and then continues without it', async () => {
+      const deployment = await open();
+      await deployment.add('a');
+      const first = new TestSubscriber(changes(deployment.store, { name: 'broker', from: 1 }));
+      await gets(first, ['a']);
+      first.unsubscribe();
+      await deployment.add('b');
+      await gets(new TestSubscriber(changes(deployment.store, { name: 'broker' })), ['b']);
+    });
+  },
+);
 
 it("`from: 'now'` skips the batches so far, but only the first time", async () => {
   const deployment = await onLog(fileLog({ dir: testFolder() }));

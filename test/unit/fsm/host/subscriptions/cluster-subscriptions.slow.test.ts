@@ -118,11 +118,21 @@ describe('a subscription of the cluster', () => {
     await soon(() => target.got).toEqual(['n2:a', 'n1:b']);
   });
 
-  it('gets what was written between its activation and a first subscriber with an offset', async () => {
+  it('loses nothing if the leader subscribes later than its followers', async () => {
+    const [leader, ...followers] = await testCluster({ hasFolders: true }).openThree(shared);
+    const target = new Target();
+    for (const node of followers) target.subscribe(node);
+    await add(leader, 'a');
+    target.subscribe(leader);
+    await add(leader, 'b');
+    await soon(() => target.got).toEqual(['n1:a', 'n1:b']);
+  });
+
+  it('gets what was written between its activation and its first subscriber', async () => {
     const node = await testCluster({ hasFolders: true }).open('n1', shared);
     const target = new Target();
     await add(node, 'a');
-    target.subscribe(node, { from: 1 });
+    target.subscribe(node);
     await soon(() => target.got).toEqual(['n1:a']);
   });
 
@@ -192,7 +202,7 @@ describe('a subscription of the cluster', () => {
     await add(first, 'a');
     await first.close();
     const second = await open('n1', { ...unlisted, previous: shared, activation: 'manual' });
-    const subscription = target.subscribe(second, { from: 1 });
+    const subscription = target.subscribe(second);
     await soon(async () => [target.got, await lagOf(second)]).toEqual([['n1:a'], 0]);
     await second.activate();
     await add(second, 'b');
