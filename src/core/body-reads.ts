@@ -111,7 +111,7 @@ export class BodyReads {
     const scope = currentReadScope();
     if (scope?.family === settings.family && (scope.kind === 'past' || settings.rules.version >= 1))
       throw untrackedRead(method, scope.kind);
-    // The body of a `transact` is serializable, whoever has started it.
+    // A `transact` body is serializable, even if an asynchronous body has started it.
     const body = transactions.open === undefined ? this.outside?.body : undefined;
     if (body !== undefined && this.#isPresent(body, until)) throw untrackedRead(method, 'async');
   }
