@@ -86,6 +86,20 @@ describe.each(['development', 'production'] as const)('in %s', (mode) => {
     expect(query('files', { where: { $or: [{ id: 1 }, { tag: 'a' }] } })(store.now())).toEqual([file()]);
   });
 
+  it('gives the writer and each subscriber their own bytes of a batch', () => {
+    const store = filesWith({ mode });
+    const received: unknown[] = [];
+    store
+      .changes()
+      .subscribe(({ changes, events: [event], meta }) => [changes[0]!.after, event!.data, meta].map(modify));
+    store.changes().subscribe((batch) => received.push(batch));
+    const written = store.transact((tx) => void [tx.files.put(file(2)), tx.emit('Seen', seen())], { meta: seen() });
+    const unchanged = { changes: [{ after: file(2) }], events: [{ data: seen() }], meta: seen() };
+    const held = store.batch(2);
+    modify(store.batch(2).events[0]!.data);
+    expect([written, ...received, held]).toMatchObject([unchanged, unchanged, unchanged]);
+  });
+
   it('returns a row without bytes as it is stored', () => {
     const store = createStore({ mode, tables: { notes: table(SCHEMAS['unknown data'], { primaryKey: 'id' }) } });
     const { result } = store.transact((tx) => tx.notes.put({ id: 1, tag: 'a', parts: [{}] }));
