@@ -28,9 +28,18 @@ interface ValibotSchema extends StandardSchema {
   '~run'(dataset: { value: unknown }, config: object): { readonly issues?: readonly StandardIssue[] };
 }
 
+interface ArkSchema extends StandardSchema {
+  allows(value: unknown): boolean;
+}
+
+/** ArkType's `allows` stops at the first issue, but does not report it. */
+const NOT_ALLOWED = { message: 'its type does not allow it. To see the issues of a large value, pass it to the type' };
+
 /** An issue of an acyclic value, if one can be found without building all. The schema may still refuse the value. */
 export function firstIssue(schema: StandardSchema, value: unknown): StandardIssue | undefined {
   if ('_zod' in schema) return inParts(schema as ZodSchema, value);
+  if (schema['~standard'].vendor === 'arktype')
+    return (schema as ArkSchema).allows(copyGraph(value)) ? undefined : NOT_ALLOWED;
   if (!('~run' in schema) || (schema as ValibotSchema).async === true) return undefined;
   return (schema as ValibotSchema)['~run']({ value: copyGraph(value) }, { abortEarly: true }).issues?.[0];
 }
@@ -41,6 +50,7 @@ function inParts(schema: ZodSchema, value: unknown): StandardIssue | undefined {
   const { def } = schema._zod;
   const inner = innerSchema(schema, value);
   if (inner !== undefined) return inParts(inner, value);
+  if (def.options !== undefined && def.discriminator === undefined) return inUnion(def.options, value);
   // A loose record passes some entries unchecked.
   const ofItems = Array.isArray(value) ? def.element : def.mode === 'loose' ? undefined : def.valueType;
   for (const key of Array.isArray(value) ? value.keys() : Object.keys(value)) {
@@ -51,6 +61,15 @@ function inParts(schema: ZodSchema, value: unknown): StandardIssue | undefined {
     if (issue !== undefined) return { ...issue, path: [key, ...(issue.path ?? [])] };
   }
   return undefined;
+}
+
+/** A union fails if all its members do. The issue of an item is reported if only one member has such an issue. */
+function inUnion(members: readonly ZodSchema[], value: unknown): StandardIssue | undefined {
+  const issues = members.map((member) => inParts(member, value));
+  const ofItems = issues.filter((issue) => issue !== undefined);
+  if (ofItems.length === 0) return undefined;
+  if (members.some((member, i) => issues[i] === undefined && inWhole(member, value) === undefined)) return undefined;
+  return ofItems.length === 1 ? ofItems[0] : { message: 'no member of the union accepts it' };
 }
 
 /** The schema to which a wrapper or a discriminated union passes an object, and whose issues it reports. */

@@ -1,3 +1,4 @@
+import { type } from 'arktype';
 import * as t from 'io-ts';
 import { firstValueFrom } from 'rxjs';
 import * as v from 'valibot';
@@ -175,6 +176,8 @@ describe('a large value with invalid items', () => {
     ['value.0', ofZod(z.array(z.number())), texts],
     ['value.0.7', ofZod(z.array(z.array(z.string().min(1))).nullable()), [texts]],
     ['value.7', ofZod(z.record(z.string(), z.string().min(1))), Object.fromEntries(texts.entries())],
+    ['value.7', ofZod(z.union([z.string(), z.array(z.string().min(1))])), texts],
+    ['', type({ id: 'number', value: 'number[]' }), texts],
     ['value.list.7', ofZod(Tagged), { is: 'b', list: texts }],
     ['value.7', v.object({ id: v.number(), value: v.array(v.pipe(v.string(), v.minLength(1))) }), texts],
   ])('has one issue, at %s, as a row, an event and an input', (path, schema, value) => {
@@ -188,6 +191,22 @@ describe('a large value with invalid items', () => {
       errorOf(() => fsm.encode('put', note(value))),
     ];
     for (const error of errors) expect([error.path, error.message.split('is invalid').length]).toEqual([path, 2]);
+  });
+
+  it('is refused if no member of a union accepts it, and accepted if one does', () => {
+    const emit = (last: z.ZodType) =>
+      createStore({ events: { Noted: ofZod(z.union([z.array(z.number()), z.array(last)])) } }).transact((tx) =>
+        tx.emit('Noted', note(texts) as never),
+      );
+    expect(errorOf(() => emit(z.boolean())).message).toContain('value is invalid: no member of the union accepts it');
+    expect(emit(z.string()).result.data).toEqual(note(texts));
+  });
+
+  it('is accepted if ArkType completes and transforms it', () => {
+    const Noted = type({ id: 'number = 1', value: type('string.trim').to('string < 2').array() });
+    const value = texts.map((text) => ` ${text} `);
+    const { result } = createStore({ events: { Noted } }).transact((tx) => tx.emit('Noted', { value }));
+    expect(result.data).toEqual(note(texts));
   });
 
   it('is accepted if its schema repairs them', () => {
