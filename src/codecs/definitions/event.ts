@@ -13,8 +13,7 @@ import { shapeOf } from '../shapes/shape-from-codec.js';
 import { readSchema, type ReadSchema } from '../standard-schema/read-schema.js';
 import type { Schema, StandardInput, Takes } from '../standard-schema/standard-types.js';
 import { checkMigrationSteps, type EventOrigin } from '../evolution/migration-steps.js';
-import { keySorter, sortingKeys } from '../shapes/key-order.js';
-import { keySizer, type KeySize } from '../shapes/key-size.js';
+import { keySorter, sortingKeys, type SortKeys } from '../shapes/key-order.js';
 
 /** The result of `event`: the codec of an event's data, with its options. */
 export interface EventCodec<D, W = unknown> extends Codec, Takes<W> {
@@ -57,7 +56,7 @@ export interface EventDefinition extends EventSchema {
   readonly validate: Normalize;
   /** Undefined if the type does not declare its personal fields. */
   readonly personal: readonly PersonalRule[] | undefined;
-  readonly keySize: KeySize | undefined;
+  readonly sortKeys: SortKeys | undefined;
 }
 
 type AnyEventOptions = Omit<EventOptions<unknown>, 'personal'> & { readonly personal?: unknown };
@@ -161,7 +160,7 @@ function compile({ codec, schema, validate }: ReadSchema, options: AnyEventOptio
       normalize,
       validate: validate === undefined ? normalize : sortingKeys(validate, sortKeys),
       shape: withFieldOptions(shape, fields, known),
-      keySize: keySizer(shape),
+      sortKeys,
       aliases: checkAliases('aliases', aliases),
       migrations: checkMigrationSteps('migrate', migrate),
       personal: personalRules('personal', personal, [...known.byName.keys()]),

@@ -16,6 +16,20 @@ export type SortKeys = <A>(value: A) => A;
 
 type Sort = (value: never) => unknown;
 
+/** The total length of the keys that `sortEntries` has visited since `keySize` was last called. */
+let keysLength = 0;
+
+/**
+ * The total length of the keys of the maps and plain data in a value in normal form. The limits of a new value
+ * add it to `sizeOf`, which counts no keys, and whose results quotas depend on.
+ */
+export function keySize(value: unknown, sortKeys: SortKeys | undefined): number {
+  if (sortKeys === undefined) return 0;
+  keysLength = 0;
+  sortKeys(value);
+  return keysLength;
+}
+
 /** Sorts the keys of plain data, at any depth. */
 export function sortPlain<A>(value: A): A {
   if (Array.isArray(value)) return sortItems(value, sortPlain) as A;
@@ -104,6 +118,7 @@ function sortEntries(map: Fields, sort: Sort): Fields {
   for (const name in map) {
     isInOrder &&= previous <= name || isArrayIndex(previous);
     previous = name;
+    keysLength += name.length;
     if (typeof map[name] !== 'object') continue;
     const item = sort(map[name] as never);
     if (item !== map[name]) (sorted ??= { ...map })[name] = item;

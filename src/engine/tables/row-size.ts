@@ -1,14 +1,11 @@
 import type { Row } from '../../codecs/definitions/index-definition.js';
 import type { TableDefinition } from '../../codecs/definitions/table.js';
-import { keySizer, type KeySize } from '../../codecs/shapes/key-size.js';
 import { rowSizer } from '../../codecs/values/row-sizer.js';
 
 /** The size of a table's rows, in bytes as `sizeOf` counts them. */
 export class RowSize {
   /** The size of one row. */
   readonly of: (row: Row) => number;
-  /** What `rowBytesMax` counts besides. Undefined if rows have no maps or plain data. */
-  readonly ofKeys: KeySize | undefined;
   /** The size of all rows, if a limit needs it. Includes the running transaction. */
   current = 0;
   /** The size of all rows before the running transaction. */
@@ -17,7 +14,6 @@ export class RowSize {
 
   constructor({ shape, isMeasured = false }: TableDefinition) {
     this.of = rowSizer(shape);
-    this.ofKeys = keySizer(shape);
     this.isMeasured = isMeasured;
   }
 

@@ -1,6 +1,5 @@
 import { toMemoirError } from '../../codecs/bytes/value-error.js';
-import { sortPlain } from '../../codecs/shapes/key-order.js';
-import { plainKeySize } from '../../codecs/shapes/key-size.js';
+import { keySize, sortPlain } from '../../codecs/shapes/key-order.js';
 import { checkInputSize, copyLimit, limitedTo, valueBytesMax } from '../../codecs/values/input-limits.js';
 import { copyPlain, isPlainObject, sizeOf } from '../../codecs/values/plain-data.js';
 import { lockDates } from '../../codecs/values/read-only-dates.js';
@@ -33,7 +32,7 @@ export function copyMeta(given: unknown, input: unknown, { rules, rowBytesMax }:
 }
 
 function checkSize(meta: Meta, limit: number): void {
-  const actual = sizeOf(meta) + plainKeySize(meta);
+  const actual = sizeOf(meta) + keySize(meta, sortPlain);
   if (actual <= limit) return;
   const message = `meta has ${actual} bytes, and the limit is ${limit}: store less in it, or raise rowBytesMax`;
   throw new MemoirError('MetaInvalid', message, { limit, actual });
