@@ -22,12 +22,14 @@ export function copyMeta(given: unknown, input: unknown, { rules, rowBytesMax }:
   } catch (error) {
     throw toMemoirError(error, 'meta');
   }
-  if (isCurrent) checkSize(withoutRecording(meta), valueBytesMax(rowBytesMax));
-  if (rules.readOnlyDates) lockDates(meta);
-  if (input !== undefined) {
-    checkInputSize('input', input);
-    meta = withInputDigest(meta, input);
+  if (isCurrent) {
+    meta = sortPlain(meta);
+    checkSize(withoutRecording(meta), valueBytesMax(rowBytesMax));
   }
+  if (rules.readOnlyDates) lockDates(meta);
+  if (input === undefined) return meta;
+  checkInputSize('input', input);
+  meta = withInputDigest(meta, input);
   return isCurrent ? sortPlain(meta) : meta;
 }
 
