@@ -20,7 +20,7 @@ export function withOwnBytes<A>(value: A): A {
   if (!isUsed || typeof value !== 'object' || value === null) return value;
   const original = originals.get(value);
   if (original === undefined) return value;
-  const copy = Array.isArray(original) ? original.map(copyItem) : copyFields(original);
+  const copy = Array.isArray(original) ? original.map(copyItem) : copyFields(original as Record<string, unknown>);
   originals.set(copy, original);
   return Object.freeze(copy) as A;
 }
@@ -30,8 +30,9 @@ export function originalOf(row: object): object {
   return isUsed ? (originals.get(row) ?? row) : row;
 }
 
-function copyFields(fields: object): object {
-  const copy: Record<string, unknown> = { ...fields };
+function copyFields(fields: Record<string, unknown>): object {
+  // Spreading a stored row takes about four times as long (Node 26), but an assignment cannot make a key `__proto__`.
+  const copy: Record<string, unknown> = Object.hasOwn(fields, '__proto__') ? { ...fields } : Object.assign({}, fields);
   for (const name in copy) if (typeof copy[name] === 'object') copy[name] = copyItem(copy[name]);
   return copy;
 }

@@ -92,6 +92,13 @@ describe.each(['development', 'production'] as const)('in %s', (mode) => {
     expect(store.now().notes.get(1)).toBe(result);
   });
 
+  it('copies bytes under the key `__proto__`', () => {
+    const store = createStore({ mode, tables: { notes: table(SCHEMAS['unknown data'], { primaryKey: 'id' }) } });
+    const entries = [['__proto__', Uint8Array.of(1)]] as const;
+    store.transact((tx) => tx.notes.put({ id: 1, tag: 'a', parts: Object.fromEntries(entries) }));
+    expect(Object.entries(store.now().notes.get(1)!.parts as object)).toEqual(entries);
+  });
+
   it('gives copies to the callbacks of an index', () => {
     const spec = { by: (row: unknown) => [modify(row)] as const, where: (row: unknown) => modify(row) > 0 };
     const store = filesWith({ mode, tables: { files: table(File, { primaryKey: 'id', indexes: { spec } }) } });
