@@ -78,7 +78,7 @@ export function isFlatRecord(shape: Shape): boolean {
   return shape.kind === 'record' && shape.fields.every((field) => isPrimitive(field.shape));
 }
 
-function isPrimitive(shape: Shape): boolean {
+export function isPrimitive(shape: Shape): boolean {
   if (shape.kind === 'union') return shape.branches.every(isPrimitive);
   return ['null', 'boolean', 'int', 'number', 'bigint', 'string', 'enum'].includes(shape.kind);
 }

@@ -14,6 +14,7 @@ import type { Codec } from '../../../src/codecs/values/codec.js';
 import { equalPlain } from '../../../src/codecs/values/equality.js';
 import { sizeOf } from '../../../src/codecs/values/plain-data.js';
 import { rowSizer } from '../../../src/codecs/values/row-sizer.js';
+import { storedCopier } from '../../../src/codecs/values/stored-copier.js';
 import { TraversalLimits } from '../../../src/codecs/values/traversal-limits.js';
 import { normalizer, type Normalize } from '../../../src/codecs/values/validate-and-copy.js';
 import { MemoirError } from '../../../src/platform/errors.js';
@@ -74,7 +75,16 @@ function expectEqual(a: Outcome, b: Outcome): void {
   expect(Object.keys(a.value ?? {})).toEqual(Object.keys(b.value ?? {}));
 }
 
-it('generated code returns the same rows, errors, sizes and bytes as the code without generation', () => {
+/** Expects the same values under the same keys, in the same order, and no shared object. */
+function expectCopy(copy: unknown, value: unknown): void {
+  if (typeof value !== 'object' || value === null) return expect(copy).toBe(value);
+  expect(copy === value).toBe(false);
+  expect(equalPlain(copy, value)).toBe(true);
+  expect(Object.keys(copy as Row)).toEqual(Object.keys(value));
+  for (const [name, item] of Object.entries(value)) expectCopy((copy as Row)[name], item);
+}
+
+it('generated code returns the same rows, copies, errors, sizes and bytes as the code without generation', () => {
   const values = fc.oneof(plain, fc.constant(undefined));
   fc.assert(
     fc.property(fc.integer(), fc.nat(), values, (seed, at, value) => {
@@ -93,6 +103,7 @@ it('generated code returns the same rows, errors, sizes and bytes as the code wi
         expect(withoutCodeGeneration(() => encode(twin)).value).toEqual(bytes);
         if (bytes === undefined) continue;
         expect(rowSizer(shapeOf(codec))(base)).toBe(sizeOf(base));
+        expectCopy(storedCopier(shapeOf(codec))(base), base);
         const written = JSON.parse(new ByteReader(bytes).string()) as Row;
         for (const parsed of [written, changed(written, at, undefined), { ...written, more: 1 }]) {
           const decode = (of: Codec) => outcomeOf(() => decodeRow(of, JSON.stringify(parsed))) as Outcome;
