@@ -21,6 +21,7 @@ import {
   newestIn,
   currentIn,
   digestsOf,
+  digestText,
   isPartOf,
   isSameRelease,
   type DescribedRelease,
@@ -116,7 +117,22 @@ export class ReleaseOrder {
     const { history, recorded, newest } = found;
     const written = newest && [schemaText(newest), newest.record?.ids];
     const key = JSON.stringify([this.number, digestsOf(this.own), end, recorded, written, history]);
-    return getOrInsert(caches, this.listed, () => new TextCache()).get(key, () => this.#add(found, unseen, seen > 0));
+    const add = (): CaughtUp => this.#add(found, [...this.#returnedDrop(history, seen), ...unseen], seen > 0);
+    return getOrInsert(caches, this.listed, () => new TextCache()).get(key, add);
+  }
+
+  /**
+   * The release whose `drop` a log was spared, if the program has since gone back to it, and built the running release
+   * on it.
+   *
+   * @param seen the number of the newest release that the log knows
+   */
+  #returnedDrop({ releases }: SchemaHistory, seen: number): readonly ListedRelease[] {
+    const at = this.listed.findLastIndex((one) => one.number <= seen && !this.#isAbandoned(one));
+    const target = this.listed[at];
+    if (target?.drop === undefined || target.drop.length === 0 || this.listed[at + 1]?.isAbandoned !== true) return [];
+    const isBuiltOn = this.listed.slice(at + 1).some((one) => one.number <= this.number && !this.#isAbandoned(one));
+    return isBuiltOn && !releases.some((one) => digestText(one) === digestsOf(target)[0]) ? [target] : [];
   }
 
   #add(found: FoundHistory, unseen: readonly ListedRelease[], isOfSet: boolean): CaughtUp {

@@ -7,6 +7,7 @@ import { loadReleases } from 'memoir/internal';
 import { fileLog } from 'memoir/log/file';
 import { fileLogs } from 'memoir/stores';
 import { describe, expect, it, vi } from 'vitest';
+import * as z from 'zod';
 
 import type { Store } from '../../model/harness/store-types.js';
 import { testFolder } from '../../support/folders/temporary-folders.js';
@@ -20,6 +21,22 @@ const withStreets = { customers: rowsWith({ street: text }) };
 const addAda = write((tx) => tx['customers']!.insert({ id: 'ada', street: 'Mill Lane' }));
 
 describe.each(kinds)('the list of releases in %s', (_kind, newLogs) => {
+  it.each([
+    ['lacks only the drop', { tables: { customers: rowsWith() } }],
+    ['keeps the field', { tables: { customers: rowsWith({ street: text, note: text }) } }],
+  ])('applies a spared drop whose release has returned after a patch that %s', async (_, patch) => {
+    const { deploy } = deployer(newLogs());
+    const dropping = { tables: { customers: rowsWith() }, drop: ['customers.street'] };
+    await deploy({ tables: withStreets }, ['quiet'], addAda);
+    await deploy(dropping);
+    const spared = await deploy({ tables: withStreets }, ['quiet'], rowsOf('customers'));
+    expect(spared).toEqual([[{ id: 'ada', street: 'Mill Lane' }]]);
+    await deploy(patch, ['quiet']);
+    await deploy(dropping);
+    const reusing = { tables: { customers: rowsWith({ street: z.int().optional() }) } };
+    expect(await deploy(reusing, ['quiet'], rowsOf('customers'))).toEqual([[{ id: 'ada' }]]);
+  });
+
   it('does not count a script as a release, unless no process wakes stores', async () => {
     const renamed = { tables: { customers: rowsWith({ road: text }, { fields: { road: { aliases: ['street'] } } }) } };
     const last = { tables: { customers: rowsWith({ road: text }) }, retired: ['customers.street'] };
