@@ -24,7 +24,7 @@ function mailing() {
   const send = ({ type }: { type: string }, { store }: { store?: string }) => void sent.push(`${type} ${store}`);
   return {
     sent,
-    release: { tables, events, effects: [effects({ name: 'mails', events, on: { Paid: send, Due: send } })] },
+    release: { tables, events, effects: [effects({ name: 'emails', events, on: { Paid: send, Due: send } })] },
   };
 }
 
@@ -238,7 +238,7 @@ it('does not start a release that lacks the function in `repeats` of a waiting t
 });
 
 describe.each(kinds)('a closed store in %s with deliveries of an effect that is gone', (_kind, newLogs) => {
-  const failing = effects({ name: 'mails', events, on: { Paid: () => Promise.reject(new Error('down')) } });
+  const failing = effects({ name: 'emails', events, on: { Paid: () => Promise.reject(new Error('down')) } });
   const first = { tables, events, effects: [failing], onError: () => undefined };
   const removed = { tables, events, onError: () => undefined };
 
@@ -247,7 +247,7 @@ describe.each(kinds)('a closed store in %s with deliveries of an effect that is 
     await deploy(first, ['a'], pay);
     const message = expect.stringContaining('this release does not start');
     await expect(deploy(removed)).rejects.toMatchObject({ reason: 'WorkStranded', message });
-    await deploy({ ...removed, drop: ['deliveries:mails'] }, ['a']);
+    await deploy({ ...removed, drop: ['deliveries:emails'] }, ['a']);
     expect(await deploy(first, ['a'], (store) => store.effects.due())).toEqual([[]]);
   });
 
@@ -281,7 +281,7 @@ describe.each(kinds)('a closed store in %s with deliveries of an effect that is 
     const later = await start({ ...removed, ...ago(1), onError: (error: unknown) => void errors.push(error) });
     await until(() => expect(errors).toMatchObject([{ reason: 'EffectMissing' }]));
     await later.close();
-    const mended = effects({ name: 'mails', events, on: { Paid: ({ type }) => void sent.push(type) } });
+    const mended = effects({ name: 'emails', events, on: { Paid: ({ type }) => void sent.push(type) } });
     await start({ ...first, ...ago(-1), effects: [mended] });
     await until(() => expect(sent).toEqual(['Paid']));
   });
