@@ -2,10 +2,11 @@
 // has to know about them.
 
 import type { WriterNote } from '../schema/writer-note.js';
+import { identitiesNamed } from './drop-names.js';
 import type { Definitions, FoldingProjection } from './release-recorder.js';
 import type { Releases } from './releases.js';
 import { rootIdOf } from './resolved-definition.js';
-import { findIdentity, hasName } from './schema-history.js';
+import { findIdentity, hasName, type Identity } from './schema-history.js';
 
 /** The note that a store writes: that of its own release, and what it carries on. */
 export function writerNoteOf(releases: Releases): WriterNote | undefined {
@@ -18,8 +19,9 @@ export function writerNoteOf(releases: Releases): WriterNote | undefined {
     ...(previous?.derived ?? []).filter((id) => !defined.has(id)),
     ...tables.filter(({ isDerived }) => isDerived).map(idOf),
   ];
+  const isRemoved = ([name]: readonly [string, ...unknown[]]): boolean => !projections.some((one) => one.name === name);
   const folds = [
-    ...(previous?.folds ?? []).filter(([name]) => !projections.some((one) => one.name === name)),
+    ...(previous?.folds ?? []).filter(isRemoved),
     ...projections.map((one) => {
       const own = Array.from(one.events.keys(), (type) => rootIdOf(type, 'events', ids));
       // Rows that are kept still have the effect of the folds that the projection no longer has.
@@ -27,6 +29,14 @@ export function writerNoteOf(releases: Releases): WriterNote | undefined {
       return [one.name, one.version, [...all].sort()] as const;
     }),
   ];
+  const builtWithout = [
+    ...(previous?.builtWithout ?? []).filter(isRemoved),
+    ...projections.map((one) => {
+      const folded = retiredFieldsFoldedBy(releases, one);
+      const own = Array.from(one.events.keys(), (type) => rootIdOf(type, 'events', ids));
+      return [one.name, one.version, retiredFieldsOf(releases, own).filter((name) => !folded.includes(name))] as const;
+    }),
+  ].filter((one) => one[2].length > 0);
   const ownRepeats = repeats === undefined || hasSeenRepeats(releases) === true ? [] : [repeats];
   const allRepeats = [...(previous?.repeats ?? []), ...ownRepeats];
   return (
@@ -34,6 +44,7 @@ export function writerNoteOf(releases: Releases): WriterNote | undefined {
       ...writer,
       ...(derived.length > 0 && { derived: derived.sort() }),
       ...(folds.length > 0 && { folds: folds.sort(([a], [b]) => (a < b ? -1 : 1)) }),
+      ...(builtWithout.length > 0 && { builtWithout: builtWithout.sort(([a], [b]) => (a < b ? -1 : 1)) }),
       ...(allRepeats.length > 0 && { repeats: allRepeats }),
     }
   );
@@ -55,6 +66,23 @@ export function retiredFoldedBy(releases: Releases, projection: FoldingProjectio
     if (type === undefined || (type.last ?? -1) >= release) return [];
     return type.dropped !== undefined || retired.some((name) => hasName(type, name)) ? type.name : [];
   });
+}
+
+/** The retired fields of events that the stored rows of a projection's version can have folded. */
+export function retiredFieldsFoldedBy(releases: Releases, projection: FoldingProjection): readonly string[] {
+  const all = releases.found.newest?.writer?.builtWithout;
+  const without = all?.find(([name, version]) => name === projection.name && version === projection.version)?.[2] ?? [];
+  return retiredFieldsOf(releases, foldedBefore(releases, projection)).filter((name) => !without.includes(name));
+}
+
+/** The names in `retired` that are fields of the event types with these ids, sorted. */
+function retiredFieldsOf(releases: Releases, ids: readonly string[]): readonly string[] {
+  const { retired = [] } = releases.own;
+  const { history, release } = releases.of();
+  const events = ids.flatMap((id) => findIdentity(history.events, id) ?? []);
+  const isRetiredField = (one: Identity): boolean =>
+    !events.some((type) => type === one) && one.dropped === undefined && (one.last ?? -1) < release;
+  return retired.filter((name) => identitiesNamed({ tables: [], events }, [name]).some(isRetiredField)).sort();
 }
 
 /** The ids of the event types that a projection has folded. If the log does not say, that can be any of its writer. */

@@ -1,4 +1,4 @@
-import { findIdentity, findNamed, hasName, type Identity, type SchemaHistory } from './schema-history.js';
+import { findIdentity, findNamed, hasName, type Identity, type Kind, type SchemaHistory } from './schema-history.js';
 
 /** The option `drop`: paths of tables, event types and fields, or all tables and fields of tables. */
 export type Drop = readonly string[] | 'all';
@@ -11,7 +11,10 @@ export function workNamesIn(drop: Drop | undefined): readonly string[] {
 }
 
 /** The tables, event types and fields that have or had one of these paths. A name can contain dots. */
-export function identitiesNamed({ tables, events }: SchemaHistory, paths: readonly string[]): readonly Identity[] {
+export function identitiesNamed(
+  { tables, events }: Pick<SchemaHistory, Kind>,
+  paths: readonly string[],
+): readonly Identity[] {
   const find = (siblings: readonly Identity[], path: string): readonly Identity[] => {
     const named = (name: string): Identity[] => siblings.filter((one) => one.version > 0 && hasName(one, name));
     const inner = [...path.matchAll(/\./g)].flatMap(({ index }) =>

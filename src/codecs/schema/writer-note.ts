@@ -14,6 +14,8 @@ export interface WriterNote {
   readonly derived?: readonly string[];
   /** For each of its projections and of the removed ones: the ids of the event types that the rows have folded. */
   readonly folds?: readonly (readonly [projection: string, version: number, events: readonly string[]])[];
+  /** For such a projection: the retired fields of events that its rows were built without, if there are any. */
+  readonly builtWithout?: readonly (readonly [projection: string, version: number, fields: readonly string[]])[];
   /** The names in `repeats`, for this release and each earlier one that had others. */
   readonly repeats?: readonly (readonly string[])[];
   readonly steps?: readonly RecordedSteps[] | undefined;
@@ -62,6 +64,6 @@ export function writerNoteFromJson(text: string | undefined): WriterNote | undef
   const codecs = t.array(t.type({ kind, root: t.string, path: t.string, name: t.string }));
   const steps = t.array(t.type({ kind, root: t.string, digests: texts }));
   const folds = t.array(t.tuple([t.string, t.number, texts]));
-  const optional = t.partial({ codecs, steps, derived: texts, folds, repeats: t.array(texts) });
+  const optional = t.partial({ codecs, steps, derived: texts, folds, builtWithout: folds, repeats: t.array(texts) });
   return t.intersection([t.type({ constraints, upgrades: texts }), optional]).is(data) ? data : undefined;
 }

@@ -3,7 +3,7 @@ import * as z from 'zod';
 
 import { decideOn, decider, projection } from '../../../../src/entries/index.js';
 import type { Event, Store, Tx } from '../../../model/harness/store-types.js';
-import { emit, releaseFolder, rowsOf, rowsWith } from '../../../support/stores/releases.js';
+import { emit, releaseFolder, rowsOf, rowsWith, text } from '../../../support/stores/releases.js';
 
 const Member = z.object({ id: z.string() });
 const folds = {
@@ -82,4 +82,50 @@ it('refuses to decide on a stream with a retired event, until its type is droppe
   await run(release(['Waved']), decide('ada'));
   await expect(run(release(['Waved']), decide('eve'))).rejects.toMatchObject({ ...refusal, event: 'Waved' });
   await run({ ...release(['Waved']), drop: ['Waved'] }, decide('eve'));
+});
+
+type Fold = (data: Event['data']) => Event['data'];
+
+/** A release whose projection stores what `fold` makes of each event. */
+function withMail(isRetired: boolean, options: object = {}, fold: Fold = (data) => data) {
+  const events = { Joined: isRetired ? Member : Member.extend({ mail: text }) };
+  const on = { Joined: (tx: Tx, { data }: Event) => void tx['members']!.put(fold(data)) };
+  const definition = { name: 'members', events, tables: { members: rowsWith({ mail: text }) }, on, ...options };
+  const retired = isRetired ? ['Joined.mail'] : [];
+  return { events, retired, projections: [projection(definition as never)], onError() {} };
+}
+
+const ada = { id: 'ada', mail: 'ada@example.org' };
+const fieldRefusal = { reason: 'EventsRetired', projection: 'members', message: expect.stringMatching('Joined.mail') };
+
+it('refuses a repair without a retired field that was folded, until the version is raised', async () => {
+  const { run } = releaseFolder();
+  await run(withMail(false), emit('Joined', ada));
+  await expect(run(withMail(true))).rejects.toMatchObject(fieldRefusal);
+  await expect(run(withMail(true))).rejects.toMatchObject(fieldRefusal);
+  expect(await run(withMail(false), members)).toEqual([ada]);
+  expect(await run(withMail(true, { version: 2 }), members)).toEqual([{ id: 'ada' }]);
+  await run(withMail(true, { version: 2 }), emit('Joined', { id: 'ada' }));
+  const changed = withMail(true, { version: 2 }, (data) => ({ ...data, mail: 'none' }));
+  expect(await run(changed, members)).toEqual([{ id: 'ada', mail: 'none' }]);
+});
+
+it('keeps the values of a retired field with `keepRows`, and refuses to rebuild without them', async () => {
+  const { run } = releaseFolder();
+  await run(withMail(false), emit('Joined', ada));
+  const keeping = withMail(true, { keepRows: true });
+  await run(keeping, emit('Joined', { id: 'bob' }));
+  const rebuild = (store: Store) => store.rebuild(keeping.projections[0] as never);
+  await expect(run(keeping, rebuild)).rejects.toMatchObject(fieldRefusal);
+  await expect(run(withMail(true))).rejects.toMatchObject(fieldRefusal);
+  expect(await run(keeping, members)).toEqual([ada, { id: 'bob' }]);
+});
+
+it('opens, folds and rebuilds a projection that has never used a retired field', async () => {
+  const { run } = releaseFolder();
+  const onlyId: Fold = ({ id }) => ({ id });
+  await run(withMail(false, {}, onlyId), emit('Joined', ada));
+  const next = withMail(true, {}, onlyId);
+  const rebuild = (store: Store) => store.rebuild(next.projections[0] as never);
+  expect(await run(next, emit('Joined', { id: 'bob' }), rebuild, members)).toEqual([{ id: 'ada' }, { id: 'bob' }]);
 });

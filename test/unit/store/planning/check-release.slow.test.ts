@@ -210,6 +210,16 @@ it('opens a rollback, a read-only store and the command line, but not a patch th
   await run({ ...withTable('memos'), [FOR_TOOL]: true });
 });
 
+it('goes back with `retired` to a release that has only opened an empty log, and loses nothing', async () => {
+  const { run } = releaseFolder();
+  await run(users({}));
+  await run(first, ada);
+  await expect(run(users({}))).rejects.toMatchObject(unaccounted('retired: ["users.tel"]'));
+  const patch = (store: Store) => store.transact((tx) => tx['users']!.put({ ...tx['users']!.get('ada') }));
+  expect(await run({ ...users({}), retired: ['users.tel'] }, patch, rowsOf('users'))).toEqual([{ id: 'ada' }]);
+  expect(await run(first, rowsOf('users'))).toEqual([{ id: 'ada', tel: '1' }]);
+});
+
 it('needs no mention of the tables of a removed projection', async () => {
   const { run } = releaseFolder();
   const on = {

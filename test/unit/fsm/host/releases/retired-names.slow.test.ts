@@ -73,3 +73,28 @@ it.each<[string, (row: { id: string; name?: string }) => object]>([
   const node = await open('n1', { ...second, migrate: { jobs: { 2: step } }, activation: 'manual' });
   await expect(node.activate()).rejects.toThrow('drop: ["jobs.name"]');
 });
+
+it('does not repair a projection without a retired field of an event', async () => {
+  const { open } = testCluster({ hasFolders: true });
+  const Member = z.object({ id: z.string(), mail: z.string().optional() });
+  const on = { Joined: (tx: Tx, { data }: Event) => void tx['members']!.put(data) };
+  const tables = { members: table(Member, { primaryKey: 'id' }) };
+  const folding = (events: object) => ({
+    ...v1,
+    events,
+    projections: [projection({ name: 'members', events, tables, on })],
+  });
+  const join = commandOn(v1.tables, { Joined: Member })(Member, (tx, data) => void tx.emit('Joined', data));
+  const first = { ...folding({ Joined: Member }), commands: { join } };
+  const ada = { id: 'ada', mail: 'ada@example.org' };
+  const old = await open('n1', first);
+  await old.run('join', ada);
+  await old.close();
+  const messages: string[] = [];
+  const onError = ({ message }: Error) => void messages.push(message);
+  const second = { ...folding({ Joined: Member.omit({ mail: true }) }), retired: ['Joined.mail'] };
+  const node = await open('n1', { ...second, release: 2, previous: first, onError });
+  await node.waitForRelease();
+  await expect.poll(() => messages.join(), { timeout: 10_000 }).toContain('the retired values of Joined.mail');
+  expect(await node.read((db) => (db as unknown as Tx)['members']!.get('ada'))).toEqual(ada);
+});
