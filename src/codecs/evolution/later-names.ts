@@ -9,6 +9,7 @@ import type { Row } from '../definitions/index-definition.js';
 import { findNamed, nameOfId, numberedId, type Identity } from '../schema-history/schema-history.js';
 import { equalPlain } from '../values/equality.js';
 import { getOwn, isPlainObject, setOwn } from '../values/plain-data.js';
+import { hideField } from './hide-field.js';
 
 /** A property of an object in a row, whose field has since been renamed with `aliases`. */
 interface Renamed {
@@ -56,15 +57,8 @@ export function runWithLaterNames(step: (row: Row) => Row, row: Row, table: Iden
 /** The result does not show every read: `row.price > 5` is false for a low price, as for a missing one. */
 function readsStoredName(step: (row: Row) => Row, row: Row, table: Identity, field: Identity): boolean {
   let isRead = false;
-  for (const { object, name } of renamedIn(row, table.fields).filter((one) => one.field === field)) {
-    const value = object[name];
-    const get = (): unknown => {
-      isRead = true;
-      return value;
-    };
-    // The getter is not enumerable, so that a spread does not count as a read.
-    Object.defineProperty(object, name, { get, set() {}, enumerable: false });
-  }
+  for (const { object, name } of renamedIn(row, table.fields).filter((one) => one.field === field))
+    hideField(object, name, () => (isRead = true));
   try {
     step(row);
   } catch {

@@ -70,6 +70,16 @@ export class FieldNode {
     return own.map(({ fields }) => fields.map(({ name }) => name));
   }
 
+  /** True if a record type has the field as optional. */
+  get isOptional(): boolean {
+    return this.definitions.some(({ optional }) => optional);
+  }
+
+  /** True if some of the record types at its parent lack the field, as the branches of a union can. */
+  get isInSomeBranches(): boolean {
+    return this.parent?.namesByObject.some((names) => !names.includes(this.name)) === true;
+  }
+
   /** Finds a field of the records at this node, even if an ancestor owns it because of recursion. */
   field(name: string): FieldNode | undefined {
     const record = [...this.#records].find(({ fields }) => fields.some((field) => field.name === name));

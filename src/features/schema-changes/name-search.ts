@@ -30,8 +30,9 @@ import { getOrInsert } from '../../platform/collections/maps.js';
 import { platform } from '../../platform/platform.js';
 import { inSlices, SLICE_MS } from '../../platform/scheduling/time-slices.js';
 import { NO_ROWS } from '../snapshots/snapshot-loader.js';
+import { LostValues } from './lost-values.js';
 import { stepProbe } from './step-probe.js';
-import type { UnaccountedName } from './stored-names.js';
+import { isDefined, type UnaccountedName } from './stored-names.js';
 
 /** Looks at one stored row, or at the data of one stored event. */
 type Visit = (row: Row, origin?: EventOrigin) => void;
@@ -43,6 +44,7 @@ export class NameSearch {
   /** The names that are still in doubt. A field that a step gets is so until the step uses it for some row. */
   readonly #left: Set<UnaccountedName>;
   readonly #stored = new Set<UnaccountedName>();
+  readonly #lost = new LostValues();
 
   constructor(names: readonly UnaccountedName[], current: CurrentSchema) {
     this.#names = names;
@@ -51,7 +53,9 @@ export class NameSearch {
   }
 
   get found(): readonly UnaccountedName[] {
-    return this.#names.filter((one) => this.#stored.has(one) && (one.problem !== 'unused' || this.#left.has(one)));
+    return this.#names.filter((one) =>
+      isDefined(one) ? this.#lost.has(one) : this.#stored.has(one) && (one.problem !== 'unused' || this.#left.has(one)),
+    );
   }
 
   /** Searches the newest snapshot and the retained batches. @throws (rejects) `Damaged` */
@@ -144,12 +148,17 @@ export class NameSearch {
   }
 
   #visitOf(mapping: SchemaMapping, kind: Kind, id: string, writer: ResolvedDefinition): Visit | undefined {
-    const names = [...this.#left].filter((one) => one.kind === kind && one.identities[0]!.ids.includes(id));
-    if (names.length === 0) return undefined;
+    const all = [...this.#left].filter((one) => one.kind === kind && one.identities[0]!.ids.includes(id));
+    if (all.length === 0) return undefined;
+    const names = all.filter((one) => !isDefined(one));
+    const defined = all.filter(isDefined);
+    const findLost = defined.length === 0 ? undefined : this.#lost.visitOf(mapping, writer, defined);
+    if (names.length === 0) return findLost;
     const withIds = toIds(writer);
     const given = names.filter(({ problem }) => problem === 'unused');
     const probes = new Map(given.map((name) => [name, stepProbe(mapping, writer, name)]));
     return (stored, origin) => {
+      findLost?.(stored, origin);
       const row = withIds(stored, unknownValuesOf(stored));
       for (const name of names.filter((one) => this.#left.has(one))) {
         if (hasValue(row, name.identities.slice(1))) this.#stored.add(name);

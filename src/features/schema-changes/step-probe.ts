@@ -3,6 +3,7 @@
 
 import type { Row } from '../../codecs/definitions/index-definition.js';
 import type { CurrentRowSchema } from '../../codecs/evolution/current-schema.js';
+import { hideField } from '../../codecs/evolution/hide-field.js';
 import type { EventOrigin, MigrationStep } from '../../codecs/evolution/migration-steps.js';
 import { migrator } from '../../codecs/evolution/migrator.js';
 import type { SchemaMapping } from '../../codecs/evolution/schema-mapping.js';
@@ -10,7 +11,7 @@ import { unknownValuesOf } from '../../codecs/evolution/unknown-values.js';
 import type { ResolvedDefinition } from '../../codecs/schema-history/resolved-definition.js';
 import { findNamed, nameOfId, type Identity } from '../../codecs/schema-history/schema-history.js';
 import { equalPlain } from '../../codecs/values/equality.js';
-import { getOwn, isPlainObject } from '../../codecs/values/plain-data.js';
+import { isPlainObject } from '../../codecs/values/plain-data.js';
 import type { UnaccountedName } from './stored-names.js';
 
 /** True if the steps use the field for this stored row, or for this data of an event. */
@@ -25,7 +26,7 @@ export function stepProbe(mapping: SchemaMapping, writer: ResolvedDefinition, na
   let hiddenFrom: number | undefined;
   let isRead = false;
   const upcasts = now.upcasts.map((step, i): MigrationStep => (row, origin) => {
-    if (i + 1 === hiddenFrom) for (const owner of ownersIn(row, path)) hide(owner, field, () => (isRead = true));
+    if (i + 1 === hiddenFrom) for (const owner of ownersIn(row, path)) hideNames(owner, field, () => (isRead = true));
     return step.length === 1 ? step(row) : step(row, origin);
   });
   const migrate = migrator(mapping, writer, { ...now, upcasts });
@@ -63,14 +64,7 @@ function ownersIn(value: unknown, path: readonly Identity[]): readonly Row[] {
   return path.length === 2 ? [value, ...inner] : inner;
 }
 
-/** The getters are not enumerable, so that a spread does not count as a read. */
-function hide(owner: Row, { ids }: Identity, onRead: () => void): void {
-  for (const name of new Set(ids.map(nameOfId))) {
-    const value = getOwn(owner, name);
-    const get = (): unknown => {
-      onRead();
-      return value;
-    };
-    Object.defineProperty(owner, name, { get, set() {}, enumerable: false, configurable: true });
-  }
+/** Hides a field under all names that it has had. */
+export function hideNames(owner: Row, { ids }: Identity, onRead: () => void): void {
+  for (const name of new Set(ids.map(nameOfId))) hideField(owner, name, onRead);
 }

@@ -3,6 +3,7 @@
 
 import type { CurrentRowSchema, CurrentTableSchema } from '../../codecs/evolution/current-schema.js';
 import type { SchemaMapping } from '../../codecs/evolution/schema-mapping.js';
+import { isSameShape } from '../../codecs/evolution/schema-resolution.js';
 import { schemaDigest } from '../../codecs/schema-history/digests.js';
 import { identitiesNamed } from '../../codecs/schema-history/drop-names.js';
 import { allFieldNodes, type FieldNode } from '../../codecs/schema-history/field-node.js';
@@ -16,6 +17,7 @@ import {
   type SchemaHistory,
 } from '../../codecs/schema-history/schema-history.js';
 import { systemTable } from '../../codecs/schema/table-roles.js';
+import { getOrInsert } from '../../platform/collections/maps.js';
 import { MemoirError } from '../../platform/errors.js';
 import { fieldsOf } from './name-warnings.js';
 
@@ -31,11 +33,25 @@ export interface UnaccountedName {
   readonly problem: keyof typeof PROBLEMS;
 }
 
+/** A field that the release defines, but of which it may lose values. Only the stored rows can tell. */
+export interface DefinedName extends UnaccountedName {
+  /** An earlier definition that has the field, and the field in it. */
+  readonly before: ResolvedDefinition;
+  readonly node: FieldNode;
+  readonly after: { readonly definition: ResolvedDefinition; readonly node: FieldNode };
+}
+
+export function isDefined(name: UnaccountedName): name is DefinedName {
+  return 'after' in name;
+}
+
 const PROBLEMS = {
   omitted: 'is stored, but this release does not define it',
   unused: 'is stored, but this release does not define it, and the new `migrate` step does not convert it',
   returned: 'was retired, and this release would show its old data again',
   lost: 'was kept for a newer release, and the new `migrate` step loses its values',
+  branch: 'is stored in a branch of a union that no longer defines it',
+  cleared: 'is stored, but the new `migrate` step leaves it out of its result without using it',
 };
 
 export interface NameContext {
@@ -56,7 +72,7 @@ export function unaccountedNames(mapping: SchemaMapping, context: NameContext): 
 }
 
 class Account {
-  readonly names: UnaccountedName[] = [];
+  readonly names: (UnaccountedName | DefinedName)[] = [];
   readonly #mapping: SchemaMapping;
   readonly #context: NameContext;
   /** The index of the preceding release in the history. After a rollback, that is not the last one. */
@@ -64,6 +80,7 @@ class Account {
   /** What the release retires, or converts by an upgrade. */
   readonly #listed: ReadonlySet<Identity>;
   readonly #upgraded: ReadonlySet<Identity>;
+  readonly #before = new Map<RootIdentity, readonly ResolvedDefinition[]>();
 
   constructor(mapping: SchemaMapping, context: NameContext) {
     const { history, written, current } = mapping;
@@ -128,8 +145,44 @@ class Account {
       const isReplaced = isMigrated || old.every(({ version }) => isGivenToStep(field, version, root));
       const aliases = notesOf(now.row, now.name).get(own.path)?.aliases ?? [];
       if (!isReplaced && returns(old, aliases, previous)) this.names.push({ ...name, problem: 'returned' });
-      else this.#checkFields(now, own, name, old);
+      else {
+        this.#checkValues(name, { definition: reader, node: own });
+        this.#checkFields(now, own, name, old);
+      }
     }
+  }
+
+  /** A defined field can lose values if a row is valid without it. */
+  #checkValues(name: Place, after: DefinedName['after']): void {
+    const { definition, node: own } = after;
+    const field = name.identities.at(-1)!;
+    const { isInSomeBranches } = own;
+    const isOptional = own.isOptional || definition.defaultAt(own) !== undefined;
+    if (!isInSomeBranches && !isOptional) return;
+    for (const before of this.#definitionsBefore(name.kind, definition)) {
+      const node = nodeOf(before, field);
+      if (node === undefined) continue;
+      const hasNewStep = before.version < definition.version;
+      const isChanged = hasNewStep || !isSameShape(before.row, definition.row);
+      if (isInSomeBranches && isChanged && !this.#listed.has(field))
+        this.names.push({ ...name, problem: 'branch', before, node, after });
+      if (hasNewStep && !this.#upgraded.has(field))
+        this.names.push({ ...name, problem: 'cleared', before, node, after });
+    }
+  }
+
+  /** The newest stored definition, which a new step gets. After a rollback, also that of the preceding release. */
+  #definitionsBefore(kind: Kind, { identity, version }: ResolvedDefinition): readonly ResolvedDefinition[] {
+    const root = identity!;
+    return getOrInsert(this.#before, root, () => {
+      const roots = sameIn(this.#context.stored[kind], root);
+      const newest = roots.flatMap(({ versions }) => versions).toSorted((a, b) => b.version - a.version)[0];
+      if (newest === undefined || newest.version > version) return [];
+      const last = new ResolvedDefinition({ ...newest, identity: root, release: Infinity });
+      const previous = this.#previousOf(root);
+      const isOther = last.version === version && previous?.version === version && !isSameShape(previous.row, last.row);
+      return isOther ? [last, previous] : [last];
+    });
   }
 
   #problemOfUndefined(field: Identity, root: RootIdentity): UnaccountedName['problem'] | undefined {
@@ -144,10 +197,14 @@ class Account {
   }
 
   #isOfPrevious(field: Identity, root: RootIdentity): boolean {
+    const previous = this.#previousOf(root);
+    return previous === undefined || previous.version !== field.version || defines(previous, field);
+  }
+
+  #previousOf(root: RootIdentity): ResolvedDefinition | undefined {
     const mapping = this.#mapping;
     const all = [...mapping.written.tables, ...(mapping.written.events ?? [])].map((one) => mapping.asWritten(one));
-    const previous = all.find(({ identity }) => identity === root);
-    return previous === undefined || previous.version !== field.version || defines(previous, field);
+    return all.find(({ identity }) => identity === root);
   }
 }
 
@@ -168,7 +225,7 @@ function isOfSystem({ name, versions }: RootIdentity): boolean {
   return versions.some(({ primaryKey }) => primaryKey !== undefined && systemTable({ name, primaryKey }) !== undefined);
 }
 
-function sameIn(siblings: readonly Identity[], { ids }: Identity): readonly Identity[] {
+function sameIn<I extends Identity>(siblings: readonly I[], { ids }: Identity): readonly I[] {
   return siblings.filter((one) => one.ids.some((id) => ids.includes(id)));
 }
 
@@ -180,8 +237,12 @@ function isGivenToStep(field: Identity, version: number, root: RootIdentity): bo
 }
 
 function defines(definition: ResolvedDefinition, field: Identity): boolean {
+  return nodeOf(definition, field) !== undefined;
+}
+
+function nodeOf(definition: ResolvedDefinition, field: Identity): FieldNode | undefined {
   const own = allFieldNodes(definition.root).filter(({ definitions }) => definitions[0]!.isUnknown !== true);
-  return own.some((node) => definition.identityAt(node) === field);
+  return own.find((node) => definition.identityAt(node) === field);
 }
 
 /** Throws one error for all the names, with the options that account for them. @throws `SchemaIncompatible` */
@@ -195,8 +256,11 @@ export function refuseNames(names: readonly UnaccountedName[], { current }: Sche
   const omitted = pathsOf('omitted');
   const unused = pathsOf('unused');
   const lost = pathsOf('lost');
+  const inBranches = pathsOf('branch');
   const returned = names.find(({ problem }) => problem === 'returned')?.identities.at(-1)!.name;
-  const reasons = names.map((one) => `the ${nounOf(one)} ${one.root}${one.field} ${PROBLEMS[one.problem]}`);
+  const reasons = [
+    ...new Set(names.map((one) => `the ${nounOf(one)} ${one.root}${one.field} ${PROBLEMS[one.problem]}`)),
+  ];
   const sentences = [reasons.join('; ')];
   if (omitted.length > 0)
     sentences.push(
@@ -209,6 +273,17 @@ export function refuseNames(names: readonly UnaccountedName[], { current }: Sche
       'Let the step read such a field and leave it out of its result, or give the former name in `aliases`',
       `To keep the data, deploy a release with ${optionText('retired', retired, unused)} before the one with the step`,
       `To delete them, pass ${dropping(unused)}`,
+    );
+  if (inBranches.length > 0)
+    sentences.push(
+      "For a rename in one branch, give the former name in the `aliases` of the branch's new field",
+      `To keep the values without showing them, pass ${optionText('retired', retired, inBranches)}`,
+      'To convert or delete them, let a `migrate` step read the field and leave it out of its result',
+    );
+  if (pathsOf('cleared').length > 0)
+    sentences.push(
+      'To keep the values of a field, return it from the step, for example with `...rest`',
+      'To clear it on purpose, let the step read it by name, also by destructuring, or return it as `undefined`',
     );
   if (returned !== undefined)
     sentences.push(

@@ -13,7 +13,7 @@ import { refuseRetiredFolds } from '../../projections/building/retired-events.js
 import type { ProjectionDefinition } from '../../projections/definition/projection.js';
 import type { EncodingParts } from '../encoding/encoding-feature.js';
 import { NameSearch } from '../schema-changes/name-search.js';
-import { refuseNames, unaccountedNames, type UnaccountedName } from '../schema-changes/stored-names.js';
+import { isDefined, refuseNames, unaccountedNames, type UnaccountedName } from '../schema-changes/stored-names.js';
 
 type Settings = EncodingParts['settings'] & { readonly projections: readonly ProjectionDefinition[] };
 
@@ -60,7 +60,7 @@ export class ConversionChecks {
     const { mapping } = this;
     const { written } = mapping;
     const { projections, releases } = this.#next;
-    const names = this.#unaccounted(digests).filter(({ problem }) => problem !== 'unused');
+    const names = this.#unaccounted(digests).filter((one) => !needsRows(one));
     const isRollback = mayRollBack || this.hasKnownSchema;
     const dropped = names.filter(({ kind, problem }) => kind === 'tables' && problem === 'omitted');
     refuseNames(isRollback ? dropped : names, mapping);
@@ -69,13 +69,13 @@ export class ConversionChecks {
   }
 
   /**
-   * Refuses a new step that does not convert a stored field, which the activation would drop.
+   * Refuses a new step that does not convert a stored field, and a step or a branch that loses values of a defined one.
    *
    * @param run lets the search see all stored rows
    * @throws (rejects) `SchemaIncompatible`
    */
   async checkSteps(digests: Digests, run: (search: NameSearch) => Promise<void>): Promise<void> {
-    const names = this.#unaccounted(digests).filter(({ problem }) => problem === 'unused');
+    const names = this.#unaccounted(digests).filter(needsRows);
     const search = new NameSearch(names, this.mapping.current);
     if (names.length > 0) await run(search);
     refuseNames(search.found, this.mapping);
@@ -90,4 +90,8 @@ export class ConversionChecks {
     ];
     return unaccountedNames(mapping, { stored: this.#next.releases!.found.history, derived });
   }
+}
+
+function needsRows(name: UnaccountedName): boolean {
+  return name.problem === 'unused' || isDefined(name);
 }

@@ -3,7 +3,7 @@ import * as z from 'zod';
 
 import { commandOn } from '../../../../../src/entries/commands.js';
 import { projection, table } from '../../../../../src/entries/index.js';
-import type { Event, Tx } from '../../../../model/harness/store-types.js';
+import type { Event, Row, Tx } from '../../../../model/harness/store-types.js';
 import { Job, testCluster, v1, v2 } from '../../../../support/state-machines/nodes.js';
 
 it('keeps what a release retires, until a later release accounts for it in another way', async () => {
@@ -57,6 +57,32 @@ it.each(['retired', 'drop'])('does not fold a projection again without an event 
   const node = await deploy({ keepRows: true });
   await node.waitForRelease();
   expect(await node.read((db) => (db as unknown as Tx)['members']!.get('eve'))).toBeUndefined();
+});
+
+it('does not activate a release that loses values of a field that it defines', async () => {
+  const { open } = testCluster();
+  const text = z.string().optional();
+  const releaseWith = (name: string, options?: object) => {
+    const card = z.object({ t: z.literal('card'), [name]: text });
+    const pay = z.union([card, z.object({ t: z.literal('bank'), ref: text })]);
+    const User = z.object({ id: z.string(), mail: text, pay });
+    const tables = { users: table(User, { primaryKey: 'id', ...options }) };
+    return { tables, commands: { put: commandOn(tables)(User, (tx, row) => void tx.users.put(row)) } };
+  };
+  const first = { ...releaseWith('ref'), release: 1 };
+  let node = await open('n1', first);
+  await node.run('put', { id: 'a', mail: 'm', pay: { t: 'card', ref: 'r' } });
+  const deploy = async (release: object) => {
+    await node.close();
+    node = await open('n1', { ...release, release: 2, previous: first, activation: 'manual' });
+    await node.activate();
+  };
+  const forgetful = { users: { 2: ({ id, pay }: Row) => ({ id, pay }) } };
+  await expect(deploy({ ...first, migrate: forgetful })).rejects.toThrow('users.mail is stored, but the new');
+  await expect(deploy(releaseWith('token'))).rejects.toThrow('users.pay.ref is stored in a branch');
+  await deploy(releaseWith('token', { fields: { 'pay.token': { aliases: ['ref'] } } }));
+  const row = await node.read((db) => (db as unknown as Tx)['users']!.get('a'));
+  expect(row).toEqual({ id: 'a', mail: 'm', pay: { t: 'card', token: 'r' } });
 });
 
 it.each<[string, (row: { id: string; name?: string }) => object]>([
