@@ -11,6 +11,7 @@ import { toIds } from '../../codecs/evolution/to-ids.js';
 import { isOmitted, moveValues, objectAt, unknownValuesOf } from '../../codecs/evolution/unknown-values.js';
 import type { FieldNode } from '../../codecs/schema-history/field-node.js';
 import type { ResolvedDefinition } from '../../codecs/schema-history/resolved-definition.js';
+import { numberedId } from '../../codecs/schema-history/schema-history.js';
 import { equalPlain } from '../../codecs/values/equality.js';
 import { cloneData, getOwn, isPlainObject } from '../../codecs/values/plain-data.js';
 import { plainFromJson } from '../../codecs/values/plain-json.js';
@@ -18,6 +19,8 @@ import { getOrInsert, groupBy } from '../../platform/collections/maps.js';
 import { fieldAt, isTag, objectsIn, withNamesOf, type RowObject } from './row-objects.js';
 import { hideNames } from './step-probe.js';
 import type { DefinedName } from './stored-names.js';
+
+const UNUSED = numberedId('a', 1);
 
 /** A new step, with the argument that it gets for one row. */
 interface StepCall {
@@ -95,13 +98,14 @@ export class LostValues {
     this.#runHidden(call, places);
     for (const [name, ofName] of groupBy(leftOut, (place) => place.name))
       for (const [branch, group] of groupBy(ofName, ({ owner }) => owner.branch)) {
+        if (this.#isRead(name, branch) || keepsOtherFields(call, group)) continue;
         // The result changes if the step uses the values through a copy of its argument, or moves their objects.
-        if (!this.#isRead(name, branch) && equalPlain(change.after, withNamesOf(before, this.#runHidden(call, group))))
+        if (equalPlain(change.after, withNamesOf(before, this.#runHidden(call, group))))
           getOrInsert(this.#leftOut, name, () => new Set()).add(branch);
       }
   }
 
-  /** Runs a step with fields hidden, and notes those that it reads or deletes. */
+  /** Runs a step with fields hidden, and notes those that it reads. */
   #runHidden({ input, run }: StepCall, places: readonly Place[]): unknown {
     const { before } = places[0]!.name;
     const row = copyOf(input);
@@ -110,14 +114,22 @@ export class LostValues {
       void getOrInsert(this.#read, name, () => new Set()).add(owner.branch);
     for (const place of places)
       hideNames(objects[place.index]!.object, place.name.identities.at(-1)!, () => note(place));
-    const result = attempt(() => run(row));
-    for (const place of places) if (!Object.hasOwn(objects[place.index]!.object, place.name.node.name)) note(place);
-    return result;
+    return attempt(() => run(row));
   }
 
   #isRead(name: DefinedName, branch: string): boolean {
     return this.#read.get(name)?.has(branch) === true;
   }
+}
+
+/** A step that passes on a field that it cannot know has removed the missing one by name, perhaps from a copy. */
+function keepsOtherFields({ input, run }: StepCall, places: readonly Place[]): boolean {
+  const { before } = places[0]!.name;
+  const row = copyOf(input);
+  const objects = objectsIn(row, before);
+  for (const { index } of places) objects[index]!.object[UNUSED] = true;
+  const result = attempt(() => run(row));
+  return objectsIn(result, before).some(({ object }) => Object.hasOwn(object, UNUSED));
 }
 
 /** False also for a value that the field's default replaces with an equal one. */
