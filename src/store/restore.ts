@@ -29,7 +29,7 @@ import { DependencyRecord } from '../projections/building/dependency-record.js';
 import { refuseOutdated } from '../projections/building/projection-versions.js';
 import { adoptProjections } from '../projections/building/stored-projections.js';
 import { approximateBytes } from '../features/encoding/stored-batches.js';
-import { skipBackfill } from '../projections/building/skip-backfill.js';
+import { refuseOutdatedReaders, skipBackfill } from '../projections/building/skip-backfill.js';
 import { deferBuilds } from '../projections/building/deferred-builds.js';
 
 /** A state that was read under the current definitions, from a snapshot or from a log. */
@@ -228,6 +228,8 @@ export async function updateProjections(
   const deferred = rebuild === 'online' ? deferBuilds(loaded, withProjections, skipped) : [];
   const projections = definitions.filter((one) => !deferred.includes(one));
   if (release !== undefined) skipBackfill(loaded, { ...settings, projections }, schemas, skipped);
+  if (release !== undefined && settings.rules.version >= 1)
+    refuseOutdatedReaders(loaded, { ...settings, projections }, skipped);
   if (options.projections === undefined) checkProjectionVersions(loaded, parts);
   // Forget the versions of removed projections, or their empty tables would seem up to date if they were added again.
   else loaded.sequences = withoutUnknownProjections(loaded.sequences, definitions);

@@ -53,15 +53,25 @@ export function* rebuildOutdated(
   }
   const stale = projector.stale(loaded.sequences);
   for (const { name } of stale) projector.suspend(name);
-  // A state machine rebuilds nothing else: nodes with different versions of memoir must compute the same state.
   const isMachine = settings.machine !== undefined;
-  for (const definition of definitions) {
-    if (!stale.includes(definition) && (isMachine || !hasOutdatedCopies(definition, loaded.engine))) continue;
-    const group = isMachine ? undefined : new RebuildGroup({ projector, pending: loaded, settings }, definition, false);
-    replaceIn(loaded, yield* buildFromRows(loaded, settings, definition, group), projector, settings);
+  function* rebuild(definition: ProjectionDefinition, group?: RebuildGroup): Generator<undefined, boolean> {
+    const built = yield* buildFromRows(loaded, settings, definition, group);
+    const hasChanged = replaceIn(loaded, built, projector, settings);
     group?.warnOfKeptReaders();
-    if (settings.machine?.isHosted === true)
-      loaded.sequences = new Map([...loaded.sequences, validSinceEntry(definition.name, loaded.head)]);
+    const marks = built.group.map(({ name }) => validSinceEntry(name, loaded.head));
+    if (settings.machine?.isHosted === true) loaded.sequences = new Map([...loaded.sequences, ...marks]);
+    return hasChanged;
+  }
+  for (const definition of definitions) {
+    // A state machine does not compare copies: one that loads a snapshot must get the state of its peers.
+    if (!stale.includes(definition) && (isMachine || !hasOutdatedCopies(definition, loaded.engine))) continue;
+    const group = new RebuildGroup({ projector, pending: loaded, settings }, definition, false);
+    // Under the rules of version 0, the readers only fold the difference.
+    if (isMachine && settings.rules.version < 1) yield* rebuild(definition);
+    else if (!isMachine || new DependencyRecord(definition, settings).invalidates(loaded.sequences))
+      yield* rebuild(definition, group);
+    // Only the text of a callback may differ, and only on this machine. The readers then stay as its peers have them.
+    else if (yield* rebuild(definition)) yield* rebuild(definition, group);
     projector.resume(definition.name);
   }
 }
@@ -91,13 +101,13 @@ export function* buildFromRows(
   }
 }
 
-/** Replaces the projection's tables in the loaded state, without keeping history. */
+/** Replaces the projection's tables in the loaded state, without keeping history. Returns true if rows differ. */
 function replaceIn(
   loaded: LoadedState,
   projection: StandaloneProjection,
   projector: Projector,
   settings: Settings,
-): void {
+): boolean {
   const { engine, head: offset, at, rows, sequences } = loaded;
   const { development } = settings;
   engine.begin();
@@ -112,4 +122,5 @@ function replaceIn(
   engine.endTransaction();
   engine.trim(engine.version, Infinity);
   loaded.sequences = new Map([...sequences, ...(tx.changedSequences ?? [])]);
+  return changes.length > 0;
 }

@@ -12,6 +12,8 @@ import {
 import { MemoirError } from '../../platform/errors.js';
 import type { ProjectionDefinition } from '../definition/projection.js';
 import { DependencyRecord, type DependencySources } from './dependency-record.js';
+import { obstaclesOf } from './obstacles.js';
+import { withReaders } from './projection-versions.js';
 import type { Schemas } from './stored-projections.js';
 import type { Warn } from '../../platform/warnings.js';
 
@@ -48,6 +50,29 @@ export function skipBackfill(
       backfillEntry(name, 'skipped'),
     ]);
   }
+}
+
+/**
+ * Refuses a release that rebuilds a projection from rows, but not one that reads it and needs the log.
+ *
+ * @param names the option `skipBackfill`
+ * @throws `ProjectionStale`
+ */
+export function refuseOutdatedReaders(
+  { sequences }: ConvertedState,
+  settings: DependencySources & { readonly projections: readonly ProjectionDefinition[] },
+  names: readonly string[],
+): void {
+  const isRebuilt = (one: ProjectionDefinition): boolean =>
+    one.from === 'rows' && new DependencyRecord(one, settings).invalidates(sequences);
+  const projection = withReaders(settings.projections, isRebuilt).find(
+    (one) => one.from === 'log' && !names.includes(one.name) && obstaclesOf(one, sequences).length === 0,
+  )?.name;
+  if (projection === undefined) return;
+  const message =
+    `the projection ${projection} reads one that the release rebuilds. To let the leader rebuild it too, give the ` +
+    `release \`rebuild: 'online'\`. To keep its rows, add \`skipBackfill: ['${projection}']\``;
+  throw new MemoirError('ProjectionStale', message, { projection });
 }
 
 function backfillNeeded({ name, events }: ProjectionDefinition): MemoirError {

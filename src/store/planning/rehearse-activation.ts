@@ -15,8 +15,6 @@ import { activeReleaseIn, type Digests } from '../../log/system-catalog/active-r
 import { validSince } from '../../log/system-catalog/projection-dependencies.js';
 import { isCurrentIn } from '../../log/system-catalog/projection-versions.js';
 import { MemoirError } from '../../platform/errors.js';
-import { readersToRebuild } from '../../projections/building/projection-versions.js';
-import { warnOfKeptReader } from '../../projections/chains/kept-readers.js';
 import type { ProjectionDefinition } from '../../projections/definition/projection.js';
 import type { FullParts } from '../full-parts.js';
 import type { FullSettings } from '../full-settings.js';
@@ -75,15 +73,7 @@ export async function rehearseActivation(settings: FullSettings, log: ReadableLo
     !isCurrentIn(stored.sequences, one) ||
     validSince(state.sequences, one.name) !== validSince(stored.sequences, one.name);
   const built = projections.filter((one) => deferred.includes(one) || (one.from === 'rows' && isConverted(one)));
-  if (settings.machine?.rebuild !== 'online') warnOfKeptReaders(built, settings);
   return { parts, built: built.map(({ name }) => name), hasOnlineBuilds: deferred.length > 0 };
-}
-
-function warnOfKeptReaders(built: readonly ProjectionDefinition[], { projections, warn }: FullSettings): void {
-  const cause = "a cluster does that only with `rebuild: 'online'`";
-  for (const source of built)
-    for (const reader of readersToRebuild(projections, source))
-      if (!built.includes(reader)) warnOfKeptReader(warn, reader, source.name, cause);
 }
 
 /** With `rebuild: 'online'`, a cluster does not let a reader keep its rows if the first batches are gone. */

@@ -1,12 +1,12 @@
-// Nodes with different versions of memoir apply the same entries. So an activation must compute what 0.10 computes,
-// although a single store rebuilds more.
-
 import { projection, table } from 'memoir';
 import { commandOn } from 'memoir/commands';
 import { topN } from 'memoir/folds';
 import { expect, it } from 'vitest';
 import { z } from 'zod';
 
+import { buildFsm } from '../../../../src/fsm/create-fsm.js';
+import { oldRules } from '../../../../src/features/state-machines/recorded-rules.js';
+import { OLD_RULES, RELEASE } from '../../../../src/fsm/plan-machine.js';
 import { hashesOf, testCluster, type TestNode } from '../../../support/state-machines/nodes.js';
 
 const Card = z.object({ id: z.string(), points: z.number() });
@@ -52,38 +52,137 @@ function derivedRows(db: unknown): unknown[] {
 it.each([
   ['blocking', false],
   ['online', true],
-])('an activation with %s rebuilds corrects readers and `topN` only for a new version', async (rebuild, hasFolders) => {
-  const { open, openThree } = testCluster({ hasFolders });
-  const optionsOf = (release: number) => ({ ...releaseOf(release), ...(rebuild === 'online' && { rebuild }) });
-  const nodes: TestNode[] = [...(await openThree(optionsOf(1)))];
-  async function restart(release: number): Promise<void> {
-    for (const [i, node] of nodes.entries()) {
-      await node.close();
-      nodes[i] = await open(`n${i + 1}`, { ...optionsOf(release), previous: optionsOf(release - 1) });
+])(
+  'an activation with %s rebuilds corrects readers, but `topN` only for a new version',
+  async (rebuild, hasFolders) => {
+    const { open, openThree } = testCluster({ hasFolders });
+    const optionsOf = (release: number) => ({ ...releaseOf(release), ...(rebuild === 'online' && { rebuild }) });
+    const nodes: TestNode[] = [...(await openThree(optionsOf(1)))];
+    async function restart(release: number): Promise<void> {
+      for (const [i, node] of nodes.entries()) {
+        await node.close();
+        nodes[i] = await open(`n${i + 1}`, { ...optionsOf(release), previous: optionsOf(release - 1) });
+      }
     }
-  }
-  async function expectRows(rows: readonly unknown[]): Promise<void> {
-    for (const node of nodes) expect(await node.read(derivedRows)).toEqual(rows);
-    expect((await hashesOf(...nodes)).size).toBe(1);
-  }
-  const ada = { id: 'ada', points: 5 };
-  await nodes[0]!.run('add', { ...ada, note: 'call' });
+    async function expectRows(rows: readonly unknown[]): Promise<void> {
+      for (const node of nodes) expect(await node.read(derivedRows)).toEqual(rows);
+      expect((await hashesOf(...nodes)).size).toBe(1);
+    }
+    const ada = { id: 'ada', points: 5 };
+    await nodes[0]!.run('add', { ...ada, note: 'call' });
 
-  await restart(2);
-  await nodes[0]!.activate();
-  const folded = [
-    { id: 'insert', points: 5 },
-    { id: 'update', points: 10 },
-    { rank: 1, row: ada },
-  ];
-  await expectRows(folded);
-  await restart(2);
-  await expectRows(folded);
+    await restart(2);
+    await nodes[0]!.activate();
+    const rebuilt = [
+      { id: 'insert', points: 10 },
+      { rank: 1, row: ada },
+    ];
+    await expectRows(rebuilt);
+    await restart(2);
+    await expectRows(rebuilt);
 
-  await restart(3);
-  await nodes[0]!.activate();
-  await expectRows([
-    { id: 'insert', points: 10 },
-    { rank: 1, row: { ...ada, text: 'call' } },
-  ]);
+    await restart(3);
+    await nodes[0]!.activate();
+    await expectRows([
+      { id: 'insert', points: 10 },
+      { rank: 1, row: { ...ada, text: 'call' } },
+    ]);
+  },
+);
+
+/** Release 2 corrects a rate. `peak` remembers the highest value that it has seen, and `top` copies that. */
+function chainOf(release: number, from: 'rows' | 'log' = 'rows', rate = release === 1 ? 100 : 1, source = scores) {
+  const cards = { cards: source };
+  const add = commandOn(cards)(Card, (tx, card) => void tx.cards.put(card));
+  const priced = projection({
+    name: 'priced',
+    version: release,
+    from: 'rows',
+    sources: cards,
+    tables: { priced: scores },
+    on: { changes: { cards: (tx, { key, after }) => void tx.priced.put({ id: key, points: rate * after!.points }) } },
+  });
+  const peakOf = (name: string, of: string) =>
+    projection({
+      name,
+      from,
+      sources: { [of]: scores },
+      tables: { [name]: scores },
+      on: {
+        changes: {
+          [of]: (tx, { after }) =>
+            void tx[name]!.put({ id: 'max', points: Math.max(after!.points, tx[name]!.get('max')?.points ?? 0) }),
+        },
+      },
+    });
+  const projections = [priced, peakOf('peak', 'priced'), peakOf('top', 'peak')];
+  return { release, tables: cards, commands: { add }, projections, scrub: false };
+}
+
+function peaks(db: unknown): unknown[] {
+  const { peak, top } = db as Record<'peak' | 'top', { get(id: string): { points: number } }>;
+  return [peak.get('max').points, top.get('max').points];
+}
+
+async function upgraded(from: 'rows' | 'log', options: object = {}, hasFolders = true) {
+  const { open } = testCluster({ hasFolders });
+  const first = await open('n1', chainOf(1, from));
+  await first.run('add', { id: 'a', points: 5 });
+  await first.close();
+  const next = { ...chainOf(2, from), previous: chainOf(1, from), activation: 'manual', ...options };
+  return { node: await open('n1', next), open: (id: string) => open(id, next) };
+}
+
+it.each([
+  ['rows', {}, false],
+  ['rows', {}, true],
+  ['rows', { rebuild: 'online' }, true],
+  ['log', { rebuild: 'online' }, true],
+] as const)('rebuilds a chain of readers from %s, with %j (folders: %s)', async (from, options, hasFolders) => {
+  const { node, open } = await upgraded(from, options, hasFolders);
+  await node.activate();
+  await node.waitForRebuilds();
+  const joined = await open('n2');
+  await node.close();
+  const nodes = [await open('n1'), joined];
+  for (const one of nodes) expect(await one.read(peaks)).toEqual([5, 5]);
+  expect((await hashesOf(...nodes)).size).toBe(1);
+});
+
+it('refuses a release that would leave a reader from the log as it is, unless `skipBackfill` names that', async () => {
+  await expect(upgraded('log').then(({ node }) => node.activate())).rejects.toThrow('peak reads one that the release');
+  const { node } = await upgraded('log', { skipBackfill: ['peak', 'top'] });
+  await node.activate();
+  expect(await node.read(peaks)).toEqual([500, 500]);
+});
+
+it.each([
+  [1, [2, 2]],
+  [100, [500, 500]],
+])(
+  'rebuilds the readers after a new default only if the rows of their source change (rate: %i)',
+  async (rate, rows) => {
+    const { open } = testCluster({ hasFolders: true });
+    const first = await open('n1', chainOf(1));
+    for (const points of [5, 2]) await first.run('add', { id: 'a', points });
+    await first.close();
+    const wider = table(Card.extend({ isNew: z.boolean() }), {
+      primaryKey: 'id',
+      fields: { isNew: { default: false } },
+    });
+    const node = await open('n1', { ...chainOf(1, 'rows', rate, wider as never), release: 2, previous: chainOf(1) });
+    await node.waitForRelease();
+    expect(await node.read(peaks)).toEqual(rows);
+  },
+);
+
+it('lets readers only fold the difference in a release with the rules of 0.12', async () => {
+  const { node } = await upgraded('rows');
+  await node.read(() => undefined);
+  const { release, ...definitions } = chainOf(2);
+  const rules = oldRules({}, { development: true });
+  const hosting = { isActive: true, propose: () => Promise.resolve(), wait: () => Promise.resolve() };
+  using fsm = buildFsm({ ...definitions, [RELEASE]: release, [OLD_RULES]: rules } as never, hosting);
+  await fsm.restore(await node.store.snapshot().toBytes());
+  expect(fsm.store.read(peaks)).toEqual([500, 500]);
 });

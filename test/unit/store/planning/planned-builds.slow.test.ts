@@ -102,9 +102,11 @@ describe("the plan for a cluster's node lists the projections that the cluster r
     ['a chain of three', lastOfRows, 'online', 'abc'],
     ['a source of rows', firstOfRows, 'online', 'abc'],
     ['a source of rows, whose readers keep their rows', firstOfRows, 'blocking', 'a'],
-    ['a chain of rows', allOfRows, 'online', 'a'],
+    ['a chain of rows', allOfRows, 'online', 'abc'],
+    ['a chain of rows, without online builds', allOfRows, 'blocking', 'abc'],
   ])('for %s', async (_, copies, rebuild, expected) => {
-    const second = { projections: copiesIn(2, copies, 'a'), ...(rebuild === 'online' && { rebuild }) };
+    const options = rebuild === 'online' ? { rebuild } : { skipBackfill: expected === 'a' ? ['b', 'c'] : [] };
+    const second = { projections: copiesIn(2, copies, 'a'), ...options };
     const { plan, planned, view } = await planAndActivate({ projections: copiesIn(1, copies) }, second);
     expect([planned, builtBy(2, view)]).toEqual([[...expected], [...expected]]);
     // The second release changes every fold, but only one version.
@@ -113,7 +115,7 @@ describe("the plan for a cluster's node lists the projections that the cluster r
     const kept = plan.warnings
       .filter((warning) => !isOfFold(warning))
       .map((warning) => /but (\w) could not be rebuilt/.exec(warning)?.[1]);
-    expect(kept).toEqual(rebuild === 'blocking' ? ['b', 'c'] : []);
+    expect(kept).toEqual(expected === 'a' ? ['b', 'c'] : []);
   });
 
   it('for readers whose history is not retained, which prevent the activation', async () => {
