@@ -62,6 +62,8 @@ export type { SharedStore } from './types/shared-store.js';
 export { isHandover, type CloseOptions } from './close-options.js';
 export type { AnyStore, DurableStore, ForkMethod, Store, SyncStore } from './types/writable-store.js';
 export {
+  ACTIVE_STORE,
+  activeStoreOf,
   COMMAND_STACKS,
   COMPACT,
   CONSUMER_ADMIN,
@@ -126,6 +128,8 @@ export {
   writeCheckpoint,
 } from '../features/subscriptions/positions/checkpoint.js';
 export { IS_PAUSED, REGISTRY } from '../features/subscriptions/subscription.js';
+export { isSubscription } from '../features/subscriptions/subscription-settings.js';
+export { selectedParts } from '../log/streams/change-filter.js';
 export type { SharedLogPlan } from '../storage/blocks/shared-log.js';
 export type { StandbyOptions } from './standby/standby-options.js';
 export { strandedWorkSearch } from './planning/activation-work.js';

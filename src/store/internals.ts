@@ -30,6 +30,7 @@ import type { CurrentSchema } from '../codecs/evolution/current-schema.js';
 import type { NameTrace } from '../codecs/schema-history/trace-name.js';
 import type { FullParts } from './full-parts.js';
 
+export const ACTIVE_STORE = Symbol.for('memoir.activeStore');
 export const COMMAND_STACKS = Symbol.for('memoir.commandStacks');
 export const COMPACT = Symbol.for('memoir.compact');
 export const CONSUMER_ADMIN = Symbol.for('memoir.consumerAdmin');
@@ -113,6 +114,11 @@ export type StoreInternals = LoggedInternals &
 /** Casts a store to its internals. Any can be missing: it may be a user's `ReadableStore`, or not a store at all. */
 export function internalsOf(store: unknown): Partial<StoreInternals> {
   return store ?? {};
+}
+
+/** For a tool that takes its tables from the store: a node's store that refuses no table before an activation. */
+export function activeStoreOf<Store>(store: Store): Store {
+  return (store as { readonly [ACTIVE_STORE]?: Store } | undefined)?.[ACTIVE_STORE] ?? store;
 }
 
 /** The histograms behind the durations in `stats`. */

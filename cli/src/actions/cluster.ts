@@ -1,4 +1,4 @@
-import { stat } from 'node:fs/promises';
+import { existsSync, statSync } from 'node:fs';
 import { resolve } from 'node:path';
 
 import { askProgram, type ClusterAction, type ClusterStatus } from 'memoir/control';
@@ -17,7 +17,7 @@ import { withBackupFolder } from '../s3/download.js';
 interface Options {
   readonly yes?: boolean;
   readonly force?: boolean;
-  readonly keepHistory?: boolean;
+  readonly discardHistory?: boolean;
   readonly from?: string;
   readonly timeout?: number;
   readonly advertise?: string;
@@ -51,7 +51,7 @@ export async function runCluster(terminal: Terminal, ...[dir, action, target, op
     terminal.write(`${json ? JSON.stringify({ action, ...facts, dryRun }) : lines.map(printable).join('\n')}\n`);
   if (action !== 'recover') {
     const request = requestOf(action, target, dryRun, options);
-    if (action === 'restore') await checkBackup(terminal, target!);
+    if (action === 'restore' && !isSnapshot(target!)) warnOfDivergence(terminal, await inspectFolder(target!));
     const status = await askNode(dir, request, timeout);
     if (action === 'status') return printStatus(terminal, status, json);
     await print({ ...request, leader: status.leader, release: status.release }, changeLines(request, status));
@@ -64,9 +64,10 @@ export async function runCluster(terminal: Terminal, ...[dir, action, target, op
 }
 
 function checkArguments(action: Action, target: string | undefined, options: Options): void {
-  const { advertise, binary, timeout, force, keepHistory, from } = options;
+  const { advertise, binary, timeout, force, discardHistory, from } = options;
   if (action !== 'resume' && from !== undefined) throw new Failure(EXIT.usage, '--from is only for resume');
-  if (action !== 'restore' && keepHistory === true) throw new Failure(EXIT.usage, '--keep-history is only for restore');
+  if (action !== 'restore' && discardHistory === true)
+    throw new Failure(EXIT.usage, '--discard-history is only for restore');
   if (!['remove', 'restore', 'delete-history'].includes(action) && force === true)
     throw new Failure(EXIT.usage, '--force is only for remove, restore and delete-history');
   if (target !== undefined && ['status', 'activate', 'recover'].includes(action))
@@ -76,16 +77,15 @@ function checkArguments(action: Action, target: string | undefined, options: Opt
   if (action === 'recover' && timeout !== undefined) throw new Failure(EXIT.usage, 'recover takes no --timeout');
 }
 
-async function checkBackup(terminal: Terminal, backup: string): Promise<void> {
-  const isSnapshot = (await stat(backup).catch(() => undefined))?.isFile() === true;
-  if (!isSnapshot) warnOfDivergence(terminal, await inspectFolder(backup));
+function isSnapshot(backup: string): boolean {
+  return existsSync(backup) && statSync(backup).isFile();
 }
 
 function requestOf(
   action: ClusterAction['action'],
   target: string | undefined,
   dryRun: boolean,
-  { force = false, keepHistory = false, from }: Options,
+  { force = false, discardHistory = false, from }: Options,
 ): ClusterAction {
   if (action === 'status' || action === 'activate') return { action };
   if (action === 'transfer') return { action, id: target };
@@ -97,8 +97,9 @@ function requestOf(
   }
   if (action === 'repair') return { action, id: target, dryRun };
   if (action === 'remove') return { action, id: target, dryRun, ...(force && { force }) };
+  const keepHistory = !discardHistory && !isSnapshot(target);
   // The node has its own working directory.
-  return { action, backup: resolve(target), dryRun, ...(keepHistory && { keepHistory }), ...(force && { force }) };
+  return { action, backup: resolve(target), dryRun, keepHistory, ...(force && { force }) };
 }
 
 function startOf(from: string | undefined): 'earliest' | 'restore' | 'latest' | Date {

@@ -200,10 +200,10 @@ export interface DeleteHistoryOptions extends RequestOptions {
 /** The options of `node.restore`. */
 export interface NodeRestoreOptions extends RequestOptions {
   /**
-   * Gives all nodes the history of a backup folder, and lets the cluster's subscriptions continue from their positions
-   * in it. The call then waits until the reachable members have copied the history. Default: false.
+   * Restores only the state of a backup folder. Its events and past states are lost, and subscriptions need a seek. A
+   * node without `log` requires this, and so does a backup whose history is damaged. Default: false.
    */
-  readonly keepHistory?: boolean;
+  readonly discardHistory?: boolean;
   /** Restores during a dispute even if the backup lacks commands that the cluster has accepted. Default: false. */
   readonly force?: boolean;
 }
@@ -224,7 +224,11 @@ export interface Committed<A> {
 
 /** Runs the commands of one release, and reads its tables. */
 export interface ReleaseMethods<S extends Tables, C extends Commands<S, E>, E extends EventSchemas = NoEvents> {
-  /** The read-only store. It can be behind the leader's. Its subscriptions continue when a release is activated. */
+  /**
+   * The read-only store. It can be behind the leader's. Its subscriptions continue when a release is activated. Like
+   * `read`, it throws `LogRefused` for a table that differs in the active release. A subscription to such a table waits
+   * for the activation instead.
+   */
   readonly store: Fsm<S, C, E>['store'] & NamedConsumerMethods;
   /**
    * Runs a command on all nodes, once, and resolves when this node has applied it. If the leader changes meanwhile, the
@@ -341,13 +345,16 @@ export interface ClusterNode<
    * Replaces the state of the cluster by a backup, under a new lineage. Call it on the leader. If that fails meanwhile,
    * repeat it on the next one: if only one node received the backup, it reports `NodeStale`, or halts.
    *
+   * All nodes get the history of a backup folder, and the cluster's subscriptions continue from their positions in it.
+   * The call waits until the reachable members have copied it. A snapshot has no history.
+   *
    * From a single store, timers, due deliveries and the positions of names in `subscriptions` carry over; transaction
    * ids do not. Stop that store first, and afterwards resume each effect with `from: 'earliest'`.
    *
    * @param backup the bytes of a snapshot, or `fileLog({ dir })` for the folder or backup of a node, or of a single
    *   store with the same definitions. The offsets of that store's batches serve as their indexes
    * @throws (rejects) `LogRefused` on another node; `Damaged`; `SchemaIncompatible` if this node lacks its release;
-   *   `OutcomeUnknown` if no leader confirms the restore
+   *   `OptionInvalid` if it cannot keep the history; `OutcomeUnknown` if no leader confirms the restore
    */
   restore(backup: Uint8Array | AsyncIterable<Uint8Array> | LogPlan, options?: NodeRestoreOptions): Promise<void>;
   /** Says that the cluster belongs to the `environment` of this node. Effects then wait for `effects.resume`. */

@@ -69,7 +69,7 @@ export async function actOnCluster(
       if (request.dryRun !== true)
         await node.restore(await backupAt(request.backup), {
           ...options,
-          ...(request.keepHistory && { keepHistory: true }),
+          ...(request.keepHistory === false && { discardHistory: true }),
           ...(request.force && { force: true }),
         });
       break;

@@ -32,6 +32,7 @@ export type ClusterAction =
       readonly action: 'restore';
       readonly backup: string;
       readonly dryRun?: boolean;
+      /** False restores only the state of a folder. Default: true, but false on a node of memoir 0.12. */
       readonly keepHistory?: boolean;
       readonly force?: boolean;
     };

@@ -7,7 +7,7 @@ import {
   type NameTrace,
   type Tables,
 } from '../../core/facade.js';
-import { internalsOf, SETUP, type ReadableStore, type StoreSetup } from '../../store/facade.js';
+import { activeStoreOf, internalsOf, SETUP, type ReadableStore, type StoreSetup } from '../../store/facade.js';
 import { digestOfText } from '../../web/protocol/definitions.js';
 import type { Database } from './databases/database.js';
 import type { Pool } from './databases/mirror-pool.js';
@@ -76,7 +76,7 @@ export function mirrorSettings(store: unknown, options: AnyOptions, opened?: Dat
     throw invalid(`timeoutMs must be a whole number from 1 to ${TIMEOUT_MS_MAX}, got ${show(timeoutMs)}`);
   if (typeof onError !== 'function') throw invalid(`onError must be a function, got ${show(onError)}`);
 
-  const source = store as Source;
+  const source = activeStoreOf(store) as Source;
   const visible = source.read((db) => setup.schema.tables.filter((table) => table.name in db));
   const tables = chosen('tables', visible, options.tables);
   const events = chosen('events', setup.schema.events ?? [], options.events);

@@ -10,6 +10,7 @@ import { summarizeSnapshot } from '../../../src/features/state-machines/snapshot
 import { NODE, type NodeInternals } from '../../../src/fsm/host/node-internals.js';
 import type { NodeMachine } from '../../../src/fsm/host/state/node-machines.js';
 import { localCluster } from '../../../src/tools/testing/local-cluster.js';
+import { activeStoreOf } from '../../../src/store/facade.js';
 import { SimulatedDisk } from '../../support/logs/simulated-disk.js';
 import { SimulatedHost } from '../../support/logs/simulated-host.js';
 import { ada, copies, ledger, totals } from '../../support/state-machines/ledger.js';
@@ -46,7 +47,7 @@ const ON_REQUEST = { log: { snapshotEvery: { batches: 3 } }, id: 'x', isAsked: t
 type Schedule = typeof AT_CLOSING;
 
 const rowsOf = ({ store }: TestNode) =>
-  store.read((db) =>
+  activeStoreOf(store).read((db) =>
     ['accounts', 'totals', 'copies'].map((name) => [
       ...((Reflect.get(db, name) as typeof db.jobs | undefined)?.scan() ?? []),
     ]),
@@ -71,9 +72,11 @@ function watchCrashes(disk: SimulatedDisk): Map<string, SimulatedDisk> {
 /** Asks for a snapshot right after the batch of an activation, as a member does that copies the state. */
 function askForSnapshot(node: TestNode): void {
   const { folder } = (node as unknown as { [NODE]: NodeInternals })[NODE].machines.current as NodeMachine;
-  node.store.changes().subscribe(({ meta }) => {
-    if (meta['command'] === 'memoir.activate') folder!.saveSnapshot().catch(() => undefined);
-  });
+  activeStoreOf(node.store)
+    .changes()
+    .subscribe(({ meta }) => {
+      if (meta['command'] === 'memoir.activate') folder!.saveSnapshot().catch(() => undefined);
+    });
 }
 
 /** Deploys the releases on a leader and a member, and records the member's entries and crashes. */
@@ -205,7 +208,7 @@ it.each(['a migration', 'a projection that is rebuilt from rows', 'a projection 
       await host.fireTimersUntil(logOn(disk).updateBackup('backup'));
       const node = await testCluster().open('n1', program);
       await node.waitForRelease();
-      await node.restore(host.plan(disk, { dir: 'backup' }));
+      await node.restore(host.plan(disk, { dir: 'backup' }), { discardHistory: true });
       await node.activate();
       // The backup may lack the newest accounts.
       const [restored, , rebuilt] = rowsOf(node);

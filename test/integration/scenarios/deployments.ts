@@ -221,7 +221,7 @@ export function onCluster(onError: OnError, consensusOf: ConsensusOf, root = tes
       await commandLine('backup', join(root, 'a'), backup);
     },
     async restore() {
-      await leader().restore(fileLog({ dir: backup }), { keepHistory: true });
+      await leader().restore(fileLog({ dir: backup }));
       await catchUp();
     },
     close: async () => void (await Promise.all(all().map((node) => node.close()))),

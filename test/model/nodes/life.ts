@@ -211,9 +211,7 @@ async function restore(world: World, { source, offset, journal }: Backup): Promi
   world.model = new Model(world.model, journal);
   world.injected.add('LineageChanged').add('SubscriptionStuck').add('CopyOutdated');
   world.floor = offset + 1;
-  await world.insist('a restore', (node) =>
-    node.restore(source, { keepHistory, timeoutMs: keepHistory ? 30_000 : 3000 }),
-  );
+  await world.insist('a restore', (node) => node.restore(source, { timeoutMs: keepHistory ? 30_000 : 3000 }));
   world.hasClients = true;
   await world.until('a new lineage', () => world.all((node) => node.store.lineage !== lineage));
   await world.until('release 3', () => world.all((node) => node.status().release === 3));

@@ -128,7 +128,7 @@ type Untyped = Omit<ClusterNode<Tables, Record<never, never>, typeof events>, 'r
   run(name: string, input: unknown, options?: RequestOptions): Promise<Committed<unknown>>;
 };
 /** A node of any of the releases, whose clients choose commands at random. */
-export type AppNode = Untyped & { readonly previous: Pick<Untyped, 'run' | 'read' | 'watch'> | undefined };
+export type AppNode = Untyped & { readonly previous: Pick<Untyped, 'run' | 'read' | 'watch' | 'store'> | undefined };
 export type View = ReturnType<AppNode['store']['now']>;
 
 /**

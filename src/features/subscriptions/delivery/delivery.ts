@@ -129,6 +129,8 @@ export class Delivery {
       if (this.#loss === undefined && !this.#stamp.wasRestored) moveTo(copy.mark);
       for (;;) {
         copy.noteLateAcks(term.lateAcks);
+        // A paused subscription of a node gets the rest from the next store.
+        if (parts.feed.closed && emitter.isPaused) return;
         const obstacle = emitter.obstacle();
         if (obstacle !== undefined) yield obstacle;
         else if (this.#loss !== undefined || this.#stamp.wasRestored) yield* this.#recover();

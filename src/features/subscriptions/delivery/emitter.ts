@@ -139,11 +139,15 @@ export class Emitter {
     }
   }
 
+  get isPaused(): boolean {
+    return this.#parts.isPaused?.(this.wake) === true;
+  }
+
   /** What the caller must wait for before it reads and emits a message; undefined if it need not wait. */
   obstacle(maxUnacked = this.#parts.settings.maxUnacked): Promise<unknown> | undefined {
-    const { parts, term, isPaused } = this.#parts;
+    const { parts, term } = this.#parts;
     if (this.#isStopped) return Promise.resolve();
-    if (isPaused?.(this.wake) === true) return this.nextChange();
+    if (this.isPaused) return this.nextChange();
     if (this.unacked >= maxUnacked || this.#window.bytes >= UNACKED_BYTES_MAX) return this.nextChange();
     if (this.#window.bytes >= UNACKED_BYTES_MIN && heap.read().nearlyFull !== undefined) return this.nextChange();
     if (this.#slice.isDue()) return this.#slice.pause();

@@ -21,7 +21,7 @@ import { bytesOf } from '../state/node-machines.js';
 type Backup = Uint8Array | AsyncIterable<Uint8Array> | LogPlan;
 
 interface RestoreFlags {
-  readonly keepHistory: boolean;
+  readonly discardHistory: boolean;
   readonly force: boolean;
 }
 
@@ -36,14 +36,12 @@ interface BackupState extends SnapshotSummary {
  * installs it, now or later, refuses the positions of the history that is lost.
  */
 export async function restoreBackup(host: Host, backup: Backup, flags: RestoreFlags, deadline: Abort): Promise<void> {
-  const { keepHistory, force } = flags;
+  const { discardHistory, force } = flags;
   const { machines, state } = host;
-  if (keepHistory && (!isFolder(backup) || machines.current.folder === undefined))
-    throw cannotKeep('needs a node with a `log`, and a backup that is a folder');
   await state.until(() => state.leader !== undefined, deadline);
   host.leading('restore');
-  const { bytes, lineage, offset, index, release, history, backupHead } = await prepare(host, backup, keepHistory);
-  await history?.verify();
+  const { bytes, lineage, offset, index, release, history, backupHead } = await prepare(host, backup, discardHistory);
+  await history?.verify().catch((error: unknown) => Promise.reject(withWayToRestore(error)));
   if (isFolder(backup)) await warnIfDiverged(host, backup);
   if (!force && state.agreement.dispute !== undefined) checkHasAllCommands(host, backupHead);
   const replaced = machines.current.fsm.setup.hosted.release;
@@ -56,19 +54,22 @@ export async function restoreBackup(host: Host, backup: Backup, flags: RestoreFl
   // A new cluster gets no warning: `since` is 0 there, and the restore is not an attempt to roll back.
   if (replaced.since > 0 && release < replaced.number && host.settings.leader.activation === 'automatic')
     state.report(activatesAgain(release, replaced.number));
-  const done = keepHistory ? whenInstalled(host, deadline) : host.reads.catchUp(deadline);
+  const done = history === undefined ? host.reads.catchUp(deadline) : whenInstalled(host, deadline);
   await done.catch((error: unknown) => Promise.reject(restoreUnknown(error)));
 }
 
 /** Makes the snapshot that all nodes install. */
-async function prepare(host: Host, backup: Backup, keepHistory: boolean) {
+async function prepare(host: Host, backup: Backup, discardHistory: boolean) {
   const { machines, runtime } = host;
   const found = await stateOf(host, backup);
   const isStore = isOfStore(found);
   const release = isStore ? found.definitions.number : found.release.number;
   if (release > 0) checkMembers(host, release);
-  else if (keepHistory) throw cannotKeep('needs the backup of a store with data, or of a node with an active release');
-  // `plan` is used only for a single store's backup or with `keepHistory`, where the backup is always a folder.
+  // A snapshot has no history, and neither has an empty folder.
+  const keepHistory = !discardHistory && isFolder(backup) && found.offset > 0;
+  if (keepHistory && machines.current.folder === undefined) throw cannotKeep('this node has no `log`');
+  if (keepHistory && release === 0) throw cannotKeep('it is from before the first release was activated');
+  // `plan` is used only for a single store's backup or to keep the history, where the backup is always a folder.
   const plan = backup as LogPlan;
   const random = runtime.randomId();
   const lineage = keepHistory ? lineageOfCopy(random) : restoredLineage(random, found.offset + (isStore ? 1 : 0));
@@ -77,7 +78,7 @@ async function prepare(host: Host, backup: Backup, keepHistory: boolean) {
   using fsm = machine.fsm;
   const [unbuilt] = fsm.writeSets!.rebuilds.needingHistory;
   if (unbuilt !== undefined && !keepHistory && isFolder(backup) && machines.current.folder !== undefined)
-    throw cannotKeep(`is needed, because the projection ${unbuilt} is yet to be built from the backup's history`);
+    throw invalid(`the projection ${unbuilt} is yet to be built from the backup's history: leave out discardHistory`);
   if (isStore) await fsm.setup.hosted.checkReferences();
   if (isStore || keepHistory)
     recordRestore(machine, Math.max(fsm.appliedIndex, machines.current.fsm.appliedIndex) + 1, consumers);
@@ -135,8 +136,20 @@ function lastCommandAfter({ store }: ReplicatedFsm, after: number): number | und
   return undefined;
 }
 
-function cannotKeep(problem: string): MemoirError {
-  return new MemoirError('OptionInvalid', `keepHistory ${problem}`, { path: 'keepHistory' });
+const STATE_ONLY = 'To restore only its state, pass discardHistory: true, or --discard-history on the command line';
+
+function cannotKeep(cause: string): MemoirError {
+  return invalid(`the history of the backup would be lost, because ${cause}. ${STATE_ONLY}`);
+}
+
+function withWayToRestore(error: unknown): unknown {
+  if (!(error instanceof MemoirError) || error.code !== 'Damaged') return error;
+  const { code, name: _, message, cause, ...fields } = error;
+  return new MemoirError(code, `the history of the backup is damaged: ${message}. ${STATE_ONLY}`, { ...fields, cause });
+}
+
+function invalid(message: string): MemoirError {
+  return new MemoirError('OptionInvalid', message, { path: 'discardHistory' });
 }
 
 function activatesAgain(restored: number, newest: number): MemoirError {

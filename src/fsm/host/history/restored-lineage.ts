@@ -1,4 +1,4 @@
-// Without `keepHistory`, no node has the batches before a restored backup, so none may wait for them. The last digits
+// If a restore keeps no history, no node has the batches before the backup, so none may wait for them. The last digits
 // of the new lineage are a checksum that includes the backup's offset. It distinguishes the backup from later
 // snapshots, even after a restart.
 

@@ -3,70 +3,106 @@
 
 import { MemoirError } from '../../../core/facade.js';
 import type { ReplicatedFsm } from '../../replicated-fsm.js';
-import type { View } from '../../watch.js';
-import type { Machines } from '../node-internals.js';
+import type { GivenRelease, RunningMachine } from '../node-internals.js';
 import type { NodeRelease, Releases } from './releases.js';
 
-type Query<A> = (view: View) => A;
+/** By machine, the tables that differ between the previous and the newest release. */
+const refusedByMachine = new WeakMap<RunningMachine, ReadonlySet<string>>();
 
-export class InactiveReads {
+/** The tables that the code of a release must not read on a machine of another release. */
+export class TableRefusals {
   readonly #releases: Releases;
-  readonly #machines: Machines;
-  /** By machine, the tables that the inactive one of the two releases must not read. */
-  readonly #refused = new WeakMap<Machines['current'], ReadonlySet<string>>();
+  readonly #machine: RunningMachine;
+  readonly #release: NodeRelease;
 
-  constructor(releases: Releases, machines: Machines) {
+  private constructor(releases: Releases, machine: RunningMachine, release: NodeRelease) {
     this.#releases = releases;
-    this.#machines = machines;
+    this.#machine = machine;
+    this.#release = release;
   }
 
-  /** Returns a query of `release` that can run on the current machine. */
-  guard<A>(release: NodeRelease, query: Query<A>): Query<A> {
-    const active = this.#machines.current.release;
-    if (release === active) return query;
-    const refused = this.#refusedTables(release);
-    if (refused.size === 0) return query;
-    // A proxy also catches the tables that the active release lacks.
-    const get = (view: View, name: string | symbol): unknown => {
-      if (typeof name === 'string' && refused.has(name)) throw refusal(name, release.number, active.number);
+  /** Undefined if the machine runs that release. */
+  static of(releases: Releases, machine: RunningMachine, release: NodeRelease): TableRefusals | undefined {
+    if (release === machine.release || releases.previous === undefined) return undefined;
+    return new TableRefusals(releases, machine, release);
+  }
+
+  /** True if some of the tables are refused only until the activation, and the machine has them all. */
+  canWaitFor(tables: readonly string[] | undefined): boolean {
+    if (!this.#isPending || this.#find(tables) === undefined) return false;
+    const known = namesIn(this.#machine.release);
+    return tables?.every((name) => known.includes(name)) ?? true;
+  }
+
+  get #isPending(): boolean {
+    return this.#release.number > this.#machine.release.number;
+  }
+
+  /** The first refused one of some tables. Default: all that the machine has. */
+  #find(tables: readonly string[] = namesIn(this.#machine.release)): string | undefined {
+    const refused = this.#refusedTables();
+    return Array.isArray(tables) ? (tables as readonly string[]).find((name) => refused.has(name)) : undefined;
+  }
+
+  /** @param tables undefined for all that the machine has @throws `LogRefused` */
+  check(tables: readonly string[] | undefined): void {
+    const table = this.#find(tables);
+    if (table === undefined) return;
+    const advice = this.#isPending
+      ? 'Use node.previous until the activation, or await node.waitForRelease()'
+      : 'Use the node instead of node.previous';
+    const [own, active] = [this.#release.number, this.#machine.release.number];
+    const problem = `the table ${table} of release ${own} cannot be read, since release ${active} is active`;
+    throw new MemoirError('LogRefused', `${problem}. ${advice}`, { reason: 'ReleaseInactive', table });
+  }
+
+  /** A proxy also catches the tables that the active release lacks. */
+  view<V extends object>(view: V): V {
+    const get = (_: V, name: string | symbol): unknown => {
+      if (typeof name === 'string') this.check([name]);
       const member: unknown = Reflect.get(view, name);
       return typeof member === 'function' ? member.bind(view) : member;
     };
-    return (view) => query(new Proxy(view, { get }));
+    return new Proxy(view, { get });
   }
 
-  #refusedTables(inactive: NodeRelease): ReadonlySet<string> {
-    const { current } = this.#machines;
-    let refused = this.#refused.get(current);
+  /** Anything but a function is left for the store to refuse. */
+  query<V, A>(query: (view: V) => A): (view: V) => A {
+    return typeof query === 'function' ? (view) => query(this.view(view as V & object)) : query;
+  }
+
+  /** Only the `changes` of a batch are refused, and only if one of them is of a refused table. */
+  batch(batch: object | undefined): object | undefined {
+    const tables = (batch as { changes: readonly { table: string }[] } | undefined)?.changes.map(({ table }) => table);
+    if (tables === undefined || this.#find(tables) === undefined) return batch;
+    return Object.defineProperty({ ...batch }, 'changes', { get: () => this.check(tables) });
+  }
+
+  #refusedTables(): ReadonlySet<string> {
+    const machine = this.#machine;
+    let refused = refusedByMachine.get(machine);
     if (refused === undefined) {
-      const kept = this.#keptTables();
-      const names = inactive.encoder.setup.hosted.schema.tables.map(({ name }) => name);
+      const kept = keptTables(this.#releases, machine);
+      const names = [machine.release, ...this.#releases.all].flatMap(namesIn);
       refused = new Set(names.filter((name) => !kept.includes(name)));
-      this.#refused.set(current, refused);
+      refusedByMachine.set(machine, refused);
     }
     return refused;
   }
-
-  /** Prefers the cluster's schema history. Without one that the newest release fits, the definitions decide. */
-  #keptTables(): readonly string[] {
-    const { newest, previous } = this.#releases;
-    const { fsm, release } = this.#machines.current;
-    const keptFrom = ({ setup }: ReplicatedFsm): readonly string[] =>
-      newest.encoder.setup.hosted.tablesKeptFrom(setup.hosted, newest.options.skipBackfill ?? []);
-    try {
-      if (release === previous) return keptFrom(fsm);
-    } catch (error) {
-      if (!(error instanceof MemoirError) || error.code !== 'SchemaIncompatible') throw error;
-    }
-    return keptFrom(previous!.encoder);
-  }
 }
 
-function refusal(table: string, release: number, active: number): MemoirError {
-  const advice =
-    release > active
-      ? 'Use node.previous until the activation, or await node.waitForRelease()'
-      : 'Use the node instead of node.previous';
-  const problem = `the table ${table} of release ${release} cannot be read, since release ${active} is active`;
-  return new MemoirError('LogRefused', `${problem}. ${advice}`, { reason: 'ReleaseInactive', table });
+function namesIn({ encoder }: GivenRelease): readonly string[] {
+  return encoder.setup.hosted.schema.tables.map(({ name }) => name);
+}
+
+/** Prefers the cluster's schema history. Without one that the newest release fits, the definitions decide. */
+function keptTables({ newest, previous }: Releases, { fsm, release }: RunningMachine): readonly string[] {
+  const keptFrom = ({ setup }: ReplicatedFsm): readonly string[] =>
+    newest.encoder.setup.hosted.tablesKeptFrom(setup.hosted, newest.options.skipBackfill ?? []);
+  try {
+    if (release === previous) return keptFrom(fsm);
+  } catch (error) {
+    if (!(error instanceof MemoirError) || error.code !== 'SchemaIncompatible') throw error;
+  }
+  return keptFrom(previous!.encoder);
 }

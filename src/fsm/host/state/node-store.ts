@@ -1,5 +1,6 @@
 import { MemoirError, type Tables } from '../../../core/facade.js';
 import {
+  ACTIVE_STORE,
   CONSUMER_ADMIN,
   IS_PAUSED,
   REGISTRY,
@@ -7,6 +8,9 @@ import {
   type Projection,
   type ReadableStore,
 } from '../../../store/facade.js';
+import { TableRefusals } from '../releases/inactive-reads.js';
+import { inactiveStore } from '../releases/inactive-store.js';
+import type { NodeRelease, Releases } from '../releases/releases.js';
 import { resumingProjection } from '../resuming/projection.js';
 import { resumingStore } from '../resuming/resuming-store.js';
 import { StoreSwitch, type Generation } from '../resuming/store-switch.js';
@@ -15,6 +19,26 @@ import type { NodeMachine, NodeMachines } from './node-machines.js';
 
 type Subscriptions = Pick<ClusterSubscriptions, 'has' | 'claim' | 'edit'>;
 type Named = { readonly name?: unknown } | undefined;
+
+/** `node.store` and `node.previous.store`. Each refuses the tables that differ in the active release. */
+export function nodeStores(
+  machines: NodeMachines,
+  shared: Subscriptions,
+  isPaused: (wake: () => void) => boolean,
+  releases: Releases,
+): { readonly newest: ReadableStore<Tables>; readonly previous?: ReadableStore<Tables> } {
+  const { newest, previous } = releases;
+  const storeOf = (release?: NodeRelease): ReadableStore<Tables> =>
+    nodeStore(machines, shared, isPaused, newest.encoder.setup.hosted, (machine) => {
+      const refusals = release && TableRefusals.of(releases, machine, release);
+      return refusals === undefined ? machine.fsm.store : inactiveStore(machine.fsm.store, refusals);
+    });
+  if (previous === undefined) return { newest: storeOf() };
+  return {
+    newest: Object.defineProperty(storeOf(newest), ACTIVE_STORE, { value: storeOf() }),
+    previous: storeOf(previous),
+  };
+}
 
 /**
  * The store of a node: it reads the store of the current machine, and its streams continue when another machine
@@ -28,7 +52,9 @@ export function nodeStore(
   shared: Subscriptions,
   isPaused: (wake: () => void) => boolean = () => false,
   newest?: { checkSubscription(options: object): void },
+  storeOf = (machine: NodeMachine): ReadableStore<Tables> => machine.fsm.store,
 ): ReadableStore<Tables> {
+  const generationOf = (machine: NodeMachine): Generation => ({ store: storeOf(machine), retired: machine.closing });
   const stores = new StoreSwitch(generationOf(machines.current));
   machines.replacements.subscribe({
     next: (machine) => stores.replace(generationOf(machine)),
@@ -65,8 +91,4 @@ function adminOf(folder: OpenFolder, shared: Subscriptions) {
 function folderOf({ folder }: NodeMachine): OpenFolder {
   if (folder === undefined) throw new MemoirError('OptionInvalid', 'only a node with `log` has consumers');
   return folder;
-}
-
-function generationOf({ fsm, closing }: NodeMachine): Generation {
-  return { store: fsm.store, retired: closing };
 }

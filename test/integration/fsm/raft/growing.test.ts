@@ -40,7 +40,7 @@ it('gives a replaced node the results of old commands, also after a single store
   const store = await openStore({ tables: v1.tables, log });
   for (const id of ['a', 'b']) await store.transact((tx) => tx.jobs.put({ id, name: '' }));
   await store.close();
-  await nodes.get(first.status().leader!)!.restore(log, { keepHistory: true });
+  await nodes.get(first.status().leader!)!.restore(log);
   await nodes.get('n2')!.close();
   await first.run('add', { id: 'c', name: '' });
   await replace(changed);

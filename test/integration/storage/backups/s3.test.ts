@@ -194,7 +194,7 @@ it('repairs a folder, whose backup then continues', async () => {
   expect(await succeed('backup', dir, url)).toMatchObject({ generation: 1, copied: 1 });
 });
 
-it.each([[[]], [['--keep-history']]])('restores a cluster with the flags %j', async (flags) => {
+it.each([[[]], [['--discard-history']]])('restores a cluster with the flags %j', async (flags) => {
   const url = server.url(`cluster-${flags.length}`);
   const lost = testCluster({ hasFolders: true });
   const source = await lost.open('n1');
@@ -207,7 +207,7 @@ it.each([[[]], [['--keep-history']]])('restores a cluster with the flags %j', as
   const control = await openControlSocket(node, { dir: root });
   onTestFinished(() => control.close());
   await succeed('cluster', root, 'restore', url, '--yes', ...flags);
-  expect(await idsOf(node)).toEqual(['a']);
+  expect([await idsOf(node), node.store.retainedFrom === 1]).toEqual([['a'], flags.length === 0]);
 });
 
 it('backs up and restores a rebuild that is larger than a transaction on PostgreSQL', async () => {

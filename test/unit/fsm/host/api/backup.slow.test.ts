@@ -174,7 +174,10 @@ describe.each([false, true])('restore (folders: %s)', (hasFolders) => {
     const lacking = await open('other', v2, localCluster().member('other'));
     await expect(lacking.restore(fileLog({ dir }))).rejects.toThrow('the backup has release 1');
     const nodes = await openThree({ ...v2, previous: v1 });
-    await nodes[0].restore(fileLog({ dir: `${dir}-copy` }));
+    const copy = fileLog({ dir: `${dir}-copy` });
+    if (!hasFolders) await expect(nodes[0].restore(copy)).rejects.toThrow('no `log`. To restore only its state, pass');
+    await nodes[0].restore(copy, hasFolders ? {} : { discardHistory: true });
+    if (hasFolders) expect(nodes.map(({ store }) => store.retainedFrom)).toEqual([1, 1, 1]);
     await nodes[1].activate();
     expect((await nodes[1].run('count', null)).value).toBe(31n);
     expect(await idsOf(nodes[2])).toEqual(['a']);

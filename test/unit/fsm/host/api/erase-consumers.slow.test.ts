@@ -108,7 +108,7 @@ it('keeps the ids of messages through erasures, restarts and a new node, but not
   const backup = join(root, 'backup');
   await whenWritten(n1, join(root, 'n1'));
   await fileLog({ dir: join(root, 'n1') }).updateBackup(backup);
-  await n1.restore(fileLog({ dir: backup }), { keepHistory: true });
+  await n1.restore(fileLog({ dir: backup }));
   expect((await messageIds(n1)).map(([, lineage]) => lineage)).toEqual([n1.store.lineage, n1.store.lineage]);
   expect(errors).toEqual([]);
 });
@@ -170,7 +170,7 @@ it('continues saved positions on any node after several erasures, until a restor
   const backup = join(root, 'backup');
   await whenWritten(n2, join(root, 'n2'));
   await fileLog({ dir: join(root, 'n2') }).updateBackup(backup);
-  await n2.restore(fileLog({ dir: backup }), { keepHistory: true });
+  await n2.restore(fileLog({ dir: backup }));
   expect(() => read(n2, { ...EVENTS, from })).toThrow(expect.objectContaining({ code: 'LineageChanged' }));
   await read(n2, { ...EVENTS, after }).fails('LineageChanged');
 });

@@ -163,7 +163,7 @@ it('erases what an earlier release wrote, and makes a backup replace its files e
     await step();
     expect(await backUp()).toMatchObject({ isReplaced: true });
   }
-  await node.restore(fileLog({ dir: join(root, 'backup') }), { keepHistory: true });
+  await node.restore(fileLog({ dir: join(root, 'backup') }));
   expect([filesWith('ada@', root), filesWith('bob@', root), await idsOf(node), errors]).toEqual([[], [], ['eve'], []]);
 });
 

@@ -264,9 +264,7 @@ describe('a cluster without a majority', () => {
     const dir = join(root, 'backup');
     const backUp = () => fileLog({ dir: join(root, 'n2') }).updateBackup(dir);
     await until(async () => expect((await backUp()).head).toBe(nodes[1].store.head));
-    await nodes
-      .find(({ consensus }) => consensus.id === cluster.leader)!
-      .restore(fileLog({ dir }), { keepHistory: true });
+    await nodes.find(({ consensus }) => consensus.id === cluster.leader)!.restore(fileLog({ dir }));
     await untilListed(nodes, 'agrees', 'agrees', 'agrees');
     for (const node of nodes) expect([await nameAt(node, offset), node.status().dispute]).toEqual(['two', undefined]);
   });

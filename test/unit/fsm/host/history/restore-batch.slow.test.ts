@@ -28,7 +28,7 @@ function broker(nodes: readonly TestNode[]) {
   return keys;
 }
 
-describe('a restore with keepHistory', () => {
+describe('the restore of a folder', () => {
   it('gives all nodes the history, rewinds subscriptions, and refuses later positions', async () => {
     const { open, openThree, root, errors } = testCluster({ hasFolders: true });
     const [n1, n2, n3] = await openThree(withBroker);
@@ -49,7 +49,7 @@ describe('a restore with keepHistory', () => {
     const from = { lineage: n1.store.lineage, offset: lost.offset + 1 };
     await expect.poll(() => keys.at(-1), PATIENT).toBe('lost');
 
-    await n1.restore(fileLog({ dir }), { keepHistory: true });
+    await n1.restore(fileLog({ dir }));
     expect(n2.store.lineage).toBe(n1.store.lineage);
     await n2.run('add', job('z'));
     await expect.poll(() => keys, PATIENT).toEqual(['pending', 'lost', 'pending', 'z']);
@@ -72,11 +72,11 @@ describe('a restore with keepHistory', () => {
     const restore = n1.consensus.restore.bind(n1.consensus);
     n1.consensus.restore = (bytes, index) => restore(bytes, index).then(() => cluster.elect('n2'));
     // n2 hands the leadership back.
-    await n1.restore(fileLog({ dir: join(root, 'n3') }), { keepHistory: true });
+    await n1.restore(fileLog({ dir: join(root, 'n3') }));
     expect([await idsOf(n2), n2.store.retainedFrom, errors]).toEqual([['a'], 1, []]);
   });
 
-  it('changes nothing for a snapshot, or for a backup whose history is damaged', async () => {
+  it('refuses a backup whose history is damaged, until the caller discards that', async () => {
     const { open, root } = testCluster({ hasFolders: true });
     const dir = join(root, 'single');
     const store = await openStore({ tables: v1.tables, log: fileLog({ dir, segmentBytes: 4096 }) });
@@ -91,11 +91,12 @@ describe('a restore with keepHistory', () => {
     writeFileSync(oldest, readFileSync(oldest, 'latin1').replace('early', 'wrong'), 'latin1');
     const node = await open('n1');
     await node.run('add', job('kept'));
-    const bytes = await node.store.snapshot().toBytes();
-    await expect(node.restore(bytes, { keepHistory: true })).rejects.toMatchObject({ code: 'OptionInvalid' });
-    await expect(node.restore(fileLog({ dir }), { keepHistory: true })).rejects.toMatchObject({ code: 'Damaged' });
+    await expect(node.restore(fileLog({ dir }))).rejects.toMatchObject({
+      code: 'Damaged',
+      message: expect.stringContaining('discardHistory'),
+    });
     expect(await idsOf(node)).toEqual(['kept']);
-    await node.restore(fileLog({ dir }));
+    await node.restore(fileLog({ dir }), { discardHistory: true });
     expect(await idsOf(node)).toEqual(['b', 'c']);
   });
 });
@@ -138,7 +139,7 @@ describe('a single store', () => {
   it.each([
     ['backup', true],
     ['folder', false],
-  ])('grows into a cluster from its %s (keepHistory: %s)', async (source, keepHistory) => {
+  ])('grows into a cluster from its %s (with its history: %s)', async (source, keepHistory) => {
     const { open, openThree, root, skews, errors } = testCluster({ hasFolders: true });
     const pending = keepHistory ? ['pending'] : [];
     await writeStore(join(root, 'folder'), pending);
@@ -147,7 +148,7 @@ describe('a single store', () => {
     const options = { ...withBroker, ...definitions((id) => mailed.add(id)) };
     for (const id of ['n1', 'n2', 'n3']) skews.set(id, 120_000);
     const [n1, n2, n3] = await openThree(options);
-    await n1.restore(fileLog({ dir: join(root, source) }), { keepHistory });
+    await n1.restore(fileLog({ dir: join(root, source) }), { discardHistory: !keepHistory });
     const keys = broker([n1]);
     await n2.run('add', job('z'));
     await expect.poll(() => keys, PATIENT).toEqual([...pending, 'z']);
@@ -172,7 +173,7 @@ describe('a single store', () => {
     const moment = fileLog({ dir: join(root, 'moment') });
     await moment.restore(join(root, 'folder'), { at: 5 });
     const node = await open('n1', { ...withBroker, ...definitions(() => undefined) });
-    await node.restore(moment, { keepHistory: true });
+    await node.restore(moment);
     for (let i = 0; i < 10; i++) await node.run('count', null);
     const messages = node.store.changes({ name: 'broker', from: 'now', tables: ['jobs'] });
     await expect(firstValueFrom(messages)).rejects.toMatchObject({ code: 'LineageChanged' });
@@ -194,7 +195,7 @@ describe('a single store', () => {
     const node = await open('n1');
     await expect(node.restore(log)).rejects.toMatchObject({ code: 'SchemaIncompatible', reasons: [name] });
     await write({ drop: [name] });
-    await node.restore(log);
+    await node.restore(log, { discardHistory: true });
     expect(await idsOf(node)).toEqual(['a']);
   });
 
@@ -212,7 +213,7 @@ describe('a single store', () => {
     };
     await (await openStore({ tables: v1.tables, ...later, log, onError: () => undefined })).close();
     const node = await open('n1', { ...v1, ...later });
-    await node.restore(log);
+    await node.restore(log, { discardHistory: true });
     expect(await idsOf(node)).toEqual(['a']);
   });
 

@@ -123,8 +123,8 @@ describe("a release with rebuild: 'online'", () => {
     const { id } = follower().consensus;
     await stop(id);
     const backup = fileLog({ dir: join(root, id) });
-    await expect(leader().restore(backup)).rejects.toThrow('keepHistory is needed');
-    await leader().restore(backup, { keepHistory: true });
+    await expect(leader().restore(backup, { discardHistory: true })).rejects.toThrow('leave out discardHistory');
+    await leader().restore(backup);
     cure();
     expect(await built('totals')).toEqual([ada(140)]);
   });

@@ -38,7 +38,11 @@ describe.each([false, true])('a release (folders: %s)', (hasFolders) => {
     const [n1] = nodes;
     const seen: unknown[] = [];
     await n1.previous!.run('add', { id: 'c', name: 'db' });
-    n1.store.changes({ tables: ['jobs'] }).subscribe(({ changes }) => seen.push(changes[0]!.after));
+    expect(() => n1.store.changes({ tables: ['jobs'] })).toThrow('Use node.previous');
+    n1.store.changes({ tables: ['jobs'], initial: true }).subscribe(({ changes, ack }) => {
+      seen.push(...changes.map(({ after }) => after));
+      ack();
+    });
     expect((await n1.run('count', null)).value).toBe(1n);
     await expect(n1.run('grant', 't')).rejects.toMatchObject({ code: 'LogRefused', reason: 'ReleaseInactive' });
     await expect(n1.run('add', { id: 'd', name: 'x', urgent: true })).rejects.toMatchObject({
@@ -50,14 +54,13 @@ describe.each([false, true])('a release (folders: %s)', (hasFolders) => {
     await restart(1);
     await expect.poll(() => n1.previous).toBeUndefined();
     await n1.run('add', { id: 'd', name: 'x', urgent: true });
-    expect(seen).toEqual([{ id: 'd', name: 'x', urgent: true }]);
+    await expect.poll(() => seen).toMatchObject([false, false, false, true].map((urgent) => ({ urgent })));
     expect(await nodes[2].read((db) => db.jobs.get('a'))).toEqual({ id: 'a', name: 'web', urgent: false });
     expect((await hashesOf(...nodes)).size).toBe(1);
     const past = () => n1.store.asOf(n1.offsetOf(first.index)).jobs.size;
     if (hasFolders) expect(past()).toBe(1);
     else expect(past).toThrow('compacted');
-    // The stream has continued over the migration.
-    await expect.poll(() => errors).toMatchObject(hasFolders ? [{ reason: 'CopyOutdated', isWarning: true }] : []);
+    expect(errors).toEqual([]);
   });
 
   it('lets a node with only this release start, and join', async () => {

@@ -179,7 +179,7 @@ describe.each(Object.entries(LIVES))('if %s', (_, steps) => {
     const node = await open('new', options, localCluster().member('n1'));
     await node.restore(moment);
     const then = await statesOfStore(join(root, 'then'), steps.slice(0, -1));
-    expect(await statesOf(node.store, steps.at(-2)!, [node.store.head])).toEqual(then.slice(-1));
+    expect(await statesOf(node.previous!.store, steps.at(-2)!, [node.store.head])).toEqual(then.slice(-1));
     await node.activate();
     const now = await statesOfStore(join(root, 'now'), steps);
     expect(await statesOf(node.store, last, [node.store.head])).toEqual(now.slice(-2, -1));
