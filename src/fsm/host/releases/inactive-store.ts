@@ -18,13 +18,15 @@ type Method = (...args: never[]) => unknown;
 /** Gets the method of the store, and the arguments of the call. */
 type Guard = (read: <A = object>(...args: unknown[]) => A, ...args: never[]) => unknown;
 
+type Guards = Readonly<Record<string | symbol, Guard>>;
+
 interface Step {
   readonly batch: object | undefined;
   readonly view?: object;
 }
 
 export function inactiveStore(store: ReadableStore<Tables>, refusals: TableRefusals): ReadableStore<Tables> {
-  const guards = guardsOf(refusals);
+  const guards: Guards = { ...readGuards(refusals), ...stepGuards(refusals), ...streamGuards(refusals) };
   const get = (_: object, name: string | symbol): unknown => {
     const member: unknown = Reflect.get(store, name);
     if (typeof member !== 'function') return member;
@@ -35,10 +37,7 @@ export function inactiveStore(store: ReadableStore<Tables>, refusals: TableRefus
   return new Proxy({}, { get }) as ReadableStore<Tables>;
 }
 
-function guardsOf(refusals: TableRefusals): Readonly<Record<string | symbol, Guard>> {
-  const checkStream = (options?: object): void => refusals.check(tablesOf(options));
-  const guardStep = (step: Step | undefined) =>
-    step && { ...step, batch: refusals.batch(step.batch), ...(step.view && { view: refusals.view(step.view) }) };
+function readGuards(refusals: TableRefusals): Guards {
   const view: Guard = (read, ...args) => refusals.view(read(...args));
   const batch: Guard = (read, ...args) => refusals.batch(read(...args));
   const query: Guard = (read, given, options) => read(refusals.query(given), options);
@@ -64,8 +63,25 @@ function guardsOf(refusals: TableRefusals): Readonly<Record<string | symbol, Gua
     diffAsync: async (...args) => await diff(...args),
     history,
     historyAsync: async (...args) => await history(...args),
-    firstWhere: (...args) => guardStep(query(...args) as Step),
-    firstWhereAsync: async (...args) => guardStep((await query(...args)) as Step),
+    async fork(read, options) {
+      refusals.check(undefined);
+      return await read<Promise<object>>(options);
+    },
+    async project(read, projection: Projection, options) {
+      refusals.check(sourcesOf([projection]));
+      return inactiveStore(await read<Promise<ReadableStore<Tables>>>(projection, options), refusals);
+    },
+    [PAST]: (read) => inactivePast(read<PastReads>(), refusals),
+  };
+}
+
+function stepGuards(refusals: TableRefusals): Guards {
+  const guardStep = (step: Step | undefined) =>
+    step && { ...step, batch: refusals.batch(step.batch), ...(step.view && { view: refusals.view(step.view) }) };
+  const search: Guard = (read, condition, options) => read(refusals.query(condition), options);
+  return {
+    firstWhere: (...args) => guardStep(search(...args) as Step),
+    firstWhereAsync: async (...args) => guardStep((await search(...args)) as Step),
     steps(read, range) {
       const steps = read<Iterable<Step>>(range);
       return {
@@ -82,6 +98,12 @@ function guardsOf(refusals: TableRefusals): Readonly<Record<string | symbol, Gua
         },
       };
     },
+  };
+}
+
+function streamGuards(refusals: TableRefusals): Guards {
+  const checkStream = (options?: object): void => refusals.check(tablesOf(options));
+  return {
     changes(read, options?: object) {
       // A program starts its subscriptions once, and a deploy must not end them. They continue on the converted store.
       if (isSubscription(options) && refusals.canWaitFor(tablesOf(options)))
@@ -97,15 +119,6 @@ function guardsOf(refusals: TableRefusals): Readonly<Record<string | symbol, Gua
       checkStream(options);
       return read(handler, options);
     },
-    async fork(read, options) {
-      refusals.check(undefined);
-      return await read<Promise<object>>(options);
-    },
-    async project(read, projection: Projection, options) {
-      refusals.check(sourcesOf([projection]));
-      return inactiveStore(await read<Promise<ReadableStore<Tables>>>(projection, options), refusals);
-    },
-    [PAST]: (read) => inactivePast(read<PastReads>(), refusals),
   };
 }
 

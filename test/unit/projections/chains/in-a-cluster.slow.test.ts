@@ -170,7 +170,7 @@ it.each([
       primaryKey: 'id',
       fields: { isNew: { default: false } },
     });
-    const node = await open('n1', { ...chainOf(1, 'rows', rate, wider as never), release: 2, previous: chainOf(1) });
+    const node = await open('n1', { ...chainOf(1, 'rows', rate, wider), release: 2, previous: chainOf(1) });
     await node.waitForRelease();
     expect(await node.read(peaks)).toEqual(rows);
   },

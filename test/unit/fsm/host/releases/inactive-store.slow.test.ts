@@ -194,7 +194,7 @@ describe('the store of a node', () => {
 
   it('shows the rows of the active release to mirrors and the inspector', async () => {
     const { store } = await beforeActivation();
-    const mirrored = mirrorSettings(store, { tables: ['users'] } as never, {} as never).store;
+    const mirrored = mirrorSettings(store, { tables: ['users'] }, {} as never).store;
     const inspected = (await storeAccess(store, undefined)({} as never)).store;
     for (const shown of [mirrored, inspected] as unknown as Store[])
       expect(shown.read((db) => db.users.get('bob'))).toEqual({ id: 'bob', blocked: true });
