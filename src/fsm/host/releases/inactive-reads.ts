@@ -51,7 +51,8 @@ export class TableRefusals {
     const advice = this.#isPending
       ? 'Use node.previous until the activation, or await node.waitForRelease()'
       : 'Use the node instead of node.previous';
-    const [own, active] = [this.#release.number, this.#machine.release.number];
+    const own = this.#release.number;
+    const active = this.#machine.release.number;
     const problem = `the table ${table} of release ${own} cannot be read, since release ${active} is active`;
     throw new MemoirError('LogRefused', `${problem}. ${advice}`, { reason: 'ReleaseInactive', table });
   }

@@ -39,7 +39,8 @@ describe.each([false, true])('a release (folders: %s)', (hasFolders) => {
     const seen: unknown[] = [];
     await n1.previous!.run('add', { id: 'c', name: 'db' });
     expect(() => n1.store.changes({ tables: ['jobs'] })).toThrow('Use node.previous');
-    n1.store.changes({ tables: ['jobs'], initial: true }).subscribe(({ changes, ack }) => {
+    n1.store.changes({ tables: ['jobs'], initial: true }).subscribe(({ marker, changes, ack }) => {
+      if (marker === 'reset') seen.length = 0;
       seen.push(...changes.map(({ after }) => after));
       ack();
     });

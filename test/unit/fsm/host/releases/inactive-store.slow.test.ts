@@ -40,7 +40,8 @@ async function beforeActivation(hasFolders = true, options = {}) {
   const next = { ...v2, ...options, tables, release: 2, previous: { ...v1, ...options }, activation: 'manual' };
   const node = await open('n1', next);
   await node.read(() => undefined);
-  const [store, previous] = [node.store, node.previous!.store] as unknown as [Store, Store];
+  const store = node.store as unknown as Store;
+  const previous = node.previous!.store as unknown as Store;
   return { node, store, previous, offset, errors };
 }
 
@@ -140,7 +141,7 @@ describe('the store of a node', () => {
     await expect(attempt(() => view.users)).rejects.toMatchObject(refusal);
   });
 
-  it('continues a stream and a projection of an unchanged table, and ends the streams of the previous rows', async () => {
+  it('continues streams and projections of an unchanged table, and ends streams of the previous rows', async () => {
     const { node, store, previous, errors } = await beforeActivation();
     using projected = await store.project(counter('notes'));
     const seen = [
