@@ -59,7 +59,7 @@ it('transfers, restores, removes and activates', async () => {
   expect(await memoir('backup a/store backup')).toMatchObject(DONE);
   await nodes['a']!.call('increment', 'n');
   expect(await memoir('cluster b/store restore backup --yes')).toMatchObject(failure(1, 'run it on a'));
-  expect(await memoir('cluster a/store restore backup --discard-history --yes')).toMatchObject(DONE);
+  expect(await memoir('cluster a/store restore backup --no-keep-history --yes')).toMatchObject(DONE);
   expect(await nodes['b']!.call('count', 'n', 60_000)).toBe(1);
   await expect(nodes['b']!.call('jobsAt', index)).rejects.toMatchObject({ code: 'OffsetCompacted' });
 

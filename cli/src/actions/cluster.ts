@@ -17,7 +17,7 @@ import { withBackupFolder } from '../s3/download.js';
 interface Options {
   readonly yes?: boolean;
   readonly force?: boolean;
-  readonly discardHistory?: boolean;
+  readonly keepHistory?: boolean;
   readonly from?: string;
   readonly timeout?: number;
   readonly advertise?: string;
@@ -64,10 +64,10 @@ export async function runCluster(terminal: Terminal, ...[dir, action, target, op
 }
 
 function checkArguments(action: Action, target: string | undefined, options: Options): void {
-  const { advertise, binary, timeout, force, discardHistory, from } = options;
+  const { advertise, binary, timeout, force, keepHistory, from } = options;
   if (action !== 'resume' && from !== undefined) throw new Failure(EXIT.usage, '--from is only for resume');
-  if (action !== 'restore' && discardHistory === true)
-    throw new Failure(EXIT.usage, '--discard-history is only for restore');
+  if (action !== 'restore' && keepHistory !== undefined)
+    throw new Failure(EXIT.usage, '--keep-history is only for restore');
   if (!['remove', 'restore', 'delete-history'].includes(action) && force === true)
     throw new Failure(EXIT.usage, '--force is only for remove, restore and delete-history');
   if (target !== undefined && ['status', 'activate', 'recover'].includes(action))
@@ -85,7 +85,7 @@ function requestOf(
   action: ClusterAction['action'],
   target: string | undefined,
   dryRun: boolean,
-  { force = false, discardHistory = false, from }: Options,
+  { force = false, keepHistory, from }: Options,
 ): ClusterAction {
   if (action === 'status' || action === 'activate') return { action };
   if (action === 'transfer') return { action, id: target };
@@ -97,9 +97,14 @@ function requestOf(
   }
   if (action === 'repair') return { action, id: target, dryRun };
   if (action === 'remove') return { action, id: target, dryRun, ...(force && { force }) };
-  const keepHistory = !discardHistory && !isSnapshot(target);
   // The node has its own working directory.
-  return { action, backup: resolve(target), dryRun, keepHistory, ...(force && { force }) };
+  return {
+    action,
+    backup: resolve(target),
+    dryRun,
+    keepHistory: keepHistory ?? !isSnapshot(target),
+    ...(force && { force }),
+  };
 }
 
 function startOf(from: string | undefined): 'earliest' | 'restore' | 'latest' | Date {

@@ -40,7 +40,8 @@ export function clusterCommand(terminal: Terminal): Command {
       'with resume: deliver all pending events (earliest), none (latest), those since the restore (restore), or ' +
         'those since a time',
     )
-    .option('--discard-history', "with restore: restore only the backup's state, and lose its events and its past")
+    .option('--keep-history', "with restore: give all members the backup's history (default for a folder)")
+    .option('--no-keep-history', "with restore: restore only the backup's state, and lose its events and its past")
     .option(
       '--timeout <seconds>',
       'how long to wait (default: 10, or 60 to activate, restore, repair or delete)',

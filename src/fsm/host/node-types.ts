@@ -200,10 +200,10 @@ export interface DeleteHistoryOptions extends RequestOptions {
 /** The options of `node.restore`. */
 export interface NodeRestoreOptions extends RequestOptions {
   /**
-   * Restores only the state of a backup folder. Its events and past states are lost, and subscriptions need a seek. A
-   * node without `log` requires this, and so does a backup whose history is damaged. Default: false.
+   * False restores only the state of a backup folder. Its events and past states are lost, and subscriptions need a
+   * seek. A node without `log` requires that, and so does a backup whose history is damaged. Default: true for a folder.
    */
-  readonly discardHistory?: boolean;
+  readonly keepHistory?: boolean;
   /** Restores during a dispute even if the backup lacks commands that the cluster has accepted. Default: false. */
   readonly force?: boolean;
 }

@@ -69,7 +69,7 @@ export async function actOnCluster(
       if (request.dryRun !== true)
         await node.restore(await backupAt(request.backup), {
           ...options,
-          ...(request.keepHistory === false && { discardHistory: true }),
+          ...(request.keepHistory !== undefined && { keepHistory: request.keepHistory }),
           ...(request.force && { force: true }),
         });
       break;

@@ -208,7 +208,7 @@ it.each(['a migration', 'a projection that is rebuilt from rows', 'a projection 
       await host.fireTimersUntil(logOn(disk).updateBackup('backup'));
       const node = await testCluster().open('n1', program);
       await node.waitForRelease();
-      await node.restore(host.plan(disk, { dir: 'backup' }), { discardHistory: true });
+      await node.restore(host.plan(disk, { dir: 'backup' }), { keepHistory: false });
       await node.activate();
       // The backup may lack the newest accounts.
       const [restored, , rebuilt] = rowsOf(node);

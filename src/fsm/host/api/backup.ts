@@ -21,7 +21,8 @@ import { bytesOf } from '../state/node-machines.js';
 type Backup = Uint8Array | AsyncIterable<Uint8Array> | LogPlan;
 
 interface RestoreFlags {
-  readonly discardHistory: boolean;
+  /** Undefined keeps the history, if the backup is of a kind that has one. */
+  readonly keepHistory: boolean | undefined;
   readonly force: boolean;
 }
 
@@ -36,11 +37,11 @@ interface BackupState extends SnapshotSummary {
  * installs it, now or later, refuses the positions of the history that is lost.
  */
 export async function restoreBackup(host: Host, backup: Backup, flags: RestoreFlags, deadline: Abort): Promise<void> {
-  const { discardHistory, force } = flags;
+  const { keepHistory, force } = flags;
   const { machines, state } = host;
   await state.until(() => state.leader !== undefined, deadline);
   host.leading('restore');
-  const { bytes, lineage, offset, index, release, history, backupHead } = await prepare(host, backup, discardHistory);
+  const { bytes, lineage, offset, index, release, history, backupHead } = await prepare(host, backup, keepHistory);
   await history?.verify().catch((error: unknown) => Promise.reject(withWayToRestore(error)));
   if (isFolder(backup)) await warnIfDiverged(host, backup);
   if (!force && state.agreement.dispute !== undefined) checkHasAllCommands(host, backupHead);
@@ -59,14 +60,15 @@ export async function restoreBackup(host: Host, backup: Backup, flags: RestoreFl
 }
 
 /** Makes the snapshot that all nodes install. */
-async function prepare(host: Host, backup: Backup, discardHistory: boolean) {
+async function prepare(host: Host, backup: Backup, wantsHistory: boolean | undefined) {
   const { machines, runtime } = host;
   const found = await stateOf(host, backup);
   const isStore = isOfStore(found);
   const release = isStore ? found.definitions.number : found.release.number;
   if (release > 0) checkMembers(host, release);
   // A snapshot has no history, and neither has an empty folder.
-  const keepHistory = !discardHistory && isFolder(backup) && found.offset > 0;
+  const keepHistory = wantsHistory !== false && isFolder(backup) && found.offset > 0;
+  if (wantsHistory === true && !isFolder(backup)) throw invalid('keepHistory needs a backup that is a folder');
   if (keepHistory && machines.current.folder === undefined) throw cannotKeep('this node has no `log`');
   if (keepHistory && release === 0) throw cannotKeep('it is from before the first release was activated');
   // `plan` is used only for a single store's backup or to keep the history, where the backup is always a folder.
@@ -78,7 +80,7 @@ async function prepare(host: Host, backup: Backup, discardHistory: boolean) {
   using fsm = machine.fsm;
   const [unbuilt] = fsm.writeSets!.rebuilds.needingHistory;
   if (unbuilt !== undefined && !keepHistory && isFolder(backup) && machines.current.folder !== undefined)
-    throw invalid(`the projection ${unbuilt} is yet to be built from the backup's history: leave out discardHistory`);
+    throw invalid(`the projection ${unbuilt} is yet to be built from the backup's history: keep that history`);
   if (isStore) await fsm.setup.hosted.checkReferences();
   if (isStore || keepHistory)
     recordRestore(machine, Math.max(fsm.appliedIndex, machines.current.fsm.appliedIndex) + 1, consumers);
@@ -136,7 +138,7 @@ function lastCommandAfter({ store }: ReplicatedFsm, after: number): number | und
   return undefined;
 }
 
-const STATE_ONLY = 'To restore only its state, pass discardHistory: true, or --discard-history on the command line';
+const STATE_ONLY = 'To restore only its state, pass keepHistory: false, or --no-keep-history on the command line';
 
 function cannotKeep(cause: string): MemoirError {
   return invalid(`the history of the backup would be lost, because ${cause}. ${STATE_ONLY}`);
@@ -149,7 +151,7 @@ function withWayToRestore(error: unknown): unknown {
 }
 
 function invalid(message: string): MemoirError {
-  return new MemoirError('OptionInvalid', message, { path: 'discardHistory' });
+  return new MemoirError('OptionInvalid', message, { path: 'keepHistory' });
 }
 
 function activatesAgain(restored: number, newest: number): MemoirError {

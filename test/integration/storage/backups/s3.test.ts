@@ -194,7 +194,7 @@ it('repairs a folder, whose backup then continues', async () => {
   expect(await succeed('backup', dir, url)).toMatchObject({ generation: 1, copied: 1 });
 });
 
-it.each([[[]], [['--discard-history']]])('restores a cluster with the flags %j', async (flags) => {
+it.each([[[]], [['--no-keep-history']]])('restores a cluster with the flags %j', async (flags) => {
   const url = server.url(`cluster-${flags.length}`);
   const lost = testCluster({ hasFolders: true });
   const source = await lost.open('n1');

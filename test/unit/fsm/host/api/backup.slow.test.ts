@@ -176,7 +176,7 @@ describe.each([false, true])('restore (folders: %s)', (hasFolders) => {
     const nodes = await openThree({ ...v2, previous: v1 });
     const copy = fileLog({ dir: `${dir}-copy` });
     if (!hasFolders) await expect(nodes[0].restore(copy)).rejects.toThrow('no `log`. To restore only its state, pass');
-    await nodes[0].restore(copy, hasFolders ? {} : { discardHistory: true });
+    await nodes[0].restore(copy, hasFolders ? {} : { keepHistory: false });
     if (hasFolders) expect(nodes.map(({ store }) => store.retainedFrom)).toEqual([1, 1, 1]);
     await nodes[1].activate();
     expect((await nodes[1].run('count', null)).value).toBe(31n);

@@ -93,10 +93,10 @@ describe('the restore of a folder', () => {
     await node.run('add', job('kept'));
     await expect(node.restore(fileLog({ dir }))).rejects.toMatchObject({
       code: 'Damaged',
-      message: expect.stringContaining('discardHistory'),
+      message: expect.stringContaining('keepHistory: false'),
     });
     expect(await idsOf(node)).toEqual(['kept']);
-    await node.restore(fileLog({ dir }), { discardHistory: true });
+    await node.restore(fileLog({ dir }), { keepHistory: false });
     expect(await idsOf(node)).toEqual(['b', 'c']);
   });
 });
@@ -148,7 +148,7 @@ describe('a single store', () => {
     const options = { ...withBroker, ...definitions((id) => mailed.add(id)) };
     for (const id of ['n1', 'n2', 'n3']) skews.set(id, 120_000);
     const [n1, n2, n3] = await openThree(options);
-    await n1.restore(fileLog({ dir: join(root, source) }), { discardHistory: !keepHistory });
+    await n1.restore(fileLog({ dir: join(root, source) }), { keepHistory });
     const keys = broker([n1]);
     await n2.run('add', job('z'));
     await expect.poll(() => keys, PATIENT).toEqual([...pending, 'z']);
@@ -195,7 +195,7 @@ describe('a single store', () => {
     const node = await open('n1');
     await expect(node.restore(log)).rejects.toMatchObject({ code: 'SchemaIncompatible', reasons: [name] });
     await write({ drop: [name] });
-    await node.restore(log, { discardHistory: true });
+    await node.restore(log, { keepHistory: false });
     expect(await idsOf(node)).toEqual(['a']);
   });
 
@@ -213,7 +213,7 @@ describe('a single store', () => {
     };
     await (await openStore({ tables: v1.tables, ...later, log, onError: () => undefined })).close();
     const node = await open('n1', { ...v1, ...later });
-    await node.restore(log, { discardHistory: true });
+    await node.restore(log, { keepHistory: false });
     expect(await idsOf(node)).toEqual(['a']);
   });
 

@@ -123,7 +123,7 @@ describe("a release with rebuild: 'online'", () => {
     const { id } = follower().consensus;
     await stop(id);
     const backup = fileLog({ dir: join(root, id) });
-    await expect(leader().restore(backup, { discardHistory: true })).rejects.toThrow('leave out discardHistory');
+    await expect(leader().restore(backup, { keepHistory: false })).rejects.toThrow('keep that history');
     await leader().restore(backup);
     cure();
     expect(await built('totals')).toEqual([ada(140)]);
