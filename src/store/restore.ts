@@ -319,6 +319,7 @@ function replaceContent(parts: FullParts, state: ReplacementState, replaceLog: (
   if (state.releases !== undefined) parts.settings.releases?.adopt(state.releases);
   replaceLog();
   parts.reconstruction.forget();
+  parts.deciderStates.clear();
   for (const metadata of allMetadata) metadata.reset(state);
   parts.projectionGuard.addState();
   feed.reset();

@@ -3,6 +3,7 @@ import { MemoirError } from '../../platform/errors.js';
 import { tablesOf } from '../../engine/views/read-set.js';
 import type { StoreParts } from '../../core/store-parts.js';
 import { erasureConflict } from '../../txn/metadata/erases.js';
+import type { EventParts } from '../events/events-feature.js';
 import type { ExpiryParts } from '../expiry/expiry-feature.js';
 import type { ProjectionParts } from '../../projections/projections-feature.js';
 import type { QuotaParts } from '../quotas/quotas-feature.js';
@@ -20,6 +21,7 @@ export type ErasureParts = PastStateParts &
   ProjectionParts &
   ReferenceParts &
   QuotaParts &
+  Pick<EventParts, 'deciderStates'> &
   ExpiryParts & {
     readonly settings: ErasureSettings & { readonly machine: unknown };
     readonly erasures: Erasures<StoreErasure>;

@@ -3,6 +3,7 @@ import type { WrittenOf } from '../../codecs/standard-schema/standard-types.js';
 import type { DomainEvent, Events } from '../../codecs/definitions/event-types.js';
 import type { StreamExpectation } from '../../txn/expectation.js';
 import type { Emitter } from '../../txn/transaction-types.js';
+import { foldEvents } from './decider-states/cached-fold.js';
 import { checkStreamPosition } from './stream-expectation.js';
 import { TransactionStream } from './stream-state/transaction-stream.js';
 
@@ -22,9 +23,12 @@ export interface AnyFact {
  * the type of the state, `C` of the commands, and `F` of the events.
  */
 export interface Decider<S, C, F extends AnyFact> {
-  /** Returns the state of a stream without events. */
+  /** Returns the state of a stream without events: a new one each time, unless nothing modifies it. */
   readonly initialState: () => S;
-  /** Returns the state after an event. It must not throw or modify the old state. */
+  /**
+   * Returns the state after an event. It may modify the old state, but must not throw. It must depend only on its
+   * arguments: a store keeps recent states, and may call it any number of times for an event.
+   */
   readonly evolve: (state: S, event: F) => S;
   /** Returns the events that a command produces: one, several or none. Throw an error to reject the command. */
   readonly decide: (command: C, state: S) => F | readonly F[];
@@ -89,7 +93,8 @@ export function decider<S, C, F extends AnyFact>(definition: Decider<S, C, F>): 
 /**
  * Runs a command on an event stream, within a transaction: computes the stream's state from its events, lets the
  * decider decide, and emits the resulting events into the stream. Events that were truncated do not count.
- * If it throws, it has emitted nothing, so the body can catch the error and continue.
+ * If it throws, it has emitted nothing, so the body can catch the error and continue. The store keeps recent states
+ * that are plain data, so the next call reads only the newer events.
  *
  * @param tx the transaction; its store must define the decider's events
  * @param stream the name of the stream, for example `account-7`
@@ -134,12 +139,12 @@ export function decideOn<E extends Events, S, C, F extends FactOf<E>>(
   const found = tx.stream(stream);
   if (expect !== undefined) checkStreamPosition(stream, expect, found.head, found.start);
   if (from !== undefined) checkSavedState(from, found);
-  let state = from === undefined ? by.initialState() : from.state;
+  const next = from?.position === undefined ? undefined : from.position + 1;
   // The stream may also have events of types that the decider does not know; `evolve` must ignore those.
-  const after = (event: unknown): S => by.evolve(state, event as F);
-  const position = from?.position;
-  for (const event of found.read(position === undefined ? {} : { from: position + 1 })) state = after(event);
-  TransactionStream.checkSkipped(found, (position ?? 0) + 1);
+  let state = (
+    from === undefined ? TransactionStream.stateOf(found, by) : foldEvents(found, by, from.state, next)
+  ) as S;
+  TransactionStream.checkSkipped(found, next ?? 1);
   const decided = by.decide(command, state);
   const facts = (Array.isArray(decided) ? decided : [decided]) as readonly FactOf<E>[];
   const events: DomainEvent<E>[] = [];
@@ -148,7 +153,7 @@ export function decideOn<E extends Events, S, C, F extends FactOf<E>>(
       const { type, data } = checkFact(fact) as FactOf<E>;
       const event = tx.emit(type, data, { stream });
       events.push(event);
-      state = after(event);
+      state = by.evolve(state, event as unknown as F);
     }
   });
   return { events, state, position: found.head + events.length };

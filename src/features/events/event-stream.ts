@@ -65,6 +65,11 @@ export class LoggedStream {
     stream.#checkTail = check;
   }
 
+  /** True if the stream can read a batch, or has a caller that loads it and runs again. Static, like `useScan`. */
+  static canReach(stream: LoggedStream, offset: number): boolean {
+    return offset >= (stream.#scan?.onMissing === undefined ? stream.#log.floor : stream.#log.retainedFrom);
+  }
+
   get floor(): number {
     // The log is complete, so no event has been removed.
     if (this.#log.floor === 1) return 1;

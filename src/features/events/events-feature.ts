@@ -1,5 +1,6 @@
 import type { Erasures } from '../../log/erasure/erasures.js';
 import type { EncodingParts } from '../encoding/encoding-feature.js';
+import { StateCache } from './decider-states/state-cache.js';
 import { streamOpener, type OpenStream } from './emitted-events.js';
 import { PendingEvents } from './pending-events.js';
 import { checkStreamExpectation } from './stream-expectation.js';
@@ -16,6 +17,7 @@ interface EventStreams {
   readonly pendingEvents: PendingEvents;
   readonly streamState: StreamState;
   readonly checkSkipped: CheckSkipped;
+  readonly deciderStates: StateCache;
 }
 
 type Needed = EncodingParts & { readonly settings: StreamStateSettings; readonly erasures: Erasures };
@@ -29,6 +31,7 @@ export function addEvents(parts: Needed): EventStreams {
   const openStream = streamOpener(parts.retained, parts.committer, pendingEvents, parts.erasures);
   const streamState = new StreamState(settings, pending);
   const checkSkipped = skippedCheck(settings);
+  const deciderStates = new StateCache(parts);
   const rows = rowsOf(engine);
   const context: EventContext = {
     definitions: settings.events,
@@ -37,11 +40,12 @@ export function addEvents(parts: Needed): EventStreams {
     streamState,
     rows,
     checkSkipped,
+    deciderStates,
   };
   classes.extendTransaction(EmittingTransaction);
   hooks.set('checkExpectation', 'events', (expected) => checkStreamExpectation(expected, context));
   hooks.set('openEvents', 'events', (tx) => new TransactionEvents(tx, context));
   if (streamState.hasTables) hooks.add('storeEvents', (tx, changes) => streamState.record(tx, changes));
   hooks.add('stamp', (tx) => streamState.recordPrefixes(tx));
-  return { openStream, pendingEvents, streamState, checkSkipped };
+  return { openStream, pendingEvents, streamState, checkSkipped, deciderStates };
 }

@@ -3,6 +3,8 @@ import type { AnyEvent } from '../../log/batch.js';
 import { MemoirError, show } from '../../platform/errors.js';
 import type { BatchEvents } from '../../txn/transaction-hooks.js';
 import { PublicTransaction, type OpenTransaction } from '../../txn/transaction.js';
+import { CachedFolds } from './decider-states/cached-fold.js';
+import type { StateCache } from './decider-states/state-cache.js';
 import {
   checkStream,
   EmittedEvents,
@@ -25,6 +27,9 @@ export interface EventContext {
   readonly checkSkipped: CheckSkipped;
   /** Reads the rows of the `streamsAsState` tables. */
   readonly rows: ReadRow;
+  readonly deciderStates: StateCache;
+  /** True if the history has changed since the transaction began, other than by appends. */
+  readonly isOutdated?: () => boolean;
 }
 
 /** The events that a transaction emits, and the streams that it reads and truncates. */
@@ -38,6 +43,7 @@ export class TransactionEvents implements BatchEvents {
   readonly #tx: OpenTransaction;
   readonly #context: EventContext;
   readonly #emitted: EmittedEvents;
+  #folds: CachedFolds | undefined;
 
   constructor(tx: OpenTransaction, context: EventContext) {
     this.#tx = tx;
@@ -57,6 +63,14 @@ export class TransactionEvents implements BatchEvents {
     return this.#context.checkSkipped;
   }
 
+  get folds(): CachedFolds | undefined {
+    const { deciderStates, isOutdated } = this.#context;
+    // Entries of 0.12 keep their outcomes, even if their `evolve` is not pure.
+    if (this.#tx.rulesVersion < 1 || isOutdated?.() === true) return undefined;
+    this.#folds ??= new CachedFolds(deciderStates, this.#tx.offset);
+    return this.#folds;
+  }
+
   /** @throws `TransactionEnded` */
   get emitted(): EmittedEvents {
     this.#tx.assertOpen();
@@ -71,7 +85,7 @@ export class TransactionEvents implements BatchEvents {
     const logged = openStream(name, this.emitted.headOf(name), own);
     if (this.scanOf !== undefined) LoggedStream.useScan(logged, this.scanOf(name));
     const truncated = (): number => this.truncations?.get(name) ?? 1;
-    return new TransactionStream(streamState.openIn(logged, rows, own, truncated), this);
+    return new TransactionStream(streamState.openIn(logged, rows, own, truncated), logged, this);
   }
 
   /** Truncates a stream at the end of the transaction. The caller has checked the position. */

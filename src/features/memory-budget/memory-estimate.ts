@@ -27,8 +27,8 @@ export interface MemoryStats {
   /** The batches, their stream index and old row versions in memory, including those that readers hold. */
   readonly windowBytes: number;
   /**
-   * What else grows with the history, by use: `pastStates`, `loadedStreams`, `logIndexes`, `checkpoints`,
-   * `transactionIds`, `undoStacks` and `metadata`, as far as the store has them.
+   * What else grows with the history, by use: `pastStates`, `loadedStreams`, `deciderStates`, `logIndexes`,
+   * `checkpoints`, `transactionIds`, `undoStacks` and `metadata`, as far as the store has them.
    */
   readonly otherBytes?: Readonly<Record<string, number>>;
   /** The limit of the heap, or 80 % of the container's if that is lower. All stores of a process share it. */

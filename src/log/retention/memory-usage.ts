@@ -2,6 +2,7 @@
 export type MemoryUse =
   | 'pastStates'
   | 'loadedStreams'
+  | 'deciderStates'
   | 'logIndexes'
   | 'checkpoints'
   | 'transactionIds'

@@ -1,5 +1,5 @@
 // One of the two streams is part of the state: transactions can truncate it, and read it whatever retention drops.
-import { forgetStream } from '../../../src/entries/index.js';
+import { decideOn, decider, forgetStream } from '../../../src/entries/index.js';
 import { feature } from '../harness/feature.js';
 import { expectMatch } from '../harness/match.js';
 import { statement } from '../harness/part.js';
@@ -8,6 +8,16 @@ import { eventTypes, expectEvents } from './events.js';
 import { withoutRecording } from '../../../src/log/batches/command-record.js';
 
 const STREAM = 'north-east';
+
+/** Lists the numbers of the events, in a state that it modifies. The model folds the whole stream each time. */
+const listing = decider({
+  initialState: (): unknown[] => [],
+  evolve(numbers, { data }: { type: string; data: Event['data'] }) {
+    numbers.push(data['no']);
+    return numbers;
+  },
+  decide: () => [],
+});
 
 export const streamsAsState = feature({
   name: 'streams as state',
@@ -20,6 +30,9 @@ export const streamsAsState = feature({
           if (numbers.length > 0) tookEffect();
           return numbers;
         },
+      }),
+      'decide on the stream': statement({
+        run: (tx) => decideOn(tx as never, STREAM, listing as never, undefined).state,
       }),
       'forget the stream': statement({ weight: 0.4, run: (tx) => forgetStream(tx as never, STREAM) }),
       'truncate the stream': statement({

@@ -40,6 +40,7 @@ export function* eraseFromMemory(parts: ErasureParts, redactor: Redactor, offset
   for (const metadata of allMetadata) metadata.erase(batch, isGone);
   retention.eraseBefore(offset);
   reconstruction.forget();
+  parts.deciderStates.clear();
   while (retention.needsMaintenance) {
     retention.maintain();
     yield undefined;

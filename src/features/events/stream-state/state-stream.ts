@@ -49,6 +49,17 @@ export class StateStream implements AnyStream {
     this.#storedHead = source.head - source.own.length;
   }
 
+  /** The offset of an event in the state. Static, so that users do not see the method on their stream objects. */
+  static offsetOf(stream: StateStream, position: number): number | undefined {
+    return (stream.#source.rows(EVENTS_TABLE, [stream.name, position]) as EventRow | undefined)?.offset;
+  }
+
+  /** True if a stream can be read from its start. @param isLogged whether the log has its first event */
+  static isComplete(stream: StateStream, isLogged: boolean): boolean {
+    const { start, floor } = stream.#bounds();
+    return floor === start || (isLogged && stream.#source.older !== undefined);
+  }
+
   get start(): number {
     return this.#bounds().start;
   }

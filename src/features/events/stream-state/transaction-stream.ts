@@ -1,5 +1,8 @@
 import type { AnyStreamEvent, StreamRange } from '../../../log/events/event-stream-types.js';
 import { MemoirError, show } from '../../../platform/errors.js';
+import { foldEvents, type CachedFolds } from '../decider-states/cached-fold.js';
+import type { Evolver } from '../decider-states/state-cache.js';
+import type { LoggedStream } from '../event-stream.js';
 import { FORGET_STREAM } from './forget-stream.js';
 import { StateStream, type AnyStream } from './state-stream.js';
 import type { CheckSkipped } from '../skipped-check.js';
@@ -8,6 +11,8 @@ import type { CheckSkipped } from '../skipped-check.js';
 export interface StreamOwner {
   readonly emitted: { headOf(stream: string): number; allOrNone(work: () => void): void };
   readonly checkSkipped: CheckSkipped;
+  /** Undefined if the transaction must not use kept states. */
+  readonly folds: CachedFolds | undefined;
   truncate(stream: string, before: number): void;
   forget(stream: string): void;
 }
@@ -17,12 +22,25 @@ export class TransactionStream implements AnyStream {
   readonly name: string;
   readonly head: number;
   readonly #stream: AnyStream;
+  readonly #logged: LoggedStream;
   readonly #tx: StreamOwner;
 
-  constructor(stream: AnyStream, tx: StreamOwner) {
+  /** @param logged the same stream, read from the log */
+  constructor(stream: AnyStream, logged: LoggedStream, tx: StreamOwner) {
     ({ name: this.name, head: this.head } = stream);
     this.#stream = stream;
+    this.#logged = logged;
     this.#tx = tx;
+  }
+
+  /** A decider's state after all events of a stream. The caller may modify it. */
+  static stateOf(stream: Pick<AnyStream, 'read'>, by: Evolver): unknown {
+    if (stream instanceof TransactionStream) {
+      const { folds } = stream.#tx;
+      if (folds !== undefined)
+        return folds.stateOf({ stream: stream.#stream, logged: stream.#logged, start: stream.start }, by);
+    }
+    return foldEvents(stream, by, by.initialState());
   }
 
   /** Checks that a decider's read skipped no events. Static, so that users do not see it on their stream objects. */
