@@ -40,6 +40,11 @@ export function prepareReplayPeers(): Readonly<Record<string, string>> {
   return versions;
 }
 
+/** Like `prepareReplayPeers`, with the core of Emmett, which has its command handler and its store in memory. */
+export function prepareEmmett(): Readonly<Record<string, string>> {
+  return { emmett: installedVersion('@event-driven-io/emmett'), ...prepareReplayPeers() };
+}
+
 /** Installs the peers if this package is missing. */
 function installedVersion(name: string): string {
   const manifest = join(HERE, 'node_modules', name, 'package.json');

@@ -1,3 +1,4 @@
+import { deciders } from '../deciders/group.js';
 import { commits } from '../durable/group.js';
 import { fsm } from '../fsm/group.js';
 import type { Group } from '../harness/group.js';
@@ -23,6 +24,7 @@ export const GROUPS: Readonly<Record<string, Group>> = {
   replay,
   memdb,
   commits,
+  deciders,
   streams,
   live,
   history,

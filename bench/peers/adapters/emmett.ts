@@ -35,7 +35,7 @@ interface Emmett {
 const STREAM_EVENTS = 500;
 
 /** Opens a store with one connection. By default, it opens another for each call. */
-function open(fileName: string) {
+export function openEmmett(fileName: string) {
   const emmett = createRequire(resolve('bench/peers/package.json'))('@event-driven-io/emmett-sqlite') as Emmett;
   const connection = emmett.sqliteConnection({ fileName });
   const pool = emmett.SQLiteConnectionPool({ fileName, connectionOptions: { singleton: true, connection } });
@@ -43,7 +43,7 @@ function open(fileName: string) {
 }
 
 export async function writeEmmett(path: string, count: number, eventOf: (i: number) => StoredEvent): Promise<void> {
-  const { connection, store } = open(path);
+  const { connection, store } = openEmmett(path);
   // A new connection sets this too, but does not wait for it, and SQLite cannot change it within a transaction.
   await connection.query('pragma journal_mode = wal');
   for (let from = 0; from < count; from += STREAM_EVENTS) {
@@ -63,7 +63,7 @@ export async function rebuildWithEmmett<Event extends StoredEvent, Row>(
   const database = openSqlite(path);
   database.exec([`drop table if exists ${model.table}`, ...model.schema, 'delete from emt_processors'].join(';'));
   database.close();
-  const { emmett, connection, store } = open(path);
+  const { emmett, connection, store } = openEmmett(path);
   const projection = emmett.sqliteProjection({
     name: model.table,
     canHandle: model.types,
