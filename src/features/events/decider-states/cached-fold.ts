@@ -31,8 +31,12 @@ interface Level {
   readonly prefix: string;
 }
 
+export interface Readable {
+  read(range: { readonly from?: number }): Iterable<unknown>;
+}
+
 /** Folds the events from a position on, without a cache. */
-export function foldEvents(stream: Pick<AnyStream, 'read'>, by: Evolver, initial: unknown, from?: number): unknown {
+export function foldEvents(stream: Readable, by: Evolver, initial: unknown, from?: number): unknown {
   let state = initial;
   for (const event of stream.read(from === undefined ? {} : { from }))
     state = by.evolve(state as never, event as never);
@@ -67,7 +71,7 @@ export class CachedFolds {
         return state;
       }
       if (kept === undefined || kept.offset > lastOffset || kept.offset < (base?.offset ?? 0) || !fits(kept, source))
-        kept = base === undefined ? initial(by, start) : fork(base, copy!);
+        kept = base === undefined ? withoutEvents(by, start) : fork(base, copy!);
       const events = stream.read({ from: kept.position + 1 });
       // `evolve` may modify the state and then throw.
       states.delete(key);
@@ -101,7 +105,7 @@ export class CachedFolds {
   }
 }
 
-function initial(by: Evolver, start: number): KeptState {
+function withoutEvents(by: Evolver, start: number): KeptState {
   const positions = { start, firstOffset: 1, position: start - 1, offset: 0, storedOffset: undefined };
   return { state: by.initialState(), twin: by.initialState(), bytes: 0, ...positions };
 }

@@ -1,6 +1,6 @@
 import type { AnyStreamEvent, StreamRange } from '../../../log/events/event-stream-types.js';
 import { MemoirError, show } from '../../../platform/errors.js';
-import { foldEvents, type CachedFolds } from '../decider-states/cached-fold.js';
+import { foldEvents, type CachedFolds, type Readable } from '../decider-states/cached-fold.js';
 import type { Evolver } from '../decider-states/state-cache.js';
 import type { LoggedStream } from '../event-stream.js';
 import { FORGET_STREAM } from './forget-stream.js';
@@ -34,7 +34,7 @@ export class TransactionStream implements AnyStream {
   }
 
   /** A decider's state after all events of a stream. The caller may modify it. */
-  static stateOf(stream: Pick<AnyStream, 'read'>, by: Evolver): unknown {
+  static stateOf(stream: Readable, by: Evolver): unknown {
     if (stream instanceof TransactionStream) {
       const { folds } = stream.#tx;
       if (folds !== undefined)

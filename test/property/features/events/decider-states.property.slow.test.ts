@@ -181,14 +181,16 @@ async function runProgram(kind: Kind, random: TestRandom): Promise<void> {
   const write = (): Promise<void> => {
     const writer = random.pick(writers);
     const body = drawBody();
-    return attempt(() => (random.bool(0.7) ? writer.transact(body) : writer.transactAsync(async (tx) => body(tx))));
+    return attempt(() =>
+      random.bool(0.7) ? writer.transact(body) : writer.transactAsync((tx) => Promise.resolve(body(tx))),
+    );
   };
   await store.transact((tx) => tx['users']!.put({ id: 'ada', name: 'Ada' }));
   let snapshot = await store.snapshot().toBytes();
   const steps: Record<string, () => unknown> = {
     write,
     'write concurrently': () => Promise.all([write(), write(), write(), write()]),
-    'dry run': () => attempt(() => store.with(drawBody())),
+    'dry run': () => attempt(() => store.with(drawBody() as never)),
     'save a snapshot': async () => (snapshot = await store.snapshot().toBytes()),
     compact: () => store.compact(Math.max(1, store.head - random.below(10))),
     restore: () => rival === undefined && store.restore(snapshot, { undoErasures: true }),
@@ -202,7 +204,7 @@ async function runProgram(kind: Kind, random: TestRandom): Promise<void> {
       const by = random.pick(deciders);
       const earlier: unknown[] = [];
       if (random.bool(0.5)) store.with((tx) => compare(tx as never, stream, by));
-      else await store.transactAsync(async (tx) => compare(tx, stream, by, earlier));
+      else await store.transactAsync((tx) => Promise.resolve(compare(tx, stream, by, earlier)));
     }
     if (failures.length > 0) throw new Error(`step ${i}, ${name}`, { cause: failures[0] });
   }

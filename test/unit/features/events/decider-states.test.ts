@@ -104,7 +104,7 @@ describe('a repeated decision', () => {
     const { by } = summing();
     const countRuns = async (): Promise<number> => {
       let runs = 0;
-      await store.transactAsync(async (tx) => (runs++, decideOn(tx, 's', by, 1)));
+      await store.transactAsync((tx) => (runs++, Promise.resolve(decideOn(tx, 's', by, 1))));
       return runs;
     };
     expect([await countRuns(), await countRuns(), await countRuns()]).toEqual([2, 1, 1]);
